@@ -92,7 +92,8 @@ static const struct flag *find_by_letter(const struct flag *flags, char letter)
     return NULL;
 }
 
-/* One argument that begins with '-'; `next` is the argument after it, or NULL; says whether that one was used. */
+/* Parse one argument that begins with '-'. `next` is the following argument, or NULL; `used_next` is set if it was the
+ * flag's value. */
 static enum areg_error parse_flag(const struct flag *flags, const char *argument, const char *next, bool *used_next,
                                   char why[COMMAND_LINE_WHY_BYTES])
 {

@@ -29,14 +29,14 @@ struct flag {
     void *to;
     const char *value_name; /* "MS", for --help; NULL for a switch */
     const char *help;       /* what it does, and its default */
-    uint64_t min;           /* COUNT, BYTES, DURATION: what is allowed */
+    uint64_t min;           /* COUNT, BYTES, DURATION: the allowed range */
     uint64_t max;           /* 0: no upper limit */
 };
 
 enum { COMMAND_LINE_WHY_BYTES = 256 };
 
 struct command_line {
-    const char *const *words; /* all arguments that are no flags, in order; lent by argv, which is rearranged */
+    const char *const *words; /* the arguments that are not flags, in order; lent by argv, which is rearranged */
     unsigned word_count;
     char *const *rest; /* what follows "--", ends with a NULL; NULL if there was no "--" */
 };

@@ -11,10 +11,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* The largest genesis (256 hosts, 64 pools of 32 members) takes a tenth of it. */
+/* The largest genesis file (256 hosts, 64 pools of 32 members) is a tenth of this size. */
 enum { CONF_BYTES_MAX = 1 << 20 };
 
-/* ---------------------------------------------------------------- blame */
+/* ---------------------------------------------------------------- errors */
 
 enum areg_error conf_blame(const config_setting_t *setting, char why[CONF_WHY_BYTES], const char *format, ...)
 {

@@ -16,7 +16,7 @@
 enum { CONF_WHY_BYTES = 512 };
 
 /**
- * Parse a file, whose path is lent until the caller ends with config_destroy(), after AREG_OK only.
+ * Parse a file. After AREG_OK the caller must call config_destroy(), and `path` must stay valid until then.
  * AREG_EINVAL: `why` is "FILE:LINE: sentence".
  */
 enum areg_error conf_open(config_t *conf, const char *path, char why[CONF_WHY_BYTES]) MUST_USE;
@@ -30,8 +30,8 @@ enum areg_error conf_check_names(const config_setting_t *group, const char *cons
                                  char why[CONF_WHY_BYTES]) MUST_USE;
 
 /**
- * The text of `name` in `group`, at most `text_bytes_max` bytes, into `text`, which has room for one more. If it is not
- * there: `fallback`, or AREG_EINVAL if that is NULL.
+ * Copy the string `name` of `group` into `text`, which has room for `text_bytes_max` bytes and a NUL. A missing setting
+ * yields `fallback`, or AREG_EINVAL if `fallback` is NULL.
  */
 struct conf_text {
     const char *name;

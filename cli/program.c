@@ -13,7 +13,7 @@
 
 enum { COMMAND_COUNT_MAX = 32, FLAG_COUNT_MAX = 64 };
 
-/* ---------------------------------------------------------------- talk */
+/* ---------------------------------------------------------------- messages */
 
 void program_talk(const char *program_name, const struct command *command, const char *format, va_list arguments)
 {
@@ -146,7 +146,8 @@ static void list_flags(struct call *call, const struct flag *own, char timeout_h
     flags[count] = (struct flag){0};
 }
 
-/* Store the words. Those after "--" are moved up to the others. */
+/* Store the positional arguments and check their number. Unless the command takes a rest, those after "--" count,
+ * too. */
 static bool take_words(struct call *call, const struct command_line *line, enum exit_code *code)
 {
     const struct command *command = call->command;
@@ -288,7 +289,7 @@ int program_main(struct call *call, int argc, char **argv)
     call->argc = argc - 1;
     call->argv = argv + 1;
     const enum exit_code code = run(call);
-    const bool has_failed = ferror(stdout); /* in between: its cause is not known any more */
+    const bool has_failed = ferror(stdout); /* an earlier write failed, and its errno is lost */
     if (fflush(stdout) == 0 && !has_failed)
         return (int)code;
     fprintf(stderr, "%s: stdout: %s\n", call->program->name,

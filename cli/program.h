@@ -1,6 +1,6 @@
 /*
- * What all programs with commands share: --help, parsing, messages and errors, and finding the cluster. A program
- * provides a table of commands, and the flags that all of these take. A command provides its own flags and run().
+ * The code that all programs with commands share: --help, parsing, messages and errors, and finding the cluster. A
+ * program provides a table of commands, and the flags common to them. A command provides its own flags and run().
  *
  * Results go to stdout, messages to stderr. With --json there is one document on stdout, also when a command fails.
  */
@@ -21,27 +21,27 @@ struct command {
     const char *name;
     const char *synopsis; /* "put [FLAG...] KEY [VALUE|@FILE|-]" */
     const char *summary;  /* for the list of commands */
-    const char *text;     /* what it does, in lines */
-    const char *examples; /* lines */
+    const char *text;     /* the description, already wrapped */
+    const char *examples; /* one on each line */
     unsigned word_count_min;
     unsigned word_count_max;
     bool takes_rest;     /* arguments after "--" are in `rest`, not among the words */
-    bool is_write;       /* of a register */
-    uint64_t timeout_ms; /* without --timeout; 0: the library's default, or none */
+    bool is_write;       /* the command writes a register */
+    uint64_t timeout_ms; /* default of --timeout; 0: the library's default, or none */
     enum exit_code (*run)(struct call *call);
 };
 
 struct program {
     const char *name;                      /* "areg-reconfig" */
-    const char *help_begin;                /* its page of help, up to the list of commands */
-    const char *help_end;                  /* and after it */
-    const char *timeout_help;              /* of --timeout, without its default */
-    const char *timeout_default;           /* of commands whose `timeout_ms` is 0 */
-    const char *verbose_help;              /* of --verbose */
+    const char *help_begin;                /* the help text before the list of commands */
+    const char *help_end;                  /* the help text after that list */
+    const char *timeout_help;              /* help for --timeout, without its default */
+    const char *timeout_default;           /* shown for commands whose `timeout_ms` is 0 */
+    const char *verbose_help;              /* help for --verbose */
     bool has_cluster_flags;                /* all of its commands take --seeds and --config */
     bool names_errors;                     /* its JSON documents name errors like "AREG_EUNAVAIL", not "unavailable" */
     const struct command *const *commands; /* ends with a NULL */
-    const char *const *unsupported_commands; /* planned: using one is an error that says so; ends with a NULL */
+    const char *const *unsupported_commands; /* reserved names, refused as "not supported"; ends with a NULL */
 };
 
 /** Flags of every program. */
@@ -56,16 +56,16 @@ struct common_flags {
     bool help;
 };
 
-/** One run of one command. main() fills in the first three. */
+/** One run of one command. main() fills in the first three fields. */
 struct call {
     const struct program *program;
-    const struct flag *program_flags; /* of all commands, besides the common ones; NULL: none */
-    void *own;                        /* the program's, for its commands */
-    const struct command *command;    /* NULL: none is known yet */
+    const struct flag *program_flags; /* flags that all commands of this program take; may be NULL */
+    void *own;                        /* state that the program passes to its commands */
+    const struct command *command;    /* NULL until the command is identified */
     int argc;                         /* the command line, without the names of program and command */
     char **argv;
     uint64_t begin_ns;
-    struct common_flags flags; /* this and the following: after call_parse() */
+    struct common_flags flags; /* call_parse() sets this field and the following ones */
     unsigned word_count;
     const char *const *words;
     char *const *rest; /* ends with a NULL; NULL: there was no "--", or the command does not take it */
@@ -90,7 +90,7 @@ void call_warn(const struct call *call, const char *format, ...) __attribute__((
 /** Print an error on stderr, also with --quiet; with --json also a document on stdout. Returns `code`. */
 enum exit_code call_fail(const struct call *call, enum exit_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/** The same for an error; returns its exit code. */
+/** Like call_fail(), with the exit code that belongs to `error`. */
 enum exit_code call_fail_error(const struct call *call, enum areg_error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /** Print what is wrong with the command line. Returns EXIT_CODE_USAGE. */

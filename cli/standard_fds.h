@@ -5,9 +5,8 @@
 #define CLI_STANDARD_FDS_H
 
 /**
- * Reserve those that are closed. Otherwise files that are opened later would get their numbers, and the program would
- * print into these files. Reading stdin, and writing stdout and stderr, then fail as they should. Call it first in
- * main().
+ * Open /dev/null in place of each closed standard descriptor. Otherwise a file opened later would get its number, and
+ * the program would print into that file. Using such a descriptor still fails. Call this first in main().
  */
 void standard_fds_reserve(void);
 

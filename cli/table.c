@@ -9,7 +9,7 @@ static const char *cell_of(const struct column *column, const void *row)
     return row ? (const char *)row + column->field : column->title;
 }
 
-/* Columns of the screen: without the sequences that change the colour, and one for each character of UTF-8. */
+/* The width on the screen: one column for each UTF-8 character, none for colour sequences. */
 static int width_of(const char *text)
 {
     int width = 0;
@@ -34,7 +34,7 @@ void table_fit(struct column *columns, const void *row)
 
 void table_print(const struct column *columns, const void *row, FILE *to)
 {
-    int blank_count = 0; /* before the next text; none stand at the end of a line */
+    int blank_count = 0; /* printed only before the next cell, to avoid trailing blanks */
     for (; columns->title; columns++) {
         const char *cell = cell_of(columns, row);
         const int width = width_of(cell);

@@ -10,8 +10,8 @@
 
 struct column {
     const char *title; /* NULL: the end of the list */
-    int width;         /* at least; as in "%*s", negative: aligned to the left */
-    size_t field;      /* offsetof() a text in the row */
+    int width;         /* minimum; negative: aligned to the left, as in "%*s" */
+    size_t field;      /* offsetof() the column's string in a row */
 };
 
 /** Widen the columns so that a row fits; NULL: the titles. */
@@ -19,7 +19,7 @@ void table_fit(struct column *columns, const void *row);
 /** Print a row; NULL: the titles. */
 void table_print(const struct column *columns, const void *row, FILE *to);
 
-/** Whether to print colours and progress bars there: it is a terminal, and NO_COLOR is not set. */
+/** Whether `to` should get colours and progress bars: it is a terminal, and NO_COLOR is not set. */
 bool stream_is_lively(FILE *to);
 
 #endif

@@ -40,8 +40,8 @@ bool code_equal(struct code a, struct code b)
     return a.dap == b.dap && a.n == b.n && a.k == b.k && a.shape == b.shape;
 }
 
-/* A number of members: one or two digits without a leading zero. What follows it; NULL: there is none. Not by
- * strtoul(): one number has one text. */
+/* Parse a number of members: one or two digits without a leading zero. Returns the rest of the text, or NULL on an
+ * error. strtoul() would accept several spellings of one number. */
 static const char *read_number(const char *text, unsigned *number)
 {
     unsigned digit_count = 0;
@@ -108,7 +108,7 @@ struct code code_get(struct bytes_reader *reader)
     return code;
 }
 
-/* ---------------------------------------------------------------- what members are there for */
+/* ---------------------------------------------------------------- roles of members */
 
 enum dap_kind code_speaks(struct code code)
 {
@@ -176,7 +176,7 @@ unsigned code_tolerance(struct code code)
     return (unsigned)code_spare_count(code, voters_all(code.n));
 }
 
-/* ---------------------------------------------------------------- costs, and others like it */
+/* ---------------------------------------------------------------- costs, similar codes and samples */
 
 struct code_costs code_costs(struct code code, unsigned delta)
 {

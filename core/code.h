@@ -1,7 +1,8 @@
 /*
- * Codes: how a value is spread over the members of a configuration, and which of them are a quorum for what.
+ * Codes: how a value is spread over the members of a configuration, and which sets of members are quorums.
  *
- * Each kind of code is a file in core/codes/ and a line in the table of code.c, and nobody else asks which one it is.
+ * Each kind of code has a file in core/codes/ and a line in the table in code.c. Other modules call these functions
+ * instead of testing for a kind.
  */
 #ifndef CORE_CODE_H
 #define CORE_CODE_H
@@ -18,7 +19,7 @@
 enum dap_kind {
     DAP_ABD = 1,   /* whole copies, "repl:n" */
     DAP_TREAS = 2, /* coded fragments, "rs:n,k" */
-    DAP_LDR = 3,   /* directories, which tell where whole copies are, and replicas, which hold them, "ldr:d,r" */
+    DAP_LDR = 3,   /* replicas hold whole copies, and directories record where they are, "ldr:d,r" */
     DAP_GRID = 4,  /* whole copies on rows and columns, "grid:rxc" */
 };
 
@@ -29,24 +30,26 @@ struct code {
     enum dap_kind dap;
     uint8_t n;
     uint8_t k;     /* 1 for whole copies */
-    uint8_t shape; /* what else its own file needs to know; 0: nothing */
+    uint8_t shape; /* a parameter of the kind: directories of ldr, columns of a grid; otherwise 0 */
 };
 
-/** What a set of members is to be enough for. Any quorum for writes shares k members with any quorum for reads, and one
- * with any that decides; any that decides shares one with any other and with any quorum for reads. */
+/**
+ * The kinds of quorums. Every write quorum shares k members with every read quorum, and one with every deciding quorum.
+ * Every deciding quorum shares a member with every other deciding quorum and with every read quorum.
+ */
 enum quorum {
     QUORUM_READ,   /* get-tag, get-data, list-keys */
-    QUORUM_WRITE,  /* put-data; and operations complete if only these are up */
-    QUORUM_DECIDE, /* questions about the configuration itself: what its successor is, who decides it, who tells it */
+    QUORUM_WRITE,  /* put-data; all operations complete while a write quorum is up */
+    QUORUM_DECIDE, /* deciding, recording and reading the successor of a configuration */
     QUORUM_COUNT,
 };
 
-/** What operations cost if nobody else is at work, in values. */
+/** The costs of operations without contention. Sizes are multiples of the value's size. */
 struct code_costs {
     unsigned write_rounds; /* a read takes one */
-    double sent;           /* by a put-data, and stored in the end */
+    double sent;           /* by a put-data; also the size stored at rest */
     double received;       /* by a get-data whose members send all that they have, as in the paper */
-    double stored_max;     /* while writers are at work; 0: it depends on them */
+    double stored_max;     /* during concurrent writes; 0: no bound that is independent of the writers */
 };
 
 /** Whether a configuration can have this code. */
@@ -56,38 +59,41 @@ bool code_equal(struct code a, struct code b);
 enum areg_error code_parse(const char *text, struct code *code) MUST_USE;
 enum { CODE_TEXT_BYTES = 16 };
 const char *code_print(struct code code, char text[CODE_TEXT_BYTES]);
-/** The same as part of an encoding: canonical, and that of all other versions. Whether it is possible is not checked.
+/**
+ * Write and read the binary form, which is canonical and the same in all releases. Neither checks code_is_possible().
  */
 void code_put(struct bytes_writer *writer, struct code code);
 struct code code_get(struct bytes_reader *reader);
 
-/** Whose asking and answering halves its members have [dap/dap.h]; 0: this build does not know it. */
+/** The primitive whose messages the code uses [dap/dap.h]; 0: this build does not know the code. */
 enum dap_kind code_speaks(struct code code);
 /** Members that hold a fragment or a copy. */
 struct voters code_holders(struct code code);
-/** Members that are asked, and told, about the configuration itself. */
+/** The members from which deciding quorums are formed. */
 struct voters code_deciders(struct code code);
-/** Whether two members of two configurations hold the same bytes of a value: they have one k, and one position unless
- * it is 1. */
+/**
+ * Whether two members of two configurations hold the same bytes of a value: k is equal, and so are their positions
+ * unless k is 1.
+ */
 bool code_same_fragment(struct code a, unsigned a_index, struct code b, unsigned b_index);
 
 bool code_is_quorum(struct code code, enum quorum quorum, struct voters members);
-/** These members without those that the quorum can do without, the last ones first. */
+/** Reduce `members` to a minimal quorum, dropping the highest positions first. */
 struct voters code_least_quorum(struct code code, enum quorum quorum, struct voters members);
 /** The fewest members that a put-data must reach. */
 unsigned code_quorum(struct code code);
-/** Whether a number says it all: all members are alike, and any so many are a quorum for reads and writes. */
+/** Whether quorums depend only on size: all members hold data, and any code_quorum() of them can read and write. */
 bool code_counts(struct code code);
-/** How many of these members, whichever they are, may go while operations still complete; -1: they do not now. */
+/** How many of `members` may fail, in the worst case, while operations still complete; -1: they are no write quorum. */
 int code_spare_count(struct code code, struct voters members);
-/** Members that may be down, whichever they are, while operations complete. */
+/** How many failed members the code tolerates in the worst case. */
 unsigned code_tolerance(struct code code);
 
 struct code_costs code_costs(struct code code, unsigned delta);
-/** One like it for n members, 1 or more, which tolerates a loss if any such code does. */
+/** The most similar code for n >= 1 members. It tolerates a failure if any similar code does. */
 struct code code_like(struct code code, unsigned n);
 
-/** The examples of codes, some of each kind, one after the other; NULL after the last. */
+/** Sample codes of every kind, for tests and the simulator; NULL after the last one. */
 const char *code_sample(unsigned index);
 
 #endif

@@ -17,7 +17,7 @@ static void skip_space(struct json_reader *reader)
         reader->at++;
 }
 
-/* Step over one given character, with space before it; false, and no step, if another one stands there. */
+/* Skip white space, then consume `character`; false if another character is next. */
 static bool take(struct json_reader *reader, char character)
 {
     skip_space(reader);
@@ -148,7 +148,7 @@ bool json_name_is(const struct json_field *field, const char *name)
 
 bool json_find(const char *text, const char *path, struct json_field *field)
 {
-    const char *dot = strchr(path, '.'); /* the first one: what follows it is a name, whatever it holds */
+    const char *dot = strchr(path, '.'); /* only the first dot separates; the inner name may contain dots */
     struct json_reader reader = json_reader_on(text, strlen(text));
     while (json_next(&reader, field)) {
         if (!dot && json_name_is(field, path))
@@ -180,7 +180,7 @@ bool json_get_count(const struct json_field *field, uint64_t *number)
     return true;
 }
 
-/* Four hexadecimal digits; -1 if they are not. */
+/* Parse four hexadecimal digits; -1 on an error. */
 static int read_code_unit(const char *at, const char *end)
 {
     if (end - at < 4)
@@ -195,7 +195,7 @@ static int read_code_unit(const char *at, const char *end)
     return unit;
 }
 
-/* UTF-8 of one code point; returns its bytes, at most 4. */
+/* Write one code point as UTF-8. Returns its length, at most 4 bytes. */
 static size_t put_code_point(uint32_t point, char *to)
 {
     if (point < 0x80) {
@@ -212,7 +212,7 @@ static size_t put_code_point(uint32_t point, char *to)
     return bytes;
 }
 
-/* What follows "\u", and perhaps a second half of a surrogate pair; returns what comes after it, NULL if malformed. */
+/* Decode the digits after "\u", and the rest of a surrogate pair. Returns the remaining text; NULL if malformed. */
 static const char *unescape_code_point(const char *at, const char *end, char *to, size_t *to_bytes)
 {
     int unit = read_code_unit(at, end);

@@ -1,8 +1,8 @@
 /*
- * Flat JSON objects, one a line: histories, and the state of a local cluster. A pull reader that copies nothing.
+ * A pull parser for JSON objects, such as the lines of histories and of a local cluster's state. It copies nothing.
  *
- * It reads strings, numbers, true, false and null; arrays and objects inside are passed over, so that later versions
- * may add what they like.
+ * It parses strings, numbers, true, false and null. Nested arrays and objects are returned unparsed, so that later
+ * releases can add any fields.
  */
 #ifndef TEXT_JSON_READER_H
 #define TEXT_JSON_READER_H
@@ -19,12 +19,12 @@ enum json_kind {
 };
 
 struct json_field {
-    const char *name; /* as it stands in the text */
+    const char *name; /* not unescaped */
     size_t name_bytes;
     enum json_kind kind;
-    const char *text; /* what stands between the quotes of a string; the digits of a number */
+    const char *text; /* a string without its quotes, or the digits of a number */
     size_t text_bytes;
-    bool has_escapes; /* a string: it must go through json_unescape() */
+    bool has_escapes; /* the string needs json_unescape() */
 };
 
 struct json_reader {
@@ -35,16 +35,16 @@ struct json_reader {
 };
 
 struct json_reader json_reader_on(const char *text, size_t text_bytes);
-/** The next field of the object. False at its end, or when `failed` is set: it is no object, or something follows. */
+/** Read the next field. False at the end of the object, or with `failed` set if the text is not exactly one object. */
 bool json_next(struct json_reader *reader, struct json_field *field);
 bool json_name_is(const struct json_field *field, const char *name);
-/** Find a field of an object by its path: "sync"; or "store.used_bytes", of the object in its field "store". */
+/** Find a field by its path, of one or two levels: "sync" or "store.used_bytes". */
 bool json_find(const char *text, const char *path, struct json_field *field);
 /** A whole number that is not negative; false for anything else. */
 bool json_get_count(const struct json_field *field, uint64_t *number);
-/** A string as text without NUL bytes, terminated; false for anything else, or if it does not fit. */
+/** Copy a string, unescaped and NUL-terminated. False if the field is no string, contains a NUL, or does not fit. */
 bool json_get_string(const struct json_field *field, char *to, size_t room_bytes);
-/** The bytes of a string, which are never more than in the text; false if an escape is malformed. */
+/** Unescape a string into `to`, which needs room for `field->text_bytes`. False if an escape is malformed. */
 bool json_unescape(const struct json_field *field, char *to, size_t *to_bytes);
 
 #endif

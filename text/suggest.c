@@ -8,7 +8,7 @@
 
 enum { WORD_BYTES_MAX = 48 }; /* longer words get no suggestion */
 
-/* Levenshtein's distance, where two neighbours that changed places count as one mistake. */
+/* The Levenshtein distance, with a swap of two adjacent characters counted as one edit. */
 static unsigned edit_distance(const char *a, const char *b)
 {
     const size_t a_bytes = strlen(a);

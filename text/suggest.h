@@ -1,6 +1,4 @@
-/*
- * What somebody who made a typing mistake has probably meant.
- */
+/* Suggests corrections for mistyped names. */
 #ifndef TEXT_SUGGEST_H
 #define TEXT_SUGGEST_H
 

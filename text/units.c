@@ -32,7 +32,7 @@ static const struct unit duration_units[] = {
     {"d", UINT64_C(86400000000000)},
 };
 
-/* The digits that `text` begins with; returns what follows them, NULL if there are none or too many. */
+/* Parse the leading digits. Returns the rest of the text; NULL if there are no digits, or on overflow. */
 static const char *parse_digits(const char *text, uint64_t *number)
 {
     if (!isdigit((unsigned char)*text))
@@ -94,7 +94,7 @@ enum areg_error units_parse_duration(const char *text, uint64_t *duration_ns)
     return parse_with_unit(text, duration_units, sizeof duration_units / sizeof duration_units[0], duration_ns);
 }
 
-/* The number in the largest unit that leaves at least 1, with as many decimals as make three digits. */
+/* Print the number with three significant digits, in the largest unit in which it is at least 1. */
 static const char *print_with_unit(uint64_t number, const struct unit *units, size_t unit_count,
                                    char text[UNITS_TEXT_BYTES])
 {

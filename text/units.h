@@ -17,7 +17,7 @@ enum areg_error units_parse_count(const char *text, uint64_t *count) MUST_USE;
 enum { UNITS_TEXT_BYTES = 32 };
 /** "64 KiB", "1.46 MiB", "17 B"; returns `text`. */
 const char *units_print_bytes(uint64_t bytes, char text[UNITS_TEXT_BYTES]);
-/** "850 us", "1.25 ms", "30 s": three digits that matter; returns `text`. */
+/** "850 us", "1.25 ms", "30 s": three significant digits; returns `text`. */
 const char *units_print_duration(uint64_t duration_ns, char text[UNITS_TEXT_BYTES]);
 
 #endif

@@ -63,7 +63,7 @@ static enum exit_code run_ls(struct call *call)
     const enum areg_error error = areg_list(client, prefix, strlen(prefix), NULL, print_key, &printer);
     if (printer.is_json)
         printf("],\"error\":%s%s%s}\n", error ? "\"" : "", error ? areg_error_name(error) : "null", error ? "\"" : "");
-    call->flags.json = false; /* the one document is complete */
+    call->flags.json = false; /* an error must not print a second document */
     if (error)
         code = cli_fail_operation(call, client, error, (struct areg_tag){0, 0});
     cli_close(call, client);

@@ -112,7 +112,7 @@ static enum exit_code run_ping(struct call *call)
     else
         print_table(&answers);
     free(answers.rows);
-    call->flags.json = false; /* the one document is complete */
+    call->flags.json = false; /* an error must not print a second document */
     if (error == AREG_EUNAVAIL)
         code = call_fail_error(call, error, "no host answered");
     else if (error)

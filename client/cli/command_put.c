@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* The tag of a write that took effect. */
+/* Print the tag of a successful write. */
 static void print_written(const struct call *call, struct areg_tag tag)
 {
     char tag_text[AREG_TAG_TEXT_BYTES];

@@ -9,7 +9,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-/* ---------------------------------------------------------------- in */
+/* ---------------------------------------------------------------- reading */
 
 enum { FIRST_ROOM_BYTES = 64 << 10 };
 
@@ -85,7 +85,7 @@ static enum areg_error read_file(const char *path, struct areg_value **value, ch
     enum areg_error error;
     if (has_size && (uint64_t)status.st_size > AREG_VALUE_BYTES_MAX)
         error = too_big(path, why);
-    else /* one byte more than its size, so that its end is found without growing */
+    else /* one spare byte, so that the end of the file is found without realloc() */
         error = read_all(fd, path, has_size ? (size_t)status.st_size + 1 : FIRST_ROOM_BYTES, value, why);
     close(fd);
     return error;
@@ -101,21 +101,21 @@ enum areg_error content_read(const char *word, struct areg_value **value, char w
     return *value ? AREG_OK : failed("value", why);
 }
 
-/* ---------------------------------------------------------------- out */
+/* ---------------------------------------------------------------- writing */
 
 static bool write_pieces(int fd, const struct areg_value *value)
 {
     struct areg_piece pieces[AREG_PIECES_MAX];
     const size_t count = areg_value_pieces(value, pieces);
     size_t at = 0;
-    size_t skip_bytes = 0; /* of the piece at `at` */
+    size_t skip_bytes = 0; /* already written of pieces[at] */
     while (at < count) {
         struct iovec parts[AREG_PIECES_MAX];
         for (size_t i = at; i < count; i++) {
             union {
                 const void *data;
                 void *base;
-            } part = {.data = pieces[i].data}; /* writev() only reads, though it does not say so */
+            } part = {.data = pieces[i].data}; /* iov_base is not const, but writev() only reads */
             parts[i - at] = (struct iovec){part.base, pieces[i].piece_bytes};
         }
         parts[0].iov_base = (char *)parts[0].iov_base + skip_bytes;

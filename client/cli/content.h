@@ -1,6 +1,4 @@
-/*
- * Reads values from files, once into memory, and writes them to files, straight from the pieces that the library holds.
- */
+/* Reads values from files and writes them to files, without extra copies in memory. */
 #ifndef CLIENT_CLI_CONTENT_H
 #define CLIENT_CLI_CONTENT_H
 
@@ -11,9 +9,9 @@
 enum { CONTENT_WHY_BYTES = 512 };
 
 /**
- * The value that a word of the command line stands for: "@FILE" its content, "-" what comes on stdin, anything else the
- * word itself, which must outlive the value. AREG_ETOOBIG (as soon as it is certain), AREG_EIO, AREG_ENOMEM; `why` is a
- * sentence.
+ * Read the value for an argument: "@FILE" is the file's content, "-" is stdin, and anything else is the argument
+ * itself, which must outlive the value. Returns AREG_ETOOBIG (as early as possible), AREG_EIO or AREG_ENOMEM, with a
+ * message in `why`.
  */
 enum areg_error content_read(const char *word, struct areg_value **value, char why[CONTENT_WHY_BYTES]) AREG_MUST_USE;
 

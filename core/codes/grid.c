@@ -1,5 +1,7 @@
-/* grid:RxC, whole copies on R rows and C columns of members, which speak as those of ABD do. Reads need one member of
- * each column, all else a whole column, too. */
+/*
+ * grid:RxC: whole copies on R rows and C columns of members, with the messages of ABD. A read quorum has one member of
+ * each column; the other quorums also need one whole column.
+ */
 #include "core/codes/rules.h"
 
 #include <stddef.h>
@@ -28,7 +30,7 @@ struct columns {
     unsigned least_count;
 };
 
-/* Members stand in the order of their rows. */
+/* Members are numbered row by row. */
 static struct columns columns_of(struct code code, struct voters members)
 {
     struct columns columns = {.least_count = code.n};
@@ -48,7 +50,7 @@ static bool is_quorum(struct code code, enum quorum quorum, struct voters member
     return columns.least_count > 0 && (quorum == QUORUM_READ || columns.whole_count > 0);
 }
 
-/* It ends with a column of which nobody is left, or with the last whole one. */
+/* The write quorum is lost when a column becomes empty, or when no column is whole any more. */
 static int spare_count(struct code code, struct voters members)
 {
     const struct columns columns = columns_of(code, members);
@@ -61,7 +63,7 @@ static struct code_costs costs(struct code code, unsigned delta)
     return (struct code_costs){.write_rounds = 2, .sent = code.n, .received = code.n, .stored_max = code.n};
 }
 
-/* With as many columns, else as square as can be; where that would be one column, plain copies. */
+/* Keep the number of columns if it fits n; otherwise choose the squarest grid. If that has one column, use repl:N. */
 static struct code like(struct code code, unsigned n)
 {
     unsigned column_count = code.shape;

@@ -1,5 +1,7 @@
-/* ldr:D,R, D directories, which know where a value is, and R replicas, which hold it: LDR. A write needs a majority of
- * each kind, all else a majority of the directories. */
+/*
+ * ldr:D,R: the primitive LDR. R replicas hold the value, and D directories record which replicas have it. A write
+ * quorum has a majority of each group; the other quorums are a majority of the directories.
+ */
 #include "core/codes/rules.h"
 
 #include <stddef.h>
@@ -30,7 +32,7 @@ static struct voters replicas(struct code code)
     return voters_minus(voters_all(code.n), directories(code));
 }
 
-/* How many more of `members` are of one kind than its majority. */
+/* By how many `members` exceed a majority of the group `kind`; negative if they fall short. */
 static int spare_of(struct voters kind, struct voters members)
 {
     return (int)voters_count(voters_common(kind, members)) - (int)quorum_majority(voters_count(kind));
@@ -55,7 +57,7 @@ static struct code_costs costs(struct code code, unsigned delta)
     return (struct code_costs){.write_rounds = 3, .sent = replica_count, .received = quorum_majority(replica_count)};
 }
 
-/* With as many directories, unless others tolerate a loss. */
+/* Keep the number of directories, unless it must change for the code to tolerate a failure. */
 static struct code like(struct code code, unsigned n)
 {
     if (n < 2)

@@ -1,4 +1,4 @@
-/* rs:N,K, of whose N fragments any K make the value: TREAS. */
+/* rs:N,K: the primitive TREAS. Any K of the N fragments are enough to decode the value. */
 #include "core/codes/rules.h"
 
 #include <stddef.h>
@@ -39,7 +39,7 @@ static struct code_costs costs(struct code code, unsigned delta)
     return (struct code_costs){.write_rounds = 2, .sent = spread, .received = kept, .stored_max = kept};
 }
 
-/* With as many data fragments, unless fewer tolerate a loss. */
+/* Keep k, unless it must be smaller for the code to tolerate a failure. */
 static struct code like(struct code code, unsigned n)
 {
     const unsigned k_max = n > 2 ? n - 2 : 1;

@@ -1,19 +1,19 @@
-/* The rules of one kind of code, for code.c. */
+/* The descriptor of one kind of code. Only core/code.c reads it. */
 #ifndef CORE_CODES_RULES_H
 #define CORE_CODES_RULES_H
 
 #include "core/code.h"
 
 struct code_rules {
-    enum dap_kind speaks;       /* whose halves its members have */
+    enum dap_kind speaks;       /* the primitive whose messages it uses */
     const char *name;           /* "rs" */
-    char separator;             /* between its two numbers; 0: it has one */
-    bool has_shape;             /* which is part of the encoding then */
+    char separator;             /* between the two numbers in its text; 0: there is only one number */
+    bool has_shape;             /* `shape` is used, and is part of the binary form */
     const char *const *samples; /* ends with a NULL */
-    /** What the numbers of its text say, possible or not; the second one may be 0. */
+    /** Build a code from the numbers in its text, without validating it. `second` is 0 if there is only one. */
     struct code (*make)(unsigned first, unsigned second);
     void (*numbers)(struct code code, unsigned numbers[2]);
-    /** n and k are in order: 1 <= k <= n <= MEMBER_COUNT_MAX. */
+    /** The caller has already checked 1 <= k <= n <= MEMBER_COUNT_MAX. */
     bool (*is_possible)(struct code code);
     struct voters (*holders)(struct code code);  /* NULL: all */
     struct voters (*deciders)(struct code code); /* NULL: all */

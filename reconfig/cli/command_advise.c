@@ -1,5 +1,6 @@
 /*
- * areg-reconfig advise: which code suits the workload. Changes nothing, and needs no cluster if it is told everything.
+ * areg-reconfig advise: recommends a code for a workload. It changes nothing, and needs no cluster if flags describe
+ * the workload.
  */
 #include "cli/table.h"
 #include "reconfig/cli/measure.h"
@@ -17,7 +18,7 @@
 #define RATE_MAX UINT64_C(1000000000)
 #define DURATION_NS_MAX UINT64_C(60000000000)
 
-/** What is not given by a flag. */
+/** The value of a flag that was not given. */
 #define NOT_GIVEN UINT64_MAX
 
 struct advise_flags {
@@ -37,13 +38,13 @@ struct advise_flags {
     uint64_t window_ns;
 };
 
-/** What is to be advised, and what came of it. */
+/** The inputs and the result of one run of advise. */
 struct consultation {
     struct admin *admin;
     struct advise_flags flags;
     bool has_cluster;
-    struct config current; /* if it has: of the pool's first shard */
-    double moved_bytes;    /* of values that a change moves: of all registers; 0: not known */
+    struct config current; /* configuration of the pool's first shard, if `has_cluster` */
+    double moved_bytes;    /* total size of the values that a change moves; 0: unknown */
     struct workload workload;
     struct machines machines;
     struct advise_wish wish;
@@ -62,7 +63,8 @@ static bool parse_slo(const char *text, uint64_t *slo_ns)
     return milliseconds <= DURATION_NS_MAX / UINT64_C(1000000);
 }
 
-/* One of two bounds that was given alone moves the other one out of its way. */
+/* Apply the flags for a range. A minimum alone sets both ends; a maximum alone lowers the minimum if necessary. False
+ * if the range is empty. */
 static bool settle_bounds(uint64_t min_ns, uint64_t max_ns, uint64_t *low_ns, uint64_t *high_ns)
 {
     if (min_ns != NOT_GIVEN) {
@@ -141,7 +143,7 @@ static void take_measured(struct consultation *it, const struct measured *measur
     }
 }
 
-/* The pool's first shard that can be read stands for all of them. */
+/* Take the configuration of the pool's first readable shard as that of all its shards. */
 static bool find_current(struct consultation *it, const struct shards *shards, enum exit_code *code)
 {
     const struct admin *admin = it->admin;
@@ -202,7 +204,7 @@ static bool consult_cluster(struct consultation *it, enum exit_code *code)
     return is_done;
 }
 
-/* ---------------------------------------------------------------- what is asked */
+/* ---------------------------------------------------------------- workload and requirements */
 
 static bool check_given(const struct consultation *it, enum exit_code *code)
 {
@@ -421,9 +423,9 @@ static void print_json(const struct consultation *it)
     puts("]}");
 }
 
-/* ---------------------------------------------------------------- */
+/* ---------------------------------------------------------------- the command */
 
-/* Why there is nothing to take, and what comes nearest to it. */
+/* Explain why no code meets the requirements, and name the nearest one. */
 static enum exit_code refuse(const struct consultation *it)
 {
     const struct advices *advices = &it->advices;

@@ -1,6 +1,4 @@
-/*
- * areg-reconfig apply, undo: another configuration, from the plan to the last host that knows that it is over.
- */
+/* areg-reconfig apply and undo: plan a change, check it, and carry it out until it is finalized. */
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/rate.h"
@@ -20,12 +18,12 @@ struct apply {
     const char *reason;
     const char *rate;
     uint64_t bytes_per_s;
-    const char *plan_id; /* NULL: it was given in words */
+    const char *plan_id; /* NULL: the change was described on the command line */
     struct kept_plan kept;
     struct change change;
 };
 
-/* ---------------------------------------------------------------- what was asked for */
+/* ---------------------------------------------------------------- arguments */
 
 /* "root@build7", cut to fit a descriptor. */
 static void name_author(char author[HOST_ID_BYTES_MAX + 1])
@@ -52,7 +50,7 @@ static bool validate_flags(struct apply *apply, enum exit_code *code)
     return false;
 }
 
-/* The words, or the plan that was kept under the one word. */
+/* Parse the change from the arguments, or from the saved plan if the only argument is a plan id. */
 static bool read_words(struct apply *apply, enum exit_code *code)
 {
     struct admin *admin = apply->admin;
@@ -88,7 +86,7 @@ static bool read_words(struct apply *apply, enum exit_code *code)
     return true;
 }
 
-/* A plan is for the configurations that it was made for, and for no others. */
+/* A saved plan is valid only while the shards still have the configurations that it was made for. */
 static bool check_kept(const struct apply *apply, const struct shards *shards, enum exit_code *code)
 {
     const struct admin *admin = apply->admin;
@@ -119,7 +117,7 @@ static bool check_kept(const struct apply *apply, const struct shards *shards, e
 
 /* ---------------------------------------------------------------- carrying it out */
 
-/* False, and said so, if something stands in the way. */
+/* Print the problems that prevent the change; false if there are any. */
 static bool check_problems(struct apply *apply, const struct shards *shards, struct proposal *proposal,
                            enum exit_code *code)
 {

@@ -1,6 +1,4 @@
-/*
- * areg-reconfig history: which configurations there have been.
- */
+/* areg-reconfig history: lists the past and present configurations of each shard. */
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
 
@@ -8,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Configurations that are shown at a time: some 70 MB. */
+/* Limits the list of configurations to about 70 MB of memory. */
 enum { HISTORY_COUNT_MAX = 10000 };
 
 struct history {
@@ -49,7 +47,7 @@ static int compare_configs(const void *a, const void *b)
     return memcmp(first->id.bytes, second->id.bytes, sizeof first->id.bytes);
 }
 
-/* What genesis tells, what this machine has kept, and what there is now; each once, in order. */
+/* Collect the genesis, cached, current and pending configurations, sorted and without duplicates. */
 static void collect(const struct admin *admin, struct history *history)
 {
     for (unsigned i = 0; i < history->shards->count; i++) {
@@ -98,7 +96,7 @@ static bool reads_the_same(const struct history *history, const struct config *a
            strcmp(a->reason, b->reason) == 0 && config_state(history, a) == config_state(history, b);
 }
 
-/* Whether two shards, at these places, have had the same configurations. */
+/* Whether the shards whose entries begin at the indices `a` and `b` have the same history. */
 static bool shards_read_the_same(const struct history *history, unsigned a, unsigned b)
 {
     const unsigned count = end_of_shard(history, a) - a;

@@ -1,6 +1,4 @@
-/*
- * areg-reconfig plan: what a change would do. Only writes a file on this machine.
- */
+/* areg-reconfig plan: shows what a change would do, and saves the plan on this machine. The cluster is not changed. */
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/proposal.h"
 #include "text/json.h"
@@ -56,7 +54,7 @@ static void print_text(const struct shards *shards, const struct proposal *propo
         printf("plan %s\n", proposal->id);
 }
 
-/* A plan that would be refused is shown, with what is wrong, but not kept. */
+/* A plan that apply would refuse is shown with its problems, but not saved. */
 static enum exit_code show(struct admin *admin, const struct shards *shards, struct proposal *proposal)
 {
     struct problems problems;

@@ -1,6 +1,4 @@
-/*
- * areg-reconfig progress, pause, throttle, resume: reconfigurations that are pending.
- */
+/* areg-reconfig progress, pause, throttle and resume: the commands for pending changes. */
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/rate.h"
@@ -17,7 +15,7 @@ static unsigned count_bits(uint32_t bits)
     return voters_count((struct voters){bits});
 }
 
-/* Open the cluster and look at it. False, and said so; what was opened is closed then. */
+/* Open the cluster and read all configurations. On failure, prints the error, closes the cluster and returns false. */
 static bool look(struct admin *admin, struct shards *shards, enum exit_code *code)
 {
     if (!admin_open(admin, code))
@@ -30,7 +28,7 @@ static bool look(struct admin *admin, struct shards *shards, enum exit_code *cod
     return false;
 }
 
-/* Shards of which nobody tells whether anything is pending. */
+/* Report the first shard whose configuration could not be read: it may have a pending change. */
 static enum exit_code check_unknown(const struct admin *admin, const struct shards *shards)
 {
     for (unsigned i = 0; i < shards->count; i++) {
@@ -167,7 +165,7 @@ const struct command command_progress = {
 
 /* ---------------------------------------------------------------- pause, throttle */
 
-/* Those that cannot be told are named: when they come back, they go on at the pace that they had. */
+/* Hosts that do not answer are reported, because they keep their old transfer settings when they return. */
 static enum exit_code set_pace(const struct admin *admin, const struct shards *shards, const struct pace *pace)
 {
     enum exit_code code = EXIT_CODE_OK;
@@ -263,7 +261,7 @@ const struct command command_throttle = {
 
 /* ---------------------------------------------------------------- resume */
 
-/* Registers of all shards that are pending, about. */
+/* Estimate the number of registers in all shards with a pending change. */
 static double estimate_registers(struct admin *admin, const struct shards *shards)
 {
     struct host_asked *hosts;
@@ -304,10 +302,8 @@ static bool go_on(struct runs *runs, void *arg)
     return true;
 }
 
-/*
- * Where nothing is pending, an admin who died may have begun something all the same, of which only the acceptors know:
- * it is finished, or cannot come any more. Returns how many shards were changed by that.
- */
+/* A shard without a pending change may still have a proposal from an admin that crashed, known only to the acceptors.
+ * Complete that proposal, or make sure that it can never be decided. Returns the number of shards that changed. */
 static unsigned settle(struct admin *admin, struct shards *shards)
 {
     enum exit_code code;
@@ -353,7 +349,7 @@ static enum exit_code run_resume(struct call *call)
     code = check_unknown(admin, &shards);
     const unsigned settled_count = settle(admin, &shards);
     if (count_pending(&shards) > 0) {
-        (void)set_pace(admin, &shards, &pace); /* those that are down are said, and others do their work */
+        (void)set_pace(admin, &shards, &pace); /* hosts that are down are reported, and others do their work */
         const enum exit_code finish_code = finish(admin, &shards);
         code = finish_code ? finish_code : code;
     } else if (admin->call->flags.json) {

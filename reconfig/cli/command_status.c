@@ -1,6 +1,4 @@
-/*
- * areg-reconfig status, ok-to-stop: what may be lost.
- */
+/* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
 #include "reconfig/cli/health.h"
 
 #include "cli/table.h"
@@ -14,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What is known at one moment. */
+/* A snapshot of all shards and hosts. */
 struct cluster_view {
     struct shards shards;
     struct host_asked *hosts;
@@ -56,7 +54,7 @@ static enum health worst_health(const struct cluster_view *view)
     return worst;
 }
 
-/* As a member of what? The state that is worst tells most. */
+/* A host has a state in each configuration of which it is a member. Return the worst one. */
 static enum member_state host_state(const struct cluster_view *view, const struct host_asked *host)
 {
     enum member_state worst = host->is_up ? MEMBER_UP : MEMBER_DOWN;
@@ -212,7 +210,7 @@ static void print_host_json(const struct cluster_view *view, const struct host_a
     static const char *const names[] = {"up", "down", "stranger", "silent"};
     printf("{\"id\":\"%s\",\"address\":\"%s\",\"state\":\"%s\",\"round_trip_us\":%" PRIu32 ",\"status\":",
            host->id.text, host->address, names[host_state(view, host)], host->round_trip_us);
-    /* A host's status goes into our document as it came, so at least its ends must be those of an object. */
+    /* A host's status is copied unparsed into our document, so check that it looks like a JSON object. */
     const size_t bytes = host->text ? strlen(host->text) : 0;
     const bool is_object =
         bytes >= 2 && host->text[0] == '{' && host->text[bytes - 1] == '}' && json_is_utf8(host->text, bytes);

@@ -8,29 +8,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A host that is connected, and has not answered, is asked again after this. */
+/* The retry interval for a connected host that has not answered. */
 #define ASK_AGAIN_NS UINT64_C(500000000)
-/* Once a host has answered, the others have so long: one that is down would otherwise cost the whole timeout, every
- * time. */
+/* How long to wait for the other hosts after the first answer. Without this limit, one host that is down would make
+ * every command take the whole timeout. */
 #define SILENCE_NS UINT64_C(1000000000)
-/* And those that are connected so long: a machine that has very much to do is not down. */
+/* The longer limit for hosts that are connected: an overloaded machine is not down. */
 #define BUSY_NS UINT64_C(4000000000)
-/*
- * On such a machine it takes several threads of both programs, one after the other, before a connection can be used:
- * more than a second was seen. So a host that is awaited and not connected after this is asked whether it is there at
- * all, and given up early only if it is not.
- */
+/* On an overloaded machine, setting up a connection can take more than a second. So if an awaited host is not connected
+ * after this time, its address is probed, and the wait ends early only if nothing listens there. */
 #define KNOCK_NS UINT64_C(500000000)
-/* A host that has only just started takes part in nothing until others have said that they know of no other one with
- * its id. It is given so long, unless it already knows that it has lost its disk. */
+/* A host that has just started serves nothing until its peers confirm that they know no other host with its id. Allow
+ * this much time for that, unless the host already reports that it has lost its disk. */
 #define STARTED_NS UINT64_C(3000000000)
-/* How often the answer is looked at. */
+/* How often the result of probing an address is polled. */
 #define LOOK_NS UINT64_C(100000000)
 
-/* What is known of one host's connection. */
+/* The state of the connection to one host. */
 struct host_line {
     uint64_t asked_ns; /* 0: not yet */
-    uint64_t heard_ns; /* when it first told its name; 0: not yet */
+    uint64_t heard_ns; /* when the host first answered HELLO; 0: not yet */
     struct knock *knock;
 };
 
@@ -43,13 +40,13 @@ struct asking {
     uint64_t begun_ns;
     uint64_t until_ns;
     uint64_t first_ns;       /* when the first host had answered; 0: none has */
-    struct host_line *lines; /* to each host */
+    struct host_line *lines; /* one for each host */
 };
 
 enum {
     OP_HELLO = 1,
     OP_REQUEST = 2,
-    OP_PROBE = 3, /* the first one */
+    OP_PROBE = 3, /* probe i uses OP_PROBE + i */
 };
 
 static void send_packet(struct asking *asking, unsigned index)
@@ -61,7 +58,7 @@ static void send_packet(struct asking *asking, unsigned index)
     dealers_send(asking->dealers, index, &packet);
 }
 
-/* One that does not fit for lack of memory is not sent this time. */
+/* Add a request to the packet. Without memory it is dropped, and sent with the next retry. */
 static void post(struct asking *asking, unsigned index, const struct request *request)
 {
     if (packet_add_request(asking->writer, request) != AREG_EBUSY)
@@ -71,7 +68,7 @@ static void post(struct asking *asking, unsigned index, const struct request *re
         return;
 }
 
-/* All that has not been answered yet. */
+/* Send the requests that the host has not answered yet. */
 static void ask(struct asking *asking, unsigned index)
 {
     struct host_asked *host = &asking->hosts[index];
@@ -115,10 +112,10 @@ static void hear_probe(struct asking *asking, unsigned index, struct host_probe 
     const uint64_t heard_ns = asking->lines[index].heard_ns;
     const bool is_new = heard_ns == 0 || handle_now_ns() < heard_ns + STARTED_NS;
     probe->status = status;
-    probe->has_answered = status != REPLY_UNKNOWN_CONFIG || !is_new || has_lost_data; /* if not, it is asked again */
+    probe->has_answered = status != REPLY_UNKNOWN_CONFIG || !is_new || has_lost_data; /* otherwise retried */
 }
 
-/* BUSY is no answer: it is asked again. */
+/* A BUSY reply is ignored, so the request is retried. */
 static void hear_reply(struct asking *asking, unsigned index, const struct reply *reply)
 {
     struct host_asked *host = &asking->hosts[index];
@@ -154,7 +151,7 @@ static void hear(struct asking *asking, unsigned index, const struct packet *pac
         asking->first_ns = handle_now_ns();
 }
 
-/* How long a host that has not answered is given, from the first answer of another one on. */
+/* How long to wait for this host, counted from the first answer of any host. */
 static uint64_t patience_ns(const struct asking *asking, unsigned index)
 {
     const bool is_there = dealers_is_up(asking->dealers, index) || !knock_is_refused(asking->lines[index].knock);
@@ -163,7 +160,7 @@ static uint64_t patience_ns(const struct asking *asking, unsigned index)
     return asking->lines[index].asked_ns != 0 ? BUSY_NS : SILENCE_NS;
 }
 
-/* When those that have not answered are given up. */
+/* When to stop waiting for the remaining hosts. */
 static uint64_t end_ns(const struct asking *asking)
 {
     uint64_t longest_ns = 0;
@@ -176,7 +173,7 @@ static uint64_t end_ns(const struct asking *asking)
     return asking->first_ns + (longest_ns < left_ns ? longest_ns : left_ns);
 }
 
-/* What is due for a host that has not answered; returns when there will be more. */
+/* Retry or probe a host that has not answered, if that is due. Returns when to call this again. */
 static uint64_t press(struct asking *asking, unsigned index, uint64_t now_ns)
 {
     struct host_line *line = &asking->lines[index];
@@ -194,7 +191,7 @@ static uint64_t press(struct asking *asking, unsigned index, uint64_t now_ns)
     return now_ns + LOOK_NS;
 }
 
-/* Events, and questions that are due; returns when the next one will be. */
+/* Handle new connections, replies and retries. Returns the next time to wake up. */
 static uint64_t take_turn(struct asking *asking)
 {
     unsigned index;
@@ -254,7 +251,7 @@ void hosts_fini(struct host_asked *hosts, unsigned host_count)
 
 bool host_probe_add(struct host_asked *host, const struct config *config)
 {
-    /* Room doubles whenever the count is a power of two. */
+    /* The array doubles whenever the count is a power of two. */
     const bool is_filled = (host->probe_count & (host->probe_count - 1)) == 0;
     if (is_filled) {
         const size_t room = host->probe_count ? 2 * (size_t)host->probe_count : 1;
@@ -275,7 +272,7 @@ const struct host_asked *hosts_find(const struct host_asked *hosts, unsigned hos
     return NULL;
 }
 
-/* ---------------------------------------------------------------- what a host says of itself */
+/* ---------------------------------------------------------------- reading a host's replies */
 
 bool host_number(const struct host_asked *host, const char *path, uint64_t *number)
 {

@@ -1,6 +1,6 @@
 /*
- * Asking hosts directly, over connections of their own: who is there, how it is, how far its worker is. The engine is
- * not told: nothing here counts as a vote of anything.
+ * Queries hosts for their identity, status and transfer progress, over separate connections. The replies bypass the
+ * client engine and never count towards a quorum.
  */
 #ifndef RECONFIG_CLI_HOSTS_H
 #define RECONFIG_CLI_HOSTS_H
@@ -9,7 +9,7 @@
 #include "core/message.h"
 #include "server/figures.h"
 
-/** Whether a host takes part in one configuration. */
+/** A query whether a host serves one configuration. */
 struct host_probe {
     uint32_t shard;
     struct config_id config;
@@ -17,49 +17,55 @@ struct host_probe {
     enum reply_status status;
 };
 
-/** One host and what it is asked, besides its name: STATUS, or TRANSFER with all of its fields; `op` is filled in. */
+/**
+ * A query to one host, and its replies. The host gets a HELLO and `request`, a STATUS or TRANSFER that the caller fills
+ * in except for `op`.
+ */
 struct host_asked {
-    struct host_id id;         /* for the caller */
-    unsigned membership_count; /* for the caller: configurations that it is a member of, now or soon */
+    struct host_id id;         /* used by the caller only */
+    unsigned membership_count; /* used by the caller only: current and pending configurations with this host */
     char address[ADDRESS_BYTES_MAX + 1];
     struct request request;
-    bool is_awaited; /* much depends on it: a late answer is waited for */
+    bool is_awaited; /* wait for the answer even if it is late */
     unsigned probe_count;
     struct host_probe *probes; /* heap, added by host_probe_add(); or NULL */
 
-    bool is_up; /* it has told its name */
+    bool is_up; /* the host answered HELLO */
     struct hello_reply hello;
     uint32_t round_trip_us;
-    bool has_answered; /* the request, too */
+    bool has_answered; /* the host answered `request` */
     enum reply_status status;
     struct transfer_progress transfer; /* TRANSFER, REPLY_OK */
     char *text;                        /* STATUS: a JSON object, to be freed with hosts_fini(); or NULL */
 };
 
 /**
- * Ask all of them, at the same time and again and again, until all have answered or `until_ns` of CLOCK_MONOTONIC. Once
- * one has, those at whose addresses nobody listens are given one more second, and so are others that are not
- * `is_awaited`, or four if they are connected. AREG_EBUSY (more hosts than there can be), AREG_ENOMEM, AREG_EIO.
+ * Query all hosts in parallel, with retries, until all have answered or CLOCK_MONOTONIC reaches `until_ns`.
+ *
+ * After the first answer, the other hosts get one more second, or four if they are connected. A host with `is_awaited`
+ * gets until `until_ns`, unless its address refuses connections.
+ *
+ * Returns AREG_EBUSY (too many hosts), AREG_ENOMEM, AREG_EIO.
  */
 enum areg_error hosts_ask(struct host_asked *hosts, unsigned host_count, uint64_t until_ns) MUST_USE;
 void hosts_fini(struct host_asked *hosts, unsigned host_count);
-/** Ask it about a configuration, too. False: no memory. */
+/** Also ask the host whether it serves `config`. False: out of memory. */
 bool host_probe_add(struct host_asked *host, const struct config *config) MUST_USE;
 
 /** The host with this id, or NULL. */
 const struct host_asked *hosts_find(const struct host_asked *hosts, unsigned host_count, const struct host_id *id);
-/** A number of its status, by the path of the figure (server/figures.h); false if it is not there. */
+/** Look up a number in the host's status by its path (server/figures.h); false if it is missing. */
 bool host_number(const struct host_asked *host, const char *path, uint64_t *number);
-/** Whether a figure is this text, or "true" or "false". */
+/** Whether the figure at `path` equals `text`. Booleans compare as "true" and "false". */
 bool host_says(const struct host_asked *host, const char *path, const char *text);
 
 enum member_state {
     MEMBER_UP,
     MEMBER_DOWN,
     MEMBER_STRANGER, /* another id answers at its address */
-    MEMBER_SILENT,   /* it is there, but takes no part: it has lost its disk, or has only just started */
+    MEMBER_SILENT,   /* running, but not serving: it has lost its disk, or has only just started */
 };
-/** What a host is as a member of a configuration, by what it was asked; NULL: it was not asked. */
+/** The state of a member, according to the replies in `host`; NULL means that it was not queried. */
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host);
 
 #endif

@@ -12,9 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* ---------------------------------------------------------------- where */
+/* ---------------------------------------------------------------- paths */
 
-/* False: there is no such place. */
+/* False if no cache directory is known, or the path is too long. */
 static bool kept_path(const struct admin *admin, const char *name, char path[PATH_MAX])
 {
     const char *cache = getenv("XDG_CACHE_HOME");
@@ -29,13 +29,13 @@ static bool kept_path(const struct admin *admin, const char *name, char path[PAT
     return bytes < PATH_MAX;
 }
 
-/* The folders above `path`, as far as they are not there. */
+/* Create the missing parent directories of `path`. */
 static void make_folders(const char *path)
 {
     char folder[PATH_MAX];
     for (const char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
         snprintf(folder, sizeof folder, "%.*s", (int)(slash - path), path);
-        (void)mkdir(folder, 0700); /* if it fails, so does the opening of the file, which is told */
+        (void)mkdir(folder, 0700); /* a failure is reported when the file is opened */
     }
 }
 
@@ -113,7 +113,7 @@ static bool parse_base(char *text, struct kept_base *base)
     return parse_hex(id_text, base->id.bytes, sizeof base->id.bytes);
 }
 
-/* One line, without its end. */
+/* `line` has no newline. */
 static bool parse_line(char *line, struct kept_plan *plan)
 {
     char *space = strchr(line, ' ');
@@ -201,7 +201,7 @@ enum areg_error kept_plan_write(const struct admin *admin, const char *id, const
     return error;
 }
 
-/* All of a file as text; one that is too long is none of ours. */
+/* Read a whole file as a string. A file above KEPT_PLAN_BYTES_MAX cannot be a plan. */
 static enum areg_error read_file(const char *path, char **text, char why[KEPT_WHY_BYTES])
 {
     *text = NULL;
@@ -275,7 +275,7 @@ void kept_configs_each(const struct admin *admin, kept_config_fn *each, void *ar
     fclose(file);
 }
 
-/* Which configurations of `shards` are kept already. */
+/* Which configurations of `shards` are in the cache already. */
 struct seen {
     const struct shards *shards;
     bool current[SHARD_COUNT_MAX];
@@ -295,7 +295,7 @@ static bool see_config(const struct config *config, void *arg)
     return true;
 }
 
-/* One line, with one write: two programs may do so at once. */
+/* Append the line with a single write(), because two programs may append at the same time. */
 static void append_config(int fd, struct config config)
 {
     uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
@@ -305,7 +305,7 @@ static void append_config(int fd, struct config config)
         snprintf(line + 2 * i, 3, "%02x", encoded[i]);
     line[2 * bytes] = '\n';
     const ssize_t written = write(fd, line, 2 * bytes + 1);
-    (void)written; /* a line that was cut off is passed over later */
+    (void)written; /* readers skip a truncated line */
 }
 
 void kept_configs_add(const struct admin *admin, const struct shards *shards)

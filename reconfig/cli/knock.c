@@ -12,11 +12,11 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-/* Nobody looks at the answer any more after this. */
+/* No caller waits longer than this for the result. */
 enum { CONNECT_SECONDS_MAX = 60 };
 
 struct knock {
-    atomic_int holder_count; /* the thread, and who has begun it */
+    atomic_int holder_count; /* references: the thread and the caller */
     atomic_bool is_refused;
     char host[ADDRESS_BYTES_MAX + 1];
     char port[ADDRESS_BYTES_MAX + 1];
@@ -28,7 +28,7 @@ static void let_go(struct knock *knock)
         free(knock);
 }
 
-/* Whether it is certain that nobody is at this address. */
+/* True only if it is certain that nothing listens at this address. */
 static bool is_refused_at(const struct addrinfo *address)
 {
     const struct timeval patience = {.tv_sec = CONNECT_SECONDS_MAX};

@@ -1,8 +1,8 @@
 /*
- * Whether anybody listens at an address. A connection that does not come about may be that of a host that has very much
- * to do, or of one that is down: only a refusal tells, and ZeroMQ keeps it to itself.
+ * Probes whether anything listens at an address. A host that is not connected yet may be overloaded or down. Only a
+ * refused connection distinguishes the two, and the normal transport does not report that.
  *
- * Each is asked by a thread of its own, since looking a name up may take longer than anybody wants to wait.
+ * Each probe has its own thread, because a name lookup can block for a long time.
  */
 #ifndef RECONFIG_CLI_KNOCK_H
 #define RECONFIG_CLI_KNOCK_H
@@ -11,12 +11,14 @@
 
 struct knock;
 
-/** Begin to connect to "tcp://HOST:PORT", and to nothing more. NULL: no memory; then nothing is known. */
+/** Start connecting to "tcp://HOST:PORT"; no data is sent. NULL: out of memory. */
 struct knock *knock_begin(const char *address);
-/** Nobody can be there: the connection was refused, or the machine or its name does not exist. False: somebody listens,
- * or it is not known yet. NULL is allowed. */
+/**
+ * True if the connection was refused, the machine is unreachable or its name does not exist. False if something
+ * listens, or there is no result yet. NULL is allowed.
+ */
 bool knock_is_refused(const struct knock *knock);
-/** Wait no more; what is left of it goes by itself. NULL is allowed. */
+/** Release the probe without waiting; its thread cleans up when it ends. NULL is allowed. */
 void knock_end(struct knock *knock);
 
 #endif

@@ -1,6 +1,4 @@
-/*
- * areg-reconfig: the admin's program. What it changes, the client engine changes; it holds no protocol.
- */
+/* areg-reconfig: the admin's program. It contains no protocol code; the client engine carries out all changes. */
 #include "reconfig/cli/program.h"
 
 static const struct command *const commands[] = {

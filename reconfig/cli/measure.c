@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <time.h>
 
-/* Hosts are asked so often meanwhile: each time tells one round trip of each. */
+/* The interval between queries. Each query gives one round-trip sample for each host. */
 #define TURN_NS UINT64_C(500000000)
 enum { ROUND_TRIP_COUNT_MAX = 4096 };
-/* What hosts cannot mean. */
+/* Reported figures above these limits are implausible. */
 enum { COMMIT_US_MAX = 60 * 1000 * 1000 };
 #define REGISTER_COUNT_MAX 1e15
 
@@ -44,7 +44,7 @@ void measure_rates(const struct host_counts *before, const struct host_counts *a
     }
     if (told_count == 0 || seconds <= 0)
         return;
-    /* A read asks a quorum, and one replica if those have no values; a write puts to all. */
+    /* A read asks a quorum, plus one replica if the code has directories. A write sends to all members. */
     const struct voters asked = code_least_quorum(code, QUORUM_READ, voters_all(code.n));
     const double asked_count = voters_count(asked) + (voters_count(code_holders(code)) < code.n);
     const double all = (double)host_count / told_count;
@@ -68,7 +68,7 @@ struct measuring {
     uint64_t after_ns;
     struct measured *measured;
     unsigned round_trip_count;
-    uint32_t round_trips_us[ROUND_TRIP_COUNT_MAX]; /* the first ones */
+    uint32_t round_trips_us[ROUND_TRIP_COUNT_MAX]; /* later samples are dropped */
 };
 
 static bool is_in_pool(const struct shards *shards, const struct host_id *id)

@@ -1,6 +1,4 @@
-/*
- * Configurations as people and programs read them.
- */
+/* Prints configurations as text and as JSON. */
 #ifndef RECONFIG_CLI_PRINT_H
 #define RECONFIG_CLI_PRINT_H
 
@@ -13,7 +11,7 @@
 void print_config(FILE *to, const struct config *config);
 /** "s1 s2 s3": the members at these positions, with a separator between them. */
 void print_members(FILE *to, const struct config *config, struct voters which, const char *separator);
-/** Free text of a descriptor: without what would disturb a terminal. */
+/** Print free text from a descriptor, with '?' for control characters and invalid UTF-8. */
 void print_text(FILE *to, const char *text);
 
 /** `{"index":3,"id":...,"members":[...]...}`. */

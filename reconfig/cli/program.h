@@ -1,7 +1,4 @@
-/*
- * What all commands of areg-reconfig have in common besides the frame of all programs: how they reach the cluster, and
- * the pool that they are about.
- */
+/* The state that the commands of areg-reconfig share: the connection to the cluster, and the selected pool. */
 #ifndef RECONFIG_CLI_PROGRAM_H
 #define RECONFIG_CLI_PROGRAM_H
 
@@ -21,7 +18,7 @@ extern const struct command command_throttle;
 extern const struct command command_undo;
 
 enum {
-    /* The words of the longest change: every host is replaced or removed and added, and a code, and a delta. */
+    /* Enough for the longest change: three words for each host, two for the code and two for delta. */
     ADMIN_WORD_COUNT_MAX = 3 * CHANGE_HOST_COUNT_MAX + 4,
     TIMEOUT_MS_QUICK = 5000,
     TIMEOUT_MS_LONG = 30000,
@@ -37,13 +34,15 @@ struct admin {
     const struct pool *pool; /* NULL: all */
 };
 
-/** Open the handle, learn what the cluster is, and find --pool. False: exit with `*code`. */
+/** Open the handle, fetch the cluster's description, and look up --pool. False: exit with `*code`. */
 bool admin_open(struct admin *admin, enum exit_code *code);
 void admin_close(struct admin *admin);
-/** A moment `timeout` from now. */
+/** The current time plus --timeout. */
 uint64_t admin_deadline_ns(const struct admin *admin);
-/** Until when to wait for hosts' own words about themselves: as long, but never longer than TIMEOUT_MS_QUICK in
- * commands that do much more than to ask. A machine that is switched off must not hold them up. */
+/**
+ * The deadline for status queries. Like admin_deadline_ns(), but at most TIMEOUT_MS_QUICK in long-running commands, so
+ * that a machine that is switched off does not delay them.
+ */
 uint64_t admin_answer_ns(const struct admin *admin);
 
 #endif

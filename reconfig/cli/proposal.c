@@ -48,7 +48,7 @@ static bool begin(const struct admin *admin, const struct shards *shards, struct
     return proposal->plans != NULL;
 }
 
-/* A member that only programs on one machine can connect to, while others are elsewhere; NULL: there is none. */
+/* A member with a loopback address, if other members have network addresses; otherwise NULL. */
 static const struct member *find_local(const struct config *config)
 {
     const struct member *local = NULL;
@@ -61,8 +61,8 @@ static const struct member *find_local(const struct config *config)
     return local_count < config->member_count ? local : NULL;
 }
 
-/* On one machine it works, so it is no reason to refuse the change; where it does not, the hosts find out themselves
- * before anything is proposed. What the cluster had before is not told again. */
+/* Mixing loopback and network addresses works on one machine, so it is only a warning. Where it does not work, the
+ * reachability check fails before anything is proposed. A cluster that already had such a mix gets no warning. */
 static void warn_of_local(const struct admin *admin, const struct plan *plan)
 {
     const struct member *local = find_local(&plan->wanted);
@@ -130,7 +130,7 @@ void proposal_sign(struct proposal *proposal, const char *author, const char *re
 
 /* ---------------------------------------------------------------- undo */
 
-/* `before`, as the successor of `plan->base`. */
+/* Plan a successor of `plan->base` with the members, code and delta of `before`. */
 static void plan_return(struct plan *plan, const struct config *before)
 {
     plan->wanted = *before;
@@ -148,7 +148,7 @@ bool proposal_undo(const struct admin *admin, const struct shards *shards, bool 
     if (!begin(admin, shards, proposal, code))
         return false;
     proposal->is_forced = is_forced;
-    /* All shards of one change have its time. */
+    /* All configurations made by one change have the same timestamp. */
     uint64_t last_ns = 0;
     for (unsigned i = 0; i < shards->count; i++)
         if (shards->at[i].is_selected && shards->at[i].current.time_ns > last_ns)
@@ -196,7 +196,7 @@ static void add_problem(struct problems *problems, enum exit_code code, const ch
     va_end(arguments);
 }
 
-/* What a host is to be in one of the shards; the first word about it is enough. */
+/* Check that a host can be a member of the new configuration. Adds at most one problem, and returns false then. */
 static bool check_member(const struct plan *plan, unsigned position, const struct host_asked *host,
                          struct problems *problems)
 {
@@ -219,7 +219,7 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
     return false;
 }
 
-/* What a host can still take; UINT64_MAX: it has not said. */
+/* A host's free space, within its quota; UINT64_MAX: not reported. */
 static uint64_t room_of(const struct host_asked *host)
 {
     uint64_t room_bytes = UINT64_MAX;
@@ -256,7 +256,7 @@ static void check_room(const struct proposal *proposal, const double *shard_byte
                 units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
 }
 
-/* Ask all members of the configurations that are there whether they take part in them. NULL without memory. */
+/* Give each host a probe for every current configuration of which it is a member. NULL: out of memory. */
 static struct host_asked *probe_hosts(const struct proposal *proposal, struct host_asked *hosts, unsigned host_count)
 {
     for (unsigned i = 0; i < host_count && hosts; i++)
@@ -271,7 +271,8 @@ static struct host_asked *probe_hosts(const struct proposal *proposal, struct ho
     return hosts;
 }
 
-/* All hosts of the configurations, those of the wanted ones first and at their new addresses. */
+/* List the hosts to query: first the members of the new configurations, at their new addresses, then those that
+ * leave. */
 static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *wanted_count, unsigned *host_count)
 {
     *wanted_count = *host_count = 0;
@@ -285,7 +286,7 @@ static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *
                 struct host_asked *host = &hosts[(*host_count)++];
                 host->id = config->members[j].id;
                 host->request.kind = MESSAGE_STATUS;
-                host->is_awaited = pass == 0; /* all members of the wanted one have to answer */
+                host->is_awaited = pass == 0; /* every member of a new configuration must answer */
                 memcpy(host->address, config->members[j].address, sizeof host->address);
             }
         }
@@ -305,7 +306,7 @@ static void check_host(const struct proposal *proposal, const double *shard_byte
     check_room(proposal, shard_bytes, host, problems);
 }
 
-/* Bytes of all values of each plan's shard, and registers of all of them, as far as the hosts tell. */
+/* Estimate the bytes in each planned shard and the total number of registers, from the hosts' status. */
 static void estimate(const struct shards *shards, const struct host_asked *hosts, unsigned host_count,
                      struct proposal *proposal, double *shard_bytes)
 {

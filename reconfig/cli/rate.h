@@ -6,7 +6,7 @@
 
 #include "core/error.h"
 
-/** Bytes per second; "none" and 0 are no limit, 0. AREG_EINVAL for all else. */
+/** Parse a rate into bytes per second; "none" and "0" give 0, which means no limit. AREG_EINVAL if it is malformed. */
 enum areg_error rate_parse(const char *text, uint64_t *bytes_per_s) MUST_USE;
 
 #endif

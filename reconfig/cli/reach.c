@@ -6,17 +6,17 @@
 #include <stdio.h>
 #include <string.h>
 
-/** What hosts have told of each other. */
+/** The inputs and findings of one check. */
 struct reach {
-    const struct config *configs[2]; /* the pending one, and the one before it */
+    const struct config *configs[2]; /* the pending configuration, then the current one */
     const struct host_asked *hosts;
     unsigned host_count;
     uint64_t age_ms_max;
-    struct voters deaf;    /* members of the pending one that do not hear a quorum of either */
-    struct voters unheard; /* and those that are not heard by a quorum of it */
+    struct voters deaf;    /* pending members that do not hear a quorum of both configurations */
+    struct voters unheard; /* pending members that no pending quorum hears */
 };
 
-/* Releases that do not tell are believed. */
+/* A host whose release does not report this figure is assumed to hear all others. */
 static bool hears(const struct reach *reach, const struct member *from, const struct member *to)
 {
     const struct host_asked *host = hosts_find(reach->hosts, reach->host_count, &from->id);
@@ -57,7 +57,7 @@ static void add(char *to, size_t room_bytes, const char *format, ...)
     va_end(arguments);
 }
 
-/* Whom a member of the pending configuration does not reach, as far as it matters. */
+/* Append to `why` the hosts that one pending member cannot reach, if they are a cause of the failure. */
 static void name_missing(const struct reach *reach, unsigned from_index, char *why, size_t why_bytes)
 {
     const struct config *pending = reach->configs[0];
@@ -65,7 +65,7 @@ static void name_missing(const struct reach *reach, unsigned from_index, char *w
     const struct host_asked *host = hosts_find(reach->hosts, reach->host_count, &from->id);
     unsigned count = 0;
     if (!host || !host->text)
-        return; /* It does not answer: others say so. */
+        return; /* This host does not answer; it appears in the lists of the others. */
     for (unsigned i = 0; i < 2; i++)
         for (unsigned j = 0; j < reach->configs[i]->member_count; j++) {
             const struct member *to = &reach->configs[i]->members[j];

@@ -1,6 +1,6 @@
 /*
- * Whether hosts reach each other, as they tell themselves: an admin may reach all of them, and a firewall or a wrong
- * address still keep them apart.
+ * Checks from the hosts' status that they can reach each other. The admin may reach all hosts while a firewall or a
+ * wrong address keeps them apart.
  */
 #ifndef RECONFIG_CLI_REACH_H
 #define RECONFIG_CLI_REACH_H
@@ -8,10 +8,11 @@
 #include "reconfig/cli/shards.h"
 
 /**
- * Whether each of `members` of the shard's pending configuration, and a quorum of this one and of the one before it,
- * have heard from each other within the last `age_ms_max`. Hosts of releases that do not tell are believed.
+ * Check that each of `members` of the pending configuration has, within the last `age_ms_max`, heard from a quorum of
+ * the pending and of the current configuration, and been heard by a quorum of the pending one. Hosts whose release does
+ * not report this pass.
  *
- * @why  Otherwise "s1 cannot reach s5 at tcp://..."; else empty.
+ * @why  On failure "s1 cannot reach s5 at tcp://..."; otherwise empty.
  */
 bool reach_is_proven(const struct shard *shard, struct voters members, const struct host_asked *hosts,
                      unsigned host_count, uint64_t age_ms_max, char *why, size_t why_bytes);

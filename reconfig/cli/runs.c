@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The steps before the decision take a few round trips, and then hosts are asked whom they reach. */
+/* A short polling interval: only a few round trips precede the reachability check. */
 enum { JOINING_MS = 5 };
-/* A host that reaches another one hears from it within this. */
+/* Time enough for a host to hear from every peer that it can reach. */
 #define REACH_NS UINT64_C(2000000000)
 
 bool runs_init(struct runs *runs, struct admin *admin, unsigned count_max, enum exit_code *code)
@@ -46,12 +46,12 @@ static void end_run(struct areg_client *client, struct client_done *done, void *
     (void)client;
     struct run *run = arg;
     run->state = RUN_ENDED;
-    /* Of one that was given up the engine still tells whether it may have taken effect. */
+    /* Even for a canceled run, the engine reports whether the change may have taken effect. */
     const bool is_given_up = run->end != RUN_END_OWN;
     if (!is_given_up || done->error == AREG_OK || done->error == AREG_EMAYBE)
         run->error = done->error;
     if (!is_given_up && done->error == AREG_EUNAVAIL && run->progress.is_held && run->detail[0])
-        run->end = RUN_END_UNANSWERED; /* The detail says who does not reach whom. */
+        run->end = RUN_END_UNANSWERED; /* Keep the detail: it names the hosts that cannot reach each other. */
     else if (!is_given_up || done->error == AREG_OK)
         snprintf(run->detail, sizeof run->detail, "%s", done->detail);
     if (done->moved_count >= run->progress.register_count) {
@@ -91,7 +91,7 @@ static void give_up(struct runs *runs, struct run *run, enum run_end end, const 
     CHECK(areg_cancel(runs->admin->client, run->ticket) == AREG_OK);
 }
 
-/* Why a run is given up, with the names of those that it waits for. */
+/* Why a run is given up, and the hosts that it was waiting for. */
 struct stall {
     enum run_end end;
     size_t used_bytes;
@@ -132,7 +132,7 @@ static bool progress_is_same(const struct reconfigure_progress *a, const struct 
            a->bytes == b->bytes && a->is_own == b->is_own && a->is_held == b->is_held;
 }
 
-/* The run's shard, as if what is being brought about were pending already. */
+/* A copy of the run's shard, with the target configuration as the pending one. */
 static struct shard shard_of(const struct run *run)
 {
     return (struct shard){.shard = run->shard->shard,
@@ -142,7 +142,7 @@ static struct shard shard_of(const struct run *run)
                           .pending = run->progress.target};
 }
 
-/* Ask the hosts of the runs in `held` whom they reach; those that prove that it is enough go on. */
+/* Check reachability for the runs in `held`, and let those that pass propose their change. */
 static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_count, uint64_t until_ns)
 {
     struct shards shards = {.count = held_count, .at = calloc(held_count, sizeof *shards.at)};
@@ -151,7 +151,7 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
     enum exit_code code;
     for (unsigned i = 0; i < held_count && shards.at; i++) {
         shards.at[i] = shard_of(held[i]);
-        shards.at[i].has_current = false; /* Those that leave were not told whom to reach. */
+        shards.at[i].has_current = false; /* Leaving hosts do not know the new members yet. */
     }
     if (!shards.at || !shards_ask_hosts(runs->admin, &shards, until_ns, &hosts, &host_count, &code)) {
         free(shards.at);
@@ -162,7 +162,7 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
         struct run *run = held[i];
         const struct ticket *ticket = ticket_find(runs->admin->client, run->ticket);
         const uint64_t age_ms = (now_ns - run->changed_ns) / 1000000;
-        /* Who was asked too late to answer has not said anything new. */
+        /* A query that hit the deadline is incomplete: keep the previous explanation. */
         if (now_ns >= until_ns && run->detail[0])
             continue;
         if (reach_is_proven(&shards.at[i], voters_all(MEMBER_COUNT_MAX), hosts, host_count, age_ms, run->detail,
@@ -175,11 +175,9 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
     free(shards.at);
 }
 
-/*
- * Before a change is proposed, its hosts prove that they reach each other: otherwise it would be decided, and could not
- * come to an end. They find out when they are asked, so they are asked again and again, until the engine gives up.
- * Returns whether there are runs that have not come so far, or wait for that.
- */
+/* A change is proposed only after its hosts have shown that they reach each other; otherwise it could be decided and
+ * never finish. A status query makes a host contact its peers, so the query is repeated until the engine times out.
+ * Returns whether any run has yet to pass this check. */
 static bool await_proof(struct runs *runs)
 {
     bool is_joining = false;
@@ -202,7 +200,7 @@ static bool await_proof(struct runs *runs)
     return is_joining;
 }
 
-/* Whether too few are up, of the members now or soon; who is not is listed then. */
+/* Whether the current or the pending configuration lacks a quorum. `stall` lists the hosts that are down. */
 static bool lacks_quorum(const struct runs *runs, struct shard *shard, struct stall *stall)
 {
     const struct shards alone = {.count = 1, .at = shard};
@@ -221,8 +219,8 @@ static bool lacks_quorum(const struct runs *runs, struct shard *shard, struct st
     return lacks;
 }
 
-/* Whether the workers rest, or wait for registers that cannot be moved: they say so themselves. Those that have
- * something to do are in `busy`. */
+/* Whether the workers report that they are paused, or stuck on registers that cannot be moved. `busy` is set to the
+ * workers that have work left. */
 static bool are_held_up(const struct runs *runs, const struct shard *shard, struct voters *busy, struct stall *stall)
 {
     struct workers *workers = calloc(1, sizeof *workers);
@@ -241,13 +239,13 @@ static bool are_held_up(const struct runs *runs, const struct shard *shard, stru
     return stall->end != RUN_END_OWN;
 }
 
-/* Whether some of these members do not reach a quorum: they are asked until they do, or for a moment. */
+/* Whether any of `members` fails to reach a quorum within REACH_NS. */
 static bool are_cut_off(const struct runs *runs, struct shard *shard, struct voters members, struct stall *stall)
 {
     const struct shards alone = {.count = 1, .at = shard};
     const uint64_t begun_ns = handle_now_ns();
     bool is_proven = false;
-    shard->has_current = false; /* Those that leave were not told whom to reach. */
+    shard->has_current = false; /* Leaving hosts were not asked to contact the new members. */
     while (!is_proven && handle_now_ns() < begun_ns + REACH_NS) {
         struct host_asked *hosts;
         unsigned host_count;
@@ -264,9 +262,8 @@ static bool are_cut_off(const struct runs *runs, struct shard *shard, struct vot
     return !is_proven;
 }
 
-/* A worker tells of a page of registers when all of them are moved, which may take long at a low pace. What it will
- * never do by itself is to go on when it was paused, or without a quorum that it reaches, or past a register that can
- * not be moved. */
+/* Workers report progress only after a whole page of registers, which can take long at a low rate. So a transfer counts
+ * as stalled only if it is paused, lacks a reachable quorum, or is stuck on a register. */
 static bool is_stalled(const struct runs *runs, const struct run *run, struct stall *stall)
 {
     struct shard *shard = calloc(1, sizeof *shard);
@@ -280,8 +277,7 @@ static bool is_stalled(const struct runs *runs, const struct run *run, struct st
     return is_stalled;
 }
 
-/* The engine ends a step that nobody answers by itself, and names those that it waited for; here end steps that are
- * answered, and still do not get anywhere. */
+/* Give up a run whose steps are answered but make no progress. The engine itself times out steps that get no answer. */
 static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
 {
     const uint64_t patience_ns = runs->admin->call->flags.timeout_ms * UINT64_C(1000000);
@@ -293,7 +289,7 @@ static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
         return;
     if (run->progress.step != RECONFIGURE_TRANSFERRING)
         list_missing(run, &stall);
-    if (run->state == RUN_UNDER_WAY) /* still */
+    if (run->state == RUN_UNDER_WAY) /* it may have ended during the queries */
         give_up(runs, run, stall.end, stall.text);
 }
 

@@ -1,6 +1,4 @@
-/*
- * Runs the reconfigurations of many shards, some at a time, and watches them.
- */
+/* Runs and monitors the reconfigurations of many shards, a few at a time. */
 #ifndef RECONFIG_CLI_RUNS_H
 #define RECONFIG_CLI_RUNS_H
 
@@ -14,14 +12,14 @@ enum run_state {
 
 /** Why a run was given up. */
 enum run_end {
-    RUN_END_OWN, /* it was not */
+    RUN_END_OWN, /* not given up */
     RUN_END_INTERRUPTED,
-    RUN_END_UNANSWERED, /* hosts that it needs are silent */
-    RUN_END_PAUSED,     /* the transfer rests */
+    RUN_END_UNANSWERED, /* required hosts do not answer */
+    RUN_END_PAUSED,     /* the transfer is paused */
     RUN_END_STUCK,      /* the transfer waits for registers that cannot be moved */
 };
 
-/** One shard's. */
+/** The reconfiguration of one shard. */
 struct run {
     struct shard *shard;
     const struct plan *plan;
@@ -30,36 +28,38 @@ struct run {
     enum run_end end;
     enum areg_error error; /* AREG_ECANCELED: interrupted */
     char detail[512];
-    struct reconfigure_progress progress; /* the last one that was seen */
-    uint64_t changed_ns;                  /* when it was another one */
-    bool is_decided;                      /* that has been told */
-    bool is_told;                         /* its end has been told */
+    struct reconfigure_progress progress; /* as last polled */
+    uint64_t changed_ns;                  /* when `progress` last changed */
+    bool is_decided;                      /* the decision has been printed */
+    bool is_told;                         /* the end has been printed */
 };
 
 struct runs {
     struct admin *admin;
     unsigned count;
     struct run *at;
-    struct config *before; /* of each: the last finalized configuration before */
-    uint64_t bytes_per_s;  /* pace of each worker; 0: no limit */
-    /* Called again and again while they run; false: give them up. */
+    struct config *before; /* for each run, the finalized configuration at its start */
+    uint64_t bytes_per_s;  /* rate limit of each worker; 0: none */
+    /* Called periodically; returning false interrupts all runs. */
     bool (*watch)(struct runs *runs, void *arg);
     void *arg;
     bool was_interrupted;
 };
 
-/** Room for `count_max` of them. False, and said so: no memory. */
+/** Allocate room for `count_max` runs. Without memory, prints the error and returns false. */
 bool runs_init(struct runs *runs, struct admin *admin, unsigned count_max, enum exit_code *code) MUST_USE;
 void runs_fini(struct runs *runs);
-/** `plan` NULL: finish what is pending. Both are borrowed until runs_fini(). */
+/** Add a run; without a `plan`, it completes the pending change. `shard` and `plan` are borrowed until runs_fini(). */
 void runs_add(struct runs *runs, struct shard *shard, const struct plan *plan);
 
-/** Run all of them to their ends, RUNS_AT_ONCE at a time. One in which nothing has changed for the timeout is given up
- * with AREG_EUNAVAIL. Shards are updated with what has become of them. */
+/**
+ * Carry out all runs, RUNS_AT_ONCE at a time, and update their shards. A run without progress within the timeout ends
+ * with AREG_EUNAVAIL.
+ */
 void runs_run(struct runs *runs);
 
 enum {
-    /* Each moves the registers of a shard; their workers are mostly the same hosts. */
+    /* Kept small, because the transfers of different shards mostly use the same hosts. */
     RUNS_AT_ONCE = 8,
     WATCH_MS = 100,
 };

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---------------------------------------------------------------- looking */
+/* ---------------------------------------------------------------- reading configurations */
 
-/* A descriptor that cannot be read is one that the engine would not have delivered. */
+/* The engine delivers only descriptors that can be decoded. */
 void shard_take(struct shard *shard, struct client_done *done)
 {
     shard->error = done->error;
@@ -85,7 +85,7 @@ void shards_fini(struct shards *shards)
 
 /* ---------------------------------------------------------------- hosts */
 
-/* The host in the list, or one more at its end; NULL without memory. */
+/* Find the member in the list, or append it. NULL: out of memory. */
 static struct host_asked *provide_host(struct host_asked **hosts, unsigned *host_count, unsigned *room,
                                        const struct member *member)
 {

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* Whether what is pending in a run's shard is what the run wanted. */
+/* Whether the shard's pending configuration is the one that this run proposed or was completing. */
 static bool is_ours(const struct run *run)
 {
     const struct config *pending = &run->shard->pending;
@@ -10,13 +10,13 @@ static bool is_ours(const struct run *run)
                                                       strcmp(pending->author, run->plan->wanted.author) == 0));
 }
 
-/* Whether acceptors may have been asked for it: whatever cut it off then, it may be decided. */
+/* Whether the proposal may have reached acceptors. If so it may be decided, however the run ended. */
 static bool may_be_proposed(const struct run *run)
 {
     return run->plan && run->progress.is_own && run->progress.step >= RECONFIGURE_PROPOSING;
 }
 
-/* The sentences of errors are about registers. */
+/* Some texts of areg_strerror() are about registers, so they are replaced here. */
 static const char *reason_of(const struct run *run)
 {
     if (run->error == AREG_EMAYBE)
@@ -57,7 +57,7 @@ struct run_verdict verdict_of(const struct run *run)
         verdict.consequence = what_is_pending(run);
         verdict.code = EXIT_CODE_UNKNOWN_OUTCOME;
     } else if (run->error == AREG_EMAYBE || may_be_proposed(run)) {
-        /* What only the acceptors know is not in the history before somebody has finished it. */
+        /* A proposal known only to the acceptors appears in the history only after a resume. */
         verdict.outcome = "unknown";
         verdict.consequence =
             "the change may have taken effect: run \"areg-reconfig resume\", then look at areg-reconfig "
@@ -66,7 +66,7 @@ struct run_verdict verdict_of(const struct run *run)
     } else {
         verdict.outcome = run->state == RUN_WAITING ? "not_begun" : "failed";
         verdict.consequence = "nothing was changed";
-        /* What is invalid was refused by a host. */
+        /* AREG_EINVAL here means that a host refused the change. */
         verdict.code = run->error == AREG_EINVAL ? EXIT_CODE_REFUSED : exit_code_of(run->error);
     }
     return verdict;

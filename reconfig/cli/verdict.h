@@ -1,6 +1,4 @@
-/*
- * What is certain about a run that has ended, or was cut off: for scripts, and in words.
- */
+/* Classifies the outcome of a finished or interrupted run, as a JSON value, an exit code and a message. */
 #ifndef RECONFIG_CLI_VERDICT_H
 #define RECONFIG_CLI_VERDICT_H
 
@@ -9,7 +7,7 @@
 struct run_verdict {
     const char *outcome;     /* "finalized", "pending", "unknown", "failed", "not_begun" */
     const char *reason;      /* what went wrong, besides the run's detail; may be empty */
-    const char *consequence; /* what is to be thought and done now; empty: finalized */
+    const char *consequence; /* the state of the change, and what to do next; empty if finalized */
     enum exit_code code;
 };
 

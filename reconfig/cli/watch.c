@@ -20,15 +20,15 @@ struct watch {
     struct admin *admin;
     double register_count;
     int signal_fd;
-    bool has_bar;      /* a bar is kept up to date, instead of lines */
-    bool is_bar_shown; /* and is on the screen now */
+    bool has_bar;      /* show a progress bar instead of lines */
+    bool is_bar_shown; /* the bar is on the screen now */
     uint64_t begun_ns;
-    uint64_t told_ns; /* the last line, or bar */
+    uint64_t told_ns; /* when progress was last printed */
 };
 
 /* ---------------------------------------------------------------- signals */
 
-/* Make Ctrl-C and the like readable. Signals that were ignored when the program started stay ignored. -1: failure. */
+/* Open a signalfd for Ctrl-C and similar signals; -1 on failure. Signals ignored at startup stay ignored. */
 static int open_signals(void)
 {
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
@@ -53,7 +53,7 @@ static bool heard_signal(const struct watch *watch)
     return watch->signal_fd >= 0 && read(watch->signal_fd, &signal, sizeof signal) == (ssize_t)sizeof signal;
 }
 
-/* The next one ends the program at once. */
+/* Unblock the signals, so that the next one ends the program at once. */
 static void close_signals(struct watch *watch)
 {
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
@@ -67,14 +67,14 @@ static void close_signals(struct watch *watch)
     watch->signal_fd = -1;
 }
 
-/* ---------------------------------------------------------------- how far it is */
+/* ---------------------------------------------------------------- progress */
 
 struct sum {
     unsigned ended_count;
     uint64_t register_count;
     uint64_t bytes;
     uint64_t stuck_count;
-    const struct run *slowest; /* that has not ended; in the earliest step */
+    const struct run *slowest; /* the active run that is at the earliest step */
 };
 
 static struct sum sum_up(const struct runs *runs)
@@ -142,7 +142,7 @@ static void tell_progress(struct watch *watch, const struct runs *runs)
     if (watch->admin->call->flags.quiet || !sum.slowest || (!watch->has_bar && now_ns < watch->told_ns + LINE_NS))
         return;
     watch->told_ns = now_ns;
-    /* Of a small shard nothing is seen but its end. */
+    /* Small shards finish before they report any progress, so finished shards count, too. */
     const double moved = watch->register_count >= 1 ? (double)sum.register_count / watch->register_count : 0;
     const double ended = (double)sum.ended_count / runs->count;
     const double most = moved > ended ? moved : ended;
@@ -166,7 +166,7 @@ static void tell_progress(struct watch *watch, const struct runs *runs)
     watch->is_bar_shown = true;
 }
 
-/* ---------------------------------------------------------------- what has happened */
+/* ---------------------------------------------------------------- events */
 
 void watch_tell_event(const struct shard *shard, const char *event, const struct config *config)
 {
@@ -215,7 +215,7 @@ static bool watch_turn(struct runs *runs, void *arg)
     return !heard_signal(watch);
 }
 
-/* ---------------------------------------------------------------- how it has ended */
+/* ---------------------------------------------------------------- results */
 
 static void say_failure(const struct admin *admin, const struct run *run)
 {
@@ -225,7 +225,7 @@ static void say_failure(const struct admin *admin, const struct run *run)
               verdict.reason, has_both ? ": " : "", run->detail, verdict.consequence);
 }
 
-/* Unknown outcomes are the worst; of others, the first. */
+/* An unknown outcome takes precedence; otherwise the first error does. */
 static enum exit_code worst_code(enum exit_code a, enum exit_code b)
 {
     if (a == EXIT_CODE_UNKNOWN_OUTCOME || b == EXIT_CODE_UNKNOWN_OUTCOME)
@@ -233,7 +233,7 @@ static enum exit_code worst_code(enum exit_code a, enum exit_code b)
     return a ? a : b;
 }
 
-/* Hosts that were members of what is over, and are members of nothing now. */
+/* Print the former members that no longer belong to any shard. */
 static void print_discarded(const struct shards *shards, const struct runs *runs, bool is_json)
 {
     const char *before = is_json ? "" : "can be decommissioned: ";

@@ -1,7 +1,4 @@
-/*
- * Reconfigurations before the eyes of an admin: what is decided and finalized as it happens, how far the transfer is,
- * and what Ctrl-C means.
- */
+/* Shows running reconfigurations to the admin: decisions, transfer progress and results. Also handles Ctrl-C. */
 #ifndef RECONFIG_CLI_WATCH_H
 #define RECONFIG_CLI_WATCH_H
 
@@ -9,11 +6,11 @@
 #include "reconfig/cli/runs.h"
 
 /**
- * Run them all, and tell how they end: on stdout, what is decided and finalized; on stderr, a bar on a terminal or a
- * line a second; with --json one document, whose members besides "results" are those of `proposal` (NULL: none).
- * Returns the worst exit code of them.
+ * Carry out all runs and return the worst exit code. Decisions and finalizations go to stdout. Progress goes to stderr,
+ * as a bar on a terminal and otherwise as one line a second. With --json, stdout gets one document with "results" and
+ * the fields of `proposal`, which may be NULL.
  *
- * @register_count  That there are about to move; 0: not known.
+ * @register_count  The estimated number of registers to move; 0: unknown.
  */
 enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct runs *runs,
                           const struct proposal *proposal, double register_count);

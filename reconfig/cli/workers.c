@@ -55,7 +55,7 @@ enum areg_error workers_set_pace(const struct admin *admin, const struct shard *
     enum areg_error error = workers_ask(admin, shard, workers);
     if (error)
         return error;
-    /* Those that are silent are asked again, too: they may be back, and then their own pace is not known. */
+    /* Include the workers that did not answer: they may be back, although their previous settings are unknown. */
     for (unsigned i = 0; i < workers->count; i++) {
         const struct transfer_progress before = workers->hosts[i].transfer;
         prepare(shard, i, &workers->hosts[i]);

@@ -1,39 +1,39 @@
 /*
- * The workers of a pending configuration: how far they are, and their pace. They are asked directly, since the engine
- * only knows them while a reconfiguration is under way here.
+ * Reads the progress of a pending configuration's workers, and pauses or throttles them. They are queried directly,
+ * because the engine tracks them only while this process runs the reconfiguration.
  */
 #ifndef RECONFIG_CLI_WORKERS_H
 #define RECONFIG_CLI_WORKERS_H
 
 #include "reconfig/cli/shards.h"
 
-/** Of one shard. */
+/** The workers of one shard. */
 struct workers {
     unsigned count; /* members of the pending configuration, in their order */
     struct host_asked hosts[MEMBER_COUNT_MAX];
-    struct transfer_progress sum; /* of all that have told; is_paused: some are */
-    unsigned silent_count;        /* those that have not */
+    struct transfer_progress sum; /* over the workers that answered; is_paused if any is paused */
+    unsigned silent_count;        /* workers that did not answer */
 };
 
 /** Ask all members of the shard's pending configuration. AREG_ENOMEM, AREG_EIO. */
 enum areg_error workers_ask(const struct admin *admin, const struct shard *shard, struct workers *workers) MUST_USE;
 
-/** What is to become of their pace; what is not set stays as each of them has it. */
+/** New transfer settings. A setting whose `sets_` flag is false stays unchanged on each worker. */
 struct pace {
     bool sets_paused;
     bool is_paused;
     bool sets_rate;
     uint64_t bytes_per_s;
 };
-/** Ask them, and then set their pace, durably. AREG_EUNAVAIL if some have not answered: they are in `workers`. */
+/** Change the workers' transfer settings, durably. AREG_EUNAVAIL if some did not answer; `workers` shows which. */
 enum areg_error workers_set_pace(const struct admin *admin, const struct shard *shard, const struct pace *pace,
                                  struct workers *workers) MUST_USE;
 
-/** Those that have told that they have not moved all yet. */
+/** The workers that report unfinished work. */
 struct voters workers_busy(const struct workers *workers);
-/** "s3 (tcp://...), s4 (tcp://...)": those that have not answered. */
+/** List the workers that did not answer: "s3 (tcp://...), s4 (tcp://...)". */
 void workers_list_silent(const struct workers *workers, char *to, size_t room_bytes);
-/** "s3: 2 registers can not be moved: see its log, s4: ..."; empty: none of them tells of any. */
+/** List the stuck workers: "s3: 2 registers can not be moved: see its log, s4: ..."; empty if there are none. */
 void workers_list_stuck(const struct workers *workers, char *to, size_t room_bytes);
 
 #endif

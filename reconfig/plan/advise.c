@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A prediction may be off by so much; who promises less than this more would be wrong half of the time at the edge. */
+/* The expected error of a prediction. Without a margin, a code right at the limit would miss it half of the time. */
 #define P99_MARGIN 0.05
 
-/* The first members stay, and others that are not known yet come. */
+/* The network cost of changing to `code`, assuming that the first members stay and any further ones are new. */
 static double moved_to(const struct config *base, struct code code)
 {
     struct plan plan = {.base = *base, .wanted = *base};
@@ -39,7 +39,7 @@ static void judge(const struct workload *workload, const struct machines *machin
     advice->forecast = forecast_make(workload, machines, code);
 }
 
-/* What the wish is about: the slower of what clients do; of both while they do nothing. */
+/* The p99 that must meet the limit: the higher one of the operations in the workload, or of both if it is idle. */
 static double p99_of(const struct workload *workload, const struct forecast *forecast)
 {
     const double read_ns = workload->reads_per_s > 0 || workload->writes_per_s <= 0 ? forecast->read_p99_ns : 0;
@@ -60,7 +60,7 @@ static int compare(const void *a, const void *b)
     return (int)x->code.dap - (int)y->code.dap;
 }
 
-/* Whether `a` comes nearer than `b` to what is wished for, if neither is fast enough. */
+/* Whether `a` is nearer to the requirements than `b`, when neither is fast enough. */
 static bool is_nearer(const struct workload *workload, const struct forecast *a, const struct forecast *b)
 {
     if (a->utilisation >= 1 || b->utilisation >= 1)

@@ -9,9 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---------------------------------------------------------------- words */
+/* ---------------------------------------------------------------- parsing */
 
-/* Words that are still to be read, and room for what is wrong with them. */
+/* The parser's state: the remaining words, and a buffer for the error message. */
 struct reading {
     const char *const *words;
     unsigned left_count;
@@ -30,7 +30,7 @@ static enum areg_error bad(const struct reading *reading, const char *format, ..
     return AREG_EINVAL;
 }
 
-/* The next word, which some other word asks for; NULL, and said so, if there is none. */
+/* Take the argument of the word `after`. If it is missing, sets the error message and returns NULL. */
 static const char *next_word(struct reading *reading, const char *after, const char *expected)
 {
     if (reading->left_count == 0) {
@@ -145,7 +145,7 @@ static const struct verb verbs[] = {
 };
 enum { VERB_COUNT = sizeof verbs / sizeof verbs[0] };
 
-/* For a word that stands where a verb must. */
+/* Explain that `word` is not a known verb, and suggest a correction. */
 static enum areg_error refuse_verb(const struct reading *reading, const char *word)
 {
     const char *names[VERB_COUNT + 1] = {0};
@@ -182,9 +182,9 @@ enum areg_error change_parse(const char *const *words, unsigned word_count, stru
     return AREG_OK;
 }
 
-/* ---------------------------------------------------------------- is anything to be done? */
+/* ---------------------------------------------------------------- changes without effect */
 
-/* Where `in` will be; NULL if nobody has said. */
+/* The address of the joining host; NULL if it is unknown. */
 static const char *address_of(const struct host_change *host, const struct config *base, const struct cluster *cluster)
 {
     const int member = config_member_index(base, &host->in);
@@ -223,7 +223,7 @@ static void explain_no_member(const struct config *base, const struct host_id *i
              near ? near : members);
 }
 
-/* Whether `base` is as this change wants it, and the sentence that says so. */
+/* Whether `base` already matches this part of the change; `why` is the message for that case. */
 static bool host_change_holds(const struct host_change *host, const struct config *base, char why[CHANGE_WHY_BYTES])
 {
     const int in = config_member_index(base, &host->in);
@@ -253,10 +253,10 @@ static bool change_holds(const struct change *change, const struct config *base,
 
 /* ---------------------------------------------------------------- members */
 
-/* The members that will be, at their positions; more than there can be of them while nothing has been refused yet. */
+/* The new members by position. Until the change is validated, there may be more than MEMBER_COUNT_MAX. */
 struct places {
     unsigned member_count;
-    unsigned place_count; /* those in use lie before it */
+    unsigned place_count; /* all used positions are below this */
     struct place {
         bool is_used;
         bool is_renewed;
@@ -281,7 +281,7 @@ static bool names_host(const struct host_change *host, const struct host_id *id)
            (host->kind != HOST_REMOVE && host_id_equal(&host->in, id));
 }
 
-/* Whether one host's change makes sense for itself, and next to those before it. */
+/* Validate the change of one host, against `base` and against the earlier parts of the change. */
 static enum change_verdict judge_host(const struct change *change, unsigned index, const struct config *base,
                                       const struct cluster *cluster, char why[CHANGE_WHY_BYTES])
 {
@@ -331,7 +331,7 @@ static struct place *free_place(struct places *places)
     return &places->at[i];
 }
 
-/* Who comes takes the place of whom it replaces, or of one who goes. */
+/* A replacement takes the position of the host that it replaces. An added host takes the first free position. */
 static void place_members(const struct change *change, const struct config *base, const struct cluster *cluster,
                           struct places *places)
 {
@@ -359,7 +359,7 @@ static void place_members(const struct change *change, const struct config *base
         }
 }
 
-/* With fewer members than before, those beyond the last position move into the places that were left. */
+/* If the configuration shrinks, move the members beyond its last position into the gaps. */
 static void close_ranks(struct places *places)
 {
     for (unsigned i = places->member_count; i < places->place_count; i++)
@@ -400,7 +400,7 @@ static enum change_verdict refuse_count(struct code code, unsigned member_count,
                   is_short ? " more" : "", code_print(code_like(code, member_count), near));
 }
 
-/* The next larger one like it that tolerates a loss; n = 0: there is none. */
+/* The smallest similar code with more members and the same k that tolerates a failure; n = 0 if there is none. */
 static struct code larger_code(struct code code)
 {
     for (unsigned n = code.n + 1u; n <= MEMBER_COUNT_MAX; n++) {
@@ -411,7 +411,7 @@ static struct code larger_code(struct code code)
     return (struct code){0};
 }
 
-/* A code that tolerates no loss: the next ones that do. */
+/* Refuse a code that tolerates no failure, and suggest the nearest codes that do. */
 static enum change_verdict refuse_intolerant(struct code code, char why[CHANGE_WHY_BYTES])
 {
     char refused[CODE_TEXT_BYTES];
@@ -427,7 +427,7 @@ static enum change_verdict refuse_intolerant(struct code code, char why[CHANGE_W
     return refuse(why, "%s tolerates no failure: %s%s--force", code_print(code, refused), same_hosts, more_hosts);
 }
 
-/* The fewest members that a code can have by n alone. */
+/* The smallest n for which the code is possible with its other parameters unchanged. */
 static unsigned least_members(struct code code)
 {
     for (code.n = 1; !code_is_possible(code);)
@@ -461,7 +461,7 @@ static enum change_verdict choose_code(const struct change *change, const struct
     return refuse_intolerant(*code, why);
 }
 
-/* ---------------------------------------------------------------- all of it */
+/* ---------------------------------------------------------------- applying a change */
 
 enum change_verdict change_apply(const struct change *change, const struct config *base, const struct cluster *cluster,
                                  struct config *wanted, struct voters *renewed, char why[CHANGE_WHY_BYTES])

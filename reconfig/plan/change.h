@@ -1,7 +1,6 @@
 /*
- * What an admin wants to be different about a configuration, in words: "replace s2 s6@tcp://10.0.0.6:7600", "recode
- * rs:9,5". Words become a struct change; a change and the last finalized configuration of a shard become the
- * configuration that is wanted. Whether its hosts are there, and what moving costs, is not known here.
+ * Parses a change such as "replace s2 s6@tcp://10.0.0.6:7600" or "recode rs:9,5", and applies it to a shard's last
+ * finalized configuration to get the new one. It does not check that hosts are up, or estimate the transfer.
  */
 #ifndef RECONFIG_PLAN_CHANGE_H
 #define RECONFIG_PLAN_CHANGE_H
@@ -12,17 +11,17 @@
 enum host_change_kind {
     HOST_ADD,
     HOST_REMOVE,
-    HOST_REPLACE, /* also of a host by itself: it has lost its disk, or has moved to another address */
+    HOST_REPLACE, /* a host may replace itself, after it lost its disk or changed its address */
 };
 
 struct host_change {
     enum host_change_kind kind;
-    struct host_id out;                     /* REMOVE, REPLACE: who goes */
-    struct host_id in;                      /* ADD, REPLACE: who comes */
-    char in_address[ADDRESS_BYTES_MAX + 1]; /* "": where it was, or where the cluster's map says */
+    struct host_id out;                     /* REMOVE, REPLACE: the host that leaves */
+    struct host_id in;                      /* ADD, REPLACE: the host that joins */
+    char in_address[ADDRESS_BYTES_MAX + 1]; /* "": its current address, or the one in the cluster file */
 };
 
-/** All words of one change: they lead to one configuration, whatever their order. */
+/** A parsed change. Its parts together describe one new configuration, in any order. */
 struct change {
     unsigned host_count;
     struct host_change hosts[CHANGE_HOST_COUNT_MAX];
@@ -30,7 +29,7 @@ struct change {
     struct code code;
     bool has_delta;
     uint16_t delta;
-    bool is_forced; /* whoever changes it takes the risk of a code that tolerates no loss */
+    bool is_forced; /* allow a code that tolerates no failure */
 };
 
 enum { CHANGE_WHY_BYTES = 512 };
@@ -47,16 +46,16 @@ enum areg_error change_parse(const char *const *words, unsigned word_count, stru
 
 enum change_verdict {
     CHANGE_POSSIBLE,
-    CHANGE_NOTHING, /* the configuration is as all of its words want it: `why` says so */
-    CHANGE_REFUSED, /* `why` says what is wrong, with the nearest change that is possible */
+    CHANGE_NOTHING, /* the configuration already matches the change; `why` explains */
+    CHANGE_REFUSED, /* `why` names the problem, and suggests the nearest possible change */
 };
 
 /**
- * The configuration that `change` makes of `base`. Members that stay keep their positions, since only at the same
- * position their fragments are still the right ones; hosts that come take the places of those that go. A configuration
- * with fewer members moves as few of them as possible.
+ * Compute the configuration that results from applying `change` to `base`. Remaining members keep their positions,
+ * because a fragment is valid only at its position. New hosts take the positions of leaving ones. If the configuration
+ * shrinks, as few members as possible change position.
  *
- * @cluster  Where hosts are whose addresses were not said; NULL: not known.
+ * @cluster  Supplies the addresses that the change omits; may be NULL.
  * @wanted   Shard, index, parent, code, delta and members without incarnations; author, reason and time are empty.
  * @renewed  Positions in `wanted` of those members of `base` that are replaced by themselves.
  */

@@ -4,13 +4,13 @@
 
 #include <stdlib.h>
 
-/* Reads and writes that are drawn: of the slowest in a hundred there are some hundred. Fewer for long codes, since the
- * work grows with n, and an admin waits for all codes. */
+/* Sample sizes. The maximum leaves about a hundred samples above the p99. Codes with many members get fewer, because
+ * the work grows with n and the admin waits for all codes. */
 enum { DRAW_COUNT_MAX = 12000, DRAW_COUNT_MIN = 3000, DRAW_MESSAGE_COUNT = 60000 };
-/* Writes that tell how long one takes. */
+/* Samples for estimating the mean duration of a write. */
 enum { TURN_DRAW_COUNT = 500 };
 
-/* A client's writes to one register come one after the other. How long one takes is needed for how long it waits. */
+/* A client's writes to one register are serialized. Model that as a queue whose service time is the mean write. */
 static void settle_turn(struct latency_model *model)
 {
     const struct workload *workload = model->workload;

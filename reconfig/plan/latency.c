@@ -3,13 +3,13 @@
 #include "core/check.h"
 #include "core/hedge.h"
 
-/* A hundred others in front of a message are more than queues that are asked for less than they can do ever have. */
+/* Bounds the sampled queue length. Queues that are not overloaded stay far shorter. */
 enum { AHEAD_COUNT_MAX = 1000 };
-/* What comes in a stretch of time is looked at in so many steps. */
+/* Arrivals within an interval are sampled in this many slots. */
 enum { SLOT_COUNT = 8 };
 /* A put is followed by its confirmation and, later, by dropping what it has superseded. */
 enum { COMMITS_OF_PUT = 3 };
-/* So long after a write its hosts store that it is complete [REPLICA_GRACE_NS in server/replica.h]. */
+/* Seconds from a write until its hosts record it as complete [REPLICA_GRACE_NS in server/replica.h]. */
 #define FRESH_S 0.5
 
 struct machines machines_usual(void)
@@ -26,7 +26,7 @@ struct machines machines_usual(void)
     };
 }
 
-/* ---------------------------------------------------------------- chance */
+/* ---------------------------------------------------------------- sampling */
 
 static double max(double a, double b)
 {
@@ -43,7 +43,7 @@ static double draw_between(struct latency_model *model, uint64_t min, uint64_t m
     return (double)min + draw_unit(model) * (double)(max - min);
 }
 
-/* Messages of one connection do not overtake each other: none is there before those that left shortly before it. */
+/* A connection delivers in order, so a message is also delayed by slower ones sent shortly before it. */
 static double draw_delay(struct latency_model *model)
 {
     const double spread_ns = (double)(model->machines->delay_max_ns - model->machines->delay_min_ns);
@@ -57,7 +57,7 @@ static double draw_delay(struct latency_model *model)
     return (double)model->machines->delay_min_ns + late_ns;
 }
 
-/* How long one waits that comes at random. */
+/* The waiting time of a request that arrives at a random moment. */
 static double draw_wait(struct latency_model *model, const struct server *server)
 {
     double wait_ns = 0;
@@ -68,7 +68,8 @@ static double draw_wait(struct latency_model *model, const struct server *server
     return wait_ns;
 }
 
-/* How long one waits that has waited there before: what was in front of it then is gone, but others have come. */
+/* The waiting time at a queue in which the operation waited `since_ns` ago. The old backlog drains, and new requests
+ * arrive. */
 static double draw_wait_again(struct latency_model *model, const struct server *server, double waited_ns,
                               double since_ns)
 {
@@ -90,10 +91,8 @@ static double draw_flush(struct latency_model *model)
                     : draw_between(model, machines->commit_median_ns, machines->commit_max_ns);
 }
 
-/*
- * How long ago hosts began the commit before; negative: so long that it is over. All of them are told of the same
- * writes at about the same time, so a put that finds one of them busy finds all busy.
- */
+/* How long ago the hosts began their previous commit; negative if it is over. All hosts receive the same writes at
+ * about the same time, so a put that finds one host busy finds all busy. */
 static double draw_commit_before(struct latency_model *model, const struct loaded_host *host)
 {
     const double longest_ns = (double)model->machines->commit_max_ns * host->slowness * host->commit_growth;
@@ -103,7 +102,7 @@ static double draw_commit_before(struct latency_model *model, const struct loade
     return draw_unit(model) * longest_ns / max(chance, 1);
 }
 
-/* @since_ns  draw_commit_before(). */
+/* `since_ns` is the result of draw_commit_before(). */
 static double draw_commit(struct latency_model *model, const struct loaded_host *host, double since_ns)
 {
     const double own_ns = (draw_flush(model) + model->fragment_bytes * model->disk_ns_per_byte) * host->slowness;
@@ -112,25 +111,25 @@ static double draw_commit(struct latency_model *model, const struct loaded_host 
     if (since_ns < 0)
         return own_ns;
     const double before_ns = max(draw_flush(model) * host->slowness * host->commit_growth - since_ns, 0);
-    /* Others that came meanwhile are written together with it. */
+    /* Puts that arrived meanwhile are written in the same commit. */
     return before_ns + own_ns + before_ns * host->disk_bytes_utilisation;
 }
 
 /* ---------------------------------------------------------------- one round */
 
-/** A question to some members and what they answer. */
+/** One request to each of some members, and their replies. */
 struct round {
     const struct loaded_host *const *members;
     unsigned member_count;
-    double request_bytes;  /* to each */
-    unsigned holder_count; /* the first so many answer with a fragment */
+    double request_bytes;  /* to each member */
+    unsigned holder_count; /* this many members, from the first, reply with a fragment */
     bool commits;
 };
 
-/** When, since the round began. */
+/** Times relative to the start of the round. */
 struct times {
-    bool is_second;  /* of the same operation: what it waited for in the first one counts */
-    double begun_ns; /* then: since the first one began */
+    bool is_second;  /* the operation's second round: its waits depend on those of the first */
+    double begun_ns; /* start of the second round, relative to the first */
     double sent_wait_ns;
     double heard_wait_ns;
     double host_wait_ns[MEMBER_COUNT_MAX];
@@ -188,7 +187,7 @@ static void draw_round(struct latency_model *model, const struct round *round, s
 double latency_when_quorum(struct code code, enum quorum quorum, struct voters before,
                            const double heard_ns[MEMBER_COUNT_MAX])
 {
-    unsigned order[MEMBER_COUNT_MAX]; /* in which the others answer */
+    unsigned order[MEMBER_COUNT_MAX]; /* the other members, by the time of their answers */
     unsigned count = 0;
     for (unsigned i = 0; i < code.n; i++) {
         if (voters_has(before, i))
@@ -207,7 +206,7 @@ double latency_when_quorum(struct code code, enum quorum quorum, struct voters b
     return heard_count > 0 ? heard_ns[order[heard_count - 1]] : 0;
 }
 
-/* When so many of them have answered. */
+/* The time of the `count`-th answer among the first `member_count` members. */
 static double when_heard(const struct times *times, unsigned member_count, unsigned count)
 {
     double sorted[MEMBER_COUNT_MAX];
@@ -231,7 +230,7 @@ static struct round put_round(const struct latency_model *model, unsigned member
                           .commits = true};
 }
 
-/* The first members, of which the first so many are asked for fragments. */
+/* A round with the first `member_count` members, of which the first `holder_count` are asked for fragments. */
 static struct round get_round(const struct latency_model *model, unsigned member_count, unsigned holder_count)
 {
     return (struct round){.members = model->members,
@@ -254,7 +253,7 @@ double latency_draw_write(struct latency_model *model)
     return draw_wait(model, &model->turn) + tag_ns + put_ns;
 }
 
-/* A round with all members but `known`, until those who answer and `known` are a quorum for writes. */
+/* A round with the members outside `known`. It ends when those that answered, plus `known`, are a write quorum. */
 static double draw_others(struct latency_model *model, const struct round *round, struct voters known)
 {
     struct times times = {0};
@@ -267,10 +266,8 @@ static double draw_others(struct latency_model *model, const struct round *round
     return latency_when_quorum(model->code, QUORUM_WRITE, known, heard_ns);
 }
 
-/*
- * Where reads take fewer members than writes, a quorum for reads cannot show by itself that a fresh value is complete:
- * the other members are asked, too [pursue() in dap/treas_ask.c].
- */
+/* A read quorum that is smaller than a write quorum cannot prove that a fresh value is complete, so the other members
+ * are asked, too [pursue() in dap/treas_ask.c]. */
 static double draw_proof(struct latency_model *model)
 {
     const struct voters asked = model->readers;
@@ -280,7 +277,7 @@ static double draw_proof(struct latency_model *model)
     return draw_others(model, &others, asked);
 }
 
-/* What more a read takes that finds the new value of a write under way at some members only. */
+/* The extra time of a read that finds a concurrent write's value only at `holders`. */
 static double draw_rest_of_read(struct latency_model *model, struct voters holders)
 {
     const unsigned k = model->code.k;
@@ -304,10 +301,8 @@ static double draw_rest_of_read(struct latency_model *model, struct voters holde
     return rest_ns;
 }
 
-/*
- * A read that begins so long before or after a put of its register that some members, but not all, have committed it
- * when they answer. How likely that is, is how long it can go on.
- */
+/* The extra time of a read that overlaps a put, so that only some members have committed the put when they answer. The
+ * probability is the length of that window times the register's write rate. */
 static double draw_meeting(struct latency_model *model, const struct times *asked)
 {
     const struct workload *workload = model->workload;
@@ -334,13 +329,13 @@ static double draw_meeting(struct latency_model *model, const struct times *aske
     return draw_rest_of_read(model, holders);
 }
 
-/* Ask as many others for fragments as are late, once a quorum has answered [fetch() in dap/treas_ask.c]. */
+/* Once a quorum has answered, request one extra fragment for each late one [fetch() in dap/treas_ask.c]. */
 static unsigned draw_hedges(struct latency_model *model, double quorum_ns, struct times *times)
 {
     const unsigned k = model->code.k;
     const double round_trip_ns =
         (double)(model->machines->delay_min_ns + model->machines->delay_max_ns + model->machines->processing_ns);
-    /* The client receives k fragments one after the other: half of them before the average one. */
+    /* The k fragments arrive one after the other, so on average a fragment waits for half of them. */
     const double fragment_ns = round_trip_ns + (k + 1) / 2.0 * model->fragment_bytes * model->network_ns_per_byte;
     const double late_ns = (double)hedge_late_ns((uint64_t)round_trip_ns) + HEDGE_FACTOR * fragment_ns;
     const double begin_ns = max(quorum_ns, late_ns);
@@ -375,7 +370,7 @@ double latency_draw_read(struct latency_model *model)
     return end_ns + draw_meeting(model, &times);
 }
 
-/* ---------------------------------------------------------------- what is how busy */
+/* ---------------------------------------------------------------- utilisation */
 
 static struct server server_of(double requests_per_s, double service_ns)
 {
@@ -387,7 +382,7 @@ static double ns_per_byte(uint64_t bytes_per_s)
     return bytes_per_s > 0 ? 1e9 / (double)bytes_per_s : 0;
 }
 
-/* e^x for x >= 0, near enough. */
+/* An approximation of e^x for x >= 0. */
 static double grow(double x)
 {
     double power = 1 + x / 1024;
@@ -396,10 +391,8 @@ static double grow(double x)
     return power;
 }
 
-/*
- * The disk commits all that waits at once. With c for what a commit takes and l for how many of them would be begun in
- * a second if none took any time, it rests 1/l on average, and then has c for each of e^lc commits to do.
- */
+/* The disk commits all waiting requests in one batch. With commit time c and arrival rate l, it is idle for 1/l on
+ * average, and then busy for e^(lc) commits of length c. */
 static void settle_disk(const struct latency_model *model, double writes_per_s, struct loaded_host *host)
 {
     const struct machines *machines = model->machines;
@@ -431,7 +424,7 @@ struct loaded_host latency_host(const struct latency_model *model, const struct 
     const double clients = model->workload->client_count;
     const double header_ns = LATENCY_HEADER_BYTES * model->network_ns_per_byte * slowness;
     const double fragment_ns = header_ns + model->fragment_bytes * model->network_ns_per_byte * slowness;
-    /* What a client sends to a host has been put in a row there: it waits for what others send meanwhile. */
+    /* A client's own messages have already queued at the client; at the host they wait only for other clients'. */
     const double others = clients > 0 ? (clients - 1) / clients : 1;
     struct loaded_host host = {
         .slowness = slowness,
@@ -468,7 +461,7 @@ struct latency_model latency_model_of(const struct workload *workload, const str
     const double reads_per_s = workload->reads_per_s / workload->client_count;
     const double writes_per_s = workload->writes_per_s / workload->client_count;
     const double spread_ns = (double)(machines->delay_max_ns - machines->delay_min_ns);
-    /* What one host sends to a client has been put in a row there. */
+    /* With k = 1 all fragments come from one host, where they have already queued. */
     model.client_out = server_of(writes_per_s, code.n * client_ns);
     model.client_in = server_of(reads_per_s, (code.k > 1 ? code.k : 0) * client_ns);
     model.overtakes = (reads_per_s + 3 * writes_per_s) * spread_ns / 1e9 / SLOT_COUNT;

@@ -7,31 +7,31 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Slots that no exchange could be found for, before no more are tried: each takes a look at all slots. */
+/* Stop trying exchanges after this many failures, because each attempt scans all slots. */
 enum { EXCHANGE_FAILURE_MAX = 16 };
 
-/* A host as it is being filled. */
+/* A host and its slot counts during placement. */
 struct bin {
     uint64_t hash; /* of its id: bins are sorted by it, so that the order of the list does not matter */
     unsigned host; /* its index in the list */
     unsigned rack;
     uint64_t weight;
-    uint64_t target; /* slots that it is to have */
+    uint64_t target; /* slots that it should have */
     uint64_t held;   /* slots that it has */
-    uint64_t busy;   /* of these, in busy positions */
+    uint64_t busy;   /* held slots in busy positions */
     uint64_t wanted; /* slots that it lacked in the beginning */
-    uint64_t given;  /* of these, slots that it has been given */
+    uint64_t given;  /* how many of `wanted` it has received */
 };
 
-/* One of those that share a number of slots: a rack, or a host of a rack. */
+/* A recipient in apportion(): a rack, or a host within a rack. */
 struct share {
     uint64_t hash;
     uint64_t weight;
     uint64_t slots_max;
     uint64_t held;
     uint64_t target;
-    uint64_t rest; /* of the division: what rounding down has taken from it */
-    bool is_full;  /* it gets slots_max, which is no more than its weight would give it */
+    uint64_t rest; /* the remainder of the division that gave `target` */
+    bool is_full;  /* its share by weight is capped at `slots_max` */
 };
 
 struct placing {
@@ -41,8 +41,8 @@ struct placing {
     unsigned rack_count;
     unsigned *bin_counts;      /* of each rack */
     unsigned rack_members_max; /* members of one shard in one rack */
-    uint16_t *members;         /* numbers of bins */
-    uint16_t *before;          /* the same, as it was */
+    uint16_t *members;         /* the bin index of each slot */
+    uint16_t *before;          /* `members` at the start */
     uint64_t wanted;           /* of all bins */
     uint64_t given;
 };
@@ -54,8 +54,8 @@ static uint16_t *slot_of(const struct placing *placing, uint32_t shard, unsigned
 
 /* ---------------------------------------------------------------- shares */
 
-/* Whom one of the slots that rounding down has left goes to first: those that have it already, then those from whom
- * most was taken. */
+/* The order for handing out the slots left by rounding down: first to recipients that already hold more than their
+ * target, then by largest remainder. */
 static bool comes_before(const struct share *a, const struct share *b)
 {
     const bool a_keeps = a->held > a->target;
@@ -65,7 +65,7 @@ static bool comes_before(const struct share *a, const struct share *b)
     return a->rest != b->rest ? a->rest > b->rest : a->hash < b->hash;
 }
 
-/* Divide `total` slots by weight, nobody getting more than its maximum; the maxima are enough for all. */
+/* Divide `total` slots by weight, with no share above its maximum. The maxima must add up to at least `total`. */
 static void apportion(struct share *shares, unsigned share_count, uint64_t total)
 {
     uint64_t weight = 0;
@@ -73,7 +73,7 @@ static void apportion(struct share *shares, unsigned share_count, uint64_t total
         shares[i].is_full = false;
         weight += shares[i].weight;
     }
-    /* Whoever is full leaves more for the others, which may fill some of these. */
+    /* Capping one share raises the others, which may then reach their caps, too. */
     for (bool is_settled = false; !is_settled;) {
         is_settled = true;
         for (unsigned i = 0; i < share_count; i++) {
@@ -109,7 +109,7 @@ static void apportion(struct share *shares, unsigned share_count, uint64_t total
     }
 }
 
-/* The fewest members in one rack with which a shard finds its members: 1 if racks suffice. */
+/* Find the lowest limit of members in one rack that still allows a full shard: 1 if there are enough racks. */
 static void set_rack_limit(struct placing *placing)
 {
     for (unsigned most = 1; most <= placing->rules.member_count; most++) {
@@ -190,7 +190,7 @@ static void put_in(struct placing *placing, uint32_t shard, unsigned position, u
     *slot = (uint16_t)bin_index;
 }
 
-/* Whether a host can be one more member of a shard: it is none, and its rack has fewer of them than it may have. */
+/* Whether a host can be added to a shard: it is not a member yet, and its rack is below the limit. */
 static bool is_fit(const struct placing *placing, uint32_t shard, unsigned bin_index)
 {
     const uint16_t *members = slot_of(placing, shard, 0);
@@ -206,7 +206,7 @@ static bool is_fit(const struct placing *placing, uint32_t shard, unsigned bin_i
     return in_rack < placing->rack_members_max;
 }
 
-/* The same, and it would not have to be sent another fragment than the one that it has. */
+/* Like is_fit(), but a former member may return only to its old position, where its fragment is still valid. */
 static bool may_join(const struct placing *placing, uint32_t shard, unsigned position, unsigned bin_index)
 {
     const uint16_t *before = &placing->before[(size_t)shard * placing->rules.member_count];
@@ -222,14 +222,14 @@ static uint64_t draw(const struct bin *bin, uint32_t shard)
     return random_next(&source);
 }
 
-/* Whether a bin has too few of this kind of positions, busy or not. */
+/* Whether the bin is short of positions of this kind (busy or not busy). */
 static bool prefers(const struct placing *placing, const struct bin *bin, unsigned position)
 {
     const bool wants_busy = bin->busy * placing->rules.member_count <= bin->held * placing->rules.busy_count;
     return wants_busy == is_busy(placing, position);
 }
 
-/* Slots that a bin is behind the others: all bins are filled at one pace, which mixes large and small ones. */
+/* How many slots a bin lags behind. All bins fill at the same relative speed, which mixes large and small hosts. */
 static int64_t lag_of(const struct placing *placing, const struct bin *bin)
 {
     CHECK(placing->wanted > 0);
@@ -271,8 +271,8 @@ static bool fill(struct placing *placing, uint32_t shard, unsigned position)
     return true;
 }
 
-/* A member of another shard goes into this vacant slot, and a host that has room, but cannot have this one, takes the
- * other's place. */
+/* Fill a vacant slot with a member of another shard, whose slot goes to a host that is below its target but cannot take
+ * the vacant slot itself. */
 static bool fill_by_exchange(struct placing *placing, uint32_t shard, unsigned position)
 {
     for (unsigned i = 0; i < placing->bin_count; i++) {
@@ -298,7 +298,7 @@ static bool fill_by_exchange(struct placing *placing, uint32_t shard, unsigned p
     return false;
 }
 
-/* Fill a vacant slot with the host that is the least past its target. */
+/* Fill a vacant slot with the host that exceeds its target least. */
 static void fill_beyond_target(struct placing *placing, uint32_t shard, unsigned position)
 {
     int best = -1;
@@ -312,7 +312,7 @@ static void fill_beyond_target(struct placing *placing, uint32_t shard, unsigned
         best = (int)i;
         best_excess = excess;
     }
-    CHECK(best >= 0); /* A shard that lacks a member finds one: set_targets() has allowed for enough in each rack. */
+    CHECK(best >= 0); /* set_rack_limit() allows enough members in each rack. */
     put_in(placing, shard, position, (unsigned)best);
 }
 
@@ -339,7 +339,7 @@ static void fill_vacant(struct placing *placing)
     }
 }
 
-/* A slot that a host which has too many might give up. */
+/* A slot that a host above its target could give up. */
 struct offer {
     bool is_liked;
     uint64_t draw;
@@ -368,7 +368,7 @@ static unsigned list_offers(const struct placing *placing, unsigned bin_index, s
     return count;
 }
 
-/* Hosts that have too much give some of it to those that have too little. */
+/* Move slots from hosts above their targets to hosts below theirs. */
 static void move_surplus(struct placing *placing, struct offer *offers)
 {
     unsigned failures = 0;
@@ -396,7 +396,7 @@ static void move_surplus(struct placing *placing, struct offer *offers)
     }
 }
 
-/* ---------------------------------------------------------------- beginning and end */
+/* ---------------------------------------------------------------- setup and entry point */
 
 static int compare_bins(const void *one, const void *two)
 {
@@ -426,7 +426,7 @@ static void make_bins(struct placing *placing, const struct placement_host *host
     }
 }
 
-/* Take over what may stay of the placement before: members that are still there, no one twice. */
+/* Convert the previous placement to bin indices, dropping removed hosts and duplicate members. */
 static void keep(struct placing *placing, unsigned host_count, const uint16_t *bin_of_host)
 {
     const size_t slot_count = (size_t)placing->rules.shard_count * placing->rules.member_count;
@@ -447,7 +447,7 @@ static void keep(struct placing *placing, unsigned host_count, const uint16_t *b
     }
 }
 
-/* Members beyond what a rack may have must go; those behind go first. */
+/* Remove the members that exceed their rack's limit, highest positions first. */
 static void thin_racks(struct placing *placing)
 {
     for (uint32_t shard = 0; shard < placing->rules.shard_count; shard++) {
@@ -490,7 +490,7 @@ enum areg_error placement_settle(const struct placement_host *hosts, unsigned ho
     placing.before = calloc(slot_count + 1, sizeof *placing.before);
     uint16_t *bin_of_host = calloc(host_count, sizeof *bin_of_host);
     placing.bin_counts = calloc(host_count, sizeof *placing.bin_counts);
-    struct share *shares = calloc((size_t)host_count * 2, sizeof *shares); /* racks, then the hosts of one */
+    struct share *shares = calloc((size_t)host_count * 2, sizeof *shares); /* all racks, then one rack's hosts */
     struct offer *offers = calloc((size_t)rules->shard_count + 1, sizeof *offers);
     const bool has_memory = placing.bins && placing.bin_counts && placing.before && bin_of_host && shares && offers;
     if (has_memory) {

@@ -1,19 +1,18 @@
 /*
- * Placement: which hosts are the members of each shard, and in which order, so that all of them have their share.
+ * Placement: chooses the members of each shard and their order, so that every host gets its fair share.
  *
- * It starts from the placement that there is, or from none, and changes as little of it as it can: what counts is what
- * the configurations of the shards say, so there is no need for a hash that gives the same answer to everyone, which
- * would be paid for with balance. (Hosts drawn by weighted hashing alone differ by a sixth of their load where each has
- * 37 slots; Ceph repairs that afterwards with exceptions, we have nothing but exceptions.) The result depends on ids,
- * racks, weights and the placement before alone: not on chance, nor on the order in which hosts are listed, nor, since
- * all of it is in whole numbers, on the machine.
+ * It starts from the existing placement, if any, and changes as little as possible. The shards' configurations record
+ * the result, so it need not be computable by a hash, which would balance worse: with 37 slots a host, weighted hashing
+ * alone makes loads differ by a sixth. (Ceph corrects that with a table of exceptions.) The result depends only on ids,
+ * racks, weights and the previous placement. It is independent of the order of the hosts and, with integer arithmetic
+ * throughout, of the machine.
  *
  * A slot is one position of one shard.
- *   - A member that stays keeps its position, for its fragment is of that position [plan.h].
- *   - No two members of a shard are in one rack, if racks suffice; else as few as possible.
- *   - Each host has, as far as racks allow, its share of the slots by weight, less than two slots away from it.
- *   - Of its slots, as many as of all slots are among the first positions, which reads fetch from [treas_ask.c].
- *   - The hosts that share shards with one host are as good as drawn at random: when it is lost, many of them help.
+ *   - A remaining member keeps its position, because its fragment is valid only there [plan.h].
+ *   - The members of a shard are in different racks; with too few racks, as few as possible share one.
+ *   - As far as racks allow, each host is less than two slots away from its share by weight.
+ *   - Each host has its share of the first positions, from which reads fetch [treas_ask.c].
+ *   - A host shares its shards with pseudo-random partners, so that many hosts help to rebuild it.
  */
 #ifndef RECONFIG_PLAN_PLACEMENT_H
 #define RECONFIG_PLAN_PLACEMENT_H
@@ -21,7 +20,7 @@
 #include "core/config.h"
 
 enum {
-    /* More than a cluster may have: the lab places them, too. */
+    /* Above the limits of a real cluster, because the lab models larger ones. */
     PLACEMENT_HOST_COUNT_MAX = 4096,
     PLACEMENT_SHARD_COUNT_MAX = 1 << 16,
     PLACEMENT_WEIGHT_MAX = 1 << 20, /* as GiB: up to 1 PiB */
@@ -30,25 +29,25 @@ enum {
 
 struct placement_host {
     struct host_id id;
-    char rack[HOST_ID_BYTES_MAX + 1]; /* "": shares nothing with other hosts */
-    uint32_t weight;                  /* by capacity, in any unit; 0: keeps nothing and is given nothing */
+    char rack[HOST_ID_BYTES_MAX + 1]; /* "": the host counts as a rack of its own */
+    uint32_t weight;                  /* capacity, in any unit; 0: the host gets no slots */
 };
 
 struct placement_rules {
     uint32_t shard_count;
     unsigned member_count; /* of each shard */
-    unsigned busy_count;   /* the first so many positions have more to do than the others: k */
+    unsigned busy_count;   /* k: this many leading positions also serve the fragments for reads */
 };
 
 /**
- * Fill in, and where weights or racks demand it change, the members of all shards.
+ * Fill all vacant slots, and move others where weights or racks require it. Unless racks prevent it, no more slots move
+ * than are needed to give every host its share.
  *
- * @members  The member at position p of shard s is hosts[members[s * member_count + p]]; PLACEMENT_NOBODY: vacant, as
- * is any other number that is none of a host. In the result nothing is vacant.
+ * @members  The member at position p of shard s is hosts[members[s * member_count + p]]. PLACEMENT_NOBODY, or any
+ *           other index out of range, marks a vacant slot.
  *
- * Cost      What moves is the least that gives all hosts their shares, unless racks are in the way.
- * Returns   AREG_EINVAL (fewer than member_count hosts with a weight, one id twice, a number above its limit),
- *           AREG_ENOMEM; then nothing has changed.
+ * Returns   AREG_EINVAL (fewer than member_count hosts with a weight, a duplicate id, a number above its limit) or
+ *           AREG_ENOMEM; `members` is unchanged then.
  */
 enum areg_error placement_settle(const struct placement_host *hosts, unsigned host_count,
                                  const struct placement_rules *rules, uint16_t *members) MUST_USE;

@@ -28,10 +28,8 @@ static bool has_fragment(const struct plan *plan, unsigned member_index)
     return !voters_has(plan->coming, member_index) && voters_has(code_holders(plan->base.code), (unsigned)before);
 }
 
-/*
- * Those who need fragments move the registers, each its share. For a value such a worker fetches k fragments of the
- * configuration before, but not the one that it has itself, and sends out those that are missing, but not its own.
- */
+/* The receiving hosts divide the registers among themselves. For each value, a worker fetches k old fragments and sends
+ * out the missing new ones. Its own fragments, old and new, do not cross the network. */
 double plan_network_factor(const struct plan *plan)
 {
     const double k_before = plan->base.code.k;
@@ -49,12 +47,11 @@ double plan_stored_factor(struct code code)
     return (double)voters_count(code_holders(code)) / code.k;
 }
 
-/* ---------------------------------------------------------------- names */
+/* ---------------------------------------------------------------- plan ids */
 
 const char *plan_id_print(const struct plan *plans, unsigned plan_count, char text[PLAN_ID_TEXT_BYTES])
 {
-    /* A configuration's id covers its shard, its parent and what it is; the digest of all of them in a chain is the
-     * plan's. */
+    /* A configuration's id covers its shard, parent and content. The plan id is a hash chain over these ids. */
     struct config_id chain[2] = {0};
     for (unsigned i = 0; i < plan_count; i++) {
         struct config config = plans[i].wanted;
@@ -62,7 +59,7 @@ const char *plan_id_print(const struct plan *plans, unsigned plan_count, char te
         config.time_ns = 0;
         config.author[0] = config.reason[0] = 0;
         for (unsigned j = 0; j < config.member_count; j++)
-            config.members[j].incarnation = voters_has(plans[i].renewed, j); /* nothing else of it would show */
+            config.members[j].incarnation = voters_has(plans[i].renewed, j); /* so that `renewed` changes the id */
         config_encode(&config, encoded, sizeof encoded);
         chain[1] = config.id;
         struct config_id next;

@@ -1,6 +1,6 @@
 /*
- * What it means to go from one configuration of a shard to another one: who keeps its fragments and who gets new ones,
- * what crosses the network for it, who is free to leave; and a name for it, by which it can be asked for later.
+ * The plan for changing one shard's configuration: which hosts keep their fragments, receive new ones or leave, and how
+ * much crosses the network. A plan has an id by which it can be applied later.
  */
 #ifndef RECONFIG_PLAN_PLAN_H
 #define RECONFIG_PLAN_PLAN_H
@@ -9,20 +9,19 @@
 #include "core/quorum.h"
 
 struct plan {
-    struct config base;      /* the last finalized one: it is made for this one alone */
+    struct config base;      /* the last finalized configuration; the plan is valid for no other */
     struct config wanted;    /* see change_apply() */
     struct voters renewed;   /* positions in `wanted`: members of `base` that come back empty */
-    struct voters coming;    /* positions in `wanted`: hosts that have nothing; includes `renewed` */
-    struct voters keeping;   /* positions in `wanted`: those that take their own fragments over, without the network */
-    struct voters receiving; /* positions in `wanted`: those that are sent fragments: of `coming`, those that will hold
-                                any, and others whose own will not do */
-    struct voters leaving;   /* positions in `base`: hosts that may be discarded when it is done */
+    struct voters coming;    /* positions in `wanted`: hosts without data; includes `renewed` */
+    struct voters keeping;   /* positions in `wanted`: hosts that reuse their fragments, without the network */
+    struct voters receiving; /* positions in `wanted`: all other holders, which are sent new fragments */
+    struct voters leaving;   /* positions in `base`: hosts that the shard no longer needs afterwards */
 };
 
 /** Fill in the rest of a plan, from its `base`, `wanted` and `renewed`. */
 void plan_settle(struct plan *plan);
 
-/** Bytes on the network for each byte of a value that is moved, for the average one of the hosts that move them. */
+/** Bytes on the network for each byte of a moved value, averaged over the workers. */
 double plan_network_factor(const struct plan *plan);
 /** Bytes on disks for each byte of a value at rest: n/k, where all members hold fragments. */
 double plan_stored_factor(struct code code);
@@ -30,11 +29,11 @@ double plan_stored_factor(struct code code);
 enum { PLAN_ID_TEXT_BYTES = 13 };
 
 /**
- * "p-0123456789", for a change of one or many shards. Equal plans have equal names, also on other machines; plans for
- * other configurations, or with other results, do not. Author, reason and time do not matter.
+ * The id of a change of one or more shards: "p-0123456789". It depends on the old and the new configurations, but not
+ * on the author, the reason, the time or the machine.
  */
 const char *plan_id_print(const struct plan *plans, unsigned plan_count, char text[PLAN_ID_TEXT_BYTES]);
-/** Whether a text has the form of such a name. */
+/** Whether `text` has the form of a plan id. */
 bool plan_id_is_valid(const char *text);
 
 #endif
