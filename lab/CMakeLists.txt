@@ -21,6 +21,6 @@ add_dependencies(areg_lab areg_revision)
 areg_program(areg-lab SOURCES main.c LIBRARIES areg_lab)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/configs/experiments DESTINATION ${CMAKE_INSTALL_DATADIR}/areg
         FILES_MATCHING PATTERN "*.cfg")
-# What draws and compares, in Python.
+# The Python program that draws figures and compares runs.
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/python/areg_lab DESTINATION ${CMAKE_INSTALL_DATADIR}/areg/python
         FILES_MATCHING PATTERN "*.py" PATTERN "__pycache__" EXCLUDE)

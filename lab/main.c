@@ -1,6 +1,4 @@
-/*
- * areg-lab: clusters on this machine, load on any cluster, and what the load has shown.
- */
+/* areg-lab: runs local and simulated clusters, loads, checks and experiments. */
 #include "lab/program.h"
 
 static const struct command *const commands[] = {

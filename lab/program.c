@@ -38,7 +38,7 @@ int program_open_signals(void)
     sigemptyset(&signals);
     for (unsigned i = 0; i < sizeof ending_signals / sizeof ending_signals[0]; i++) {
         struct sigaction action;
-        /* Of nohup, and of a shell that starts us in the background. */
+        /* Signals are ignored under nohup, and when a shell starts the program in the background. */
         if (sigaction(ending_signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
             sigaddset(&signals, ending_signals[i]);
     }
@@ -59,7 +59,7 @@ void program_release_signals(int signal_fd)
     sigprocmask(SIG_UNBLOCK, &signals, NULL);
 }
 
-/* ---------------------------------------------------------------- places */
+/* ---------------------------------------------------------------- paths */
 
 const char *program_lab_dir(const char *flag)
 {

@@ -1,6 +1,4 @@
-/*
- * What all commands of areg-lab have in common besides the frame of all programs: how they talk, signals, and places.
- */
+/* The commands of areg-lab, and their shared helpers for error messages, signals and paths. */
 #ifndef LAB_PROGRAM_H
 #define LAB_PROGRAM_H
 
@@ -21,23 +19,25 @@ extern const struct command command_sim;
 extern const struct command command_summary;
 extern const struct command command_up;
 
-/** Print "areg-lab: ..." to stderr; returns the error's exit code, of which areg-lab has the first ones only, or
- * EXIT_CODE_ERROR. */
+/**
+ * Print "areg-lab: ..." to stderr, and return the error's exit code. Codes above EXIT_CODE_UNAVAILABLE become
+ * EXIT_CODE_ERROR.
+ */
 int program_fail(enum areg_error error, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /** The same for wrong usage, with EXIT_CODE_USAGE. */
 int program_fail_usage(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /**
- * Block the signals that ask a program to end, and make them readable. Signals that were ignored when it started stay
- * ignored. -1 on failure.
+ * Block the termination signals and return a signalfd for them; -1 on failure. Signals that were ignored at startup
+ * stay ignored.
  */
 int program_open_signals(void);
-/** Having heard them: the next one ends the program at once, as it would have without program_open_signals(). */
+/** Discard pending signals and unblock them, so that the next one ends the program at once. */
 void program_release_signals(int signal_fd);
 
 /** The directory of the local cluster: the flag, AREG_LAB_DIR, or ./areg-cluster. */
 const char *program_lab_dir(const char *flag);
-/** The directory that this program is in, into `dir`; false if it can't be told. */
+/** Find the directory of this executable; false on failure. */
 bool program_own_dir(char *dir, size_t room_bytes);
 /** Another program of areg: beside this one, else in PATH; false if it is in neither. */
 bool program_find(const char *name, char path[PATH_MAX]);

@@ -1,6 +1,4 @@
-/*
- * areg-lab host: the hosts of a local cluster, and the accidents that can happen to them.
- */
+/* areg-lab host: lists the hosts of a local cluster, and adds, kills, stops, starts, pauses or resumes them. */
 #include "cli/table.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/program.h"
@@ -65,7 +63,7 @@ static int list_hosts(const char *dir, bool as_json)
     return EXIT_CODE_OK;
 }
 
-/* "s2", "s2,s4" or "all"; false if one of them is no host, whose name is then in `unknown`. */
+/* Parse "s2", "s2,s4" or "all". False if a host does not exist; its id is then in `unknown`. */
 static bool choose_hosts(const struct local_cluster *cluster, const char *ids, bool *chosen,
                          char unknown[HOST_ID_BYTES_MAX + 1])
 {
@@ -85,11 +83,11 @@ static bool choose_hosts(const struct local_cluster *cluster, const char *ids, b
     return true;
 }
 
-/* "s6" or "s6,s7": hosts that there are not yet. */
+/* Add the new hosts in a list such as "s6,s7". */
 static enum areg_error add_hosts(struct local_cluster *cluster, const char *ids, char why[LOCAL_WHY_BYTES])
 {
     do {
-        char id[HOST_ID_BYTES_MAX + 2]; /* one that is too long stays so */
+        char id[HOST_ID_BYTES_MAX + 2]; /* one spare byte, so that truncation cannot make a long id valid */
         const size_t bytes = strcspn(ids, ",");
         snprintf(id, sizeof id, "%.*s", (int)(bytes < sizeof id ? bytes : sizeof id), ids);
         const enum areg_error error = local_cluster_add(cluster, id, why);
@@ -100,7 +98,7 @@ static enum areg_error add_hosts(struct local_cluster *cluster, const char *ids,
     return AREG_OK;
 }
 
-/* As if nothing had been asked for, unless one of them cannot be ended. The logs stay: they say why. */
+/* Undo the addition of hosts, unless one of them is still running. Their logs stay, to explain the failure. */
 static void forget_added(struct local_cluster *cluster, unsigned first)
 {
     char why[LOCAL_WHY_BYTES];
@@ -110,7 +108,7 @@ static void forget_added(struct local_cluster *cluster, unsigned first)
         program_fail(AREG_EIO, "%s", why);
 }
 
-/* What areg-reconfig takes as a host that comes. */
+/* Print the new hosts in the form that areg-reconfig accepts. */
 static void print_added(const struct local_cluster *cluster, unsigned first, bool as_json)
 {
     if (as_json)
@@ -152,7 +150,7 @@ static int run_add(const char *dir, const char *ids, const struct common_flags *
     return EXIT_CODE_OK;
 }
 
-/* A stop signal is acted upon a moment after it was sent. */
+/* SIGSTOP takes effect a moment after it was sent. */
 static bool await_state(struct process process, enum process_state state, uint32_t wait_ms)
 {
     for (uint32_t waited_ms = 0; process_state(process) != state; waited_ms++) {
@@ -163,7 +161,7 @@ static bool await_state(struct process process, enum process_state state, uint32
     return true;
 }
 
-/* Send what the action takes to one host that is there. */
+/* Send the signal for an action to one host. */
 static enum areg_error begin_action(struct process process, const char *action)
 {
     if (strcmp(action, "kill") == 0)

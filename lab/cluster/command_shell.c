@@ -31,8 +31,8 @@ static bool set_environment(const struct local_cluster *cluster)
     return done;
 }
 
-/* Wait for the child. What this program is asked to do, the child is asked to do, except by the terminal: that has
- * asked it already. */
+/* Wait for the child and forward signals to it. Signals from the terminal are not forwarded: the child gets them
+ * anyway. */
 static int await_child(pid_t child, int signal_fd)
 {
     const int child_fd = pidfd_open(child, 0);

@@ -12,10 +12,10 @@ enum {
     HOST_COUNT_DEFAULT = 5,
     DELTA_DEFAULT = 8,
 };
-/* For the most members that there can be; for fewer, a code like it. */
+/* The default for MEMBER_COUNT_MAX members; code_like() adapts it to fewer. */
 #define CODE_DEFAULT "rs:32,30"
 
-/* ---------------------------------------------------------------- what to start */
+/* ---------------------------------------------------------------- options */
 
 /* The path of aregd: as given, else beside this program, else in PATH. */
 static bool find_aregd(const char *given, char aregd[PATH_MAX])
@@ -23,7 +23,7 @@ static bool find_aregd(const char *given, char aregd[PATH_MAX])
     return given ? access(given, X_OK) == 0 && realpath(given, aregd) : program_find("aregd", aregd);
 }
 
-/* Fill in what was not given. Without a code: the one that survives the loss of one host at the lowest cost. */
+/* Fill in the defaults. The default code is the cheapest one that tolerates one failed host. */
 static enum areg_error settle_options(const struct up_flags *up, struct local_options *options,
                                       char why[LOCAL_WHY_BYTES])
 {
@@ -47,8 +47,8 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     return AREG_OK;
 }
 
-/* Whether the flags ask for another cluster than this one, as far as that is known: whoever types the same command
- * again means the same cluster. */
+/* Whether the flags may describe a different cluster than the existing one. Repeating -n and --code is fine; delta and
+ * shards are not in the saved state, so they cannot be compared. */
 static bool asks_for_another(const struct up_flags *up, const struct local_cluster *cluster)
 {
     char asked[CODE_TEXT_BYTES] = "";

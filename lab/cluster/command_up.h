@@ -1,13 +1,11 @@
-/*
- * Bringing a local cluster up and down, as `up`, `down` and `shell` share it.
- */
+/* Starts and stops a local cluster, for the commands up, down and shell. */
 #ifndef LAB_CLUSTER_COMMAND_UP_H
 #define LAB_CLUSTER_COMMAND_UP_H
 
 #include "lab/cluster/local_hosts.h"
 #include "lab/program.h"
 
-/** What the flags of `up` say; NULL and UINT64_MAX: not given. */
+/** The flags of `up`. NULL and UINT64_MAX mean that a flag was not given. */
 struct up_flags {
     struct common_flags common;
     uint64_t host_count;
@@ -38,15 +36,15 @@ struct up_flags {
     }
 
 /**
- * Start what the flags ask for: a new cluster, or the hosts of an existing one that are down. What there is to say has
- * been said. The cluster is no longer locked afterwards.
+ * Start a new cluster, or the stopped hosts of an existing one. Prints its own messages, and leaves the cluster
+ * unlocked.
  *
- * @signal_fd  Of program_open_signals(): gives up when a signal is there.
- * Returns     EXIT_CODE_OK, or the code to leave with: then nothing that was started here runs any more.
+ * @signal_fd  From program_open_signals(); a signal cancels the start.
+ * Returns     The exit code. After an error, none of the hosts started by this call is running.
  */
 int up_start(struct local_cluster *cluster, const struct up_flags *up, const char *dir, int signal_fd);
 
-/** End all hosts of the cluster in `dir`, and say what was done. Returns the code to leave with. */
+/** Stop all hosts of the cluster in `dir`, and print a summary. Returns the exit code. */
 int up_end(const char *dir, const struct common_flags *common);
 
 #endif

@@ -50,7 +50,7 @@ static bool port_is_free(uint16_t port)
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
-    /* As a daemon would ask for it: connections of an earlier one that still linger do not matter. */
+    /* Bind as the daemon does, so that lingering connections of an earlier process do not matter. */
     const int yes = 1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     const struct sockaddr_in address = {
@@ -60,11 +60,9 @@ static bool port_is_free(uint16_t port)
     return is_free;
 }
 
-/*
- * The kernel takes the ports of outgoing connections from a range that begins here. A host's port must lie outside of
- * it: while the host is down, somebody's connection could take it, and a client that tries to connect again and again
- * would sooner or later be given that very port and be connected to itself.
- */
+/* The start of the kernel's range of ephemeral ports. Hosts must listen below it. Otherwise an outgoing connection
+ * could take a host's port while the host is down, and a client that keeps retrying would eventually get that port and
+ * connect to itself. */
 static uint16_t ephemeral_port_min(void)
 {
     enum { USUAL = 32768 };
@@ -88,7 +86,7 @@ static bool port_is_taken(const struct local_cluster *cluster, uint16_t port)
     return false;
 }
 
-/* At random, so that several clusters that come up at a time keep out of each other's way; 0 if there is none. */
+/* Pick a free port at random, so that clusters starting at the same time rarely collide; 0 if none is found. */
 static uint16_t pick_port(const struct local_cluster *cluster)
 {
     const unsigned range = (unsigned)ephemeral_port_min() - PORT_MIN;
@@ -103,7 +101,7 @@ static uint16_t pick_port(const struct local_cluster *cluster)
     return 0;
 }
 
-/* False if there is none. */
+/* False if no port is free. */
 static bool pick_address(const struct local_cluster *cluster, char address[ADDRESS_BYTES_MAX + 1])
 {
     address[0] = 0;
@@ -166,7 +164,7 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     }
 }
 
-/* A file is written under another name first, so that nobody ever reads half of it. */
+/* Files are written under a temporary name and then renamed, so that readers never see a partial file. */
 static FILE *begin_file(const char *dir, const char *name)
 {
     char path[LOCAL_PATH_BYTES];
@@ -196,7 +194,7 @@ enum areg_error local_cluster_save(const struct local_cluster *cluster, char why
     return finish_file(file, cluster->dir, state_name, why);
 }
 
-/* Judge the first line; sets whether the processes that the others name are of this boot. */
+/* Parse the first line of the state. `is_this_boot` is false if the machine has rebooted since it was written. */
 static bool read_cluster_line(struct local_cluster *cluster, struct json_reader *reader, bool *is_this_boot)
 {
     char boot_now[BOOT_ID_BYTES];
@@ -368,7 +366,7 @@ bool local_cluster_forget(struct local_cluster *cluster)
     return true;
 }
 
-/* Whether a file of this name is in the way; says so. */
+/* Whether the file `name` exists already; if so, `why` gets the error message. */
 static bool is_in_the_way(const struct local_cluster *cluster, const char *name, char why[LOCAL_WHY_BYTES])
 {
     char path[LOCAL_PATH_BYTES];
@@ -482,7 +480,7 @@ enum areg_error local_cluster_add(struct local_cluster *cluster, const char *id,
     return AREG_OK;
 }
 
-/* ---------------------------------------------------------------- questions */
+/* ---------------------------------------------------------------- queries */
 
 int local_cluster_find(const struct local_cluster *cluster, const char *id)
 {

@@ -1,14 +1,14 @@
 /*
- * A cluster on this machine, in one directory: what it consists of, and which of its hosts run.
+ * The directory of a cluster on this machine:
  *
- *     DIR/genesis.conf   what the cluster is
- *     DIR/state.jsonl    which processes belong to it: one line for the cluster, one for each host
+ *     DIR/genesis.conf   the description of the cluster
+ *     DIR/state.jsonl    its processes: one line for the cluster, one for each host
  *     DIR/s1/ ...        the hosts' data
- *     DIR/s1.log ...     what the hosts say
- *     DIR/lock           held while any of it is changed
+ *     DIR/s1.log ...     the hosts' logs
+ *     DIR/lock           held while any of these is changed
  *
- * Nothing else is ever written or removed. The state says what was started, not what still runs. To find that out,
- * compare pids and start times (lab/cluster/process.h).
+ * No other file is ever written or removed. The state records which processes were started. To find out which still
+ * run, compare pids and start times (lab/cluster/process.h).
  */
 #ifndef LAB_CLUSTER_LOCAL_CLUSTER_H
 #define LAB_CLUSTER_LOCAL_CLUSTER_H
@@ -21,8 +21,8 @@
 struct local_host {
     struct host_id id;
     char address[ADDRESS_BYTES_MAX + 1];
-    char listens_at[ADDRESS_BYTES_MAX + 1]; /* "": at its address; else something passes on what comes there */
-    bool joins;                             /* it is not in genesis */
+    char listens_at[ADDRESS_BYTES_MAX + 1]; /* "": at `address`; otherwise a relay forwards from there */
+    bool joins;                             /* added later, so not in genesis.conf */
     struct process process;
 };
 
@@ -33,11 +33,11 @@ struct local_cluster {
     struct code code;
     unsigned host_count;
     struct local_host hosts[HOST_COUNT_MAX];
-    enum process_bond bond; /* of hosts that are started from now on; not part of the state */
+    enum process_bond bond; /* for hosts started from now on; not saved */
     int lock_fd;            /* -1: not locked */
 };
 
-/** What a new cluster is made of. */
+/** The settings of a new cluster. */
 struct local_options {
     unsigned host_count; /* the first code.n of them are members */
     struct code code;
@@ -50,58 +50,59 @@ struct local_options {
 enum { LOCAL_WHY_BYTES = 512 };
 
 /**
- * Make a new cluster in `dir`, which is made if need be: pick ports and write its files. No host is started. The
+ * Create a cluster in `dir`, and `dir` itself if necessary: pick ports and write the files. No host is started. The
  * directory is locked until local_cluster_close().
  *
- * AREG_EINVAL (bad options, or there is a cluster already), AREG_EBUSY (locked for `wait_ms`), AREG_EIO; `why` says
- * more.
+ * Returns AREG_EINVAL (bad options, or a cluster exists), AREG_EBUSY (still locked after `wait_ms`) or AREG_EIO, with a
+ * message in `why`.
  */
 enum areg_error local_cluster_create(struct local_cluster *cluster, const char *dir,
                                      const struct local_options *options, uint32_t wait_ms,
                                      char why[LOCAL_WHY_BYTES]) MUST_USE;
-/** Read and lock an existing one. The same errors, and AREG_ENOTFOUND if there is none. */
+/** Lock and read an existing cluster. Errors as for local_cluster_create(), and AREG_ENOTFOUND. */
 enum areg_error local_cluster_open(struct local_cluster *cluster, const char *dir, uint32_t wait_ms,
                                    char why[LOCAL_WHY_BYTES]) MUST_USE;
-/** Read it without a lock, for those that change nothing. */
+/** Read a cluster without locking it, for callers that change nothing. */
 enum areg_error local_cluster_look(struct local_cluster *cluster, const char *dir, char why[LOCAL_WHY_BYTES]) MUST_USE;
-/** Write the state down, whole or not at all. */
+/** Write state.jsonl atomically. */
 enum areg_error local_cluster_save(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES]) MUST_USE;
-/** Let go of the lock. */
+/** Release the lock. */
 void local_cluster_close(struct local_cluster *cluster);
 
 /**
- * Remove the files of a cluster that has never been up, but not the logs, which say why. False, and nothing is removed,
- * if a host is still there.
+ * Remove the files of a cluster that failed its first start, except the logs. If a host is still running, removes
+ * nothing and returns false.
  */
 bool local_cluster_forget(struct local_cluster *cluster) MUST_USE;
-/** Remove the data of the host at `first` and of those after it. The same. */
+/** Remove the data of the hosts from index `first` on. If one is still running, removes nothing and returns false. */
 bool local_cluster_forget_hosts(struct local_cluster *cluster, unsigned first) MUST_USE;
-/** After that: pick other ports and write the files again. */
+/** After local_cluster_forget(): pick other ports and write the files again. */
 enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const struct local_options *options,
                                          char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** Whether a host's address can be listened on at present. */
 bool local_host_port_is_free(const struct local_host *host);
 
 /**
- * One more host, which is not in genesis and joins those that are: pick its port. It is neither started nor saved.
+ * Add a host that will join the cluster, and pick its port. The host is not started, and the state is not saved.
  *
- * AREG_EINVAL (no id, known already, its data is there already, too many), AREG_EIO; `why` says more.
+ * Returns AREG_EINVAL (invalid or duplicate id, its data directory exists, too many hosts) or AREG_EIO, with a message
+ * in `why`.
  */
 enum areg_error local_cluster_add(struct local_cluster *cluster, const char *id, char why[LOCAL_WHY_BYTES]) MUST_USE;
-/** Let a host that is not started yet listen at another port than others know; false if there is none. Not saved. */
+/** Give a host, before it starts, a listening port other than the published one. Not saved. False: no free port. */
 bool local_cluster_listen_apart(struct local_cluster *cluster, unsigned host_index, uint16_t *port);
-/** How many hosts it was made with. */
+/** The number of hosts in genesis.conf. */
 unsigned local_cluster_genesis_count(const struct local_cluster *cluster);
 
-/** Position of a host; -1 if it is none. */
+/** The index of a host; -1 if it does not exist. */
 int local_cluster_find(const struct local_cluster *cluster, const char *id);
-/** "tcp://...,tcp://..." of all hosts, but `except` (NULL: none); the caller frees it. NULL without memory. */
+/** The hosts' addresses, separated by commas, without `except` (may be NULL). The caller frees it; NULL: no memory. */
 char *local_cluster_seeds(const struct local_cluster *cluster, const struct local_host *except);
 /** Whether there is a cluster in `dir`. */
 bool local_cluster_exists(const char *dir);
 /** mkdir -p; false with errno. */
 bool local_make_dirs(const char *dir);
-/** rm -rf; what cannot be removed stays. */
+/** rm -rf; errors are ignored. */
 void local_remove_tree(const char *path);
 
 #endif

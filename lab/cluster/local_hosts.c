@@ -57,7 +57,7 @@ static enum areg_error start_one(struct local_cluster *cluster, unsigned host_in
     return error;
 }
 
-/* The last line of a host's log, which mostly says why it ended. */
+/* The last line of a host's log, which usually explains why it exited. */
 static void last_log_line(const struct local_cluster *cluster, unsigned host_index, char *line, size_t room_bytes)
 {
     char path[LOCAL_PATH_BYTES];
@@ -145,7 +145,7 @@ enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wan
 enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struct local_options *options,
                                       uint32_t wait_ms, int interrupt_fd, char why[LOCAL_WHY_BYTES])
 {
-    /* Each try picks other ports: several failures in a row have another cause. */
+    /* Each attempt picks other ports, so repeated failures must have another cause. */
     enum { PORT_TRIES_MAX = 5 };
     bool wanted[HOST_COUNT_MAX];
     memset(wanted, true, sizeof wanted);

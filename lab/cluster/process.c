@@ -16,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* What /proc/PID/stat says. */
+/* Fields of /proc/PID/stat. */
 struct process_stat {
     char state; /* of its first thread: 'R', 'S', 'T', 'Z', ... */
     uint64_t thread_count;
@@ -66,7 +66,7 @@ enum process_state process_state(struct process process)
     struct process_stat stat;
     if (!read_stat(process.pid, &stat) || stat.started_ticks != process.started_ticks)
         return PROCESS_GONE;
-    /* A process that is killed loses its first thread first; its files are held until the last one has gone. */
+    /* The main thread of a killed process exits first, but its files stay open until the last thread has exited. */
     if ((stat.state == 'Z' || stat.state == 'X') && stat.thread_count <= 1)
         return PROCESS_GONE;
     return stat.state == 'T' ? PROCESS_PAUSED : PROCESS_RUNNING;
@@ -77,7 +77,7 @@ bool process_is_there(struct process process)
     return process_state(process) != PROCESS_GONE;
 }
 
-/* Of all threads of a process, those that have ended too. */
+/* The CPU time of all threads of a process, including those that have exited. */
 static uint64_t own_cpu_ns(pid_t pid)
 {
     clockid_t clock;
@@ -87,7 +87,7 @@ static uint64_t own_cpu_ns(pid_t pid)
     return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
 }
 
-/* Of its children that have ended and were waited for, and theirs. */
+/* The CPU time of descendants that have exited and were reaped. */
 static uint64_t ended_children_cpu_ns(pid_t pid)
 {
     char path[64];
@@ -102,7 +102,7 @@ static uint64_t ended_children_cpu_ns(pid_t pid)
     return (user_ticks + system_ticks) * (UINT64_C(1000000000) / (uint64_t)sysconf(_SC_CLK_TCK));
 }
 
-/* Append the children of all of its threads, as far as there is room; returns how many pids there are then. */
+/* Append the children of all threads of `pid` to `pids`, up to `room`. Returns the new count. */
 static unsigned append_children(pid_t pid, pid_t *pids, unsigned count, unsigned room)
 {
     char path[320];
@@ -141,7 +141,7 @@ uint64_t process_cpu_ns(struct process process)
     return process_is_there(process) ? process_family_cpu_ns(process.pid) : 0;
 }
 
-/* A descriptor of exactly this process: what is opened first and compared afterwards cannot become another one. */
+/* Open a pidfd. The start time is compared after opening, so that a reused pid cannot go unnoticed. */
 static int open_process(struct process process)
 {
     if (process.pid <= 0)
@@ -167,7 +167,7 @@ enum areg_error process_signal(struct process process, int signal_number)
     return cause == ESRCH ? AREG_ENOTFOUND : AREG_EIO;
 }
 
-/* A child of ours stays a zombie until it is waited for; of other processes this changes nothing. */
+/* Remove the zombie if the process is our child; otherwise this has no effect. */
 static void reap(struct process process)
 {
     if (process.pid > 0)
@@ -191,17 +191,17 @@ bool process_await_end(struct process process, uint32_t wait_ms)
 enum areg_error process_ask_to_end(struct process process)
 {
     const enum areg_error error = process_signal(process, SIGTERM);
-    /* A paused process would look at its SIGTERM only when it goes on. */
+    /* A paused process handles SIGTERM only after it is resumed. */
     return error ? error : process_signal(process, SIGCONT);
 }
 
-/* Runs in the new process, and only what is safe after a fork(). */
+/* Runs in the child, so it may call only functions that are safe after fork(). */
 _Noreturn static void become(char *const argv[], enum process_bond bond, pid_t parent, int log_fd, int ready_fd)
 {
     if (bond == PROCESS_ENDS_WITH_US)
         prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (bond == PROCESS_ENDS_WITH_US && getppid() != parent)
-        _exit(127); /* we had ended before that */
+        _exit(127); /* the parent exited before prctl() */
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
@@ -245,7 +245,7 @@ enum areg_error process_spawn(char *const argv[], const char *log_path, enum pro
         errno = cause;
         return AREG_EIO;
     }
-    /* It is our child and not waited for: its entry in /proc is there even if it has ended already. */
+    /* An unreaped child keeps its entry in /proc, even if it has exited already. */
     struct process_stat stat = {0};
     CHECK(read_stat(pid, &stat));
     *process = (struct process){.pid = pid, .started_ticks = stat.started_ticks};

@@ -1,8 +1,8 @@
 /*
- * Processes that outlive the program that started them.
+ * Starts, signals and watches processes that may outlive this program.
  *
- * A pid alone names nothing: the kernel uses it again. A process is named here by its pid and the time at which it
- * started; no signal is ever sent to one that does not match both, and none is ever looked up by its name.
+ * The kernel reuses pids, so a process is identified by its pid and its start time. A signal is sent only if both
+ * match, and processes are never looked up by name.
  */
 #ifndef LAB_CLUSTER_PROCESS_H
 #define LAB_CLUSTER_PROCESS_H
@@ -17,7 +17,7 @@ struct process {
 };
 
 enum { BOOT_ID_BYTES = 37 };
-/** The running kernel's boot, as text: pids and start times of another boot mean nothing. "" if it is unknown. */
+/** The kernel's boot id; "" if unknown. Pids and start times are valid only within one boot. */
 void process_boot_id(char boot_id[BOOT_ID_BYTES]);
 
 enum process_state {
@@ -26,27 +26,27 @@ enum process_state {
     PROCESS_PAUSED, /* by SIGSTOP */
 };
 enum process_state process_state(struct process process);
-/** Whether it is there, running or paused. */
+/** Whether the process is running or paused. */
 bool process_is_there(struct process process);
-/** The CPU that it and its children have used, user and system; 0 if it is gone. */
+/** The user and system CPU time of the process and its children; 0 if it is gone. */
 uint64_t process_cpu_ns(struct process process);
-/** The same of whatever process has this pid now. */
+/** Like process_cpu_ns(), for whichever process has this pid now. */
 uint64_t process_family_cpu_ns(pid_t pid);
 
 /** Send a signal; AREG_ENOTFOUND if it is gone, AREG_EIO if it is another user's. */
 enum areg_error process_signal(struct process process, int signal_number) MUST_USE;
-/** Wait until it has ended; false if it has not, after `wait_ms`. */
+/** Wait for the process to exit; false if it still exists after `wait_ms`. */
 bool process_await_end(struct process process, uint32_t wait_ms);
-/** Ask it to end, also if it is paused: SIGTERM. It is not waited for. */
+/** Send SIGTERM, and resume the process if it is paused. Does not wait. */
 enum areg_error process_ask_to_end(struct process process) MUST_USE;
 
-/** The descriptor that a process started here finds its ready pipe at. */
+/** The descriptor on which a spawned process reports that it is ready. */
 enum { PROCESS_READY_FD = 3 };
 
-/** Whether a process goes on when the one that started it has ended. */
+/** Whether a spawned process outlives its parent. */
 enum process_bond {
     PROCESS_STAYS,
-    PROCESS_ENDS_WITH_US, /* it is killed, however we end: when the thread that started it has gone */
+    PROCESS_ENDS_WITH_US, /* killed when the thread that spawned it ends, for whatever reason */
 };
 
 /**

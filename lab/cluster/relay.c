@@ -23,14 +23,14 @@
 enum {
     CHUNK_BYTES_MAX = 128 << 10,
     CHUNK_BYTES_MIN = 4 << 10,
-    CHUNK_COUNT_MAX = 1024, /* of one flow: bounds it where chunks are small */
-    EVENT_COUNT_MAX = 256,  /* taken at a time */
+    CHUNK_COUNT_MAX = 1024, /* of one flow; the limit when chunks are small */
+    EVENT_COUNT_MAX = 256,  /* of one epoll_wait() */
     HEAP_FLOW_MAX = 2 * RELAY_CONNECTION_COUNT_MAX,
     NOT_IN_HEAP = HEAP_FLOW_MAX,
 };
 
-/* A flow reads no more while its link is busy for this long: what the link is to carry next is then still in the
- * sockets, and every connection gets its turn. */
+/* A flow stops reading while its link is booked this far ahead. Further data then waits in the sockets, and every
+ * connection gets its turn. */
 static const uint64_t LINK_AHEAD_NS = 2000000;
 
 /* Bytes that were read together, and arrive together. */
@@ -39,20 +39,20 @@ struct chunk {
     uint32_t chunk_bytes;
 };
 
-/* One direction of one connection: `bytes`, a ring, holds what is due, then the chunks that are not. */
+/* One direction of a connection. The ring buffer `bytes` holds the data that is due, then the delayed chunks. */
 struct flow {
     struct connection *connection;
     unsigned from_side;
     uint8_t *bytes;
     size_t begin;
     size_t stored_bytes;
-    size_t due_bytes; /* of those */
+    size_t due_bytes; /* the part of `stored_bytes` that may be sent */
     struct chunk *chunks;
     unsigned first_chunk;
     unsigned chunk_count;
-    bool is_ended;   /* the sender has: at `end_due_ns`, so will we */
-    bool is_shut;    /* we have */
-    bool is_blocked; /* the receiver takes no more for now */
+    bool is_ended;   /* the sender has closed; that is passed on at `end_due_ns` */
+    bool is_shut;    /* the close has been passed on */
+    bool is_blocked; /* the receiver's socket is full */
     uint64_t end_due_ns;
     uint64_t wake_ns;
     unsigned heap_index;
@@ -63,17 +63,17 @@ struct endpoint {
     struct connection *connection; /* NULL: a listener */
     unsigned side_or_route;
     int fd;
-    uint32_t events; /* that are watched for; 0: it is not in the set, lest a broken connection that waits spins */
+    uint32_t events; /* 0: removed from the epoll set, where a broken connection would cause a busy loop */
 };
 
-/* The side that has connected to us, and the host's. */
+/* NEAR_SIDE connected to the relay; FAR_SIDE is the host. */
 enum side { NEAR_SIDE, FAR_SIDE, SIDE_COUNT };
 
 struct connection {
     struct endpoint ends[SIDE_COUNT];
-    struct flow flows[SIDE_COUNT]; /* by the side that they come from */
+    struct flow flows[SIDE_COUNT]; /* indexed by the sending side */
     unsigned route_index;
-    bool is_dead; /* freed when all events at hand are dealt with */
+    bool is_dead; /* freed after the current batch of events */
     struct connection *next;
     struct connection *previous;
 };
@@ -82,7 +82,7 @@ struct route {
     struct endpoint listener;
     uint16_t from_port;
     uint16_t to_port;
-    uint64_t link_free_ns[SIDE_COUNT]; /* by the side that bytes come from */
+    uint64_t link_free_ns[SIDE_COUNT]; /* indexed by the sending side */
 };
 
 struct relay {
@@ -96,9 +96,9 @@ struct relay {
     struct connection *connections;
     struct connection *dead;
     unsigned connection_count;
-    _Atomic uint64_t taken_bytes[SIDE_COUNT]; /* by the side that they came from */
+    _Atomic uint64_t taken_bytes[SIDE_COUNT]; /* indexed by the sending side */
     bool accepts;                             /* listeners are watched */
-    struct flow *heap[HEAP_FLOW_MAX];         /* by when they have something to do */
+    struct flow *heap[HEAP_FLOW_MAX];         /* ordered by `wake_ns` */
     unsigned heap_count;
     int epoll_fd;
     int stop_fd;
@@ -227,7 +227,7 @@ static void bury_dead(struct relay *relay)
     }
 }
 
-/* Room for a connection, whose two sockets it takes; NULL without memory. */
+/* Allocate a connection, which takes the two sockets. NULL: out of memory. */
 static struct connection *make_connection(unsigned route_index, int near_fd, int far_fd)
 {
     struct connection *connection = calloc(1, sizeof *connection);
@@ -265,7 +265,7 @@ static uint64_t *link_of(struct relay *relay, const struct flow *flow)
     return &relay->routes[flow->connection->route_index].link_free_ns[flow->from_side];
 }
 
-/* After anything has happened to it: what it waits for now. */
+/* Update a flow's wake-up time and epoll events after any change of its state. */
 static void settle(struct relay *relay, struct flow *flow, uint64_t now)
 {
     struct connection *connection = flow->connection;
@@ -289,7 +289,7 @@ static void settle(struct relay *relay, struct flow *flow, uint64_t now)
     watch(relay, to, (to->events & EPOLLIN) | (flow->is_blocked ? EPOLLOUT : 0u));
 }
 
-/* When something that has arrived now will be delivered: in its turn on the link, then after the delay. */
+/* Book the link for a chunk that arrived now. Returns its delivery time: after its turn on the link, plus the delay. */
 static uint64_t arrange(struct relay *relay, struct flow *flow, uint64_t now, size_t chunk_bytes)
 {
     uint64_t *link_free_ns = link_of(relay, flow);
@@ -303,7 +303,7 @@ static uint64_t arrange(struct relay *relay, struct flow *flow, uint64_t now, si
     return due_ns;
 }
 
-/* Take one chunk, or the end. False: the connection is broken. */
+/* Read one chunk, or the end of the stream. False: the connection is broken. */
 static bool take(struct relay *relay, struct flow *flow, uint64_t now)
 {
     if (!has_room(flow))
@@ -328,7 +328,7 @@ static bool take(struct relay *relay, struct flow *flow, uint64_t now)
     return true;
 }
 
-/* In their order: one that would be due before another one waits for it. */
+/* Chunks become due in order, so one with a short delay waits for those before it. */
 static void let_chunks_fall_due(struct flow *flow, uint64_t now)
 {
     while (flow->chunk_count > 0 && flow->chunks[flow->first_chunk].due_ns <= now) {
@@ -339,7 +339,7 @@ static void let_chunks_fall_due(struct flow *flow, uint64_t now)
     CHECK(flow->due_bytes <= flow->stored_bytes);
 }
 
-/* Give the receiver what is due. False: the connection is broken. */
+/* Send the bytes that are due. False: the connection is broken. */
 static bool give(struct flow *flow, uint64_t now)
 {
     const int fd = flow->connection->ends[!flow->from_side].fd;
@@ -360,7 +360,7 @@ static bool give(struct flow *flow, uint64_t now)
         flow->stored_bytes -= (size_t)sent;
     }
     if (flow->stored_bytes == 0)
-        flow->begin = 0; /* the memory that is warm already */
+        flow->begin = 0; /* reuse the memory that is already cached */
     if (flow->is_ended && !flow->is_shut && flow->stored_bytes == 0 && flow->end_due_ns <= now) {
         flow->is_shut = true;
         return shutdown(fd, SHUT_WR) == 0;
@@ -368,7 +368,7 @@ static bool give(struct flow *flow, uint64_t now)
     return true;
 }
 
-/* Both ends have ended, or something has broken. */
+/* Close the connection if it is broken, or both directions are shut down. */
 static void end_if_over(struct relay *relay, struct connection *connection, bool is_whole)
 {
     if (!is_whole || (connection->flows[NEAR_SIDE].is_shut && connection->flows[FAR_SIDE].is_shut))
@@ -395,7 +395,7 @@ static struct sockaddr_in loopback(uint16_t port)
     };
 }
 
-/* The other half of a connection; -1 if nobody listens there, or there is no room. */
+/* Connect to the host; -1 if the connection is refused or no socket is available. */
 static int connect_far(const struct route *route)
 {
     const int fd = open_socket();
@@ -415,7 +415,7 @@ static void accept_one(struct relay *relay, unsigned route_index)
     if (near_fd < 0) {
         const bool is_full = errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM;
         if (is_full && relay->connection_count > 0)
-            set_accepting(relay, false); /* until one of ours ends */
+            set_accepting(relay, false); /* until one of our connections closes */
         return;
     }
     const int far_fd = connect_far(route);
@@ -461,7 +461,7 @@ static void handle_event(struct relay *relay, const struct endpoint *end, uint32
     settle(relay, outgoing, now);
 }
 
-/* A flow's time has come: something is due, or its link is free. */
+/* Handle a flow's timer: data is due, or its link has become free. */
 static void wake(struct relay *relay, struct flow *flow, uint64_t now)
 {
     struct connection *connection = flow->connection;
@@ -480,7 +480,7 @@ static void *run(void *arg)
     prctl(PR_SET_TIMERSLACK, 1UL);
     for (;;) {
         uint64_t now = now_ns();
-        /* As many as there are now; what falls due meanwhile comes after the next look at the sockets. */
+        /* Bound this loop, so that flows that keep becoming due cannot starve the sockets. */
         for (unsigned left = relay->heap_count; left > 0 && relay->heap_count > 0; left--) {
             if (relay->heap[0]->wake_ns > now)
                 break;
@@ -505,7 +505,7 @@ static void *run(void *arg)
     }
 }
 
-/* ---------------------------------------------------------------- the whole */
+/* ---------------------------------------------------------------- creation and destruction */
 
 static bool listen_on(struct route *route)
 {
@@ -543,7 +543,7 @@ static enum areg_error open_all(struct relay *relay, const struct relay_options 
     sigset_t all;
     sigset_t before;
     sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are for others */
+    pthread_sigmask(SIG_SETMASK, &all, &before); /* the new thread must not receive signals */
     relay->has_thread = pthread_create(&relay->thread, NULL, run, relay) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (!relay->has_thread)
@@ -566,7 +566,7 @@ enum areg_error relay_create(struct relay **created, const struct relay_options 
     relay->delay_max_ns = options->delay_max_ns;
     relay->bytes_per_s = options->bytes_per_s;
     relay->random.state = options->seed;
-    /* What a link carries in a millisecond: chunks of several connections take turns on it. */
+    /* Limit chunks to a millisecond of link time, so that connections share the link evenly. */
     relay->chunk_bytes_max = CHUNK_BYTES_MAX;
     if (options->bytes_per_s > 0 && options->bytes_per_s / 1000 < CHUNK_BYTES_MAX)
         relay->chunk_bytes_max =
@@ -613,7 +613,7 @@ void relay_destroy(struct relay *relay)
     }
     while (relay->connections)
         kill_connection(relay, relay->connections);
-    relay->accepts = true; /* listeners are about to be closed, not to be watched again */
+    relay->accepts = true; /* keeps bury_dead() from watching the listeners again */
     bury_dead(relay);
     for (unsigned i = 0; i < relay->route_count; i++)
         if (relay->routes[i].listener.fd >= 0)

@@ -13,10 +13,10 @@ enum { DETAIL_BYTES = 256 };
 /* On real machines, bytes and rounds are exact, except for operations that were under way when they were measured. */
 static const double TOLERANCE = 1.02;
 
-/* In the simulator, what happens at one moment happens in some order, a nanosecond apart. */
+/* The simulator puts simultaneous events a nanosecond apart, which adds slightly to latencies. */
 static const double INSTANTS_US = 0.1;
 
-/* What one check has come to. */
+/* The result of one check. */
 struct finding {
     bool has_passed;
     double measured;
@@ -26,7 +26,7 @@ struct finding {
 
 /* ---------------------------------------------------------------- histories */
 
-/* Take all lines of a history; false, and why, if it is none. */
+/* Feed a history file to the checkers. On an error, returns false with a message in `detail`. */
 static bool read_history(struct atomicity *atomicity, FILE *file, char detail[DETAIL_BYTES])
 {
     char line[HISTORY_LINE_BYTES_MAX + 1];
@@ -114,7 +114,7 @@ static double share_of(double measured, double bound)
     return bound > 0 ? measured / bound : measured > 0 ? (double)INFINITY : 0;
 }
 
-/* Keep what is the nearest to its bound, or the farthest above it. */
+/* Keep the measurement that is highest relative to its bound. */
 static void weigh(struct finding *finding, double measured, double bound, const char *what, enum load_kind kind)
 {
     if (isnan(measured) || isnan(bound))
@@ -145,7 +145,7 @@ static void check_bounds(const struct finished_trial *finished, struct finding *
     finding->has_passed = !isnan(finding->measured) && finding->measured <= finding->bound;
 }
 
-/* PROTOCOL: two rounds and n/k values for a write, one round and one value for a read, n/k values at rest. */
+/* Without contention a read takes one round and receives one value; writes and storage cost what code_costs() gives. */
 static void check_uncontended(const struct finished_trial *finished, struct finding *finding)
 {
     const struct measurement *measured = finished->measurement;
@@ -182,7 +182,7 @@ void checks_print_head(FILE *to)
     fputs("check,point,repeat,passed,measured,bound,detail\n", to);
 }
 
-/* As a cell of CSV. */
+/* Print a quoted CSV cell. */
 static void print_quoted(const char *text, FILE *to)
 {
     fputc('"', to);

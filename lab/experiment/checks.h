@@ -1,19 +1,17 @@
-/*
- * What an experiment says must hold, checked for one trial of one point: a row of checks.csv each.
- */
+/* Runs an experiment's checks on one trial. Each check gives one row of checks.csv. */
 #ifndef LAB_EXPERIMENT_CHECKS_H
 #define LAB_EXPERIMENT_CHECKS_H
 
 #include "lab/experiment/columns.h"
 
-/** The names of columns, and a new line. */
+/** Print the header line of checks.csv. */
 void checks_print_head(FILE *to);
 
 /**
- * Judge what `checks`, bits of enum experiment_check, ask for, and print a row for each.
+ * Run the checks selected by `checks` (bits of enum experiment_check), and print a row for each.
  *
- * @failed  One line for people about each check that failed, or nothing; may be NULL.
- * Returns  How many failed.
+ * @failed  Gets one message for each failed check; may be NULL.
+ * Returns  The number of failed checks.
  */
 unsigned checks_print(const struct finished_trial *finished, unsigned checks, FILE *to, FILE *failed);
 

@@ -24,7 +24,7 @@ bool columns_has(const struct trial *trial, enum load_kind kind)
 
 /* ---------------------------------------------------------------- bounds */
 
-/* The most that any of the trial's configurations takes. */
+/* The highest costs among the trial's configurations. */
 struct spread {
     double sent;     /* by a put-data, in values */
     double received; /* by a get-data, as the paper has it: whole lists, or whole copies */
@@ -52,7 +52,7 @@ static struct spread spread_of(const struct trial *trial)
     return spread;
 }
 
-/* Twice the rounds of an operation that meets `lambda` configurations: in units of D, the longest delay. */
+/* The bound on message delays, two for each round, of an operation that encounters `lambda` new configurations. */
 static double delays_of(enum load_kind kind, bool has_directories, double lambda)
 {
     if (kind == LOAD_WRITE)
@@ -67,7 +67,7 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
     const struct trial *trial = finished->trial;
     struct bounds bounds = {NAN, NAN, NAN, NAN, NAN};
     const struct spread spread = spread_of(trial);
-    /* No operation can meet more of them. */
+    /* No operation can encounter more new configurations than the trial created. */
     const double lambda = (double)finished->measurement->configuration_max;
     const double delays = delays_of(kind, spread.has_directories, lambda);
     if (finished->bounds & BOUND_ROUNDS)
@@ -76,7 +76,7 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
         bounds.sent_values = spread.sent * (lambda + 1);
     if (finished->bounds & BOUND_RECEIVED)
         bounds.received_values = kind == LOAD_READ ? spread.received * (lambda + 1) : 0;
-    /* While a configuration changes, both have what they have; what directories' replicas keep depends on others. */
+    /* Storage has no bound during a change, when two configurations hold data, or for codes with directories. */
     const double stored_max = code_costs(trial->code, trial->delta).stored_max;
     if ((finished->bounds & BOUND_STORAGE) && lambda == 0 && stored_max > 0)
         bounds.stored_values = stored_max;
@@ -117,7 +117,7 @@ static void print_numbers(const double *numbers, unsigned count, FILE *to)
     }
 }
 
-/* What the point was. */
+/* Print the columns with the trial's settings. */
 static void print_trial(const struct finished_trial *finished, FILE *to)
 {
     const struct trial *trial = finished->trial;

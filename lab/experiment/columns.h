@@ -1,8 +1,8 @@
 /*
- * The columns of points.csv: what a point was, what it came to, and beside it what is promised of it.
+ * The columns of points.csv: the settings of a point, its measurements, and their theoretical bounds.
  *
- * Bounds are those of docs/simulator.md ("How long things take") and of the paper's cost theorems; they hold
- * whatever other clients do. A quantity without a bound has an empty cell.
+ * The bounds are the latency bounds that the simulator checks, and the paper's cost theorems; they hold whatever other
+ * clients do. A quantity without a bound has an empty cell.
  */
 #ifndef LAB_EXPERIMENT_COLUMNS_H
 #define LAB_EXPERIMENT_COLUMNS_H
@@ -16,11 +16,11 @@ struct finished_trial {
     enum experiment_backend backend;
     unsigned bounds; /* bits of enum experiment_bound */
     const struct trial *trial;
-    const struct measurement *measurement; /* NULL where there is `scale` */
-    const struct scale_result *scale;      /* of experiments with that backend; else NULL */
+    const struct measurement *measurement; /* NULL with the backend "scale" */
+    const struct scale_result *scale;      /* NULL with the other backends */
 };
 
-/** NAN: there is none, or none is wanted. Of one kind of operation; storage is of both. */
+/** The bounds for one kind of operation; that of storage covers both kinds. NAN: no bound exists, or none is wanted. */
 struct bounds {
     double rounds;
     double sent_values;
@@ -35,10 +35,10 @@ bool columns_has(const struct trial *trial, enum load_kind kind);
 /** "read", "write". */
 const char *columns_kind_name(enum load_kind kind);
 
-/** The name of each column, and a new line. */
+/** Print the header line of points.csv. */
 void columns_print_head(FILE *to);
 void columns_print_row(const struct finished_trial *finished, enum load_kind kind, FILE *to);
-/** A number as it stands in a cell; nothing if it is NAN. */
+/** Print a number as a CSV cell; NAN gives an empty cell. */
 void columns_print_number(double number, FILE *to);
 
 #endif

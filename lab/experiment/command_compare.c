@@ -1,6 +1,4 @@
-/*
- * areg-lab compare: whether a change has made anything worse, from two runs of the same experiment.
- */
+/* areg-lab compare: finds regressions between two runs of the same experiment. */
 #include "lab/program.h"
 #include "lab/report/report.h"
 

@@ -1,6 +1,4 @@
-/*
- * areg-lab exp: experiments from files, one or all of the paper's.
- */
+/* areg-lab exp: lists experiments, and runs one of them or all of the paper's. */
 #include "cli/table.h"
 #include "lab/experiment/run.h"
 #include "lab/program.h"
@@ -20,15 +18,15 @@ struct exp_flags {
     struct common_flags common;
     const char *dir;
     const char *configs;
-    const char *set; /* stands for --help alone: --set may be given many times */
+    const char *set; /* only for --help; take_sets() parses the repeatable --set */
     bool is_full;
     uint64_t seed;
     uint64_t repeats;
     struct experiment_options options;
-    const char *const *command; /* the words that this program was given */
+    const char *const *command; /* the command line */
 };
 
-/* In the order in which a reader wants to hear of them. */
+/* The paper's experiments, in the order of the report. */
 static const char *const paper[] = {
     "value-size",      "readers",
     "writers",         "code",
@@ -41,12 +39,12 @@ static const char *const paper[] = {
     "scale-simulator", NULL,
 };
 
-/* ---------------------------------------------------------------- where experiments are */
+/* ---------------------------------------------------------------- finding experiment files */
 
 /* The directory of the experiments that come with areg; false if there is none. */
 static bool find_configs(const char *flag, char dir[EXP_PATH_BYTES])
 {
-    /* Where it is installed, and where it is built. */
+    /* Relative to this program: in an installation, and in a build tree. */
     static const char *const places[] = {"../share/areg/experiments", "../../../configs/experiments"};
     char own_dir[PATH_MAX];
     if (flag) {
@@ -67,7 +65,7 @@ static int fail_configs(const char *flag)
                         flag ? "there are no experiments in %s" : "no experiments found; give --configs DIR", flag);
 }
 
-/* A path as it is; or the name of an experiment that comes with areg. */
+/* `name` is a path, or the name of an experiment that comes with areg. */
 static bool find_experiment(const char *name, const char *configs, char path[EXP_PATH_BYTES])
 {
     char dir[EXP_PATH_BYTES];
@@ -102,7 +100,7 @@ static void print_outcome(const struct experiment_outcome *outcome, bool as_json
            outcome->failed_count);
 }
 
-/* The exit code of a run that has come to its end. */
+/* Report the failed checks of a finished run, and return its exit code. */
 static int tell_outcome(const struct experiment_outcome *outcome)
 {
     if (outcome->failed_count == 0)
@@ -160,11 +158,11 @@ static int run_one(const struct exp_flags *exp, const char *name, int signal_fd)
 
 /* ---------------------------------------------------------------- paper */
 
-/* One of the paper's, into its own directory below `dir`, which `outcome` names then. */
+/* Run one of the paper's experiments in its own subdirectory of `dir`. */
 static enum areg_error run_of_paper(const struct exp_flags *exp, struct experiment *experiment, unsigned index,
                                     const char *dir, int signal_fd, struct experiment_outcome *outcome)
 {
-    const bool has_report = index == 0 || outcome[-1].has_report; /* what is missing is told once */
+    const bool has_report = index == 0 || outcome[-1].has_report; /* report a missing matplotlib only once */
     char run_dir[EXP_PATH_BYTES + EXPERIMENT_NAME_BYTES + 1];
     char position[48];
     snprintf(run_dir, sizeof run_dir, "%s/%s", dir, experiment->name);
@@ -183,7 +181,7 @@ static enum areg_error run_of_paper(const struct exp_flags *exp, struct experime
     return experiment_run(&order, outcome);
 }
 
-/* Read all of them before any is run. */
+/* Load all experiment files first, so that errors show before anything runs. */
 static int load_paper(const struct exp_flags *exp, struct experiment *experiments, unsigned count)
 {
     char configs[EXP_PATH_BYTES];
@@ -321,8 +319,7 @@ static int list(const struct exp_flags *exp)
 
 /* ---------------------------------------------------------------- the command */
 
-/* Take "--set NAME=VALUE" out of the words, as often as it stands there. Returns EXIT_CODE_OK, or what to leave with.
- */
+/* Move every "--set NAME=VALUE" from the arguments into `options`. Returns an exit code. */
 static int take_sets(int *argc, char **argv, struct experiment_options *options)
 {
     int kept = 0;
@@ -372,7 +369,7 @@ static int run_action(const struct exp_flags *exp, const struct call *call)
     return exit_code;
 }
 
-/* The words as they were given, for the manifest; NULL without memory. They are lent by argv. */
+/* Save the command line for the manifest. The strings are lent by argv. NULL: out of memory. */
 static const char **keep_command(int argc, char **argv)
 {
     const char **words = calloc((size_t)argc + 3, sizeof *words);

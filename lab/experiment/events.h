@@ -1,6 +1,4 @@
-/*
- * What happens to the cluster of a trial while it is loaded, as experiments write it down.
- */
+/* The `events` of an experiment file: host failures and reconfigurations during a trial. */
 #ifndef LAB_EXPERIMENT_EVENTS_H
 #define LAB_EXPERIMENT_EVENTS_H
 
@@ -12,12 +10,12 @@ enum areg_error events_load(const config_setting_t *root, struct trial *trial, c
 
 /** The number of a host: s1 is 1; 0 if `id` is not of that form, or past TRIAL_HOST_MAX. */
 unsigned event_host_number(const char *id);
-/** The largest number of a host that a change of configuration brings in; 0 if none does. */
+/** The highest number of a host that any reconfiguration adds; 0 if none adds a host. */
 unsigned events_host_max(const struct trial *trial);
-/** Whether one of them needs a host that there is not, past `trial->host_count`; its position, or -1. */
+/** The index of the first event that names a host beyond `trial->host_count`; -1 if there is none. */
 int events_find_stranger(const struct trial *trial);
 
-/** What becomes of code and delta if the event is a change that succeeds. */
+/** If the event is a reconfiguration, update `code` and `delta` as if it had succeeded. */
 void event_change_code(const struct trial_event *event, struct code *code, unsigned *delta);
 
 /** "kill", "reconfigure". */

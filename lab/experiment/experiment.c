@@ -32,7 +32,7 @@ const char *experiment_backend_name(enum experiment_backend backend)
 struct loading {
     const struct experiment_options *options;
     struct experiment *experiment;
-    unsigned blamed_line; /* of what points come from */
+    unsigned blamed_line; /* the line to report if a point is invalid */
     char *why;
 };
 
@@ -213,7 +213,7 @@ static enum areg_error load_sweep(struct loading *loading, const config_setting_
     const config_setting_t *full = config_setting_get_member(group, "full");
     if (!quick)
         return conf_blame(group, loading->why, "\"quick\" is missing: the values of %s", sweep->setting);
-    /* Both are validated, whichever is wanted. */
+    /* Validate both lists. The wanted one is loaded last, so it stays. */
     error = load_values(loading, loading->options->is_full || !full ? quick : full, sweep);
     if (!error)
         error = load_values(loading, loading->options->is_full && full ? full : quick, sweep);
@@ -255,7 +255,7 @@ static enum areg_error load_sweeps(struct loading *loading, const config_setting
 
 /* ---------------------------------------------------------------- points */
 
-/* What the point sets, over the defaults; not settled. */
+/* The defaults plus the point's swept values, before settings_settle(). */
 static void apply_sweeps(const struct experiment *experiment, unsigned point, struct trial *trial)
 {
     char setting_why[SETTING_WHY_BYTES];
@@ -291,7 +291,7 @@ void experiment_trial(const struct experiment *experiment, unsigned point, struc
         CHECK(settings_settle(trial, setting_why) == AREG_OK);
 }
 
-/* Whether a point is possible, here. */
+/* Check that the experiment's backend can run this trial. */
 static enum areg_error validate_trial(const struct experiment *experiment, struct trial *trial,
                                       char why[SETTING_WHY_BYTES])
 {
@@ -377,7 +377,7 @@ static enum areg_error load_repeats(struct loading *loading, const config_settin
     return AREG_OK;
 }
 
-/* They are drawn from what the run leaves, its copy of the file included; a mistake is told before it runs. */
+/* Plots are drawn later, from the run's copy of the file. Validate them now, so that errors show before the run. */
 static enum areg_error validate_plots(const config_setting_t *root, char *why)
 {
     char *json;

@@ -1,9 +1,9 @@
 /*
- * Experiments as people write them: a question, a cluster, a load, what is varied, and what must hold. An experiment is
- * a number of points, each the cross product's next combination of what is swept, and each point is tried a number of
- * times. The file is libconfig's syntax; docs/experiments.md describes it.
+ * Reads experiment files, which describe a question, a cluster, a load, the settings to sweep, and the checks. Each
+ * combination of swept values is a point, and each repeat of a point is a trial. The syntax is libconfig's; see
+ * docs/experiments.md.
  *
- * All of the file is validated before anything is run: a mistake is reported with its file and line.
+ * The whole file is validated before anything runs. Errors name the file and the line.
  */
 #ifndef LAB_EXPERIMENT_EXPERIMENT_H
 #define LAB_EXPERIMENT_EXPERIMENT_H
@@ -24,19 +24,19 @@ enum {
     EXPERIMENT_SET_MAX = 32,
 };
 
-/** The names of enum trial_backend, and of the one that has points of its own (lab/scale/scale.h). */
+/** The backends of enum trial_backend, and the model of large clusters (lab/scale/scale.h). */
 enum experiment_backend { EXPERIMENT_LOCAL, EXPERIMENT_SIM, EXPERIMENT_SCALE };
 const char *experiment_backend_name(enum experiment_backend backend);
 
-/** What a point must come to, as bits of `checks`. */
+/** The checks that each trial must pass, as bits of `checks`. */
 enum experiment_check {
     CHECK_LINEARIZABLE = 1 << 0, /* the recorded history, by both checkers */
     CHECK_NO_FAILURES = 1 << 1,
-    CHECK_WITHIN_BOUNDS = 1 << 2, /* all that the experiment has bounds for */
-    CHECK_UNCONTENDED = 1 << 3,   /* what operations cost when nobody is in the way */
+    CHECK_WITHIN_BOUNDS = 1 << 2, /* every measurement that has a bound */
+    CHECK_UNCONTENDED = 1 << 3,   /* operations cost no more than they do without contention */
 };
 
-/** The bounds that are wanted beside what was measured, as bits of `bounds`. */
+/** The bounds to print beside the measurements, as bits of `bounds`. */
 enum experiment_bound {
     BOUND_ROUNDS = 1 << 0,
     BOUND_SENT = 1 << 1,
@@ -52,14 +52,14 @@ struct sweep {
     char values[EXPERIMENT_VALUE_MAX][SETTING_VALUE_BYTES];
 };
 
-/** "workload.keys=10": goes before what the file says, and before a sweep. */
+/** One --set, such as "workload.keys=10". It overrides the file, including its sweeps. */
 struct experiment_set {
     char setting[SETTING_NAME_BYTES];
     char value[SETTING_VALUE_BYTES];
 };
 
 struct experiment_options {
-    bool is_full;     /* the long form of what is swept, and of the repeats */
+    bool is_full;     /* use the `full` values of sweeps, and `repeats_full` */
     unsigned repeats; /* 0: as the file says */
     unsigned set_count;
     struct experiment_set sets[EXPERIMENT_SET_MAX];
@@ -74,13 +74,13 @@ struct experiment {
     unsigned repeats;
     unsigned checks;
     unsigned bounds;
-    struct trial defaults; /* not settled: a point's is */
+    struct trial defaults; /* before sweeps and settings_settle() are applied */
     unsigned sweep_count;
     struct sweep sweeps[EXPERIMENT_SWEEP_MAX];
     unsigned point_count;
 };
 
-/** "NAME=VALUE"; AREG_EINVAL and a sentence for anything that is no setting. */
+/** Parse "NAME=VALUE". Returns AREG_EINVAL with a message for an unknown name or an invalid value. */
 enum areg_error experiment_set_parse(const char *text, struct experiment_set *set,
                                      char why[EXPERIMENT_WHY_BYTES]) MUST_USE;
 
@@ -92,9 +92,9 @@ enum areg_error experiment_set_parse(const char *text, struct experiment_set *se
 enum areg_error experiment_load(const char *path, const struct experiment_options *options,
                                 struct experiment *experiment, char why[EXPERIMENT_WHY_BYTES]) MUST_USE;
 
-/** The trial of a point, below `point_count`; without seed, history and directory. */
+/** Build the trial for `point` < `point_count`. The caller sets its seed, history path and directory. */
 void experiment_trial(const struct experiment *experiment, unsigned point, struct trial *trial);
-/** What is swept, at this point: "cluster.code = rs:5,3, workload.value = 64KiB"; "" if nothing is. Returns `text`. */
+/** The swept values of a point: "cluster.code = rs:5,3, workload.value = 64KiB"; "" without sweeps. Returns `text`. */
 enum { EXPERIMENT_LABEL_BYTES = 512 };
 const char *experiment_label(const struct experiment *experiment, unsigned point, char text[EXPERIMENT_LABEL_BYTES]);
 

@@ -32,7 +32,7 @@ static void print_string(const char *name, const char *text, FILE *to)
     json_print_string(to, text, strlen(text));
 }
 
-/* What stands after `name` and its separators in a file of lines; "" if it is not there. */
+/* The value in the first line that begins with `name`; "" if there is no such line. */
 static void find_line(const char *path, const char *name, char *to, size_t room_bytes)
 {
     char line[512];
@@ -131,7 +131,7 @@ static bool take_field(const struct json_field *field, struct manifest *manifest
     if (json_name_is(field, "complete"))
         manifest->is_complete = field->kind == JSON_TRUE;
     if (json_name_is(field, "seconds"))
-        manifest->seconds = strtod(field->text, NULL); /* ends at what follows the number */
+        manifest->seconds = strtod(field->text, NULL); /* stops at the delimiter after the number */
     return true;
 }
 

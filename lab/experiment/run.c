@@ -22,7 +22,7 @@ struct running {
     unsigned trial_count;
     unsigned begun_with; /* trials that had been done before */
     uint64_t begun_ns;
-    FILE *failed; /* where checks that fail are told, or NULL */
+    FILE *failed; /* the stream for messages about failed checks, or NULL */
 };
 
 /* ---------------------------------------------------------------- progress */
@@ -53,7 +53,7 @@ static const char *position_of(const struct running *running, char text[64])
     return text;
 }
 
-/* Where we are, on a terminal. */
+/* Update the progress bar, on a terminal only. */
 static void show_bar(const struct running *running, unsigned point)
 {
     char bar[BAR_CELLS + 1];
@@ -72,7 +72,7 @@ static void show_bar(const struct running *running, unsigned point)
             running->order->experiment->name, done, running->trial_count, left, label);
 }
 
-/* What a trial has come to, as a line. */
+/* Print a one-line summary of a finished trial. */
 static void tell_trial(const struct running *running, const struct finished_trial *finished)
 {
     char label[EXPERIMENT_LABEL_BYTES];
@@ -104,7 +104,7 @@ static bool is_interrupted(const struct running *running)
     return poll(&poll_fd, 1, 0) == 1;
 }
 
-/* Hosts that an earlier go has left, if it was killed, and their data. */
+/* Stop any hosts left by a run that was killed, and remove their data. */
 static void clear_hosts(const char *hosts_dir)
 {
     enum { END_MS = 5000 };
@@ -121,7 +121,7 @@ static void clear_hosts(const char *hosts_dir)
     local_remove_tree(hosts_dir);
 }
 
-/* What is about real time, and never the same twice, stands apart. */
+/* Measurements of real time are not reproducible, so they go to a separate file, limits.csv. */
 static enum areg_error write_limits(const struct running *running, const struct scale_result *result)
 {
     char path[LOCAL_PATH_BYTES];
@@ -139,7 +139,7 @@ static enum areg_error write_limits(const struct running *running, const struct 
     return AREG_EIO;
 }
 
-/* A trial about a larger cluster, in virtual time alone. */
+/* Run a trial of the backend "scale". */
 static enum areg_error run_scale_trial(struct running *running, unsigned point, unsigned repeat)
 {
     const struct experiment_order *order = running->order;
@@ -206,7 +206,7 @@ static enum areg_error run_trial(struct running *running, unsigned point, unsign
     return error;
 }
 
-/* Repeats of a point lie apart in time, so that a minute in which the machine was busy is not all of one point. */
+/* Repeats are the outer loop, so that a busy minute on the machine does not distort all repeats of one point. */
 static enum areg_error run_trials(struct running *running)
 {
     const struct experiment *experiment = running->order->experiment;
@@ -233,7 +233,7 @@ static enum areg_error run_trials(struct running *running)
 
 /* ---------------------------------------------------------------- the run */
 
-/* Without Python or matplotlib there is none, and all else is as it would be. */
+/* Without Python or matplotlib the report is skipped, and the run still succeeds. */
 static enum areg_error write_report(const struct running *running, bool *has_report)
 {
     char html[LOCAL_PATH_BYTES];
@@ -275,7 +275,7 @@ static enum areg_error run_and_report(struct running *running, struct experiment
     return running->order->has_report ? write_report(running, &outcome->has_report) : AREG_OK;
 }
 
-/* What carries messages; a relay if any point needs one. */
+/* The kind of network, for the manifest: "relay" if any point needs one. */
 static const char *name_network(const struct experiment *experiment)
 {
     if (experiment->backend != EXPERIMENT_LOCAL)

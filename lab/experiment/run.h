@@ -1,6 +1,4 @@
-/*
- * Doing what an experiment says, trial by trial, into a run directory; and its report at the end.
- */
+/* Runs the trials of an experiment, writes their results to a run directory, and draws the report. */
 #ifndef LAB_EXPERIMENT_RUN_H
 #define LAB_EXPERIMENT_RUN_H
 
@@ -12,26 +10,26 @@ struct experiment_order {
     uint64_t seed;
     const char *dir; /* the run directory */
     const char *const *command;
-    const char *position; /* "3 of 12", where it is one of several; "" */
+    const char *position; /* "3 of 12" in a series of experiments; otherwise "" */
     bool is_quiet;
-    bool has_report; /* whether to draw one */
+    bool has_report; /* whether to draw the report */
     int signal_fd;   /* of program_open_signals() */
 };
 
-/** What became of it. */
+/** The result of a run. */
 struct experiment_outcome {
     unsigned trial_count;  /* of the whole experiment */
-    unsigned done_count;   /* of them, also in earlier goes */
-    unsigned failed_count; /* checks */
-    bool has_report;       /* false: there is nothing to draw it with, which has been said */
+    unsigned done_count;   /* finished trials, including those before an interruption */
+    unsigned failed_count; /* failed checks */
+    bool has_report;       /* false if it was not wanted, or Python or matplotlib is missing */
     char dir[PATH_MAX];    /* absolute */
 };
 
 /**
- * Run what is not done yet, and write the run's report. What there is to say has been said.
+ * Run the remaining trials and write the report. Prints its own error messages.
  *
- * Returns  AREG_OK, also if checks have failed; AREG_ECANCELED (a signal: it can be gone on with), or why it cannot go
- *          on.
+ * Returns AREG_OK even if checks failed, AREG_ECANCELED after a signal (the run can be continued), or the error that
+ * stopped the run.
  */
 enum areg_error experiment_run(const struct experiment_order *order, struct experiment_outcome *outcome) MUST_USE;
 

@@ -67,7 +67,7 @@ static char *read_whole(const char *path, size_t *file_bytes)
     return text;
 }
 
-/* Whole or not at all. */
+/* Replace a file atomically. */
 static enum areg_error write_whole(const char *path, const char *text, size_t text_bytes, char why[RUN_WHY_BYTES])
 {
     char aside[RUN_PATH_BYTES + 8];
@@ -98,7 +98,7 @@ static enum areg_error append(const struct run_dir *dir, enum run_file which, co
 
 /* ---------------------------------------------------------------- rows */
 
-/* Quantiles of latencies.csv, of 100,000. */
+/* Print the rows of latencies.csv. Quantiles are counted in parts of 100,000. */
 static void print_latencies(const struct finished_trial *finished, FILE *to)
 {
     static const uint32_t high[] = {99500, 99900, 99950, 99990, 100000};
@@ -161,7 +161,7 @@ static void print_points(const struct finished_trial *finished, FILE *to)
             columns_print_row(finished, kind, to);
 }
 
-/* Experiments about larger clusters have columns of their own, and nothing in the files about single operations. */
+/* The backend "scale" has its own columns, and writes rows only to points.csv and checks.csv. */
 static void print_scale_head(const struct run_dir *dir, FILE *to)
 {
     struct trial trial;
@@ -240,19 +240,19 @@ enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *fi
     return AREG_OK;
 }
 
-/* ---------------------------------------------------------------- going on */
+/* ---------------------------------------------------------------- continuing a run */
 
 static unsigned trial_count(const struct run_dir *dir)
 {
     return dir->request->experiment->point_count * dir->request->experiment->repeats;
 }
 
-/* Which trial a line is of; -1 if it is none of this run. */
+/* The index of the trial that a row belongs to; -1 if the row is malformed or out of range. */
 static int64_t trial_of_line(const struct run_dir *dir, enum run_file which, const char *line)
 {
     unsigned point;
     unsigned repeat;
-    if (which == RUN_CHECKS) /* they begin with the check's name */
+    if (which == RUN_CHECKS) /* these rows begin with the check's name */
         line += strcspn(line, ",") + 1;
     if (sscanf(line, "%u,%u,", &point, &repeat) != 2 || point >= dir->request->experiment->point_count ||
         repeat >= dir->request->experiment->repeats)
@@ -260,7 +260,7 @@ static int64_t trial_of_line(const struct run_dir *dir, enum run_file which, con
     return (int64_t)point * dir->request->experiment->repeats + repeat;
 }
 
-/* The end of a line, past its newline; NULL for one that does not end. */
+/* The start of the next line; NULL if this line has no newline. */
 static const char *line_end(const char *line)
 {
     const char *end = strchr(line, '\n');
@@ -296,7 +296,8 @@ static enum areg_error find_done(struct run_dir *dir, const char *points)
     return AREG_OK;
 }
 
-/* Keep what belongs to trials that are done, of a file as it was found, or NULL; its first line must be ours. */
+/* Rewrite a CSV file with only the rows of finished trials. `found` is its old content, or NULL; its header must
+ * match. */
 static enum areg_error recover_file(const struct run_dir *dir, enum run_file which, const char *found,
                                     char why[RUN_WHY_BYTES])
 {
@@ -359,7 +360,7 @@ static bool is_empty(const struct run_dir *dir)
     return is_so;
 }
 
-/* The copy of the experiment's file: written if it is not there; else it must be the same. */
+/* Copy the experiment file into the run directory. If a copy exists already, it must be identical. */
 static enum areg_error settle_config(const struct run_dir *dir, char why[RUN_WHY_BYTES])
 {
     char path[RUN_PATH_BYTES];
@@ -384,7 +385,7 @@ static enum areg_error settle_config(const struct run_dir *dir, char why[RUN_WHY
     return error;
 }
 
-/* Whether the run that is there was asked for in the same way. */
+/* Check that the existing run was started with the same options and revision. */
 static enum areg_error validate_manifest(struct run_dir *dir, const struct manifest *manifest, char why[RUN_WHY_BYTES])
 {
     const struct run_request *request = dir->request;
@@ -455,7 +456,7 @@ enum areg_error run_dir_open(struct run_dir *dir, const char *path, const struct
     if (!error)
         error = settle(dir, why);
     if (error) {
-        dir->done_count = 0; /* what is there stays as it is */
+        dir->done_count = 0; /* keeps run_dir_close() from rewriting the manifest */
         run_dir_close(dir);
     }
     return error;

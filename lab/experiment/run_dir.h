@@ -1,10 +1,9 @@
 /*
- * The directory that an experiment leaves: what was asked (manifest.json, experiment.cfg), what was measured (CSV
- * files), and what of it is done. docs/experiments.md describes the files.
+ * The directory of a run: its inputs (manifest.json, experiment.cfg) and its measurements (CSV files).
+ * docs/experiments.md describes the files.
  *
- * A trial's rows are in points.csv only when all of it is on disk, so a run that was interrupted in any way, kill -9
- * too, can be gone on with: rows of the other files that belong to no trial that is done, and last lines that do not
- * end, are dropped when the directory is opened again.
+ * A trial's rows in points.csv are written last, and mark the trial as done. So a run can be continued after any
+ * interruption, even kill -9: opening the directory again drops the rows of unfinished trials, and truncated lines.
  */
 #ifndef LAB_EXPERIMENT_RUN_DIR_H
 #define LAB_EXPERIMENT_RUN_DIR_H
@@ -18,13 +17,13 @@ enum run_file {
     RUN_TIMELINE,
     RUN_EVENTS,
     RUN_CHECKS,
-    RUN_POINTS, /* the last one: what is written to it makes a trial done */
+    RUN_POINTS, /* must be last: its rows mark a trial as done */
     RUN_FILE_COUNT,
 };
 
 enum { RUN_WHY_BYTES = 1024 };
 
-/** What is run here; all borrowed until run_dir_close(). */
+/** The description of a run. Everything is borrowed until run_dir_close(). */
 struct run_request {
     const struct experiment *experiment;
     const struct experiment_options *options;
@@ -37,30 +36,30 @@ struct run_dir {
     char path[PATH_MAX]; /* absolute */
     const struct run_request *request;
     int fd;     /* of the directory, locked */
-    bool *done; /* for each trial, point by point: repeat_count of each */
+    bool *done; /* [point * repeats + repeat] */
     unsigned done_count;
     bool is_complete; /* nothing is left to do */
     char begun[32];
-    double seconds_before; /* of earlier goes */
+    double seconds_before; /* time spent before the last interruption */
     uint64_t begun_ns;
 };
 
 /**
- * Open `path` for the experiment: a new directory (or an empty one), or one in which it was begun in just the same way.
+ * Open a run directory. `path` must be new or empty, or hold a run of the same experiment with the same options.
  *
- * Returns  AREG_EINVAL (it is something else, or the run of something else), AREG_EBUSY (it is being written),
- * AREG_EIO, AREG_ENOMEM; `why` says more.
+ * Returns AREG_EINVAL (it holds something else), AREG_EBUSY (another process uses it), AREG_EIO or AREG_ENOMEM, with a
+ * message in `why`.
  */
 enum areg_error run_dir_open(struct run_dir *dir, const char *path, const struct run_request *request,
                              char why[RUN_WHY_BYTES]) MUST_USE;
 bool run_dir_is_done(const struct run_dir *dir, unsigned point, unsigned repeat);
-/** Write all that a trial has come to. `failed` as in checks_print(); AREG_EIO, AREG_ENOMEM. */
+/** Append the results of a trial. `failed` is as in checks_print(). AREG_EIO, AREG_ENOMEM. */
 enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *finished, FILE *failed,
                             char why[RUN_WHY_BYTES]) MUST_USE;
-/** Checks that have failed, of all trials that are done. AREG_EIO. */
+/** Count the failed checks of all finished trials. AREG_EIO. */
 enum areg_error run_dir_count_failed(const struct run_dir *dir, unsigned *failed_count,
                                      char why[RUN_WHY_BYTES]) MUST_USE;
-/** Every trial is done: say so in the manifest. AREG_EIO. */
+/** Mark the run as complete in its manifest. AREG_EIO. */
 enum areg_error run_dir_complete(struct run_dir *dir, char why[RUN_WHY_BYTES]) MUST_USE;
 void run_dir_close(struct run_dir *dir);
 

@@ -32,7 +32,7 @@ struct setting {
     uint64_t max;
 };
 
-/* A day, and an hour for one message: what is added to a clock must not overflow. */
+/* Limits of a run and of one message's delay, so that adding them to a clock cannot overflow. */
 static const uint64_t RUN_NS_MAX = 86400 * SECOND_NS;
 static const uint64_t DELAY_NS_MAX = 10 * SECOND_NS;
 
@@ -88,16 +88,16 @@ void settings_defaults(struct trial *trial)
     *trial = (struct trial){
         .delta = 8,
         .syncs = true,
-        .delay_max_ns = UINT64_MAX, /* as delay */
+        .delay_max_ns = UINT64_MAX, /* the same as cluster.delay */
         .read_percent = 50,
         .depth = 1,
         .key_count = 64,
         .value_bytes = 64 << 10,
         .processing_ns = STUDY_PROCESSING_NS,
         .distribution = "uniform",
-        .duration_ns = UINT64_MAX, /* two seconds, unless there are ops */
+        .duration_ns = UINT64_MAX, /* two seconds, unless workload.ops is set */
         .op_count_max = UINT64_MAX,
-        .event_count = TRIAL_EVENT_MAX, /* all that there are */
+        .event_count = TRIAL_EVENT_MAX, /* all events of the file */
     };
     CHECK(code_parse("rs:5,3", &trial->code) == AREG_OK);
     scale_defaults(&trial->scale);
@@ -163,7 +163,7 @@ static enum areg_error parse_number(const struct setting *setting, const char *t
     }
 }
 
-/* What its numbers may be, for people. */
+/* Describe the valid values of a numeric setting, for error messages. */
 static void print_range(const struct setting *setting, char range[SETTING_WHY_BYTES / 2])
 {
     char min[UNITS_TEXT_BYTES];
@@ -246,7 +246,7 @@ enum areg_error setting_apply(struct trial *trial, const char *name, const char 
     }
 }
 
-/* ---------------------------------------------------------------- all together */
+/* ---------------------------------------------------------------- consistency */
 
 static enum areg_error validate_load(const struct trial *trial, char why[SETTING_WHY_BYTES])
 {
@@ -293,7 +293,7 @@ static enum areg_error validate_events(const struct trial *trial, char why[SETTI
 
 enum areg_error settings_settle(struct trial *trial, char why[SETTING_WHY_BYTES])
 {
-    /* Hosts that configurations will need are there from the beginning. */
+    /* Hosts that a reconfiguration adds are started at the beginning. */
     const unsigned named_max = events_host_max(trial);
     if (trial->host_count == 0)
         trial->host_count = trial->code.n;

@@ -1,6 +1,6 @@
 /*
- * What can be set of an experiment's trials, by name: in the file, by a sweep, or with --set. One table says what there
- * is, what each may be, and where it goes; a value is always text, "64KiB", and validated in one place.
+ * The named settings of a trial, as given in the file, by a sweep or with --set. One table holds each setting's name,
+ * range and field. Values always arrive as text, such as "64KiB", and are validated in one place.
  */
 #ifndef LAB_EXPERIMENT_SETTINGS_H
 #define LAB_EXPERIMENT_SETTINGS_H
@@ -14,23 +14,23 @@ enum {
     SETTING_COUNT_MAX = 64,
 };
 
-/** The trial that is meant where nothing is said. */
+/** Fill in the default of every setting. */
 void settings_defaults(struct trial *trial);
 
 /**
- * Set `name`, "workload.value", to what `text` says. AREG_ENOTFOUND: there is no such setting, and `why` has the one
- * that was probably meant; AREG_EINVAL: it cannot be that. The trial is as it was then.
+ * Set the setting `name`, such as "workload.value", from `text`. Returns AREG_ENOTFOUND for an unknown name, with a
+ * suggestion in `why`, or AREG_EINVAL for an invalid value. After an error the trial is unchanged.
  */
 enum areg_error setting_apply(struct trial *trial, const char *name, const char *text,
                               char why[SETTING_WHY_BYTES]) MUST_USE;
 /** Whether there is a setting of this name. */
 bool setting_exists(const char *name);
-/** Names in a group without its prefix, "cluster." say, ending with a NULL; returns `names`. */
+/** List the settings that begin with `prefix`, such as "cluster.", without it. Ends with a NULL; returns `names`. */
 const char *const *settings_in(const char *prefix, const char *names[SETTING_COUNT_MAX]);
 
 /**
- * Fill in what follows from the rest, and check whether it fits together; all values are within their own limits.
- * AREG_EINVAL and a sentence.
+ * Fill in the defaults that depend on other settings, and check that the settings are consistent with each other.
+ * Returns AREG_EINVAL with a message.
  */
 enum areg_error settings_settle(struct trial *trial, char why[SETTING_WHY_BYTES]) MUST_USE;
 

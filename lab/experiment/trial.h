@@ -1,7 +1,6 @@
 /*
- * A trial: one cluster, one load on it, and what happens to it meanwhile. It is what one point of an experiment
- * measures once, either with real processes on this machine (trial_local.c) or in the simulator (trial_sim.c); both are
- * told the same and answer in the same terms.
+ * A trial is one measurement of one point: a cluster, a load, and events during the load. It runs with real processes
+ * on this machine (trial_local.c) or in the simulator (trial_sim.c). Both use the same structs for input and results.
  */
 #ifndef LAB_EXPERIMENT_TRIAL_H
 #define LAB_EXPERIMENT_TRIAL_H
@@ -25,7 +24,7 @@ enum trial_backend { TRIAL_LOCAL, TRIAL_SIM };
 
 enum trial_event_kind {
     TRIAL_KILL,        /* kill -9 */
-    TRIAL_START,       /* a host that was killed */
+    TRIAL_START,       /* restart a killed host */
     TRIAL_PAUSE,       /* SIGSTOP */
     TRIAL_RESUME,      /* SIGCONT */
     TRIAL_RECONFIGURE, /* `words` are those of areg-reconfig apply: "recode rs:5,3" */
@@ -45,11 +44,11 @@ struct trial {
     struct code code;
     unsigned delta;
     unsigned host_count;            /* members first, all others are spare: s1, s2, ... */
-    bool syncs;                     /* to disk, before a host answers */
-    uint64_t delay_min_ns;          /* of a message, one way, beyond what the machine takes */
-    uint64_t delay_max_ns;          /* simulator: exactly these; both 0: STUDY_DELAY_* of sim/study.h */
+    bool syncs;                     /* hosts sync to disk before they answer */
+    uint64_t delay_min_ns;          /* one-way delay of a message, added to the machine's own */
+    uint64_t delay_max_ns;          /* in the simulator the whole delay; both 0: STUDY_DELAY_* of sim/study.h */
     uint64_t bandwidth_bytes_per_s; /* of each host, each way; 0: without limit */
-    uint64_t processing_ns;         /* simulator only: of a host, for each request; 0: processors take no time */
+    uint64_t processing_ns;         /* simulator only: a host's CPU time for each request */
 
     unsigned reader_count; /* clients that only read */
     unsigned writer_count; /* clients that only write */
@@ -66,16 +65,16 @@ struct trial {
     char switched_off[TRIAL_NAME_BYTES]; /* an optimisation, by its name in sim/study.h; "": none. Simulator only */
     unsigned event_count;
     struct trial_event events[TRIAL_EVENT_MAX];
-    const char *history_path; /* NULL: none is kept */
-    const char *dir;          /* where hosts may keep what they have; the caller removes it */
+    const char *history_path; /* NULL: record no history */
+    const char *dir;          /* for the hosts' data; the caller removes it */
 
-    struct scale_options scale; /* of experiments that are about larger clusters: instead of all of the above */
+    struct scale_options scale; /* the backend "scale" uses this instead of the fields above */
 };
 
-/** What has happened in one `window_ns` of a trial. */
+/** The operations that ended in one interval of length `window_ns`. */
 struct trial_window {
     uint64_t op_counts[LOAD_KIND_COUNT];
-    uint64_t failed_counts[LOAD_KIND_COUNT]; /* of unknown outcome, too */
+    uint64_t failed_counts[LOAD_KIND_COUNT]; /* includes unknown outcomes */
     uint64_t p50_ns[LOAD_KIND_COUNT];
     uint64_t p99_ns[LOAD_KIND_COUNT];
 };
@@ -84,25 +83,27 @@ struct trial_window {
 struct trial_note {
     uint64_t begin_ns;
     uint64_t end_ns;
-    bool has_failed; /* or was never begun */
+    bool has_failed; /* also set if the event never began */
     char text[TRIAL_NOTE_BYTES];
 };
 
-/** What it came to; NAN is what this backend cannot tell. Ratios are in units of the value. */
+/**
+ * The results of a trial. NAN: this backend cannot measure it. Fields named "values" are multiples of the value size.
+ */
 struct measurement {
     double seconds;
-    struct load_tally kinds[LOAD_KIND_COUNT]; /* of all, from when they were due */
+    struct load_tally kinds[LOAD_KIND_COUNT]; /* all operations; latency counts from when they were due */
     double rounds[LOAD_KIND_COUNT];           /* for each operation */
     double sent_values[LOAD_KIND_COUNT];      /* by clients, for each operation */
     double received_values[LOAD_KIND_COUNT];  /* by clients, for each operation */
-    double stored_values_max;                 /* of all hosts together, for each value, at its most while loaded */
+    double stored_values_max;                 /* peak during the load, on all hosts together, for each register */
     double stored_values_rest;                /* at rest afterwards */
-    double moved_values;                      /* by changes of configuration over the network, for each value */
+    double moved_values;                      /* sent over the network by reconfigurations, for each register */
     double packets_per_op;
     double overhead_bytes_per_op;
     double client_cpu_us_per_op;
     double hosts_cpu_us_per_op;
-    uint64_t configuration_max; /* index of the last one */
+    uint64_t configuration_max; /* index of the last configuration */
 
     uint64_t window_ns;
     unsigned window_count;
@@ -112,13 +113,12 @@ struct measurement {
 };
 
 /**
- * Do it. A trial in the simulator comes to the same measurement, bit for bit, whenever the seed and all else are the
- * same. `result` is overwritten; measurement_fini() it even after an error.
+ * Run a trial. In the simulator, the same trial and seed always give exactly the same measurement. `result` is
+ * overwritten, and needs measurement_fini() even after an error. Failed operations are measured; they are not errors.
  *
- * @interrupt_fd  When it becomes readable, give up with AREG_ECANCELED; -1: none.
- * Returns        AREG_EINVAL (it cannot be done as it is described), AREG_EUNAVAIL, AREG_EIO, AREG_ECANCELED,
- * AREG_ECORRUPT (the simulator found an invariant broken); `why` says more. An operation that fails is part of the
- * measurement, not an error.
+ * @interrupt_fd  Cancels the trial with AREG_ECANCELED when it becomes readable; -1: none.
+ * Returns        AREG_EINVAL (impossible settings), AREG_EUNAVAIL, AREG_EIO, AREG_ECANCELED or AREG_ECORRUPT (the
+ *                simulator found a broken invariant), with a message in `why`.
  */
 enum areg_error trial_run_local(const struct trial *trial, int interrupt_fd, struct measurement *result,
                                 char why[TRIAL_WHY_BYTES]) MUST_USE;

@@ -1,7 +1,7 @@
 /*
- * A trial with real processes: hosts of its own in the trial's directory, behind a relay where messages are to be
- * delayed, clients in this process, and accidents by signal. Nothing that is started here outlives it, however this
- * program ends.
+ * Runs a trial with real processes. Hosts run in the trial's directory, behind a relay if messages are to be delayed.
+ * Clients run in this process, and faults are injected with signals. No started process outlives this program, however
+ * it ends.
  */
 #include "core/check.h"
 #include "lab/cluster/local_hosts.h"
@@ -27,17 +27,17 @@
 enum {
     START_WAIT_MS = 20000,
     END_WAIT_MS = 5000,
-    CHANGE_WAIT_MS = 60000, /* what a change may take after the load */
+    CHANGE_WAIT_MS = 60000, /* for a reconfiguration that is still running when the load ends */
     OP_TIMEOUT_MS = 10000,
     REST_LOOK_MS = 1000,
     REST_PAUSE_MS = 50,
-    REST_STILL_MS = 1000, /* what does not become less for so long will not */
+    REST_STILL_MS = 1000, /* storage is at rest when it has not shrunk for this long */
     REST_WAIT_MS = 4000,
     LOCAL_PATH_BYTES = PATH_MAX + 64,
     CHANGE_ARGUMENT_MAX = TRIAL_WORDS_BYTES / 2 + 16,
 };
 
-/* The clients that do operations of one kind alone, then the mixed ones. */
+/* The groups of clients, in the order of their indices. */
 enum group { GROUP_READERS, GROUP_WRITERS, GROUP_MIXED, GROUP_COUNT };
 
 struct local_trial {
@@ -55,7 +55,7 @@ struct local_trial {
     struct load *load;
     struct trial_watch *watch;
     uint64_t begin_ns;
-    /* Of everything before the load, and of hosts that were killed since. */
+    /* Readings from before the load, and the CPU time of hosts killed since. */
     uint64_t client_cpu_before_ns;
     uint64_t hosts_cpu_before_ns;
     uint64_t hosts_cpu_lost_ns;
@@ -64,8 +64,8 @@ struct local_trial {
     /* Events. */
     unsigned next_event;
     uint64_t silent_hosts; /* killed or paused, a bit for each */
-    struct process change; /* the areg-reconfig that is under way */
-    int change_fd;         /* -1: none is */
+    struct process change; /* the running areg-reconfig */
+    int change_fd;         /* -1: none is running */
     unsigned change_note;
     uint64_t moved_bytes;
     unsigned finalized_count;
@@ -77,7 +77,7 @@ static enum areg_error fail(struct local_trial *run, enum areg_error error, cons
     return error;
 }
 
-/* Wait for one of two descriptors; AREG_ECANCELED if it is the interruption. */
+/* Wait up to `wait_ms` for `fd` to become readable. AREG_ECANCELED if the trial is interrupted. */
 static enum areg_error await(struct local_trial *run, int fd, uint32_t wait_ms, bool *is_there)
 {
     struct pollfd fds[2] = {{.fd = fd, .events = POLLIN}, {.fd = run->interrupt_fd, .events = POLLIN}};
@@ -139,7 +139,7 @@ static enum areg_error start_cluster(struct local_trial *run)
     bool wanted[HOST_COUNT_MAX];
     unsigned failed_index;
     memset(wanted, true, sizeof wanted);
-    /* A relay has its ports already: others cannot be tried. */
+    /* The relay has already bound its ports, so a start with a relay cannot retry with other ports. */
     error = run->relay ? local_hosts_start(&run->cluster, wanted, START_WAIT_MS, run->interrupt_fd, &failed_index, why)
                        : local_hosts_start_new(&run->cluster, &options, START_WAIT_MS, run->interrupt_fd, why);
     if (error)
@@ -233,7 +233,7 @@ static void print_change_log(const struct local_trial *run, char path[LOCAL_PATH
     snprintf(path, LOCAL_PATH_BYTES, "%s/change-%u.log", run->cluster.dir, run->change_note);
 }
 
-/* As an admin would, with the hosts' addresses from genesis. */
+/* Start areg-reconfig apply, which takes the hosts' addresses from genesis. */
 static enum areg_error begin_change(struct local_trial *run, const struct trial_event *event)
 {
     char log[LOCAL_PATH_BYTES];
@@ -259,7 +259,7 @@ static enum areg_error begin_change(struct local_trial *run, const struct trial_
     return AREG_OK;
 }
 
-/* What areg-reconfig has said, all of it; "" if that can't be read. */
+/* Read the output of areg-reconfig; "" on failure. */
 static void read_change_log(const struct local_trial *run, char *text, size_t room_bytes)
 {
     char log[LOCAL_PATH_BYTES];
@@ -294,7 +294,7 @@ static void end_change(struct local_trial *run)
     fail_note(note, said, (int)strcspn(said, "\n"));
 }
 
-/* What the load was over for, or did not end in time. */
+/* Record as failed the events that did not finish in time, or had not begun when the load ended. */
 static void note_undone(struct local_trial *run)
 {
     static const char late[] = "it has not ended";
@@ -369,7 +369,7 @@ static int wait_ms_until(uint64_t at_ns, uint64_t now_ns)
     return wait_ms < LONGEST_MS ? (int)wait_ms : LONGEST_MS;
 }
 
-/* Until the load has ended, and the changes that were begun. */
+/* Trigger the events, until the load and any running reconfiguration have ended. */
 static enum areg_error direct(struct local_trial *run)
 {
     bool is_loaded = true;
@@ -423,7 +423,7 @@ static void sum_groups(struct local_trial *run, struct load_counters groups[GROU
     }
 }
 
-/* Of the whole run, what a counter has come to in all groups, or in some. */
+/* The increase of a counter during the load, summed over the groups whose bits are set in `groups`. */
 static double counted(const struct local_trial *run, unsigned groups, enum areg_counter counter)
 {
     double sum = 0;
@@ -433,7 +433,7 @@ static double counted(const struct local_trial *run, unsigned groups, enum areg_
     return sum;
 }
 
-/* Counters do not tell which operations have sent a byte: with mixed clients that do both, nobody knows. */
+/* Byte counters do not distinguish reads from writes, so some results are NAN with mixed clients. */
 static void sum_kind(struct local_trial *run, enum load_kind kind)
 {
     const bool is_read = kind == LOAD_READ;
@@ -468,7 +468,7 @@ static void sum_counters(struct local_trial *run)
         ratio(hosts_ns > run->hosts_cpu_before_ns ? (double)(hosts_ns - run->hosts_cpu_before_ns) / 1e3 : 0, ops);
 }
 
-/* What is stored when nothing happens any more: superseded values go after a grace time. */
+/* Measure the storage at rest. This has to wait, because superseded values are dropped only after a grace period. */
 static enum areg_error await_rest(struct local_trial *run)
 {
     const double all_bytes = (double)run->trial->value_bytes * (double)run->trial->key_count;
@@ -517,7 +517,7 @@ static enum areg_error measure(struct local_trial *run)
     if (error)
         return error;
     sum_counters(run);
-    /* What clients still have to confirm they do when they close. */
+    /* Closing the clients sends their outstanding confirmations. */
     load_destroy(run->load);
     run->load = NULL;
     const uint64_t configuration = trial_watch_configuration(run->watch);
@@ -529,7 +529,7 @@ static enum areg_error measure(struct local_trial *run)
 
 /* ---------------------------------------------------------------- the trial */
 
-/* End everything that is there, in whatever state it is. */
+/* Release everything, also after an incomplete start. */
 static void clean_up(struct local_trial *run)
 {
     char why[LOCAL_WHY_BYTES];
@@ -545,7 +545,7 @@ static void clean_up(struct local_trial *run)
     if (run->history && fclose(run->history) != 0)
         run->history = NULL;
     if (run->has_cluster) {
-        /* What can't be ended ends with us. */
+        /* Hosts that cannot be stopped now are killed when this process exits. */
         if (local_hosts_end_all(&run->cluster, END_WAIT_MS, &ended_count, &killed_count, why) != AREG_OK)
             why[0] = 0;
         local_cluster_close(&run->cluster);

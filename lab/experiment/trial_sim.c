@@ -1,6 +1,6 @@
 /*
- * A trial in the simulator: the study of sim/study.h that a trial describes, and what it comes to in a trial's terms.
- * Nothing of real time is in it.
+ * Runs a trial in the simulator: converts it to the options of sim/study.h, and the results to a measurement. Nothing
+ * here depends on real time.
  */
 #include "core/check.h"
 #include "lab/experiment/trial.h"
@@ -14,11 +14,11 @@
 #define MS UINT64_C(1000000)
 #define SECOND UINT64_C(1000000000)
 
-/* A trial of known length is seen in at most so many windows. */
+/* The maximum number of windows for a trial of known duration. */
 enum { WINDOW_AIM = 200 };
 
 struct sums {
-    uint64_t op_count; /* that completed */
+    uint64_t op_count; /* successful operations */
     uint64_t rounds;
     uint64_t bytes_sent;
     uint64_t bytes_received;
@@ -33,7 +33,7 @@ struct sim_trial {
     int interrupt_fd;
 };
 
-/* ---------------------------------------------------------------- what it is told */
+/* ---------------------------------------------------------------- options */
 
 static bool is_interrupted(void *arg)
 {
@@ -59,7 +59,7 @@ static void spell_event(const struct trial_event *event, struct study_event *to)
     *to = (struct study_event){.at_ns = event->at_ns, .kind = kinds[event->kind]};
     snprintf(to->words, sizeof to->words, "%s", event->words);
     if (event->kind != TRIAL_RECONFIGURE && (sscanf(event->host, "s%u", &to->host) != 1 || to->host-- == 0))
-        to->host = UINT32_MAX - 1; /* there is no such host, as study_check() says */
+        to->host = UINT32_MAX - 1; /* invalid, so that study_check() reports it */
 }
 
 static void spell_out(const struct trial *trial, struct study_options *options)
@@ -94,9 +94,9 @@ static void spell_out(const struct trial *trial, struct study_options *options)
         spell_event(&trial->events[i], &options->events[i]);
 }
 
-/* ---------------------------------------------------------------- what comes of it */
+/* ---------------------------------------------------------------- results */
 
-/* 1, 2 or 5 of some unit, so that there are not too many. */
+/* The shortest window of 1, 2, 5, 10, ... ms that gives at most WINDOW_AIM windows. */
 static uint64_t choose_window_ns(uint64_t duration_ns)
 {
     static const unsigned steps[] = {1, 2, 5};
@@ -121,7 +121,7 @@ static void close_window(struct sim_trial *run)
     }
 }
 
-/* The window that this moment is in; what comes after the last one is in that. */
+/* The window that contains `at_ns`. Times beyond the last possible window count towards that window. */
 static struct trial_window *window_at(struct sim_trial *run, uint64_t at_ns)
 {
     struct measurement *result = run->result;

@@ -13,7 +13,7 @@
 #define MS UINT64_C(1000000)
 
 enum {
-    WINDOW_AIM = 200, /* a trial of known length is seen in at most so many windows */
+    WINDOW_AIM = 200, /* at most this many windows, if the duration is known */
     LOOK_WAIT_MS = 300,
     LOOK_PAUSE_MS = 100,
 };
@@ -33,7 +33,7 @@ struct trial_watch {
 
 /* ---------------------------------------------------------------- windows */
 
-/* 1, 2 or 5 of some unit from 50 ms on, so that there are not too many. */
+/* The shortest window of 50, 100, 200, 500, ... ms that gives at most WINDOW_AIM windows. */
 static uint64_t choose_window_ns(uint64_t duration_ns)
 {
     static const unsigned steps[] = {5, 10, 20};
@@ -122,7 +122,7 @@ static void *look_at_stores(void *arg)
     return NULL;
 }
 
-/* ---------------------------------------------------------------- all of it */
+/* ---------------------------------------------------------------- starting and stopping */
 
 enum areg_error trial_watch_create(struct trial_watch **created, const char *seeds, char why[TRIAL_WHY_BYTES])
 {

@@ -1,6 +1,6 @@
 /*
- * What is watched while a local trial is loaded, by threads of its own, so that nothing that happens to hosts delays
- * it: what has completed in each window, and how much hosts store. Internal to trial_local.c.
+ * Samples a local trial during its load: the operations completed in each window, and the bytes stored on the hosts. It
+ * has its own threads, so that host failures do not delay it. Internal to trial_local.c.
  */
 #ifndef LAB_EXPERIMENT_TRIAL_WATCH_H
 #define LAB_EXPERIMENT_TRIAL_WATCH_H
@@ -9,23 +9,23 @@
 
 struct trial_watch;
 
-/** What the hosts that have answered store, all together; and the most of all looks so far. */
+/** The bytes stored on the hosts that answered, and the maximum of all samples so far. */
 struct trial_store {
-    uint64_t bytes; /* fragments */
+    uint64_t bytes; /* of fragments */
     unsigned answer_count;
     uint64_t bytes_max;
 };
 
 /** AREG_ENOMEM, AREG_EIO; and what areg_open() returns, with `why`. */
 enum areg_error trial_watch_create(struct trial_watch **watch, const char *seeds, char why[TRIAL_WHY_BYTES]) MUST_USE;
-/** The load begins: windows of `result` from now on. */
+/** Call this when the load begins: starts the threads that fill the windows of `result`. */
 enum areg_error trial_watch_begin(struct trial_watch *watch, struct load *load, uint64_t duration_ns,
                                   struct measurement *result) MUST_USE;
-/** The load has ended: what was not taken yet goes into the last window; no threads are left. */
+/** Call this when the load has ended: joins the threads, and puts the remaining operations into the last window. */
 void trial_watch_end(struct trial_watch *watch);
-/** Look once more, within `wait_ms`. Only before the beginning, or after the end. */
+/** Sample the storage once, within `wait_ms`. Other modules must not call this while the threads run. */
 struct trial_store trial_watch_look(struct trial_watch *watch, uint32_t wait_ms);
-/** The newest configuration that clients have met. */
+/** The index of the newest configuration that clients have used. */
 uint64_t trial_watch_configuration(const struct trial_watch *watch);
 void trial_watch_destroy(struct trial_watch *watch);
 

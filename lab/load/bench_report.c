@@ -34,8 +34,8 @@ static double ratio(double numerator, double denominator)
     return denominator > 0 ? numerator / denominator : 0;
 }
 
-/* What one operation of each kind cost, as far as the counters can tell them apart: fragments are sent by writes (and
- * by reads that write back), and received by reads. */
+/* The mean costs of an operation. All bytes sent are attributed to writes, including those of reads that write back,
+ * and all bytes received to reads. */
 struct costs {
     double read_rounds;
     double write_rounds;
@@ -65,7 +65,7 @@ static struct costs costs_of(const struct bench_result *result)
     };
 }
 
-/* The library has a thread of its own for each client. The main thread's share is next to nothing. */
+/* CPU time outside the clients' threads is attributed to the library; the main thread uses almost none. */
 static double library_busy(const struct bench_result *result)
 {
     const double library_ns = (double)result->client_cpu_ns - (double)result->effort.cpu_ns;
@@ -102,7 +102,7 @@ bool bench_generator_limits(const struct bench_result *result, char why[BENCH_WH
     return false;
 }
 
-/* ---------------------------------------------------------------- for people */
+/* ---------------------------------------------------------------- text */
 
 struct kind_row {
     char kind[16];
@@ -222,7 +222,7 @@ void bench_report_text(const struct bench_result *result, FILE *to)
     print_generator(result, to);
 }
 
-/* ---------------------------------------------------------------- for programs */
+/* ---------------------------------------------------------------- JSON */
 
 void bench_json_outcomes(const struct histogram *latency_ns, const struct outcome_counts *counts, double seconds,
                          FILE *to)
@@ -296,7 +296,7 @@ void bench_report_json(const struct bench_result *result, FILE *to)
     fprintf(to, "}}\n");
 }
 
-/* ---------------------------------------------------------------- rows and lines */
+/* ---------------------------------------------------------------- CSV and progress */
 
 void bench_csv_head(const char *first_names, FILE *to)
 {
@@ -352,7 +352,7 @@ void bench_progress_line(const struct load_window *window, uint64_t second, unsi
         sum.failed += counts[kind].failed;
         sum.unknown += counts[kind].unknown;
     }
-    /* What matters most stands where a narrow terminal still shows it. */
+    /* The most important figures come first, so that a narrow terminal still shows them. */
     size_t used =
         (size_t)snprintf(line, sizeof line, "%4" PRIu64 " s  c%" PRIu32 "  failed %" PRIu64 "  unknown %" PRIu64,
                          second, window->configuration, sum.failed, sum.unknown);

@@ -1,32 +1,32 @@
-/*
- * What a load has come to, as a table for people, a JSON document, or a line of CSV for each second.
- */
+/* Prints the results of a load: as a table, as a JSON document, or as CSV rows for each second. */
 #ifndef LAB_LOAD_BENCH_REPORT_H
 #define LAB_LOAD_BENCH_REPORT_H
 
 #include "lab/load/load.h"
 
-/** Operations of one kind by what they came to. */
+/** Operations of one kind, counted by outcome. */
 struct outcome_counts {
     uint64_t all;
-    uint64_t ok;        /* also a read that found nothing */
-    uint64_t not_found; /* of those */
-    uint64_t lost;      /* conditional writes that found another write before them: no effect, and no failure */
+    uint64_t ok;        /* includes reads that found no value */
+    uint64_t not_found; /* part of `ok` */
+    uint64_t lost;      /* conditional writes refused because of a conflict; not counted as failed */
     uint64_t failed;    /* no effect */
     uint64_t unknown;
 };
 struct outcome_counts bench_outcomes(const struct load_tally *tally);
 
-/** A table for people: its head, and one row for operations of one kind; nothing if there were none. Operations a
- * second are those that have succeeded. */
+/**
+ * Print the table's header, and the row for one kind of operation unless there were none. The rate counts only
+ * successful operations.
+ */
 void bench_table_head(FILE *to);
 void bench_table_row(const char *kind_name, const struct histogram *latency_ns, const struct outcome_counts *counts,
                      double seconds, FILE *to);
-/** The same for programs; `first` is what the row begins with, `first_names` the names of those columns. */
+/** The same table as CSV. `first` holds the leading cells of a row, and `first_names` their column names. */
 void bench_csv_head(const char *first_names, FILE *to);
 void bench_csv_row(const char *first, const char *kind_name, const struct histogram *latency_ns,
                    const struct outcome_counts *counts, double seconds, FILE *to);
-/** The same as members of a JSON object. */
+/** The same figures as members of a JSON object. */
 void bench_json_outcomes(const struct histogram *latency_ns, const struct outcome_counts *counts, double seconds,
                          FILE *to);
 
@@ -37,17 +37,17 @@ struct bench_result {
     const struct load_options *options;
     double seconds;
     struct load_window total;
-    struct load_counters counters; /* of the run alone */
+    struct load_counters counters; /* without the initial writing of all keys */
     struct load_effort effort;
     uint64_t client_cpu_ns; /* of this process */
-    bool has_hosts_cpu;     /* there is a local cluster to look at */
+    bool has_hosts_cpu;     /* only for a local cluster */
     uint64_t hosts_cpu_ns;
 };
 
 void bench_report_text(const struct bench_result *result, FILE *to);
 void bench_report_json(const struct bench_result *result, FILE *to);
 
-/** What the columns of the next two begin with. */
+/** The leading columns of bench_csv_second() and bench_csv_total(). */
 #define BENCH_CSV_FIRST_NAMES "span,begin_s,seconds"
 /** One row of CSV for each kind of operation that completed in this second. */
 void bench_csv_second(const struct load_window *window, uint64_t second, FILE *to);
@@ -55,13 +55,13 @@ void bench_csv_second(const struct load_window *window, uint64_t second, FILE *t
 void bench_csv_total(const struct bench_result *result, FILE *to);
 
 /**
- * Whether the figures may be the generator's own rather than the cluster's: a thread that is busy all the time, or
- * operations of an open loop that begin so late for lack of a thread that it shows. `why` is a sentence then.
+ * Whether the load generator may have been the bottleneck: a thread was almost always busy, or it began the operations
+ * of an open loop noticeably late. If so, `why` gets the warning.
  */
 enum { BENCH_WHY_BYTES = 256 };
 bool bench_generator_limits(const struct bench_result *result, char why[BENCH_WHY_BYTES]);
 
-/** One line for people about this second, without an end of line, cut off after `room_columns`. */
+/** Print the progress line for one second, without a newline, truncated to `room_columns`. */
 void bench_progress_line(const struct load_window *window, uint64_t second, unsigned room_columns, FILE *to);
 
 #endif

@@ -1,6 +1,4 @@
-/*
- * areg-lab bench: load on a cluster, and what it came to.
- */
+/* areg-lab bench: runs a load against a cluster, and reports throughput and latency. */
 #include "lab/cluster/command_up.h"
 #include "lab/cluster/local_cluster.h"
 #include "lab/load/bench_report.h"
@@ -26,7 +24,7 @@ struct bench_flags {
     uint64_t key_count;
     const char *prefix;
     const char *value;
-    const char *distribution; /* NULL: the mix's */
+    const char *distribution; /* NULL: the default of the mix */
     uint64_t client_count;
     uint64_t reader_count;
     uint64_t writer_count;
@@ -41,10 +39,10 @@ struct bench_flags {
     const char *csv;
 };
 
-/* A year: what is added to a clock must not overflow. */
+/* One year, so that adding a duration to a clock cannot overflow. */
 static const uint64_t DURATION_NS_MAX = UINT64_C(365) * 86400 * 1000000000;
 
-/* The mixes of YCSB, but that of scans: there is no order among registers to scan in. */
+/* The workloads of YCSB, except the one with scans: registers have no order to scan in. */
 struct mix {
     const char *name;
     unsigned read_percent;
@@ -57,7 +55,7 @@ static const struct mix mixes[] = {
     {"d", 95, false, "latest"},  {"f", 50, true, "uniform"},  {"w", 0, false, "uniform"},
 };
 
-/* Find a mix; says what is wrong otherwise. */
+/* Find a mix by name. If there is none, prints an error and returns NULL. */
 static const struct mix *find_mix(const char *name)
 {
     for (unsigned i = 0; i < sizeof mixes / sizeof mixes[0]; i++)
@@ -90,11 +88,11 @@ static bool parse_value(const char *text, struct load_options *options)
 
 /* ---------------------------------------------------------------- measuring */
 
-/* What the processes have used so far. */
+/* The CPU time of this process and of the local hosts at one moment. */
 struct cpu_reading {
     uint64_t client_ns;
     bool has_hosts;
-    struct local_cluster cluster; /* as it was */
+    struct local_cluster cluster; /* at the time of the reading */
     uint64_t host_ns[HOST_COUNT_MAX];
 };
 
@@ -115,7 +113,7 @@ static void read_cpu(const char *dir, struct cpu_reading *reading)
         reading->host_ns[i] = process_cpu_ns(reading->cluster.hosts[i].process);
 }
 
-/* What the hosts have used in between. Of one that was started anew, only what the new process has used is known. */
+/* The hosts' CPU time between two readings. For a restarted host, only the new process counts. */
 static uint64_t hosts_cpu_between(const struct cpu_reading *before, const struct cpu_reading *after)
 {
     uint64_t sum_ns = 0;
@@ -129,14 +127,14 @@ static uint64_t hosts_cpu_between(const struct cpu_reading *before, const struct
     return sum_ns;
 }
 
-/* What each second is written to. */
+/* The outputs that are written during the load. */
 struct outputs {
     FILE *history; /* or NULL */
     FILE *csv;     /* or NULL */
     enum { LIVE_NOT, LIVE_LINES, LIVE_IN_PLACE } live;
 };
 
-/* One line each second; on a terminal, always the same one. */
+/* Print one line each second. On a terminal, it overwrites the previous line. */
 static void show_second(const struct outputs *outputs, const struct load_window *window, uint64_t second)
 {
     enum { COLUMNS_DEFAULT = 80, COLUMNS_MAX = 500 };
@@ -152,8 +150,8 @@ static void show_second(const struct outputs *outputs, const struct load_window 
     fputs(outputs->live == LIVE_IN_PLACE ? "\033[K\r" : "\n", stderr);
 }
 
-/* Wait until the load's stage is over; false if a signal came first, which stops the load. Operations under way still
- * end then, unless a second signal comes. */
+/* Wait up to `wait_ms` for the end of the load's current stage. A signal stops the load and makes this return false;
+ * operations in progress still finish, unless a second signal arrives. */
 static bool await_stage(struct load *load, int signal_fd, uint32_t wait_ms, bool *is_over)
 {
     struct pollfd fds[2] = {{.fd = load_fd(load), .events = POLLIN}, {.fd = signal_fd, .events = POLLIN}};
@@ -166,7 +164,7 @@ static bool await_stage(struct load *load, int signal_fd, uint32_t wait_ms, bool
     return false;
 }
 
-/* From the beginning to the end of the load. */
+/* Run the load to its end, collecting the results each second. */
 static void measure(struct load *load, const struct outputs *outputs, int signal_fd, struct bench_result *result)
 {
     enum { FLUSH_MS = 200, FLUSHES_PER_SECOND = 1000 / FLUSH_MS };
@@ -312,11 +310,9 @@ static int run_and_report(struct load_options *options, const struct bench_flags
 
 /* ---------------------------------------------------------------- the command */
 
-/*
- * Where the cluster is: what the flags say, else AREG_SEEDS, else the local cluster; says so if there is none. The
- * caller frees `*where`. Afterwards `dir` is given if a local cluster's CPU is to be measured: that of the loaded one,
- * or of the one that --dir names.
- */
+/* Choose the cluster: from the flags, else AREG_SEEDS, else the local cluster. Prints an error if there is none. The
+ * caller frees `*where`. Afterwards `bench->dir` names the local cluster whose CPU time is measured, if any: the one
+ * under load, or the one given with --dir. */
 static int find_cluster(struct bench_flags *bench, char **where)
 {
     char why[LOCAL_WHY_BYTES] = "";
@@ -341,7 +337,7 @@ static int find_cluster(struct bench_flags *bench, char **where)
     return program_fail_usage("which cluster? Give --seeds, --config or --dir, or set AREG_SEEDS; %s", why);
 }
 
-/* From flags to a load; says what is wrong with them. */
+/* Validate the flags and convert them to load options. Prints any error, and returns an exit code. */
 static int settle(const struct bench_flags *bench, const struct mix *mix, const char *distribution,
                   struct load_options *options)
 {

@@ -10,7 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The histories that are checked as one. Each line is one operation, so an operation's number tells where it stands. */
+/* Files that are checked as one history. Each line is one operation, so an operation's index gives its file and
+ * line. */
 struct check {
     struct atomicity *atomicity;
     const char *const *paths;
@@ -21,10 +22,10 @@ struct check {
     struct verdict verdict;
 };
 
-/* What a script can tell apart. 1 is a violation. */
+/* Exit codes of this command, besides 1 for a violation. */
 enum { EXIT_CODE_UNJUDGED = 10, EXIT_CODE_UNREADABLE = 11 };
 
-/* Say what is wrong with a file, and where; line 0 is all of it. */
+/* Report an unreadable file. Line 0 means the file as a whole. */
 static int refuse(const struct check *check, const char *path, uint32_t line_number, const char *why)
 {
     if (line_number)
@@ -41,7 +42,7 @@ static int refuse(const struct check *check, const char *path, uint32_t line_num
     return EXIT_CODE_UNREADABLE;
 }
 
-/* Take all lines of one file. Returns EXIT_CODE_OK, or what to leave with, and has said why. */
+/* Feed one file to the checkers. Prints any error, and returns an exit code. */
 static int read_history(const struct check *check, const char *path)
 {
     struct atomicity *atomicity = check->atomicity;
@@ -103,7 +104,7 @@ static bool has_checker(const struct check *check, enum checker checker)
     return check->checkers >> checker & 1;
 }
 
-/* ---------------------------------------------------------------- for people */
+/* ---------------------------------------------------------------- text */
 
 static void print_counts(const struct atomicity_counts *counts)
 {
@@ -126,7 +127,7 @@ static void print_violation(const struct check *check, enum checker checker)
     timeline_print(stdout, check->atomicity, &check->verdict, checker, places);
 }
 
-/* What a checker that has found no violation has to say, if it has not seen everything. */
+/* For a checker that found no violation, print which operations it could not check. */
 static void print_reservations(const struct check *check, enum checker checker)
 {
     static const char *const reasons[] = {
@@ -169,7 +170,7 @@ static void print_text(const struct check *check)
     }
 }
 
-/* ---------------------------------------------------------------- for programs */
+/* ---------------------------------------------------------------- JSON */
 
 static const char *name_verdict(uint64_t registers_violated, bool is_complete)
 {

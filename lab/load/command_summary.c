@@ -1,6 +1,6 @@
 /*
- * areg-lab summary: latencies and outcomes from recorded histories, of all their time or of the last few seconds, also
- * while they are still being written.
+ * areg-lab summary: shows the latencies and outcomes in recorded histories, in total or for the last few seconds. The
+ * files may still be growing.
  */
 #include "history/history.h"
 #include "lab/load/bench_report.h"
@@ -20,8 +20,8 @@ struct summary {
     struct outcome_counts counts[KIND_COUNT];
 };
 
-/* The next line of a history. False at its end, and at a line that is still being written; says so, and sets
- * `exit_code`, if a line is malformed. */
+/* Read the next operation. False at the end of the file, or at an incomplete last line. For a malformed line, also
+ * prints an error and sets `exit_code`. */
 static bool next_op(FILE *file, const char *path, struct history_op *op, int *exit_code)
 {
     char line[HISTORY_LINE_BYTES_MAX + 1];
@@ -36,10 +36,8 @@ static bool next_op(FILE *file, const char *path, struct history_op *op, int *ex
     return false;
 }
 
-/*
- * Go to a line before which all operations ended before `from_ns`. Lines stand in the order of their ends, so it is
- * searched for by halving; what is unknown has no end, and says nothing.
- */
+/* Seek past operations that ended before `from_ns`. Lines are sorted by end time, so this is a binary search. It skips
+ * operations of unknown outcome, which have no end time. */
 static int seek_to_time(FILE *file, const char *path, uint64_t from_ns)
 {
     enum { NEAR_BYTES = 64 << 10 };

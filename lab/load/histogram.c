@@ -47,7 +47,7 @@ uint64_t histogram_quantile(const struct histogram *histogram, uint32_t per_1000
     uint64_t seen = 0;
     for (unsigned i = 0; i < HISTOGRAM_BUCKET_COUNT; i++) {
         seen += histogram->buckets[i];
-        /* seen / count >= per_100000 / 100000, without a fraction. */
+        /* seen / count >= per_100000 / 100000, in integers. */
         if (seen && seen * 100000 >= histogram->count * per_100000)
             return bucket_end(i) < histogram->max ? bucket_end(i) : histogram->max;
     }

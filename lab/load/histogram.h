@@ -1,6 +1,4 @@
-/*
- * Counts of durations in logarithmic buckets: any quantile to within 1.6 %, in fixed memory, whatever the range.
- */
+/* A histogram of durations with logarithmic buckets. It has a fixed size, and gives any quantile to within 1.6 %. */
 #ifndef LAB_LOAD_HISTOGRAM_H
 #define LAB_LOAD_HISTOGRAM_H
 
@@ -11,19 +9,19 @@ enum {
     HISTOGRAM_BUCKET_COUNT = (64 - HISTOGRAM_STEP_BITS + 1) << HISTOGRAM_STEP_BITS,
 };
 
-/** All zeroes is an empty one. */
+/** A zeroed struct is an empty histogram. */
 struct histogram {
     uint64_t buckets[HISTOGRAM_BUCKET_COUNT];
     uint64_t count;
-    uint64_t max; /* exactly */
+    uint64_t max; /* exact, not rounded to a bucket */
 };
 
 void histogram_add(struct histogram *histogram, uint64_t value);
 /** Add all of `from`. */
 void histogram_merge(struct histogram *histogram, const struct histogram *from);
 /**
- * The smallest bucket's upper end below which at least `per_100000` of 100,000 values lie: 50,000 for the median,
- * 99,900 for p99.9. Never above `max`; 0 if there is no value.
+ * A quantile, in parts of 100,000: 50,000 for the median, 99,900 for p99.9. The result is rounded up to the end of its
+ * bucket, but never above `max`; 0 for an empty histogram.
  */
 uint64_t histogram_quantile(const struct histogram *histogram, uint32_t per_100000);
 /** The lower end of the first bucket that is not empty; 0 if there is no value. */

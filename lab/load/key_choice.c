@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of `latest`: YCSB's. */
+/* The skew of "latest", as in YCSB. */
 static const double LATEST_THETA = 0.99;
 
 static void prepare_zipf(struct key_choice *choice, double theta)

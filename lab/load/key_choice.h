@@ -1,6 +1,6 @@
 /*
- * Which key the next operation is about: each as often as the others, by chance or in turn, or a few much more often
- * (Zipf): always the same ones, or those that were written last.
+ * Chooses the key of the next operation: uniformly at random, round robin, or by a Zipf distribution that favours
+ * either fixed keys or the most recently written ones.
  */
 #ifndef LAB_LOAD_KEY_CHOICE_H
 #define LAB_LOAD_KEY_CHOICE_H
@@ -24,8 +24,8 @@ struct key_choice {
  */
 enum areg_error key_choice_parse(const char *text, uint64_t key_count, struct key_choice *choice) MUST_USE;
 /**
- * A number below key_count; under KEY_ZIPF, 0 is the most frequent. `turn` is how many have been chosen before; under
- * KEY_LATEST how many have been written before, one after the other: the last one is the most frequent.
+ * Choose a key index below `key_count`; with KEY_ZIPF, 0 is the most frequent. `turn` counts the earlier choices. With
+ * KEY_LATEST it counts the earlier writes, which go round robin, and the last written key is the most frequent.
  */
 uint64_t key_choice_next(const struct key_choice *choice, uint64_t turn, struct random_source *random);
 

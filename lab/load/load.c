@@ -7,7 +7,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* What the clients' threads are to do; it only ever goes forward. */
+/* The stage of the clients' threads. It never goes back. */
 enum load_stage {
     STAGE_FILL,  /* fill, then wait */
     STAGE_RUN,   /* run, then end */
@@ -92,7 +92,7 @@ static enum areg_error start_threads(struct load *load, char why[LOAD_WHY_BYTES]
     return AREG_OK;
 }
 
-/* All that the clients have done in the stages that are over happened before this returns. */
+/* Taking the lock makes the clients' results from finished stages visible to this thread. */
 static void join_stage(struct load *load)
 {
     pthread_mutex_lock(&load->stage_lock);
@@ -151,7 +151,7 @@ enum areg_error load_create(struct load **created, const struct load_options *op
     atomic_init(&load->shared.is_stopped, false);
     atomic_init(&load->shared.ops_left, options->op_count_max);
     atomic_init(&load->shared.turn, 0);
-    /* As if all had been written, the last one last. */
+    /* Start as if all keys had been written once, in order. */
     atomic_init(&load->shared.write_turn, options->keys.key_count);
     atomic_init(&load->shared.begin_ns, 0);
     atomic_init(&load->shared.end_ns, UINT64_MAX);

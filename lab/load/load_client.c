@@ -13,7 +13,7 @@
 #include <sys/random.h>
 #include <time.h>
 
-/* How often a client that waits looks whether it is to stop. */
+/* How often a waiting client checks whether it must stop. */
 enum { STOP_POLL_MS = 50 };
 
 uint64_t load_now_ns(void)
@@ -87,8 +87,8 @@ static enum history_status status_of(enum areg_error error)
     return error == AREG_EMAYBE ? HISTORY_INFO : HISTORY_FAIL;
 }
 
-/* The line of a completed operation. In it, it ends when its line is written: so lines stand in the order of their
- * ends. The checkers allow it that much longer. */
+/* Append an operation to the history. The end time is taken under the lock, so that lines are sorted by it. The
+ * checkers therefore see a slightly longer operation. */
 static void record(const struct load_slot *slot, const struct areg_result *result)
 {
     struct load_shared *shared = slot->client->shared;
@@ -99,7 +99,7 @@ static void record(const struct load_slot *slot, const struct areg_result *resul
         .status = status,
         .has_value = slot->op == AREG_PUT || result->value,
         .value_hash = result->value ? hash_value(result->value) : slot->value_hash,
-        /* What has failed has no version of its own; what is unknown may not have come so far. */
+        /* A failed operation has no tag, and a write of unknown outcome may not have chosen one yet. */
         .has_version = status == HISTORY_OK || (status == HISTORY_INFO && result->tag.z > 0),
         .version = {.z = result->tag.z, .w = result->tag.writer},
         .start_ns = slot->start_ns,
@@ -119,7 +119,7 @@ static void note_filled(struct load_client *client, const struct areg_result *re
              result->detail[0] ? "; " : "", result->detail);
 }
 
-/* What one request has moved, be it an operation or a part of one. */
+/* Count the bytes of one request. An update consists of two requests. */
 static void count_request(struct load_client *client, const struct load_slot *slot, const struct areg_result *result)
 {
     pthread_mutex_lock(&client->window_lock);
@@ -133,7 +133,7 @@ static void count_request(struct load_client *client, const struct load_slot *sl
     pthread_mutex_unlock(&client->window_lock);
 }
 
-/* An operation is over, and its slot free. */
+/* Count a finished operation, and free its slot. */
 static void end_operation(struct load_slot *slot, enum areg_error error, uint64_t end_ns)
 {
     struct load_client *client = slot->client;
@@ -154,7 +154,7 @@ static void complete(const struct areg_result *result, void *arg)
     struct load_slot *slot = arg;
     struct load_client *client = slot->client;
     CHECK(result->error <= AREG_EMAYBE);
-    /* What recording takes is not the cluster's. */
+    /* Read the clock first, so that writing the history does not count as latency. */
     const uint64_t end_ns = load_now_ns();
     if (client->shared->options.history)
         record(slot, result);
@@ -177,7 +177,7 @@ static void complete(const struct areg_result *result, void *arg)
 
 /* ---------------------------------------------------------------- operations */
 
-/* Each order of magnitude as likely as the others. */
+/* Log-uniform: every order of magnitude is equally likely. */
 static size_t choose_value_bytes(struct load_client *client)
 {
     const size_t min = client->shared->options.value_bytes_min;
@@ -191,7 +191,7 @@ static size_t choose_value_bytes(struct load_client *client)
     return value_bytes < min ? min : value_bytes > max ? max : value_bytes;
 }
 
-/* A value like no other: the noise, with every word changed by a stamp that is used once. */
+/* Make a unique value: the noise block, with every word XORed with a stamp that is used only once. */
 static struct areg_value *make_value(struct load_client *client, size_t value_bytes)
 {
     struct areg_value *value = areg_value_create(value_bytes);
@@ -211,7 +211,7 @@ static struct areg_value *make_value(struct load_client *client, size_t value_by
     return value;
 }
 
-/* The slot's next request: a value is made for a write; false without memory for it. */
+/* Build the slot's next request, with a new value if it is a write. False: out of memory. */
 static bool prepare_request(struct load_slot *slot, enum areg_op op, struct areg_request *request)
 {
     struct load_client *client = slot->client;
@@ -235,7 +235,7 @@ static bool prepare_request(struct load_slot *slot, enum areg_op op, struct areg
     return true;
 }
 
-/* The second half of an update, which is lost if anybody has written since the first one. */
+/* The write of an update, conditional on the tag that its read returned. */
 static enum areg_error begin_conditional_write(struct load_slot *slot, const struct areg_tag *base)
 {
     struct areg_request request;
@@ -264,8 +264,8 @@ static bool prepare(struct load_client *client, unsigned batch_index, enum load_
     return true;
 }
 
-/* An operation begins: in a closed loop, where it is due now; or in an open one, where it may be late. What it had to
- * wait for because all slots were taken is the cluster's fault, the rest is ours. */
+/* Record the start of an operation. In an open loop it may be late. Waiting for a free slot is caused by the cluster;
+ * only the remaining delay counts as the generator's lateness. */
 static void begin_operation(struct load_client *client, struct load_slot *slot, uint64_t now_ns)
 {
     slot->start_ns = now_ns;
@@ -277,7 +277,7 @@ static void begin_operation(struct load_client *client, struct load_slot *slot, 
     histogram_add(&client->window.lateness_ns, now_ns - possible_ns);
 }
 
-/* Submit a batch. What cannot be submitted completes at once, with the error. */
+/* Submit a batch. If that fails, its operations complete at once with the error. */
 static void submit(struct load_client *client, unsigned batch_count)
 {
     if (batch_count == 0)
@@ -323,7 +323,7 @@ void load_client_fill(struct load_client *client)
     client->is_filling = false;
 }
 
-/* Take one of the operations that there may be in all; false if none is left. */
+/* Take one operation from the budget `op_count_max`; false if it is used up. */
 static bool take_turn(struct load_shared *shared)
 {
     uint64_t left = atomic_load(&shared->ops_left);
@@ -360,7 +360,7 @@ static void wait_and_run(struct load_client *client, uint64_t next_due_ns)
         areg_run(client->handle, STOP_POLL_MS);
         return;
     }
-    /* areg_run() counts in milliseconds; arrivals at a rate need better. */
+    /* The timeout of areg_run() is in milliseconds, which is too coarse for an open loop. */
     uint64_t wait_ns = next_due_ns > now_ns ? next_due_ns - now_ns : 0;
     if (wait_ns > STOP_POLL_MS * UINT64_C(1000000))
         wait_ns = STOP_POLL_MS * UINT64_C(1000000);
@@ -371,10 +371,8 @@ static void wait_and_run(struct load_client *client, uint64_t next_due_ns)
     areg_run(client->handle, AREG_NO_WAIT);
 }
 
-/*
- * What was due before the end of an open loop and could not begin, because all slots were taken, has failed, after at
- * least the time until then. Left out, a cluster that stalls at the end would look better than one that does not.
- */
+/* Count as failed the operations that were due in an open loop but never got a slot, with their latency up to the end.
+ * Otherwise a cluster that stalls at the end would look better than one that does not. */
 static void count_missed(struct load_client *client, uint64_t due_ns, uint64_t interval_ns, uint64_t end_ns)
 {
     pthread_mutex_lock(&client->window_lock);
@@ -403,7 +401,7 @@ static void run(struct load_client *client)
         now_ns = load_now_ns();
         goes_on = now_ns < end_ns && !atomic_load(&shared->is_stopped) && atomic_load(&shared->ops_left) > 0;
         unsigned batch_count = 0;
-        /* What was due before the end begins, though we may have woken up a moment after it. */
+        /* Operations due before the end still begin, even if this thread wakes up just after the end. */
         while (client->free_count > 0 && (is_open ? due_ns <= now_ns && due_ns < end_ns : goes_on) &&
                take_turn(shared)) {
             const enum load_kind kind = choose_kind(client);
@@ -431,7 +429,7 @@ static uint64_t thread_cpu_ns(void)
 
 void load_client_run(struct load_client *client)
 {
-    prctl(PR_SET_TIMERSLACK, 1UL); /* arrivals at a rate: without it, each waits for 50 us more */
+    prctl(PR_SET_TIMERSLACK, 1UL); /* the default slack would delay each arrival by 50 us */
     const uint64_t begin_ns = load_now_ns();
     const uint64_t begin_cpu_ns = thread_cpu_ns();
     run(client);

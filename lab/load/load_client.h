@@ -12,7 +12,7 @@
 #include <stdatomic.h>
 
 enum {
-    /* What values are made of, of which every word is changed by the write's own number. Fits the first cache. */
+    /* The random block from which values are built. It fits the L1 cache. */
     NOISE_WORD_COUNT = 2048,
     LOAD_KEY_BYTES = LOAD_PREFIX_BYTES_MAX + 24,
 };
@@ -24,8 +24,8 @@ struct load_shared {
     _Atomic bool is_stopped;
     _Atomic uint64_t ops_left;
     _Atomic uint64_t turn;       /* keys chosen so far */
-    _Atomic uint64_t write_turn; /* keys chosen so far to be written next, under KEY_LATEST */
-    _Atomic uint64_t begin_ns;   /* of the run: an open loop's operations are due from then on */
+    _Atomic uint64_t write_turn; /* keys chosen for writes so far, with KEY_LATEST */
+    _Atomic uint64_t begin_ns;   /* start of the run, and of an open loop's schedule */
     _Atomic uint64_t end_ns;
     pthread_mutex_t history_lock;
 };
@@ -35,9 +35,9 @@ struct load_slot {
     struct load_client *client;
     char key[LOAD_KEY_BYTES];
     enum load_kind kind;
-    enum areg_op op;   /* of an update, which of the two is under way */
-    uint64_t due_ns;   /* when it was meant to begin; in a closed loop when it did */
-    uint64_t start_ns; /* when it began; of an update, the part that is under way */
+    enum areg_op op;   /* the request in progress; an update has a get, then a put */
+    uint64_t due_ns;   /* the scheduled start; in a closed loop, the actual start */
+    uint64_t start_ns; /* the start of the request in progress */
     size_t value_bytes;
     uint64_t value_hash;
     unsigned index;
@@ -49,18 +49,18 @@ struct load_client {
     unsigned read_percent;
     struct areg_client *handle;
     struct random_source random;
-    uint64_t next_stamp; /* of the next value, unlike any other client's */
+    uint64_t next_stamp; /* makes the next value unique among all clients */
     struct load_slot *slots;
-    unsigned *free_slots; /* positions */
+    unsigned *free_slots; /* indices into `slots` */
     unsigned free_count;
-    uint64_t free_since_ns;        /* when there was room for one more operation again, after there was none */
+    uint64_t free_since_ns;        /* when `free_count` last rose from 0 */
     struct areg_request *requests; /* room for one batch */
     pthread_mutex_t window_lock;
     struct load_window window;
-    uint64_t run_ns;     /* how long it has run */
-    uint64_t run_cpu_ns; /* of this thread, meanwhile */
+    uint64_t run_ns;     /* duration of the run */
+    uint64_t run_cpu_ns; /* CPU time of this thread during the run */
     bool is_filling;
-    enum areg_error fill_error; /* the first */
+    enum areg_error fill_error; /* the first error while filling */
     char fill_detail[LOAD_WHY_BYTES];
 };
 
@@ -70,7 +70,7 @@ enum areg_error load_client_init(struct load_client *client, struct load_shared 
 void load_client_fini(struct load_client *client);
 /** Write this client's part of all keys once. */
 void load_client_fill(struct load_client *client);
-/** Read and write until the load's end, and until all that was begun has ended. */
+/** Read and write until the load ends, then wait for the outstanding operations. */
 void load_client_run(struct load_client *client);
 
 #endif

@@ -1,6 +1,4 @@
-/*
- * areg-lab plot: the figures of an experiment's run, again.
- */
+/* areg-lab plot: redraws the plots of finished runs. */
 #include "lab/program.h"
 #include "lab/report/report.h"
 

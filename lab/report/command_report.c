@@ -1,6 +1,4 @@
-/*
- * areg-lab report: one page over any number of runs.
- */
+/* areg-lab report: writes one HTML page about any number of runs. */
 #include "lab/program.h"
 #include "lab/report/report.h"
 

@@ -8,7 +8,7 @@
 
 enum { PLOT_COUNT_MAX = 24, COLUMN_BYTES_MAX = 63, TEXT_BYTES_MAX = 400 };
 
-/* What x, y and log_x are if the file does not say; without an x, it must. */
+/* The defaults of x, y and log_x for each kind of plot. NULL: the file must give x. */
 static const struct plot_kind {
     const char *name;
     const char *x;

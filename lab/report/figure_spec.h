@@ -1,12 +1,11 @@
 /*
- * Which figures an experiment wants: the `plots` of its file.
+ * Reads the `plots` of an experiment file:
  *
  *     plots = ( { kind = "lines"; title = "..."; x = "value_bytes"; y = "p50_us"; series = "op,code";
  *                 bound = "bound_latency_us"; op = "read"; log_x = true; log_y = true; }, ... );
  *
- * x, y and bound are columns, series are the columns that tell lines apart (separated by commas); all but `kind` may be
- * left out where it goes without saying. What else varies becomes panels of the same figure. `op` leaves all other
- * operations out.
+ * `x`, `y` and `bound` name columns. `series` lists the columns that distinguish lines; other varying settings become
+ * panels of the figure. `op` selects one kind of operation. Only `kind` is required, and `x` for lines and bars.
  */
 #ifndef LAB_REPORT_FIGURE_SPEC_H
 #define LAB_REPORT_FIGURE_SPEC_H
@@ -14,9 +13,9 @@
 #include "cli/conf.h"
 
 /**
- * The `plots` of an open file, as a JSON list with all that may be left out filled in; the caller frees it.
+ * Convert the `plots` of an open file to a JSON list, with defaults filled in. The caller frees it.
  *
- * Returns  AREG_EINVAL (`why` is "FILE:LINE: sentence"), AREG_ENOMEM.
+ * Returns AREG_EINVAL (`why` is "FILE:LINE: sentence"), AREG_ENOMEM.
  */
 enum areg_error figure_specs_read(const config_setting_t *root, char **json, char why[CONF_WHY_BYTES]) MUST_USE;
 

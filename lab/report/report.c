@@ -15,7 +15,7 @@
 
 /* ---------------------------------------------------------------- the program */
 
-/* Without a folder of ours, the package may be among those of this Python. */
+/* The fallback if find_folder() fails: import the package from Python's own search path. */
 static const char by_name[] = "import sys\n"
                               "try:\n"
                               "    from areg_lab.program import main\n"
@@ -25,7 +25,7 @@ static const char by_name[] = "import sys\n"
                               "    sys.exit(4)\n"
                               "sys.exit(main(sys.argv[1:]))\n";
 
-/* The program's folder, where it is installed or where it is built; false if there is none. */
+/* Find the Python program, in an installation or in the source tree; false if it is in neither. */
 static bool find_folder(char folder[PATH_MAX])
 {
     static const char *const places[] = {"../share/areg/python", "../../../python"};
@@ -36,14 +36,15 @@ static bool find_folder(char folder[PATH_MAX])
     return false;
 }
 
-/* `arguments` are texts, which no program changes; returns the cause of a failure, or 0. */
+/* Returns 0 or an errno. `arguments` is a void pointer because posix_spawnp() lacks const, though it only reads
+ * them. */
 static int start(void *arguments, int input_fd, pid_t *pid)
 {
     char *const *argv = arguments;
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
     sigset_t none;
-    sigemptyset(&none); /* what we wait for with a signalfd ends it */
+    sigemptyset(&none); /* the child must not inherit our blocked signals */
     posix_spawn_file_actions_init(&files);
     posix_spawnattr_init(&attributes);
     posix_spawnattr_setsigmask(&attributes, &none);
@@ -86,7 +87,7 @@ int report_run_program(const char *const *words, int input_fd)
 
 /* ---------------------------------------------------------------- figures */
 
-/* Which figures a run wants, or what is wrong with its file. */
+/* Print as JSON the plots of a run, or the error in its experiment.cfg. */
 static void print_wanted(const char *run_dir, FILE *to)
 {
     char path[PATH_MAX];

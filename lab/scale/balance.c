@@ -1,6 +1,6 @@
 /*
- * The studies of where things lie: how evenly, and what moves when hosts change. Nothing is queued here: load is what
- * hosts are asked for, in a sample of operations.
+ * The studies "balance" and "movement": how evenly shards are placed, and how much moves when hosts change. Queues are
+ * not modelled; a host's load is its requests in a sample of operations.
  */
 #include "core/check.h"
 #include "core/random.h"
@@ -136,16 +136,16 @@ enum areg_error study_balance(const struct scale_options *options, struct scale_
 
 struct movement {
     uint64_t slots;
-    uint64_t slots_out;   /* of hosts that are gone now */
-    uint64_t least_slots; /* that any placement with fair shares moves */
-    uint64_t shards;      /* of which some slot has moved */
-    double values;        /* on the network, in values, as hosts move them */
-    double copied_values; /* if every fragment that its host still has were copied from there */
+    uint64_t slots_out;   /* moved slots whose host was lost */
+    uint64_t least_slots; /* the minimum that any fair placement must move */
+    uint64_t shards;      /* shards with a moved slot */
+    double values;        /* network traffic of the workers' transfer, in values */
+    double copied_values; /* the traffic if surviving fragments were copied instead of rebuilt */
     double all_values;
 };
 
-/* What fair shares by weight take, to a slot: those that have more than theirs give it away, those that have less get
- * it, and each slot that moves does both. */
+/* The fewest slots that must move to bring every host within one slot of its share by weight. Each move reduces one
+ * surplus and one deficit, so this is the larger of the two sums. */
 static uint64_t least_slots(const struct field *field, const uint16_t *before)
 {
     uint64_t weight = 0;
@@ -168,7 +168,7 @@ static uint64_t least_slots(const struct field *field, const uint16_t *before)
     return given > got ? given : got;
 }
 
-/* A register of which several fragments are new is fetched once, and the other fragments are made of it [plan.h]. */
+/* A register that needs several new fragments is fetched once, and all are encoded from that copy [plan.h]. */
 static struct movement compare(const struct field *field, const uint16_t *before, const struct scale_options *options)
 {
     struct movement movement = {.least_slots = least_slots(field, before)};
@@ -189,7 +189,7 @@ static struct movement compare(const struct field *field, const uint16_t *before
         movement.slots_out += lost;
         movement.shards += moved > 0;
         movement.values += moved ? values * (1 + (moved - 1) / k) : 0;
-        /* What is lost has to be made anew of k fragments, whatever is done about the rest. */
+        /* A lost fragment cannot be copied; it must be rebuilt from k others. */
         movement.copied_values += values * (moved - lost) / k + (lost ? values * (1 + (lost - 1) / k) : 0);
     }
     return movement;

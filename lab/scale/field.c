@@ -53,7 +53,7 @@ static void add_host(struct field *field, const struct scale_options *options)
 
 /* ---------------------------------------------------------------- hashing alone */
 
-/* The larger, the better: an exponential variable whose rate is the weight, seen from below. */
+/* The rendezvous score; the highest wins. It is a negated exponential variable whose rate is the host's weight. */
 static double score_of(const struct placement_host *host, uint64_t host_hash, uint32_t shard)
 {
     struct random_source source = {.state = host_hash ^ (shard + UINT64_C(1)) * UINT64_C(0xD6E8FEB86659FD93)};
@@ -69,7 +69,8 @@ static bool has_rack(const struct field *field, const uint16_t *chosen, unsigned
     return false;
 }
 
-/* The n best of distinct racks, each where it was if it was a member before, the others where there is room. */
+/* Choose the n highest-scoring hosts in distinct racks. Remaining members keep their positions; new ones fill the
+ * gaps. */
 static void hash_shard(struct field *field, uint32_t shard, const uint64_t *hashes, double *scores)
 {
     const unsigned n = field->rules.member_count;
@@ -125,7 +126,7 @@ static enum areg_error place_hashed(struct field *field)
 
 /* ---------------------------------------------------------------- groups */
 
-/* Vacant slots go to the group's hosts, those of hosts that are lost to spare ones. */
+/* At first, assign each shard to one group of n hosts. Later, replace each lost host with a spare one. */
 static void place_groups(struct field *field)
 {
     const unsigned n = field->rules.member_count;
@@ -148,7 +149,7 @@ static void place_groups(struct field *field)
     }
 }
 
-/* ---------------------------------------------------------------- all */
+/* ---------------------------------------------------------------- setup and changes */
 
 static enum areg_error place(struct field *field, const struct scale_options *options)
 {
@@ -197,7 +198,7 @@ enum areg_error field_change(struct field *field, const struct scale_options *op
         for (unsigned i = 0; i < count; i++)
             add_host(field, options);
         break;
-    case CHANGE_LOSE: /* far from each other, and not one after the other in racks */
+    case CHANGE_LOSE: /* spread over the cluster and over its racks */
         for (unsigned i = 0; i < count; i++)
             field->hosts[((size_t)i * host_count / count + i) % host_count].weight = 0;
         break;

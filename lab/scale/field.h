@@ -1,6 +1,4 @@
-/*
- * A thousand hosts and where the shards lie on them, before and after a change.
- */
+/* The hosts of a modelled cluster and the placement of its shards, before and after a change. */
 #ifndef LAB_SCALE_FIELD_H
 #define LAB_SCALE_FIELD_H
 
@@ -18,17 +16,16 @@ struct field {
 
 enum change_kind { CHANGE_ADD, CHANGE_LOSE, CHANGE_LOSE_RACKS, CHANGE_GROW };
 
-/** What "lose 10" says; AREG_EINVAL if it says nothing. */
+/** Parse a change such as "lose 10"; AREG_EINVAL if it is malformed. */
 enum areg_error field_parse_change(const char *text, enum change_kind *kind, unsigned *count) MUST_USE;
 
-/** Hosts in their racks, shards placed, keys hashed to shards as clusters do it. field_fini() it even after an error.
- */
+/** Create the hosts, place the shards and count each shard's keys. Call field_fini() even after an error. */
 enum areg_error field_init(struct field *field, const struct scale_options *options) MUST_USE;
 void field_fini(struct field *field);
-/** Change hosts as options->change says, and place anew. */
+/** Apply `options->change` to the hosts, and place the shards again. */
 enum areg_error field_change(struct field *field, const struct scale_options *options) MUST_USE;
 
-/** Where the members of a shard begin. */
+/** The host indices of a shard's members. */
 static inline const uint16_t *field_members(const struct field *field, uint32_t shard)
 {
     return &field->members[(size_t)shard * field->rules.member_count];
@@ -37,9 +34,9 @@ static inline size_t field_slot_count(const struct field *field)
 {
     return (size_t)field->rules.shard_count * field->rules.member_count;
 }
-/** The shard of a key, by its number: as in a pool [cluster_shard_of_key()]. */
+/** The shard of the key with this number, hashed as in cluster_shard_of_key(). */
 uint32_t field_shard_of_key(const struct field *field, uint64_t key);
-/** Bytes of one position's fragment of a value. */
+/** The size of one fragment of a value. */
 uint64_t field_fragment_bytes(const struct scale_options *options);
 
 #endif

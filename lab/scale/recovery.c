@@ -1,11 +1,11 @@
 /*
- * The study of recovery: hosts are lost, other hosts take their places in each shard
- * [reconfig/plan/placement.h], and each fetches what it takes to make its fragments anew: k fragments of each register,
- * from the first k members that are there. Where several members of a shard are new, each is the worker for its part of
- * the registers, and sends the others theirs. What a host sends and receives for it is limited, each way.
+ * The study "recovery": how long it takes to rebuild lost hosts. Other hosts take their slots
+ * [reconfig/plan/placement.h], and fetch k fragments of each register from the first k surviving members. Several new
+ * members of a shard divide its registers, and send each other their fragments. Each host's rate is limited in both
+ * directions.
  *
- * Registers move in portions, some of a shard at a time. It begins when an admin has said so; the rounds of a change,
- * less than a second, are left out, and so is whatever clients do meanwhile: the limit is there to let them.
+ * Registers move in portions, a few at a time. The clock starts with the admin's command. The protocol's rounds, which
+ * take less than a second, are not modelled. Neither is client traffic, for which the rate limit leaves room.
  */
 #include "core/check.h"
 #include "lab/scale/agenda.h"
@@ -16,7 +16,7 @@
 #include <string.h>
 
 enum {
-    PORTION_COUNT = 250,    /* of what one worker moves of a shard: enough that the last one does not matter */
+    PORTION_COUNT = 250,    /* for each worker; enough to make the last portion negligible */
     PORTIONS_UNDER_WAY = 2, /* one is received while the next one is being sent */
 };
 
@@ -29,12 +29,12 @@ struct shard_worker {
     unsigned other_count; /* new members that are sent their fragments */
     uint16_t others[MEMBER_COUNT_MAX];
     double fragment_bytes;   /* of one portion, at one position */
-    unsigned portions_begun; /* their fragments are being fetched */
-    unsigned portions_ended; /* and are where they belong */
+    unsigned portions_begun; /* portions whose fetching has begun */
+    unsigned portions_ended; /* portions that are completely stored */
     unsigned missing[PORTIONS_UNDER_WAY];
 };
 
-/* What a host may send and receive is gone through in order. */
+/* A host's rate limiter: one FIFO queue for each direction. */
 struct gate {
     uint64_t sends_until_ns;
     uint64_t receives_until_ns;
@@ -50,11 +50,11 @@ struct recovery {
     struct gate *gates;
     unsigned worker_count;
     struct shard_worker *workers;
-    unsigned *open_workers; /* of each shard */
-    unsigned shard_count;   /* that have lost something */
-    unsigned lost_count;    /* that have lost too much */
+    unsigned *open_workers; /* unfinished workers of each shard */
+    unsigned shard_count;   /* shards that got new members */
+    unsigned lost_count;    /* shards with fewer than k surviving members */
     unsigned whole_count;
-    uint64_t *whole_ns; /* when they were whole again, in order */
+    uint64_t *whole_ns; /* the times at which shards were fully rebuilt, sorted */
 };
 
 static uint64_t gate_ns(const struct recovery *recovery, double bytes)
@@ -62,7 +62,7 @@ static uint64_t gate_ns(const struct recovery *recovery, double bytes)
     return (uint64_t)(bytes * 1e9 / (double)recovery->options->background_bytes_per_s);
 }
 
-/* Bytes leave a host as soon as it may send them; the event is their arrival at the other one. */
+/* Queue one portion at the sender's rate limiter, and plan its arrival at the receiver. */
 static void send(struct recovery *recovery, uint16_t from, uint32_t worker, unsigned slot, enum event_kind kind,
                  unsigned other)
 {
@@ -75,7 +75,7 @@ static void send(struct recovery *recovery, uint16_t from, uint32_t worker, unsi
                 (struct agenda_event){.kind = kind, .subject = worker, .part = slot, .detail = other});
 }
 
-/* When all of it has come in. */
+/* Queue bytes at the receiver's rate limiter. Returns when all of them are received. */
 static uint64_t receive(struct recovery *recovery, uint16_t at, double bytes)
 {
     struct gate *gate = &recovery->gates[at];
@@ -144,7 +144,7 @@ static void add_workers(struct recovery *recovery, const struct field *field, co
         recovery->lost_count++;
         return;
     }
-    /* A slot has on average what a host has, divided by a host's slots; a shard with more registers has more. */
+    /* A mean slot holds a host's bytes divided by its slots. Scale that by the shard's number of registers. */
     const double slots_of_host = (double)field_slot_count(field) / recovery->options->host_count;
     const double keys_of_shard = (double)recovery->options->key_count / field->rules.shard_count;
     const double slot_bytes =

@@ -49,7 +49,7 @@ void scale_defaults(struct scale_options *options)
     CHECK(code_parse("rs:9,5", &options->code) == AREG_OK);
 }
 
-/* ---------------------------------------------------------------- judging */
+/* ---------------------------------------------------------------- validation */
 
 static bool is_one_of(const char *word, const char *const *names)
 {
@@ -131,10 +131,10 @@ enum areg_error scale_judge(const struct scale_options *options, char why[SCALE_
 
 /* ---------------------------------------------------------------- studies */
 
-/* Beside the name: what a point of it has. Names end with a unit. */
+/* A study and the shape of its table, in the order of study_names. Column names end with their unit. */
 struct scale_study {
     enum areg_error (*run)(const struct scale_options *, struct scale_result *);
-    unsigned row_count; /* 0: it depends */
+    unsigned row_count; /* 0: see study_simulator_rows() */
     const char *columns[SCALE_COLUMN_MAX + 1];
 };
 
@@ -260,7 +260,7 @@ void scale_print_head(const char *const *columns, FILE *to)
     fputc('\n', to);
 }
 
-/* Cells with commas stand in quotes; none of them has any itself. */
+/* Cells with commas are quoted. No cell contains a quote. */
 void scale_print_rows(const struct scale_table *table, const char *prefix, FILE *to)
 {
     for (unsigned row = 0; row < table->row_count; row++) {

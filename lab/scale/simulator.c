@@ -1,7 +1,7 @@
 /*
- * The study of simulating itself: whether the model takes as long as the engines in the simulator do, for what both can
- * run; and what both cost, in events a second and bytes for each host. Each run is a process of its own, so that its
- * memory can be told from that of the others.
+ * The study "simulator": compares the model's latencies with those of the simulated engines, on clusters small enough
+ * for both. It also measures their speed in events a second, and their memory for each host. Each run has its own
+ * process, so that its memory is measured separately.
  */
 #include "core/check.h"
 #include "lab/scale/study.h"
@@ -23,15 +23,15 @@ enum {
     SPARE_OP_COUNT = 1000,
 };
 
-/* How one run is described to both. */
+/* The description of one run, for the engines or for the model. */
 struct sample {
     const char *runner; /* "engines", "model" */
-    const char *load;   /* "idle", "loaded", "cluster", or how many hosts there are to those that are used */
+    const char *load;   /* "idle", "loaded", "cluster", or one of `spares` */
     struct scale_options options;
     uint64_t op_count;
 };
 
-/* What comes back from the process of a run. */
+/* The results that the child process sends back. */
 struct outcome {
     uint64_t event_count;
     uint64_t op_count;
@@ -116,7 +116,7 @@ static double cpu_seconds(void)
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
-/* The most that this process has had in memory so far. */
+/* The peak resident memory of this process. */
 static double memory_bytes_max(void)
 {
     struct rusage usage;
@@ -124,7 +124,7 @@ static double memory_bytes_max(void)
     return (double)usage.ru_maxrss * 1024;
 }
 
-/* AREG_EIO if there is no process to be had, or it came to a bad end. */
+/* Run a sample in a child process. AREG_EIO if the child cannot be started, or fails. */
 static enum areg_error run(const struct sample *sample, struct outcome *outcome)
 {
     int ends[2];
@@ -153,7 +153,7 @@ static enum areg_error run(const struct sample *sample, struct outcome *outcome)
     return got == (ssize_t)sizeof *outcome && status == 0 ? AREG_OK : AREG_EIO;
 }
 
-/* ---------------------------------------------------------------- all */
+/* ---------------------------------------------------------------- the study */
 
 static void tell(const struct sample *sample, const struct outcome *outcome, struct scale_result *result)
 {
@@ -201,7 +201,7 @@ static void compare(const struct outcome *engines, const struct outcome *model, 
                      "share that the model's p99_us is away from that of the engines");
 }
 
-/* One shard that has all there is. */
+/* A sample with a single shard on n hosts. */
 static struct sample small_sample(const struct scale_options *options, const char *load)
 {
     struct sample sample = {.load = load, .options = *options, .op_count = SMALL_OP_COUNT};
@@ -214,7 +214,8 @@ static struct sample small_sample(const struct scale_options *options, const cha
     sample.options.read_percent = 50;
     sample.options.rate_hz = 20;
     if (strcmp(load, "loaded") == 0) {
-        /* Half of what a member's link can send. Nobody writes: engines wait for each other where registers are few. */
+        /* Load the members to half their capacity. Reads only: with few registers, writes would contend in the
+         * engines. */
         sample.op_count = LOADED_OP_COUNT;
         sample.options.read_percent = 100;
         sample.options.client_count = STUDY_CLIENT_MAX;
@@ -226,7 +227,7 @@ static struct sample small_sample(const struct scale_options *options, const cha
     return sample;
 }
 
-/* Hosts beside those that have something to do, as far as the simulator goes: twice as many in all, then four times. */
+/* Runs with additional idle hosts, as far as the simulator's limit allows. */
 static const char *const spares[] = {"hosts x 2", "hosts x 4", "hosts x 8"};
 
 static unsigned spare_hosts(const struct scale_options *options, unsigned index)

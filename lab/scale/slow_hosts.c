@@ -1,6 +1,6 @@
 /*
- * The study of slow hosts: what operations take while some hosts are slow, once as the engines do it, and once without
- * asking anybody else for what is late.
+ * The study "slow-hosts": the latency of operations while some hosts are slow, with hedged reads (as in the engines)
+ * and without.
  */
 #include "lab/scale/study.h"
 #include "lab/scale/traffic.h"
@@ -42,7 +42,7 @@ static void tell_kind(const struct scale_options *options, const struct traffic_
     scale_cell_number(table, "busy_max", report->busy_max);
 }
 
-/* Little's law: what is under way is what begins in a second, times how long each takes. */
+/* The relative deviation from Little's law: operations in flight = arrival rate * mean latency. */
 static double little_error(const struct scale_options *options, const struct traffic_report *report)
 {
     const struct traffic_tally *kinds = report->kinds;

@@ -16,10 +16,10 @@ enum areg_error study_simulator(const struct scale_options *options, struct scal
 #define STUDY_COLUMNS "study", "hosts", "racks", "shards", "code", "placement"
 extern const char *const study_limit_columns[];
 enum { STUDY_RECOVERY_ROWS = 10 };
-/** Runs of the study "simulator". */
+/** The number of runs, and so of rows, of the study "simulator". */
 unsigned study_simulator_rows(const struct scale_options *options);
 
-/** A row that begins with what all studies have in common. */
+/** Begin a row, and fill in STUDY_COLUMNS. */
 void study_row(const struct scale_options *options, struct scale_result *result);
 /** Begin a row of a table, and fill in its cells. */
 void scale_row(struct scale_table *table);
@@ -28,7 +28,7 @@ void scale_cell_count(struct scale_table *table, const char *column, uint64_t co
 void scale_cell_number(struct scale_table *table, const char *column, double number);
 /** Add a check: `measured` is at most `bound`. */
 void scale_check_most(struct scale_result *result, const char *name, double measured, double bound, const char *detail);
-/** Whether it is the real placement that is looked at, which must keep its promises. */
+/** Whether the study uses the real placement algorithm. Only its guarantees are checked. */
 bool study_is_settled(const struct scale_options *options);
 
 #endif

@@ -9,12 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Operations under way; past it hosts are overloaded beyond any doubt. */
+/* The limit of operations in flight. Reaching it means that hosts are overloaded. */
 enum { OP_MAX = 1 << 18 };
 
 /* The operation that begins next. */
 struct op {
-    uint64_t count; /* that began before */
+    uint64_t count; /* operations generated so far */
     uint64_t begin_ns;
     uint32_t shard;
     bool is_read;
@@ -25,14 +25,13 @@ struct traffic {
     const struct field *field;
     struct traffic_report *report;
     struct key_choice keys;
-    uint64_t end_ns; /* of what begins */
+    uint64_t end_ns; /* no operation begins after this */
     struct latency_model model;
     struct loaded_host *hosts;
-    struct agenda ends; /* of operations under way */
+    struct agenda ends; /* the end times of operations in flight */
 };
 
-/* Poisson: the times between beginnings are exponential. False at the end. The same operations from the same choices.
- */
+/* Generate the next operation of a Poisson process; false at the end. The sequence depends only on `choices`. */
 static bool next_op(const struct traffic *traffic, struct random_source *choices, struct op *op)
 {
     const double unit = ((double)(random_next(choices) >> 11) + 0.5) / 9007199254740992.0;
@@ -42,7 +41,7 @@ static bool next_op(const struct traffic *traffic, struct random_source *choices
     return op->begin_ns < traffic->end_ns;
 }
 
-/* Slow hosts are as far from each other as they can be, so that few shards have two of them by design. */
+/* Slow hosts are spread evenly, so that their choice does not tend to put two into one shard. */
 static bool is_slow(const struct traffic *traffic, unsigned host)
 {
     const unsigned host_count = traffic->field->host_count;
@@ -53,7 +52,7 @@ static bool is_slow(const struct traffic *traffic, unsigned host)
     return false;
 }
 
-/* Hosts with the load that all the operations make. */
+/* Compute each host's load in a first pass over all operations. */
 static void init_hosts(struct traffic *traffic)
 {
     const unsigned host_count = traffic->field->host_count;
@@ -152,11 +151,11 @@ void traffic_run(const struct traffic_options *options, const struct field *fiel
     memset(report, 0, sizeof *report);
     CHECK(key_choice_parse(scale->distribution, scale->key_count, &traffic.keys) == AREG_OK);
     traffic.model.random.state = scale->seed ^ UINT64_C(0x5DEECE66D);
-    /* Registers are written too seldom for operations to meet, and yet reads may find a fresh value. */
+    /* Writes are too rare to overlap reads of the same register, but reads may still find a fresh value. */
     traffic.model.fresh_share = latency_fresh_share(workload.writes_per_s, scale->key_count);
     traffic.model.hedges = options->hedges;
     traffic.model.is_scattered = scale->shard_count > 1;
-    /* A client's messages go to all hosts, not to n of them. */
+    /* A client's messages are spread over all hosts, not only over n. */
     traffic.model.overtakes *= (double)scale->code.n / field->host_count;
     init_hosts(&traffic);
     run_all(&traffic);

@@ -1,6 +1,6 @@
 """
-What areg-lab calls for people: figures, reports and comparisons of experiments.
+Draws the figures and reports of experiments, and compares runs. areg-lab calls this program.
 
-Its input are the CSV files of run directories (docs/experiments.md). It needs no areg library; only figures need
+It reads the CSV files of run directories (docs/experiments.md). It needs no areg library; only figures need
 matplotlib.
 """

@@ -1,4 +1,4 @@
-"""python3 -m areg_lab, or the path of this folder instead; see program.py."""
+"""The entry point for `python3 -m areg_lab` and `python3 PATH/areg_lab`; see program.py."""
 
 import pathlib
 import sys

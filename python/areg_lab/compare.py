@@ -1,7 +1,7 @@
 """
-Two runs of the same experiment, before and after a change: what has become worse, where, and how sure that is.
+Compares two runs of the same experiment, and reports regressions with their confidence intervals.
 
-Points are paired by what was tried, not by their numbers.
+Points are paired by their parameters, not by their numbers.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ class Line(NamedTuple):
 class Metric(NamedTuple):
     name: str
     lines: list[Line]
-    ratio: Interval  # geometric mean of all
+    ratio: Interval  # geometric mean over all lines
     change: str
 
 
 @dataclasses.dataclass
 class Comparison:
     tolerance: float
-    columns: list[str]  # that tell points apart
+    columns: list[str]  # the parameters that distinguish points
     metrics: list[Metric]
 
     @property
@@ -60,7 +60,7 @@ class Comparison:
 
 
 def _blame(before: Run, after: Run) -> DataError:
-    """Which columns have other values."""
+    """The error for runs that are not comparable. It names the parameters whose values differ."""
     told = []
     for column in before.parameters:
         values = [list(dict.fromkeys(row[column] for row in run.points.rows)) for run in (before, after)]
@@ -72,7 +72,7 @@ def _blame(before: Run, after: Run) -> DataError:
 
 
 def _pair(before: Run, after: Run) -> list[tuple[list[Row], list[Row]]]:
-    """Repeats of the same on both sides. Of points with the same parameters, the first one belongs to the first one."""
+    """Pair the repeats of each point in the two runs. Points with equal parameters are paired in order."""
     for which, here, there in (("before", before, after), ("after", after, before)):
         for column in here.parameters:
             if column not in there.points.columns:
@@ -98,7 +98,7 @@ def _pair(before: Run, after: Run) -> list[tuple[list[Row], list[Row]]]:
 
 
 def _verdict(metric: str, ratio: Interval, tolerance: float) -> str:
-    """ "same" and "unclear": the whole interval is within the tolerance, or reaches beyond it."""
+    """Classify a ratio. An interval within the tolerance is "same"; one that is partly outside is "unclear"."""
     low, high = max(1 - tolerance, 0), 1 + tolerance
     if math.isnan(ratio.middle):
         return "unknown"
@@ -129,7 +129,7 @@ def _compare_metric(name: str, pairs: list[tuple[list[Row], list[Row]]], toleran
 
 
 def compare(before: Run, after: Run, metrics: str, tolerance: float) -> Comparison:
-    """`metrics` are columns, separated by commas. Raises DataError if these are no runs of the same."""
+    """`metrics` are columns, separated by commas. Raises DataError if the runs are not comparable."""
     pairs = _pair(before, after)
     names = re.findall("[^, ]+", metrics)
     if not names:
@@ -142,7 +142,7 @@ def compare(before: Run, after: Run, metrics: str, tolerance: float) -> Comparis
     return Comparison(tolerance, columns, [_compare_metric(name, pairs, tolerance) for name in names])
 
 
-# ---------------------------------------------------------------- what is printed
+# ---------------------------------------------------------------- output
 
 
 def _median(sample: list[float]) -> float | None:

@@ -1,6 +1,6 @@
 """
-Figures drawn by matplotlib, for a paper: as wide as one of its columns (or as both, with several panels), in type of
-8 points, told apart without colours. The title is left to the caption.
+Draws figures with matplotlib, ready for a paper: one column wide (two with several panels), in 8-point type, and
+readable in black and white. The title is left to the caption.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from .run import DataError, Run
 COLUMN_INCHES = 3.35
 PAGE_INCHES = 7.0
 PANEL_INCHES = {1: 2.1, 2: 1.9, 3: 1.75}  # height, by the number of columns
-CHARACTER_INCHES = 0.062  # of the labels at ticks, on average
+CHARACTER_INCHES = 0.062  # mean width of a character in tick labels
 TICK_COUNT_MAX = 9  # of a logarithmic axis that has a tick for each value
 
 SVG = "{http://www.w3.org/2000/svg}"
@@ -50,7 +50,7 @@ SETTINGS = {
 
 
 class _Axis:
-    """How values in base units are placed along one axis, and what stands beside it."""
+    """One axis: maps values in base units to positions, and provides its ticks and label."""
 
     def __init__(self, column: str, values: list[float], is_log: bool, is_share: bool = False) -> None:
         quantity = quantity_of(column)
@@ -74,7 +74,7 @@ class _Axis:
         return value_text(self.kind, place) if self.is_log else number_text(place, 6)
 
     def settle(self, axis: Any, inches: float = 0) -> None:
-        """`inches`: the length of an axis whose every value gets a tick, if there are few."""
+        """Set the ticks. If its length `inches` is given, a logarithmic axis with few values gets ticks at them."""
         axis.set_major_formatter(ticker.FuncFormatter(self.text))
         if self.is_tail:
             axis.set_major_locator(ticker.MultipleLocator(1))
@@ -94,7 +94,7 @@ class _Axis:
 
 
 def _line_style(index: int) -> dict[str, Any]:
-    """The same for a series in all panels, and different for all that there may be, also without colours."""
+    """The style of a series: the same in all panels, and unique even without colours."""
     return {"color": COLOURS[index % 8], "linestyle": LINES[index % 7], "marker": MARKERS[index % 8]}
 
 
@@ -107,7 +107,7 @@ def _bar_style(index: int) -> dict[str, Any]:
 
 
 class _Panel:
-    """One panel that is being drawn. What is drawn has a name in the SVG file: "panel-0-line-2"."""
+    """Draws one panel. Its elements get ids in the SVG file, such as "panel-0-line-2"."""
 
     def __init__(self, axes: Any, figure: Figure, index: int, x: _Axis, y: _Axis) -> None:
         self.axes, self.figure, self.panel, self.x, self.y = axes, figure, figure.panels[index], x, y
@@ -125,7 +125,7 @@ class _Panel:
     def draw_lines(self) -> None:
         for index, points in self.panel.series.items():
             xs, ys = self.places(points)
-            # Of many points only some have a marker, and not the same ones as the next series.
+            # With many points, mark only some, and stagger the markers between series.
             step = max(len(points) // 8, 1)
             style = {**_line_style(index), "markevery": (index * step // 3 % step, step)}
             band = {"color": COLOURS[index % 8], "alpha": 0.2, "linewidth": 0}
@@ -142,7 +142,7 @@ class _Panel:
             self.axes.plot(xs, ys, gid=f"{self.name}-line-{index}", **style)
         bounds, is_common = list(self.panel.bounds.items()), self.panel.has_common_bound
         for index, points in bounds[:1] if is_common else bounds:
-            # The marker at its end tells whose bound it is.
+            # A bound ends with the marker of its series.
             whose = {} if is_common else {"marker": MARKERS[index % 8], "markevery": [-1], "markerfacecolor": "white"}
             self.axes.plot(*self.places(points), gid=f"{self.name}-bound-{index}", **BOUND, **whose)
 
@@ -167,7 +167,7 @@ class _Panel:
                 self.axes.plot(ends, [self.y.place(point.y)] * 2, **BOUND)
 
     def draw_marks(self) -> None:
-        """Events: from begin to end, with their names above; names of near ones are moved apart."""
+        """Shade the duration of each event and label it above. Labels that would overlap are moved apart."""
         left, right = self.axes.get_xlim()
         free, gap = 0.0, min(0.03, 1 / max(len(self.panel.marks), 1))
         for number, mark in enumerate(self.panel.marks):
@@ -184,7 +184,7 @@ class _Panel:
         self.axes.set_xlim(left, right)
 
 
-# ---------------------------------------------------------------- the whole
+# ---------------------------------------------------------------- figures
 
 
 def _legend_of(figure: Figure) -> list[Any]:
@@ -201,7 +201,7 @@ def _legend_of(figure: Figure) -> list[Any]:
 
 
 def _add_legend(drawing: Any, handles: list[Any]) -> None:
-    """Above all panels, in as many columns as there is room for; the drawing grows by it."""
+    """Put the legend above the panels, in as many columns as fit, and make the drawing taller for it."""
     renderer = FigureCanvasAgg(drawing).get_renderer()
     for columns in range(len(handles), 0, -1):
         legend = drawing.legend(handles=handles, loc="upper center", ncol=columns, borderaxespad=0.2)
@@ -216,7 +216,7 @@ def _add_legend(drawing: Any, handles: list[Any]) -> None:
 
 
 def _set_names(axes: Any, names: list[str], inches: float) -> None:
-    """Names along the x axis, in lines as short as there is room for, or turned."""
+    """Label the x axis with names, wrapped to fit, or rotated if a word is too long."""
     room = max(int(inches / len(names) / CHARACTER_INCHES), 1)
     lines = [textwrap.fill(name, room, break_long_words=False) for name in names]
     is_turned = max(len(word) for line in lines for word in line.split("\n")) > room
@@ -243,7 +243,7 @@ def _draw(figure: Figure) -> Any:
     first.set_yscale("log" if y.is_log else "linear")
     for panel in panels:
         panel.draw_bars(inches) if figure.kind == "bars" else panel.draw_lines()
-        if figure.kind == "timeline":  # above it are the names of events
+        if figure.kind == "timeline":  # event labels occupy the space above
             panel.axes.text(1.01, 0.5, panel.panel.title, rotation=270, va="center", transform=panel.axes.transAxes)
         else:
             panel.axes.set_title(textwrap.fill(panel.panel.title, int(inches / CHARACTER_INCHES)), loc="left", y=1)
@@ -266,13 +266,13 @@ def _draw(figure: Figure) -> Any:
     label_y(y.label, fontsize=8)
     if handles := _legend_of(figure):
         _add_legend(drawing, handles)
-    drawing.draw_without_rendering()  # lays all out, which takes long: once for all formats
+    drawing.draw_without_rendering()  # layout is slow, so do it once for all formats
     drawing.set_layout_engine("none")
     return drawing
 
 
 class Drawn(NamedTuple):
-    """A figure that was asked for: its files by format, "svg" and "pdf", or why there are none."""
+    """A drawn figure: its file contents by format ("svg", "pdf"), or the problem that prevented drawing."""
 
     kind: str
     title: str
@@ -282,12 +282,12 @@ class Drawn(NamedTuple):
 
 
 def draw(run: Run, plot: dict[str, Any], formats: list[str]) -> Drawn:
-    """The same tables are the same bytes."""
+    """Draw one plot. Equal tables give byte-identical files."""
     kind, files = plot["kind"], {}
     try:
         figure = make_figure(run, plot)
         with matplotlib.rc_context():
-            matplotlib.rcdefaults()  # not what this user likes
+            matplotlib.rcdefaults()  # ignore the user's matplotlibrc
             matplotlib.rcParams.update(SETTINGS)
             drawing = _draw(figure)
             for name in formats:
@@ -303,7 +303,7 @@ def draw(run: Run, plot: dict[str, Any], formats: list[str]) -> Drawn:
 
 
 def inline(svg: bytes, name: str, title: str) -> str:
-    """An SVG file as a part of a page: without its head, and with `name` before all names in it."""
+    """Prepare an SVG file for embedding in HTML: drop its metadata, and prefix all ids with `name`."""
     root = ElementTree.fromstring(svg)
     for child in root.findall(f"{SVG}metadata"):
         root.remove(child)

@@ -1,8 +1,8 @@
 """
 A figure as plain data: rows of a run's tables gathered into panels, series and points.
 
-Repeats of a point become their median, with an interval. What varies beside the x axis and the series becomes panels,
-so that no two points of an experiment are ever taken for repeats of one.
+Repeats of a point become their median, with an interval. Parameters that vary besides x and the series become panels,
+so that different points are never mistaken for repeats.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from .quantity import cell_text, number_of, parameter_text, quantity_of
 from .run import BOOTSTRAP_COUNT_MIN, DataError, Row, Run, Table, clean, median_interval, median_range
 
 GROUP_COUNT_MAX = 12  # series of a panel, and panels
-TABLES = {"cdf": "latencies", "timeline": "timeline"}  # of other kinds: points
+TABLES = {"cdf": "latencies", "timeline": "timeline"}  # other kinds of plots use points.csv
 
-# By panel, series, and place on the axis: repeat, value and bound of all that was measured there.
+# Maps (panel, series, position on the axis) to the (repeat, value, bound) of each measurement.
 _Measured = Dict[Tuple[int, int, float], Set[Tuple[str, float, float]]]
 
 
 class Point(NamedTuple):
-    """`low` and `high` are about what was measured: y, or x of a CDF; NAN where there was one run."""
+    """`low` and `high` are the interval of y, or of x in a CDF; NAN with only one repeat."""
 
     x: float
     y: float
@@ -66,13 +66,13 @@ class Figure:
     y: str
     log_x: bool
     log_y: bool
-    names: list[str]  # of the x axis, where points stand at 0, 1, 2 ...; else none
+    names: list[str]  # labels of a categorical x axis, at 0, 1, 2 ...; otherwise empty
     labels: list[str]  # of the series
     panels: list[Panel]
 
 
 class _Groups:
-    """Different combinations of some columns' cells, in the order in which they are met."""
+    """The distinct combinations of values in some columns, in order of first appearance."""
 
     def __init__(self, columns: list[str], rows: Iterable[Row]) -> None:
         self.columns = columns
@@ -93,7 +93,7 @@ class _Groups:
 
 
 def _find_facets(run: Run, rows: list[Row], columns: list[str]) -> list[str]:
-    """Parameters that must tell points apart, beside these columns."""
+    """The parameters that are needed, besides `columns`, to distinguish all points."""
 
     def difference(a: Row, b: Row) -> str | None:
         if all(a.get(name) == b.get(name) for name in ("point", "op")):
@@ -165,7 +165,7 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
             key = _base(row, key_column)
         if key >= 0:
             group = measured.setdefault((panels.index(point), series.index(point), key), set())
-            # Rows of one trial that differ in something else may say the same: that is one value.
+            # A set, so that a value repeated in several rows of one trial counts once.
             group.add((row.get("repeat", str(number)), _base(row, value_column), _base(point, plot["bound"])))
 
     title = clean(plot["title"]) or f"{quantity_of(y).label} against {quantity_of(x).label}"
@@ -181,7 +181,7 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
 
 
 def _add_points(figure: Figure, measured: _Measured) -> None:
-    """Gather repeats, and say in the note what became of them."""
+    """Reduce repeats to medians and intervals, and describe the method in the figure's note."""
     is_cdf = figure.kind == "cdf"
     counts, hidden_count = set(), 0
     for (panel_index, series, key), values in sorted(measured.items()):
@@ -189,7 +189,7 @@ def _add_points(figure: Figure, measured: _Measured) -> None:
         limits = [bound for _, _, bound in values if not math.isnan(bound)]
         low, middle, high = median_interval(sample) if sample else (math.nan, math.nan, math.nan)
         if is_cdf and figure.log_y and key >= 1 or not sample and figure.kind != "timeline":
-            continue  # the tail has no end on such an axis; only a timeline has gaps
+            continue  # 100 % is at infinity on a tail axis; only a timeline has gaps
         x, y = (middle, key) if is_cdf else (key, middle)
         if figure.log_x and x <= 0 or figure.log_y and not is_cdf and y <= 0:
             hidden_count += 1

@@ -13,11 +13,11 @@ from .drawing import Drawn, inline
 from .quantity import cell_text, number_of, number_text, parameter_text, quantity_of, value_text
 from .run import Row, Run, Table, median_range, repeats_of, sample_of
 
-LINE_COUNT_MAX = 400  # of a summary; the files have all
+LINE_COUNT_MAX = 400  # rows of a summary table; the CSV files are complete
 CHECK_COUNT_MAX = 1000  # failed ones first
 COLUMN_COUNT_MAX = 16
 
-# What is shown of each point, in this order, with the bound that stands in the same cell.
+# The columns of a summary table, in order, each with the bound that is shown in the same cell.
 USUAL_COLUMNS = {
     "failed": "", "unknown": "", "ops_per_s": "", "p50_us": "", "p99_us": "", "p999_us": "",
     "max_us": "bound_latency_us", "rounds_per_op": "bound_rounds", "sent_values_per_op": "bound_sent_values",
@@ -51,7 +51,7 @@ pre{font-size:.78rem;background:#f6f7f8;padding:.7rem .9rem;white-space:pre-wrap
 figure,tr,pre{break-inside:avoid}.wide{overflow:visible}thead{display:table-header-group}*{print-color-adjust:exact}}
 """
 
-# Heads become buttons; numbers are told by data-v. Equal rows keep their order.
+# Column headers become sort buttons; numeric cells sort by data-v. Equal rows keep their order.
 SCRIPT = """for (const table of document.querySelectorAll('table.sortable')) {
   const heads = [...table.tHead.rows[0].cells];
   heads.forEach((head, column) => {
@@ -117,7 +117,7 @@ def _verdict_of_all(runs: list[Run]) -> str:
 
 
 def _head(text: str, kind: str = "p", column: str = "") -> str:
-    """`kind` is "n" above numbers."""
+    """`kind` is "n" for a numeric column."""
     return f'<th scope="col" class="{kind}" title="{escape(column)}">{escape(text)}</th>'
 
 
@@ -179,7 +179,7 @@ def _limits(limits: Table) -> str:
 
 
 def _check(check: Row, labels: dict[str, str]) -> str:
-    """A row of the table of checks; `labels` are what points are called."""
+    """A row of the table of checks; `labels` maps point numbers to descriptions."""
     verdict = '<span class="ok">passed</span>' if _has_passed(check) else '<span class="bad">FAILED</span>'
     point = check.get("point", "")
     cells = [f"<td>{verdict}</td>", _cell(check.get("check", "")),
@@ -202,7 +202,7 @@ def _checks(run: Run) -> str:
     text = _table(heads, [_check(check, labels) for check in checks[:CHECK_COUNT_MAX]])
     if len(checks) > CHECK_COUNT_MAX:
         text += f'<p class="quiet">{CHECK_COUNT_MAX} of {len(checks)} checks; checks.csv has all.</p>'
-    # What has passed is there for those who ask.
+    # The table is collapsed unless a check failed.
     is_open = " open" if passed_count < len(checks) else ""
     return f"<details{is_open}><summary>{passed_count} of {len(checks)} passed</summary>\n{text}</details>"
 
@@ -283,7 +283,7 @@ def _chapter(run: Run, plots: list[Drawn], number: int) -> str:
 
 
 def make_page(runs: list[Run], plots: list[list[Drawn]]) -> str:
-    """One HTML document over all runs, with the plots of each."""
+    """One HTML document about all runs, with the plots of each."""
     is_single = len(runs) == 1
     title, heading = (escape(runs[0].title if is_single else text)
                       for text in ("areg: experiments", "Experiments with areg"))  # fmt: skip

@@ -1,8 +1,8 @@
 """
-What areg-lab starts to draw and to compare; exit codes are those of areg-lab.
+The commands "draw" and "compare", which areg-lab calls. Exit codes are those of areg-lab.
 
-Which figures each run wants is read from stdin, as a JSON list of {"plots": [...], "problem": "..."}: areg-lab takes it
-from the runs' experiment.cfg. Without it, sensible ones are drawn.
+The plots of each run come on stdin, as a JSON list of {"plots": [...], "problem": "..."} that areg-lab builds from the
+runs' experiment.cfg. Without this list, default plots are drawn.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from .drawing import Drawn
 
 FAILED, INVALID, NOT_FOUND, UNAVAILABLE = 1, 2, 3, 4
-SYSTEM_PYTHON = "/usr/bin/python3"  # which has Debian's matplotlib, where another Python comes first
+SYSTEM_PYTHON = "/usr/bin/python3"  # has Debian's matplotlib, even if another Python comes first in PATH
 PLOT_NAME = re.compile(r"\d\d-(lines|bars|cdf|timeline)\.(svg|pdf)")
 
 
@@ -36,7 +36,7 @@ def fail(code: int, why: str) -> int:
 
 
 def find_matplotlib() -> int:
-    """0 if it is there, if need be for another Python, which then goes on instead of this one."""
+    """Return 0 if matplotlib is available. Otherwise re-execute with the system's Python, or report the error."""
     if importlib.util.find_spec("matplotlib"):
         return 0
     if sys.executable != SYSTEM_PYTHON and os.path.exists(SYSTEM_PYTHON):
@@ -46,7 +46,7 @@ def find_matplotlib() -> int:
 
 
 def write_plots(directory: pathlib.Path, plots: list[Drawn]) -> int:
-    """Instead of those of earlier times. What can not be drawn is told, and the others are written."""
+    """Replace the plot files in `directory`. Plots that could not be drawn are reported; the others are written."""
     code = 0
     directory.mkdir(exist_ok=True)
     for path in directory.iterdir():
@@ -61,13 +61,13 @@ def write_plots(directory: pathlib.Path, plots: list[Drawn]) -> int:
 
 
 def draw_runs(has_plots: bool, page: str, directories: list[str]) -> int:
-    """Write plots/ of each run, or one page over all, or both."""
+    """Write plots/ of each run, or one page about all runs, or both."""
     if code := find_matplotlib():
         return code
-    from .drawing import draw  # which can not be loaded without matplotlib
+    from .drawing import draw  # imported late, because it needs matplotlib
     from .page import make_page
 
-    warnings.simplefilter("ignore")  # matplotlib's are for programmers
+    warnings.simplefilter("ignore")  # matplotlib's warnings do not help users
     logging.getLogger("matplotlib").setLevel(logging.ERROR)
     wanted = [] if sys.stdin.isatty() else json.loads(sys.stdin.buffer.read().decode("utf-8", "replace") or "[]")
     runs, plots = [], []
@@ -89,7 +89,7 @@ def draw_runs(has_plots: bool, page: str, directories: list[str]) -> int:
         plots.append(drawn)
     if page:
         is_new_or_file = not os.path.exists(page) or os.path.isfile(page)
-        partial = pathlib.Path(f"{page}.partial" if is_new_or_file else page)  # it takes its name once it is whole
+        partial = pathlib.Path(f"{page}.partial" if is_new_or_file else page)  # renamed when complete
         try:
             partial.write_text(make_page(runs, plots), encoding="utf-8", errors="replace")
             if is_new_or_file:

@@ -1,5 +1,5 @@
 """
-What a column measures, told by its name ("p50_us": a median latency in microseconds), and values as people write them.
+Derives a column's quantity from its name ("p50_us": median latency in microseconds), and formats values with units.
 
 Base units are seconds, bytes and bytes a second.
 """
@@ -43,7 +43,7 @@ ENDINGS = {
     "_s": ("time", 1, ""),
 }
 
-# Where the words of a name would be a poor label.
+# Labels for the columns whose names would make poor labels.
 LABELS = {
     "value_bytes": "size of a value", "depth": "operations in flight of each client",
     "rate_hz": "operations a second, offered", "delay_min_us": "delay of a message, at least",
@@ -63,7 +63,7 @@ LABELS = {
     "bound_full_s": "bound of until all are whole", "cpu_s": "CPU", "virtual_s": "virtual time",
 }  # fmt: skip
 
-# What stands around a parameter's value; of others, their label stands before it.
+# Formats for the values of parameters. Others are printed as "LABEL VALUE".
 PHRASES = {
     "value_bytes": "{}", "bandwidth_bytes_per_s": "{}", "hosts": "{} hosts", "readers": "{} readers",
     "writers": "{} writers", "mixed": "{} clients", "keys": "{} keys", "rate_hz": "{} a second", "depth": "depth {}",
@@ -72,7 +72,7 @@ PHRASES = {
 
 
 def quantity_of(column: str) -> Quantity:
-    """Any name is a quantity; one that is not known is called what its words say."""
+    """The quantity of a column. An unknown column gets a label made from its name."""
     name = column.removesuffix("_per_op")
     per_op = " per operation" if name != column else ""
     kind, to_base, words = "time" if column == "seconds" else "plain", 1.0, ""
@@ -99,7 +99,7 @@ def unit_for(kind: str, value: float) -> Unit:
 
 
 def number_text(number: float, digits: int = 3) -> str:
-    """ "12,300", "1.25", "0.0042": at most so many significant digits, and no useless zeroes."""
+    """ "12,300", "1.25", "0.0042": at most `digits` significant digits, without trailing zeros."""
     rounded = float(f"{number:.{digits - 1}e}")
     size = abs(rounded)
     if size >= 1e15 or 0 < size < 1e-6:
@@ -126,7 +126,7 @@ def number_of(cell: str) -> float:
 
 
 def cell_text(column: str, cell: str) -> str:
-    """What a cell says, without its column's name: "64 KiB", "rs:5,3"."""
+    """Format a cell, without its column's name: "64 KiB", "rs:5,3"."""
     number, quantity = number_of(cell), quantity_of(column)
     if math.isnan(number):
         return cell
@@ -134,7 +134,7 @@ def cell_text(column: str, cell: str) -> str:
 
 
 def parameter_text(column: str, cell: str) -> str:
-    """What a point is called by one of its parameters: "rs:5,3", "delta 8", "64 KiB", "10 keys"."""
+    """Describe a point by one of its parameters: "rs:5,3", "delta 8", "64 KiB", "10 keys"."""
     if column == "switched_off":
         return "nothing off" if cell in ("", "none") else f"{cell} off"
     label = quantity_of(column).label

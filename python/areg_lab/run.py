@@ -1,7 +1,6 @@
-"""What a run directory holds: the tables, where they come from, and the medians of repeats.
+"""Reads a run directory's tables and manifest, and computes medians over repeats.
 
-All of it comes from files and is validated. Only points.csv must be there; what cannot be read of the others is a
-problem that the report tells.
+All input is validated. Only points.csv is required; other files that cannot be read are listed in the report.
 """
 
 from __future__ import annotations
@@ -25,9 +24,9 @@ Row = dict[str, str]
 FILE_BYTES_MAX = 256 << 20
 SIDE_TABLES = ("latencies", "timeline", "events", "checks", "limits")
 RESAMPLE_COUNT = 2000
-BOOTSTRAP_COUNT_MIN = 5  # repeats; of fewer, the range says more than an interval
+BOOTSTRAP_COUNT_MIN = 5  # with fewer repeats, the range is more informative than an interval
 
-# For tables that do not name operations: there, the order of columns does not tell what was tried.
+# Known parameter columns, for tables without the column "op", which otherwise marks the end of the parameters.
 PARAMETERS = """backend code n k delta hosts readers writers mixed depth keys value_bytes dist rate_hz events op
 registers clients switched_off delay_min_us delay_max_us shards pools bandwidth_bytes_per_s""".split()
 
@@ -35,11 +34,11 @@ NO_TEXT = re.compile("[^\t\n\r -~\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]"
 
 
 class DataError(Exception):
-    """A file is not what it should be, or does not hold what is wanted of it."""
+    """A file is malformed, or lacks the requested data."""
 
 
 def read_text(path: pathlib.Path) -> str:
-    """A file's text; what is no character for people, or for XML, becomes U+FFFD."""
+    """A file's text; control characters and characters that XML forbids become U+FFFD."""
     with open(path, "rb") as file:
         data = file.read(FILE_BYTES_MAX + 1)
     if len(data) > FILE_BYTES_MAX:
@@ -52,7 +51,7 @@ def clean(text: str) -> str:
 
 
 class Table:
-    """Rows by column names. A last line that does not end was still being written, and is left out."""
+    """Rows by column names. A last line without a newline was still being written, and is left out."""
 
     def __init__(self, path: pathlib.Path | None = None) -> None:
         self.columns: list[str] = []
@@ -91,7 +90,7 @@ class Run:
     tables: dict[str, Table] = dataclasses.field(default_factory=dict)
     manifest: str = ""
     facts: dict[str, Any] = dataclasses.field(default_factory=dict)  # of the manifest
-    parameters: list[str] = dataclasses.field(default_factory=list)  # columns that tell what was tried
+    parameters: list[str] = dataclasses.field(default_factory=list)  # columns with settings, not results
     problems: list[str] = dataclasses.field(default_factory=list)
 
     def fact(self, name: str) -> str:
@@ -109,15 +108,15 @@ class Run:
 
     @functools.cached_property
     def varied(self) -> list[str]:
-        """Parameters that differ between points; n and k say nothing that the code does not."""
+        """Parameters that differ between points, without n and k if the code implies them."""
         silent = ("n", "k") if "code" in self.points.columns else ()
         return [name for name in self.parameters if name not in silent and self.points.varies(name)]
 
 
 def read_run(directory: str, plots: list[dict[str, Any]] | None = None, problem: str | None = None) -> Run:
     """
-    Read a run directory. `plots` are the figures that it wants; without any, sensible ones are chosen. `problem` is
-    what is known to be wrong already.
+    Read a run directory. `plots` are the figures to draw; without any, a default is chosen. `problem` is an error that
+    the caller has already found.
 
     Raises FileNotFoundError (there is no points.csv), OSError, DataError.
     """
@@ -167,7 +166,7 @@ def _spans_decades(table: Table, column: str) -> bool:
 
 
 def _choose_plots(run: Run) -> list[dict[str, Any]]:
-    """The median latency over what was varied first."""
+    """The default plot: median latency against the first parameter that varies."""
     points = run.points
     x = next((name for name in run.varied if name != "op"), "op")
     if "p50_us" not in points.columns or x not in points.columns or not points.rows:
@@ -183,8 +182,8 @@ def _choose_plots(run: Run) -> list[dict[str, Any]]:
 
 def repeats_of(points: Table) -> list[list[Row]]:
     """
-    Rows that are repeats of the same: of one point and one operation. Where a trial has several such rows, as those of
-    larger clusters have, each is repeated by the one in its place.
+    Group the rows by point and operation. If a trial has several such rows, as with the backend "scale", they are
+    matched across repeats by their position.
     """
     places: Counter[tuple[str, ...]] = Counter()
     groups: dict[tuple[Any, ...], list[Row]] = {}
@@ -199,7 +198,7 @@ def repeats_of(points: Table) -> list[list[Row]]:
 
 
 def sample_of(rows: list[Row], column: str) -> list[float]:
-    """What is known of a column."""
+    """The numbers in a column; other cells are skipped."""
     found = (number_of(row.get(column, "")) for row in rows)
     return [number for number in found if not math.isnan(number)]
 
@@ -218,21 +217,21 @@ def quantile(ordered: list[float], share: float) -> float:
 
 
 def median_range(sample: list[float]) -> Interval:
-    """The median between the smallest and the largest value."""
+    """The minimum, the median and the maximum."""
     ordered = sorted(sample)
     return Interval(ordered[0], quantile(ordered, 0.5), ordered[-1])
 
 
 @functools.lru_cache(maxsize=None)
 def _median_ranks(count: int) -> dict[tuple[int, int], int]:
-    """Where the medians of resamples lie in a sorted sample, and how often: the same for all samples of a size."""
+    """How often each pair of ranks is the middle of a resample. This depends only on the sample's size."""
     chance = random.Random(count)
     drawn = (sorted(chance.choices(range(count), k=count)) for _ in range(RESAMPLE_COUNT))
     return dict(sorted(Counter((ranks[(count - 1) // 2], ranks[count // 2]) for ranks in drawn).items()))
 
 
 def resampled_medians(sample: list[float]) -> list[float]:
-    """Medians of as many values, drawn with replacement; the same each time."""
+    """The medians of bootstrap resamples. The result is deterministic."""
     ordered, ranks = sorted(sample), _median_ranks(len(sample))
     return [median for (low, high), times in ranks.items() for median in [(ordered[low] + ordered[high]) / 2] * times]
 
@@ -243,7 +242,7 @@ def interval_95(middle: float, resampled: list[float]) -> Interval:
 
 
 def median_interval(sample: list[float]) -> Interval:
-    """The median with its 95 % bootstrap interval; of few values, with their range."""
+    """The median with its 95 % bootstrap interval, or with the range if there are few values."""
     if len(sample) < BOOTSTRAP_COUNT_MIN:
         return median_range(sample)
     return interval_95(median_range(sample).middle, resampled_medians(sample))
