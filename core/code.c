@@ -189,6 +189,19 @@ struct code code_like(struct code code, unsigned n)
     return rules_of(code)->like(code, n);
 }
 
+struct code code_plain(unsigned n, unsigned k)
+{
+    CHECK(k >= 1 && k <= n && n <= MEMBER_COUNT_MAX);
+    struct code code = {.n = (uint8_t)n, .k = (uint8_t)k};
+    for (unsigned i = 0; i < KIND_COUNT; i++)
+        if (table[i] && table[i]->is_plain_for && table[i]->is_plain_for(k)) {
+            CHECK(code.dap == 0);
+            code.dap = (enum dap_kind)i;
+        }
+    CHECK(code_is_possible(code));
+    return code;
+}
+
 const char *code_sample(unsigned index)
 {
     for (unsigned i = 0; i < KIND_COUNT; i++)

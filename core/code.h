@@ -92,6 +92,8 @@ unsigned code_tolerance(struct code code);
 struct code_costs code_costs(struct code code, unsigned delta);
 /** The most similar code for n >= 1 members. It tolerates a failure if any similar code does. */
 struct code code_like(struct code code, unsigned n);
+/** The standard code for 1 <= k <= n <= MEMBER_COUNT_MAX: all n members have the same role, and any k can decode. */
+struct code code_plain(unsigned n, unsigned k);
 
 /** Sample codes of every kind, for tests and the simulator; NULL after the last one. */
 const char *code_sample(unsigned index);

@@ -3,6 +3,11 @@
 
 #include <stddef.h>
 
+static bool is_plain_for(unsigned k)
+{
+    return k == 1;
+}
+
 static struct code make(unsigned first, unsigned second)
 {
     (void)second;
@@ -48,6 +53,7 @@ const struct code_rules code_repl = {
     .speaks = DAP_ABD,
     .name = "repl",
     .samples = samples,
+    .is_plain_for = is_plain_for,
     .make = make,
     .numbers = numbers,
     .is_possible = is_possible,

@@ -3,6 +3,12 @@
 
 #include <stddef.h>
 
+/* rs:N,1 is possible, but repl:N is the simpler way to store whole copies. */
+static bool is_plain_for(unsigned k)
+{
+    return k > 1;
+}
+
 static struct code make(unsigned first, unsigned second)
 {
     return (struct code){.dap = DAP_TREAS, .n = (uint8_t)first, .k = (uint8_t)second};
@@ -55,6 +61,7 @@ const struct code_rules code_rs = {
     .name = "rs",
     .samples = samples,
     .separator = ',',
+    .is_plain_for = is_plain_for,
     .make = make,
     .numbers = numbers,
     .is_possible = is_possible,

@@ -10,6 +10,8 @@ struct code_rules {
     char separator;             /* between the two numbers in its text; 0: there is only one number */
     bool has_shape;             /* `shape` is used, and is part of the binary form */
     const char *const *samples; /* ends with a NULL */
+    /** Whether code_plain() chooses this kind for `k`; true for exactly one kind. NULL: never. */
+    bool (*is_plain_for)(unsigned k);
     /** Build a code from the numbers in its text, without validating it. `second` is 0 if there is only one. */
     struct code (*make)(unsigned first, unsigned second);
     void (*numbers)(struct code code, unsigned numbers[2]);

@@ -21,8 +21,8 @@ static double moved_to(const struct config *base, struct code code)
     return plan_network_factor(&plan);
 }
 
-static void judge(const struct workload *workload, const struct machines *machines, const struct config *base,
-                  struct advice *advice)
+static void predict(const struct workload *workload, const struct machines *machines, const struct config *base,
+                    struct advice *advice)
 {
     const struct code code = advice->code;
     const double value_bytes = (double)workload->value_bytes;
@@ -83,17 +83,6 @@ static void choose(const struct workload *workload, const struct advise_wish *wi
     }
 }
 
-/* Of the kinds of codes that n and k describe completely, the first one that is possible. */
-static struct code plain_code(uint8_t n, uint8_t k)
-{
-    struct code code = {.dap = 1, .n = n, .k = k};
-    while (!code_is_possible(code)) {
-        CHECK(code_speaks(code));
-        code.dap++;
-    }
-    return code;
-}
-
 static void add(const struct advise_wish *wish, struct code code, struct advices *advices)
 {
     if (code_tolerance(code) < wish->tolerance)
@@ -112,11 +101,11 @@ void advise(const struct workload *workload, const struct machines *machines, co
     advices->count = 0;
     for (uint8_t n = 1; n <= wish->host_count_max; n++)
         for (uint8_t k = 1; k <= n; k++)
-            add(wish, plain_code(n, k), advices);
+            add(wish, code_plain(n, k), advices);
     if (base && base->code.n <= wish->host_count_max && latency_knows(base->code))
         add(wish, base->code, advices);
     for (unsigned i = 0; i < advices->count; i++)
-        judge(workload, machines, base, &advices->at[i]);
+        predict(workload, machines, base, &advices->at[i]);
     qsort(advices->at, advices->count, sizeof advices->at[0], compare);
     choose(workload, wish, advices);
 }

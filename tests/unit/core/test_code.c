@@ -314,6 +314,17 @@ static void every_code_has_one_like_it_for_any_number_of_members(void **state)
         }
 }
 
+static void plain_codes_are_copies_for_k_of_one_and_reed_solomon_otherwise(void **state)
+{
+    (void)state;
+    for (unsigned n = 1; n <= MEMBER_COUNT_MAX; n++)
+        for (unsigned k = 1; k <= n; k++) {
+            const struct code code = code_plain(n, k);
+            assert_int_equal(code.dap, k == 1 ? DAP_ABD : DAP_TREAS);
+            assert_true(code.n == n && code.k == k && code_counts(code));
+        }
+}
+
 static void every_kind_of_code_is_named_in_help(void **state)
 {
     (void)state;
@@ -339,6 +350,7 @@ int main(void)
         cmocka_unit_test(more_members_are_no_less_a_quorum_and_few_are_enough),
         cmocka_unit_test(spare_members_are_those_that_may_go_whichever_they_are),
         cmocka_unit_test(every_code_has_one_like_it_for_any_number_of_members),
+        cmocka_unit_test(plain_codes_are_copies_for_k_of_one_and_reed_solomon_otherwise),
         cmocka_unit_test(every_kind_of_code_is_named_in_help),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
