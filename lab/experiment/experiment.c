@@ -296,7 +296,7 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
                                       char why[SETTING_WHY_BYTES])
 {
     if (experiment->backend == EXPERIMENT_SCALE)
-        return scale_judge(&trial->scale, why);
+        return scale_validate(&trial->scale, why);
     const enum areg_error error = settings_settle(trial, why);
     if (error)
         return error;

@@ -23,7 +23,7 @@ struct check {
 };
 
 /* Exit codes of this command, besides 1 for a violation. */
-enum { EXIT_CODE_UNJUDGED = 10, EXIT_CODE_UNREADABLE = 11 };
+enum { EXIT_CODE_INCOMPLETE = 10, EXIT_CODE_UNREADABLE = 11 };
 
 /* Report an unreadable file. Line 0 means the file as a whole. */
 static int refuse(const struct check *check, const char *path, uint32_t line_number, const char *why)
@@ -247,7 +247,7 @@ static int check_histories(struct check *check, bool is_partial, bool expects_no
             program_fail(AREG_EIO, "there are no operations to check");
         else
             program_fail(AREG_EIO, "%" PRIu64 " registers could not be checked in full", check->verdict.registers_open);
-        return EXIT_CODE_UNJUDGED;
+        return EXIT_CODE_INCOMPLETE;
     }
     if (expects_no_failures && counts->by_status[HISTORY_FAIL] + counts->by_status[HISTORY_INFO] > 0)
         return program_fail(AREG_EIO, "some operations failed, or their outcome is unknown");

@@ -59,8 +59,8 @@ static bool is_one_of(const char *word, const char *const *names)
     return false;
 }
 
-static enum areg_error judge_word(const char *setting, const char *word, const char *const *names,
-                                  char why[SCALE_WHY_BYTES])
+static enum areg_error validate_word(const char *setting, const char *word, const char *const *names,
+                                     char why[SCALE_WHY_BYTES])
 {
     if (is_one_of(word, names))
         return AREG_OK;
@@ -72,7 +72,7 @@ static enum areg_error judge_word(const char *setting, const char *word, const c
     return AREG_EINVAL;
 }
 
-static enum areg_error judge_change(const struct scale_options *options, char why[SCALE_WHY_BYTES])
+static enum areg_error validate_change(const struct scale_options *options, char why[SCALE_WHY_BYTES])
 {
     enum change_kind kind;
     unsigned count;
@@ -102,11 +102,11 @@ static enum areg_error judge_change(const struct scale_options *options, char wh
     return problem ? AREG_EINVAL : AREG_OK;
 }
 
-enum areg_error scale_judge(const struct scale_options *options, char why[SCALE_WHY_BYTES])
+enum areg_error scale_validate(const struct scale_options *options, char why[SCALE_WHY_BYTES])
 {
-    enum areg_error error = judge_word("study", options->study, study_names, why);
+    enum areg_error error = validate_word("study", options->study, study_names, why);
     if (!error)
-        error = judge_word("placement", options->placement, placement_names, why);
+        error = validate_word("placement", options->placement, placement_names, why);
     if (error)
         return error;
     struct key_choice keys;
@@ -126,7 +126,7 @@ enum areg_error scale_judge(const struct scale_options *options, char why[SCALE_
         snprintf(why, SCALE_WHY_BYTES, "%s", problem);
         return AREG_EINVAL;
     }
-    return judge_change(options, why);
+    return validate_change(options, why);
 }
 
 /* ---------------------------------------------------------------- studies */

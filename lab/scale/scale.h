@@ -93,7 +93,7 @@ struct scale_result {
 /** The defaults: 1,000 hosts with the hardware figures of sim/study.h. */
 void scale_defaults(struct scale_options *options);
 /** Check the options; AREG_EINVAL with a message. */
-enum areg_error scale_judge(const struct scale_options *options, char why[SCALE_WHY_BYTES]) MUST_USE;
+enum areg_error scale_validate(const struct scale_options *options, char why[SCALE_WHY_BYTES]) MUST_USE;
 /** The column names of a study's table, ending with a NULL, and its number of rows. */
 const char *const *scale_columns(const struct scale_options *options);
 unsigned scale_row_count(const struct scale_options *options);

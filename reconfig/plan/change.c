@@ -282,8 +282,8 @@ static bool names_host(const struct host_change *host, const struct host_id *id)
 }
 
 /* Validate the change of one host, against `base` and against the earlier parts of the change. */
-static enum change_verdict judge_host(const struct change *change, unsigned index, const struct config *base,
-                                      const struct cluster *cluster, char why[CHANGE_WHY_BYTES])
+static enum change_verdict validate_host(const struct change *change, unsigned index, const struct config *base,
+                                         const struct cluster *cluster, char why[CHANGE_WHY_BYTES])
 {
     const struct host_change *host = &change->hosts[index];
     const bool goes = host->kind != HOST_ADD;
@@ -371,7 +371,7 @@ static void close_ranks(struct places *places)
     places->place_count = places->member_count;
 }
 
-static enum change_verdict judge_addresses(const struct places *places, char why[CHANGE_WHY_BYTES])
+static enum change_verdict validate_addresses(const struct places *places, char why[CHANGE_WHY_BYTES])
 {
     for (unsigned i = 0; i < places->member_count; i++)
         for (unsigned j = 0; j < i; j++)
@@ -471,7 +471,7 @@ enum change_verdict change_apply(const struct change *change, const struct confi
         return CHANGE_NOTHING;
     enum change_verdict verdict = CHANGE_POSSIBLE;
     for (unsigned i = 0; i < change->host_count && verdict == CHANGE_POSSIBLE; i++)
-        verdict = judge_host(change, i, base, cluster, why);
+        verdict = validate_host(change, i, base, cluster, why);
     if (verdict != CHANGE_POSSIBLE)
         return verdict;
     struct places places;
@@ -481,7 +481,7 @@ enum change_verdict change_apply(const struct change *change, const struct confi
     if (verdict != CHANGE_POSSIBLE)
         return verdict;
     close_ranks(&places);
-    verdict = judge_addresses(&places, why);
+    verdict = validate_addresses(&places, why);
     if (verdict != CHANGE_POSSIBLE)
         return verdict;
     wanted->shard = base->shard;

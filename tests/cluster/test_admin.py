@@ -125,7 +125,7 @@ class WhatIsThere(AdminTest):
         self.assertEqual(document(self.admin("ok-to-stop", "s1", "--json"))["ok"], True)
         self.assertEqual(document(self.admin("ok-to-stop", "s2", "--json", exit_code=9))["error"], "refused")
 
-    def test_words_flags_and_pools_are_judged(self):
+    def test_words_flags_and_pools_are_validated(self):
         self.cluster(hosts=3, code="repl:3")
         self.assertIn(b"did you mean status?", self.admin("statsu", exit_code=2).stderr)
         self.assertIn(b"not supported by this version", self.admin("scrub", exit_code=2).stderr)

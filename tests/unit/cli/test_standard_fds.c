@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 /* Whether the descriptors of `closed` are of no use afterwards, and the others as they were; 0 if so. */
-static int judge(unsigned closed)
+static int check_descriptors(unsigned closed)
 {
     char byte = 0;
     for (int fd = 0; fd <= 2; fd++)
@@ -43,7 +43,7 @@ static void closed_ones_are_given_to_nobody_and_fail(void **state)
             dup2(open("/dev/zero", O_RDONLY), 0);
             dup2(open("/dev/null", O_WRONLY), 1);
             dup2(1, 2);
-            _exit(judge(closed));
+            _exit(check_descriptors(closed));
         }
         int status;
         assert_int_equal(waitpid(child, &status, 0), child);

@@ -55,7 +55,7 @@ static void bytes_that_are_no_text_are_base64(void **state)
     assert_string_equal(member("\x80zzz", 4), "\"m_base64\":\"gHp6eg==\"");
 }
 
-static void utf8_is_judged_as_the_standard_says(void **state)
+static void utf8_is_validated_as_the_standard_says(void **state)
 {
     (void)state;
     static const char *const good[] = {"",
@@ -136,7 +136,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(texts_are_strings_with_escapes),
         cmocka_unit_test(bytes_that_are_no_text_are_base64),
-        cmocka_unit_test(utf8_is_judged_as_the_standard_says),
+        cmocka_unit_test(utf8_is_validated_as_the_standard_says),
         cmocka_unit_test(base64_decodes_to_the_same_bytes),
     };
     return cmocka_run_group_tests(tests, NULL, free_printed);

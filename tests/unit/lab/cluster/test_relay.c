@@ -1,4 +1,4 @@
-/* The relay, with plain sockets on both sides. Times are judged from below alone where a busy machine may be slow. */
+/* The relay, with plain sockets on both sides. Times have only lower bounds where a busy machine may be slow. */
 #include "lab/cluster/relay.h"
 
 #include "tests/unit/seed.h"

@@ -41,7 +41,7 @@ static struct scale_result *study(const struct scale_options *options)
     struct scale_result *result = calloc(1, sizeof *result);
     char why[SCALE_WHY_BYTES];
     assert_non_null(result);
-    assert_int_equal(scale_judge(options, why), AREG_OK);
+    assert_int_equal(scale_validate(options, why), AREG_OK);
     assert_int_equal(scale_run(options, result), AREG_OK);
     return result;
 }
@@ -272,26 +272,26 @@ static void what_can_not_be_is_refused_with_a_reason(void **state)
     (void)state;
     char why[SCALE_WHY_BYTES];
     struct scale_options options = small_cluster("balanse");
-    assert_int_equal(scale_judge(&options, why), AREG_EINVAL);
+    assert_int_equal(scale_validate(&options, why), AREG_EINVAL);
     assert_non_null(strstr(why, "did you mean \"balance\""));
     options = small_cluster("movement");
     snprintf(options.change, sizeof options.change, "sell 3");
-    assert_int_equal(scale_judge(&options, why), AREG_EINVAL);
+    assert_int_equal(scale_validate(&options, why), AREG_EINVAL);
     assert_non_null(strstr(why, "sell 3"));
     snprintf(options.change, sizeof options.change, "lose 95");
-    assert_int_equal(scale_judge(&options, why), AREG_EINVAL);
+    assert_int_equal(scale_validate(&options, why), AREG_EINVAL);
     snprintf(options.placement, sizeof options.placement, "groups");
     snprintf(options.change, sizeof options.change, "add 1");
-    assert_int_equal(scale_judge(&options, why), AREG_EINVAL);
+    assert_int_equal(scale_validate(&options, why), AREG_EINVAL);
     options = small_cluster("recovery");
     snprintf(options.change, sizeof options.change, "add 1");
-    assert_int_equal(scale_judge(&options, why), AREG_EINVAL);
+    assert_int_equal(scale_validate(&options, why), AREG_EINVAL);
     options = small_cluster("balance");
     options.host_count = 8;
-    assert_int_equal(scale_judge(&options, why), AREG_EINVAL);
+    assert_int_equal(scale_validate(&options, why), AREG_EINVAL);
     options = small_cluster("balance");
     assert_int_equal(code_parse("ldr:3,3", &options.code), AREG_OK);
-    assert_int_equal(scale_judge(&options, why), AREG_EINVAL);
+    assert_int_equal(scale_validate(&options, why), AREG_EINVAL);
     assert_non_null(strstr(why, "directories"));
 }
 

@@ -177,8 +177,8 @@ const char *advised_verdict_name(enum advised_verdict verdict)
     return names[verdict];
 }
 
-enum advised_verdict advised_judge(const struct case_of_advice *it, const struct advices *advices,
-                                   const struct truth *truths)
+enum advised_verdict advised_assess(const struct case_of_advice *it, const struct advices *advices,
+                                    const struct truth *truths)
 {
     const double wished_ns = (double)it->wish.p99_ns;
     double least_stored = INFINITY;
@@ -209,5 +209,5 @@ enum advised_verdict advised_check(uint64_t seed, uint32_t op_count, struct case
             truths[i] = advised_simulate(it, advices->at[i].code, op_count);
         is_found = is_found || truths[i].p99_ns <= (double)it->wish.p99_ns * (1 - ADVISED_EDGE);
     }
-    return advised_judge(it, advices, truths);
+    return advised_assess(it, advices, truths);
 }

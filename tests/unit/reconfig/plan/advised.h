@@ -45,12 +45,12 @@ const char *advised_verdict_name(enum advised_verdict verdict);
  * fast enough, and for too slow. That is what the model may be off, and what p99 of a few thousand operations is. */
 #define ADVISED_EDGE 0.1
 
-/** Judge what was advised by what each code, in the same order, really comes to. */
-enum advised_verdict advised_judge(const struct case_of_advice *it, const struct advices *advices,
-                                   const struct truth *truths);
+/** Assess the advice against the simulated results of each code, given in the same order. */
+enum advised_verdict advised_assess(const struct case_of_advice *it, const struct advices *advices,
+                                    const struct truth *truths);
 
 /**
- * Draw, advise, simulate, and judge. Simulated are all codes from the cheapest to the first that is clearly fast
+ * Draw, advise, simulate, and assess. Simulated are all codes from the cheapest to the first that is clearly fast
  * enough, and what was advised: what is dearer changes no verdict. `advices` and `truths` (ADVICE_COUNT_MAX, infinite
  * where nothing was simulated) are overwritten.
  */

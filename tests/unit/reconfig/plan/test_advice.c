@@ -29,7 +29,7 @@ static struct truth truth_of(double p99_ns)
     return (struct truth){.p99_ns = p99_ns};
 }
 
-static void the_judge_knows_what_is_wrong(void **state)
+static void the_assessment_finds_each_kind_of_bad_advice(void **state)
 {
     (void)state;
     struct case_of_advice it = {.wish = {.host_count_max = 5, .tolerance = 1, .p99_ns = 100}};
@@ -39,20 +39,20 @@ static void the_judge_knows_what_is_wrong(void **state)
                                       {.code = {.dap = DAP_ABD, .n = 3, .k = 1}, .stored = 3}}};
     truths[0] = truth_of(105);
     truths[1] = truth_of(50);
-    assert_int_equal(advised_judge(&it, &advices, truths), ADVISED_WELL);
+    assert_int_equal(advised_assess(&it, &advices, truths), ADVISED_WELL);
     truths[0] = truth_of(120);
-    assert_int_equal(advised_judge(&it, &advices, truths), ADVISED_TOO_SLOW);
+    assert_int_equal(advised_assess(&it, &advices, truths), ADVISED_TOO_SLOW);
     it.wish.tolerance = 2;
-    assert_int_equal(advised_judge(&it, &advices, truths), ADVISED_UNSAFE);
+    assert_int_equal(advised_assess(&it, &advices, truths), ADVISED_UNSAFE);
     it.wish.tolerance = 1;
     advices.best = 1;
-    assert_int_equal(advised_judge(&it, &advices, truths), ADVISED_WELL);
+    assert_int_equal(advised_assess(&it, &advices, truths), ADVISED_WELL);
     truths[0] = truth_of(80);
-    assert_int_equal(advised_judge(&it, &advices, truths), ADVISED_TOO_DEAR);
+    assert_int_equal(advised_assess(&it, &advices, truths), ADVISED_TOO_DEAR);
     advices.best = -1;
-    assert_int_equal(advised_judge(&it, &advices, truths), ADVISED_NOTHING);
+    assert_int_equal(advised_assess(&it, &advices, truths), ADVISED_NOTHING);
     truths[0] = truths[1] = truth_of(99);
-    assert_int_equal(advised_judge(&it, &advices, truths), ADVISED_WELL);
+    assert_int_equal(advised_assess(&it, &advices, truths), ADVISED_WELL);
 }
 
 static void assert_near(double forecast_ns, double simulated_ns, double tolerance)
@@ -85,7 +85,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_advised_is_safe_fast_and_nearly_the_cheapest),
-        cmocka_unit_test(the_judge_knows_what_is_wrong),
+        cmocka_unit_test(the_assessment_finds_each_kind_of_bad_advice),
         cmocka_unit_test(a_grid_takes_as_long_as_in_the_simulator),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

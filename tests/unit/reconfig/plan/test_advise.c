@@ -170,7 +170,7 @@ static void it_costs_nothing_to_stay_and_as_much_as_a_plan_says_to_go(void **sta
 }
 
 /* One that n and k do not describe, or that is never better than another one. */
-static void the_present_code_is_judged_whatever_its_kind(void **state)
+static void the_present_code_is_evaluated_whatever_its_kind(void **state)
 {
     (void)state;
     static struct advices advices;
@@ -234,7 +234,7 @@ int main(void)
         cmocka_unit_test(what_is_too_slow_is_not_chosen_and_the_nearest_is_named),
         cmocka_unit_test(what_nobody_does_need_not_be_fast),
         cmocka_unit_test(it_costs_nothing_to_stay_and_as_much_as_a_plan_says_to_go),
-        cmocka_unit_test(the_present_code_is_judged_whatever_its_kind),
+        cmocka_unit_test(the_present_code_is_evaluated_whatever_its_kind),
         cmocka_unit_test(any_workload_gets_an_answer_that_tolerates_what_was_wished),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
