@@ -1,6 +1,8 @@
 #include "lab/experiment/trial_watch.h"
 
 #include "core/check.h"
+#include "server/figures.h"
+#include "text/json_reader.h"
 
 #include <areg.h>
 
@@ -91,12 +93,12 @@ static void *take_windows(void *arg)
 
 static void add_host(const struct areg_host_status *host, void *arg)
 {
-    static const char name[] = "\"fragment_bytes\":";
     struct trial_store *store = arg;
-    const char *at = strstr(host->status, name);
-    if (!at)
+    struct json_field figure;
+    uint64_t fragment_bytes;
+    if (!json_find(host->status, FIGURE_FRAGMENT_BYTES, &figure) || !json_get_count(&figure, &fragment_bytes))
         return;
-    store->bytes += strtoull(at + strlen(name), NULL, 10);
+    store->bytes += fragment_bytes;
     store->answer_count++;
 }
 
