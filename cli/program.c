@@ -161,9 +161,9 @@ static bool take_words(struct call *call, const struct command_line *line, enum 
     call->word_count = count;
     *code = EXIT_CODE_USAGE;
     if (count < command->word_count_min)
-        call_fail_usage(call, "a word is missing: %s %s", call->program->name, command->synopsis);
+        call_fail_usage(call, "missing argument; usage: %s %s", call->program->name, command->synopsis);
     else if (count > command->word_count_max)
-        call_fail_usage(call, "a word too many, \"%s\": %s %s", call->words[command->word_count_max],
+        call_fail_usage(call, "unexpected argument \"%s\"; usage: %s %s", call->words[command->word_count_max],
                         call->program->name, command->synopsis);
     else
         *code = EXIT_CODE_OK;
@@ -316,7 +316,7 @@ bool call_open(const struct call *call, struct areg_client **client, enum exit_c
         return false;
     }
     if (flags->config && where != flags->config && !flags->seeds)
-        call_say(call, "AREG_SEEDS goes before the settings file: %s", where);
+        call_say(call, "AREG_SEEDS overrides the settings file: %s", where);
     char detail[512];
     const struct areg_options options = {
         .timeout_ms = (uint32_t)flags->timeout_ms, .detail = detail, .detail_bytes = sizeof detail};

@@ -39,12 +39,14 @@ enum exit_code cli_fail_operation(const struct call *call, const struct areg_cli
     if (error == AREG_ENOTFOUND)
         return call_fail_error(call, error, "%s: not found", call->words[0]);
     if (error == AREG_ESTALE)
-        return call_fail_error(call, error, "the register has moved on: its tag is %s; nothing was written", tag_text);
+        return call_fail_error(call, error, "conflict: the register has changed, its tag is %s; nothing was written",
+                               tag_text);
     if (error == AREG_EMAYBE)
-        return call_fail_error(call, error,
-                               "outcome unknown: the write with tag %s was cut off, and may take effect now, later, or "
-                               "never. \"areg stat %s\" shows which tag is there now%s%s",
-                               tag_text, call->words[0], colon, detail);
+        return call_fail_error(
+            call, error,
+            "outcome unknown: the write with tag %s was interrupted, and may take effect now, later, or "
+            "never. \"areg stat %s\" shows the current tag%s%s",
+            tag_text, call->words[0], colon, detail);
     if (error == AREG_EUNAVAIL)
         return call_fail_error(call, error, "no quorum of hosts answered in time%s%s%s",
                                call->command->is_write ? "; nothing was written" : "", colon, detail);

@@ -62,8 +62,8 @@ const struct command command_get = {
     .name = "get",
     .synopsis = "get [FLAG...] KEY",
     .summary = "print a register's value",
-    .text = "Print the value of the register KEY as it is, byte for byte. Exit code 3 if it holds none.\n"
-            "With --output the file has all of the value, or is as it was before.",
+    .text = "Print the value of the register KEY as it is, byte for byte. Exit code 3 if it has no value.\n"
+            "With --output, the file is replaced only after the whole value has been written.",
     .examples = "  areg get greeting\n"
                 "  areg get backup -o copy.img\n"
                 "  areg get greeting --json | jq -r .tag\n",
@@ -111,9 +111,9 @@ static enum exit_code run_stat(struct call *call)
 const struct command command_stat = {
     .name = "stat",
     .synopsis = "stat [FLAG...] KEY",
-    .summary = "print a value's tag and size, without moving it",
-    .text = "Print the tag and the size of the register KEY's value, which stays where it is. Exit code 3 if it holds\n"
-            "none.",
+    .summary = "print a value's tag and size, without fetching the value",
+    .text = "Print the tag and the size of the register KEY's value, without fetching the value. Exit code 3 if the\n"
+            "register has no value.",
     .examples = "  areg stat greeting\n"
                 "  areg put greeting bye --base $(areg stat greeting --json | jq -r .tag)\n",
     .word_count_min = 1,

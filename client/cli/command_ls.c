@@ -75,7 +75,7 @@ const struct command command_ls = {
     .synopsis = "ls [FLAG...] [PREFIX]",
     .summary = "list the keys that begin with PREFIX",
     .text = "List the keys that begin with PREFIX (all keys without it), one a line, in the order of their bytes.\n"
-            "Weak: keys being written or deleted at the same time may or may not be listed; all others are right.",
+            "The list is not a snapshot: keys being written or deleted right now may or may not be listed.",
     .examples = "  areg ls\n"
                 "  areg ls users/ -q | wc -l\n",
     .word_count_min = 0,

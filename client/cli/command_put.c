@@ -75,10 +75,10 @@ const struct command command_put = {
     .name = "put",
     .synopsis = "put [FLAG...] KEY [VALUE|@FILE|-]",
     .summary = "write a register's value and print its tag",
-    .text = "Write VALUE, the content of FILE, or what comes on stdin (-, or nothing) to the register KEY, and print\n"
+    .text = "Write VALUE, the content of FILE, or stdin (with -, or without VALUE) to the register KEY, and print\n"
             "the new value's tag. A value has up to 16 MiB. Exit code 6 means that the outcome is unknown: the write\n"
-            "may take effect now, later, or never. Words that begin with - stand after --.\n\n"
-            "--base is no compare-and-set: of several writes at the same time with the same tag, more than one may\n"
+            "may take effect now, later, or never. Put -- before a key or value that begins with -.\n\n"
+            "--base is not a compare-and-set: of several concurrent writes with the same tag, more than one may\n"
             "succeed, and the last one stays.",
     .examples = "  areg put greeting hello\n"
                 "  areg put backup @disk.img\n"
@@ -117,7 +117,7 @@ const struct command command_del = {
     .name = "del",
     .synopsis = "del [FLAG...] KEY",
     .summary = "delete a register's value and print the delete's tag",
-    .text = "Delete: afterwards the register KEY holds no value. Deleting one that holds none is fine. A delete is a\n"
+    .text = "Delete the value of the register KEY. It is not an error if the register has no value. A delete is a\n"
             "write, so it has a tag, and exit code 6 means that its outcome is unknown.",
     .examples = "  areg del greeting\n"
                 "  areg del greeting --base 2.9f3a7c52e1000000\n",

@@ -33,7 +33,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->sync = up->sync ? up->sync : "batch";
     if (up->code) {
         if (code_parse(up->code, &options->code) != AREG_OK) {
-            snprintf(why, LOCAL_WHY_BYTES, "--code has the form " CODE_FORMS ", for up to %d hosts, not \"%s\"",
+            snprintf(why, LOCAL_WHY_BYTES, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
                      MEMBER_COUNT_MAX, up->code);
             return AREG_EINVAL;
         }
@@ -115,7 +115,7 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
 {
     char why[LOCAL_WHY_BYTES] = "";
     if (up->sync && strcmp(up->sync, "batch") != 0 && strcmp(up->sync, "none") != 0)
-        return program_fail_usage("--sync is batch or none, not \"%s\"", up->sync);
+        return program_fail_usage("--sync must be batch or none, not \"%s\"", up->sync);
     const bool is_new = !local_cluster_exists(dir);
     const enum areg_error error =
         is_new ? create_and_start(cluster, up, dir, signal_fd, why) : open_and_start(cluster, up, dir, signal_fd, why);
@@ -230,7 +230,7 @@ const struct command command_down = {
     .summary = "stop a local cluster",
     .synopsis = "down [FLAG...]",
     .text = "Stop the hosts of a local cluster, and no other processes. Their data stays; areg-lab up starts them\n"
-            "again. It is no error if all hosts are down already.",
+            "again. It is not an error if all hosts are down already.",
     .examples = "  areg-lab down --dir /tmp/nine\n",
     .timeout_ms = 10000,
     .run = run_down,

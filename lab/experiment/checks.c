@@ -106,7 +106,7 @@ static void check_failures(const struct finished_trial *finished, struct finding
     finding->bound = 0;
     finding->has_passed = not_ok == 0 && failed_count == 0 && all > 0;
     snprintf(finding->detail, DETAIL_BYTES, "%" PRIu64 " of %" PRIu64 " operations did not succeed%s%.300s", not_ok,
-             all, failed ? ", and an event: " : "", failed ? failed->text : "");
+             all, failed ? ", and an event failed: " : "", failed ? failed->text : "");
 }
 
 static double share_of(double measured, double bound)
@@ -138,7 +138,7 @@ static void check_bounds(const struct finished_trial *finished, struct finding *
         weigh(finding, measured->rounds[kind], TOLERANCE * bounds.rounds, "rounds", kind);
         weigh(finding, measured->sent_values[kind], TOLERANCE * bounds.sent_values, "values sent", kind);
         weigh(finding, measured->received_values[kind], TOLERANCE * bounds.received_values, "values received", kind);
-        weigh(finding, measured->stored_values_max, TOLERANCE * bounds.stored_values, "values stored, because", kind);
+        weigh(finding, measured->stored_values_max, TOLERANCE * bounds.stored_values, "peak storage, in values,", kind);
         weigh(finding, (double)latency_ns->max / 1e3, bounds.latency_us + INSTANTS_US, "the longest latency, in us,",
               kind);
     }
@@ -157,7 +157,7 @@ static void check_uncontended(const struct finished_trial *finished, struct find
     if (columns_has(finished->trial, LOAD_WRITE)) {
         weigh(finding, measured->rounds[LOAD_WRITE], TOLERANCE * costs.write_rounds, "rounds", LOAD_WRITE);
         weigh(finding, measured->sent_values[LOAD_WRITE], TOLERANCE * costs.sent, "values sent", LOAD_WRITE);
-        weigh(finding, measured->stored_values_rest, TOLERANCE * costs.sent, "values at rest, because", LOAD_WRITE);
+        weigh(finding, measured->stored_values_rest, TOLERANCE * costs.sent, "storage at rest, in values,", LOAD_WRITE);
     }
     finding->has_passed = !isnan(finding->measured) && finding->measured <= finding->bound;
 }

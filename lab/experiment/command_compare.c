@@ -32,7 +32,7 @@ static enum exit_code run_compare(struct call *call)
     if (call->word_count != 2)
         return program_fail_usage("which two runs? areg-lab %s", call->command->synopsis);
     if (!parse_tolerance(tolerance_text, &tolerance))
-        return program_fail_usage("--tolerance is a share like 10%% or 0.1, not \"%s\"", tolerance_text);
+        return program_fail_usage("--tolerance must be a fraction like 10%% or 0.1, not \"%s\"", tolerance_text);
     char number[32];
     snprintf(number, sizeof number, "%.9g", tolerance);
     const char *const words[] = {"compare",

@@ -82,7 +82,7 @@ static int fail_experiment(const char *name)
     const char *names[sizeof paper / sizeof paper[0]];
     memcpy(names, paper, sizeof paper);
     const char *near = strchr(name, '/') ? NULL : text_suggest(name, names);
-    return program_fail(AREG_ENOTFOUND, "there is no file %s%s%s%s; areg-lab exp list lists those that come with areg",
+    return program_fail(AREG_ENOTFOUND, "there is no file %s%s%s%s; areg-lab exp list shows the included experiments",
                         name, near ? " (did you mean " : "", near ? near : "", near ? "?)" : "");
 }
 
@@ -334,7 +334,7 @@ static int take_sets(int *argc, char **argv, struct experiment_options *options)
         if (is_apart && ++i == *argc)
             return program_fail_usage("--set takes NAME=VALUE");
         if (options->set_count == EXPERIMENT_SET_MAX)
-            return program_fail_usage("--set is taken up to %d times", EXPERIMENT_SET_MAX);
+            return program_fail_usage("--set may be given up to %d times", EXPERIMENT_SET_MAX);
         if (experiment_set_parse(is_apart ? argv[i] : argv[i] + 6, &options->sets[options->set_count++], why) !=
             AREG_OK)
             return program_fail_usage("%s", why);
@@ -356,9 +356,9 @@ static int run_action(const struct exp_flags *exp, const struct call *call)
                                   near ? near : "", near ? "?)" : "");
     }
     if (is_run && call->word_count < 2)
-        return program_fail_usage("run which experiment? areg-lab exp list lists those that come with areg");
+        return program_fail_usage("run which experiment? areg-lab exp list shows the included experiments");
     if (!is_run && call->word_count > 1)
-        return program_fail_usage("\"%s\" is one word too many: areg-lab exp %s", call->words[1], action);
+        return program_fail_usage("unexpected argument \"%s\"; usage: areg-lab exp %s", call->words[1], action);
     if (is_list)
         return list(exp);
     const int signal_fd = program_open_signals();

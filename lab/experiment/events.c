@@ -136,7 +136,7 @@ static enum areg_error load_event(const config_setting_t *group, struct trial_ev
     static const char *const words_names[] = {"at", "do", "words", NULL};
     char at[TRIAL_NAME_BYTES];
     if (config_setting_type(group) != CONFIG_TYPE_GROUP)
-        return conf_blame(group, why, "an event is a group { at = \"2s\"; do = \"kill\"; host = \"s3\"; }");
+        return conf_blame(group, why, "an event must be a group { at = \"2s\"; do = \"kill\"; host = \"s3\"; }");
     enum areg_error error = load_kind(group, event, why);
     const bool is_change = !error && event->kind == TRIAL_RECONFIGURE;
     if (!error)
@@ -146,15 +146,16 @@ static enum areg_error load_event(const config_setting_t *group, struct trial_ev
     if (error)
         return error;
     if (units_parse_duration(at, &event->at_ns) != AREG_OK)
-        return conf_blame(config_setting_get_member(group, "at"), why, "\"at\" is a time with a unit, not \"%s\"", at);
+        return conf_blame(config_setting_get_member(group, "at"), why, "\"at\" must be a time with a unit, not \"%s\"",
+                          at);
     if (is_change) {
         error = conf_get_text(group, (struct conf_text){"words", NULL, TRIAL_WORDS_BYTES - 1}, event->words, why);
         return error ? error : validate_change(group, event, why);
     }
     error = conf_get_text(group, (struct conf_text){"host", NULL, HOST_ID_BYTES_MAX}, event->host, why);
     if (!error && event_host_number(event->host) == 0)
-        return conf_blame(config_setting_get_member(group, "host"), why, "\"host\" is one of s1 to s%d, not \"%s\"",
-                          TRIAL_HOST_MAX, event->host);
+        return conf_blame(config_setting_get_member(group, "host"), why,
+                          "\"host\" must be one of s1 to s%d, not \"%s\"", TRIAL_HOST_MAX, event->host);
     return error;
 }
 
@@ -165,9 +166,10 @@ enum areg_error events_load(const config_setting_t *root, struct trial *trial, c
     if (!list)
         return AREG_OK;
     if (config_setting_type(list) != CONFIG_TYPE_LIST)
-        return conf_blame(list, why, "\"events\" is a list ( { ... }, { ... } )");
+        return conf_blame(list, why, "\"events\" must be a list ( { ... }, { ... } )");
     if (config_setting_length(list) > TRIAL_EVENT_MAX)
-        return conf_blame(list, why, "there are up to %d events, not %d", TRIAL_EVENT_MAX, config_setting_length(list));
+        return conf_blame(list, why, "there may be up to %d events, not %d", TRIAL_EVENT_MAX,
+                          config_setting_length(list));
     for (int i = 0; i < config_setting_length(list); i++) {
         const enum areg_error error =
             load_event(config_setting_get_elem(list, (unsigned)i), &trial->events[trial->event_count], why);

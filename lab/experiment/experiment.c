@@ -53,7 +53,7 @@ static enum areg_error blame_name(const config_setting_t *setting, const char *w
     char all[SETTING_WHY_BYTES] = "";
     for (unsigned i = 0; names[i]; i++)
         snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s", i ? ", " : "", names[i]);
-    return conf_blame(setting, why, "unknown %s \"%s\"%s%s%s; there are %s", what, name,
+    return conf_blame(setting, why, "unknown %s \"%s\"%s%s%s; available: %s", what, name,
                       near ? " (did you mean \"" : "", near ? near : "", near ? "\"?)" : "", all);
 }
 
@@ -64,11 +64,11 @@ static enum areg_error load_bits(const config_setting_t *root, const char *what,
     const config_setting_t *list = config_setting_get_member(root, what);
     *bits = 0;
     if (list && !config_setting_is_array(list) && !config_setting_is_list(list))
-        return conf_blame(list, why, "\"%s\" is an array [ \"%s\" ]", what, names[0]);
+        return conf_blame(list, why, "\"%s\" must be an array [ \"%s\" ]", what, names[0]);
     for (int i = 0; list && i < config_setting_length(list); i++) {
         const char *name = config_setting_get_string_elem(list, i);
         if (!name)
-            return conf_blame(list, why, "\"%s\" is an array [ \"%s\" ]", what, names[0]);
+            return conf_blame(list, why, "\"%s\" must be an array [ \"%s\" ]", what, names[0]);
         const int found = find_name(name, names);
         if (found < 0)
             return blame_name(list, what, name, names, why);
@@ -178,7 +178,7 @@ static enum areg_error load_values(struct loading *loading, const config_setting
     const int type = config_setting_type(list);
     const int count = config_setting_length(list);
     if ((type != CONFIG_TYPE_ARRAY && type != CONFIG_TYPE_LIST) || count < 1 || count > EXPERIMENT_VALUE_MAX)
-        return conf_blame(list, loading->why, "\"%s\" is an array of 1 to %d values", config_setting_name(list),
+        return conf_blame(list, loading->why, "\"%s\" must be an array of 1 to %d values", config_setting_name(list),
                           EXPERIMENT_VALUE_MAX);
     sweep->value_count = (unsigned)count;
     for (unsigned i = 0; i < sweep->value_count; i++) {
@@ -208,7 +208,7 @@ static enum areg_error load_sweep(struct loading *loading, const config_setting_
         return blame_name(config_setting_get_member(group, "set"), "setting", sweep->setting, settings_in("", settings),
                           loading->why);
     if (strcmp(sweep->setting, "scale.study") == 0)
-        return conf_blame(group, loading->why, "each study has columns of its own: write a file for each of them");
+        return conf_blame(group, loading->why, "scale.study cannot be swept: write a file for each study");
     const config_setting_t *quick = config_setting_get_member(group, "quick");
     const config_setting_t *full = config_setting_get_member(group, "full");
     if (!quick)
@@ -233,7 +233,7 @@ static enum areg_error load_sweeps(struct loading *loading, const config_setting
     if (!list)
         return AREG_OK;
     if (config_setting_type(list) != CONFIG_TYPE_LIST || config_setting_length(list) > EXPERIMENT_SWEEP_MAX)
-        return conf_blame(list, loading->why, "\"sweep\" is a list ( { ... }, { ... } ) of up to %d sweeps",
+        return conf_blame(list, loading->why, "\"sweep\" must be a list ( { ... }, { ... } ) of up to %d sweeps",
                           EXPERIMENT_SWEEP_MAX);
     for (int i = 0; i < config_setting_length(list); i++) {
         struct sweep *sweep = &experiment->sweeps[experiment->sweep_count];
@@ -248,7 +248,7 @@ static enum areg_error load_sweeps(struct loading *loading, const config_setting
         loading->blamed_line = sweep->line;
         experiment->point_count *= sweep->value_count;
         if (experiment->point_count > EXPERIMENT_POINT_MAX)
-            return conf_blame(group, loading->why, "these are more than %d points", EXPERIMENT_POINT_MAX);
+            return conf_blame(group, loading->why, "the sweeps give more than %d points", EXPERIMENT_POINT_MAX);
     }
     return AREG_OK;
 }
@@ -304,7 +304,7 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
     unsigned switched_off;
     why[0] = 0;
     if (trial->event_count > experiment->defaults.event_count)
-        snprintf(why, SETTING_WHY_BYTES, "there are %u events, not %u", experiment->defaults.event_count,
+        snprintf(why, SETTING_WHY_BYTES, "the file has only %u events, not %u", experiment->defaults.event_count,
                  trial->event_count);
     else if (ablation_parse(trial->switched_off, &switched_off) != AREG_OK)
         snprintf(why, SETTING_WHY_BYTES, "there is no optimisation \"%s\" to switch off", trial->switched_off);
@@ -315,7 +315,7 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
         snprintf(why, SETTING_WHY_BYTES, "the simulator takes up to %d registers and %d clients", STUDY_KEY_MAX,
                  STUDY_CLIENT_MAX);
     else if ((experiment->checks & CHECK_LINEARIZABLE) && trial->value_bytes < LOAD_STAMP_BYTES)
-        snprintf(why, SETTING_WHY_BYTES, "values that are checked must differ: workload.value is at least %d B",
+        snprintf(why, SETTING_WHY_BYTES, "checking a history needs unique values: workload.value must be at least %d B",
                  LOAD_STAMP_BYTES);
     return why[0] ? AREG_EINVAL : AREG_OK;
 }

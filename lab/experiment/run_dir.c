@@ -376,8 +376,9 @@ static enum areg_error settle_config(const struct run_dir *dir, char why[RUN_WHY
     if (!theirs) {
         error = write_whole(path, ours, ours_bytes, why);
     } else if (ours_bytes != theirs_bytes || memcmp(ours, theirs, ours_bytes) != 0) {
-        snprintf(why, RUN_WHY_BYTES, "%.400s has changed since the run in %.400s was begun, which has a copy of it",
-                 from, dir->path);
+        snprintf(why, RUN_WHY_BYTES,
+                 "%.400s has changed since the run in %.400s was begun; its experiment.cfg is the old version", from,
+                 dir->path);
         error = AREG_EINVAL;
     }
     free(ours);

@@ -131,7 +131,7 @@ const char *const *settings_in(const char *prefix, const char *names[SETTING_COU
 static enum areg_error blame(const struct setting *setting, const char *takes, const char *text,
                              char why[SETTING_WHY_BYTES])
 {
-    snprintf(why, SETTING_WHY_BYTES, "%s is %s, not \"%.64s\"", setting->name, takes, text);
+    snprintf(why, SETTING_WHY_BYTES, "%s must be %s, not \"%.64s\"", setting->name, takes, text);
     return AREG_EINVAL;
 }
 
@@ -259,7 +259,8 @@ static enum areg_error validate_load(const struct trial *trial, char why[SETTING
     }
     if (key_choice_parse(trial->distribution, trial->key_count, &keys) != AREG_OK) {
         snprintf(why, SETTING_WHY_BYTES,
-                 "workload.dist is uniform, in-turn or zipf:THETA with 0 < THETA < 1, not \"%s\"", trial->distribution);
+                 "workload.dist must be uniform, in-turn or zipf:THETA with 0 < THETA < 1, not \"%s\"",
+                 trial->distribution);
         return AREG_EINVAL;
     }
     return AREG_OK;

@@ -297,8 +297,8 @@ static void end_change(struct local_trial *run)
 /* Record as failed the events that did not finish in time, or had not begun when the load ended. */
 static void note_undone(struct local_trial *run)
 {
-    static const char late[] = "it has not ended";
-    static const char never[] = "the load had ended before";
+    static const char late[] = "it did not finish in time";
+    static const char never[] = "the load had ended before it could begin";
     if (run->change_fd >= 0) {
         struct trial_note *note = &run->result->notes[run->change_note];
         note->end_ns = since_begin_ns(run);

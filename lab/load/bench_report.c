@@ -85,8 +85,8 @@ bool bench_generator_limits(const struct bench_result *result, char why[BENCH_WH
     const double busy = result->effort.busy_max > library ? result->effort.busy_max : library;
     if (busy > BUSY_MAX) {
         snprintf(why, BENCH_WHY_BYTES,
-                 "the load generator may be the limit: a thread of it was busy for %.0f %% of the time; "
-                 "take more --clients, or another machine",
+                 "the load generator may be the limit: one of its threads was busy for %.0f %% of the time; "
+                 "use more --clients, or another machine",
                  100 * busy);
         return true;
     }
@@ -95,7 +95,7 @@ bool bench_generator_limits(const struct bench_result *result, char why[BENCH_WH
         char median[UNITS_TEXT_BYTES];
         snprintf(why, BENCH_WHY_BYTES,
                  "the load generator may be the limit: it began operations up to %s late (p99), and their median "
-                 "is %s; take more --clients, or another machine",
+                 "is %s; use more --clients, or another machine",
                  units_print_duration(lateness_ns, lateness), units_print_duration(median_ns, median));
         return true;
     }

@@ -62,7 +62,7 @@ static const struct mix *find_mix(const char *name)
         if (strcmp(mixes[i].name, name) == 0)
             return &mixes[i];
     program_fail_usage(
-        "--mix is a (half reads), b (95 %% reads), c (reads), d (95 %% reads, of what was written last), "
+        "--mix must be a (half reads), b (95 %% reads), c (reads), d (95 %% reads, mostly of recent keys), "
         "f (half reads, half updates) or w (writes), not \"%s\"",
         name);
     return NULL;
@@ -359,18 +359,20 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
     const bool reads = bench->reader_count > 0 || (bench->client_count > 0 && mix->read_percent > 0);
     options->fills_first = !bench->fills_not && (reads || mix->is_updating);
     if (client_count < 1 || client_count > LOAD_CLIENT_COUNT_MAX)
-        return program_fail_usage("--clients, --readers and --writers are 1 to %d together", LOAD_CLIENT_COUNT_MAX);
+        return program_fail_usage("--clients, --readers and --writers must add up to between 1 and %d",
+                                  LOAD_CLIENT_COUNT_MAX);
     if (bench->is_closed && bench->rate_hz > 0)
-        return program_fail_usage("--closed or --rate: operations begin when others have ended, or when they are due");
+        return program_fail_usage("give either --closed or --rate, not both");
     if (key_choice_parse(distribution, bench->key_count, &options->keys) != AREG_OK)
-        return program_fail_usage("--dist is uniform, in-turn, latest or zipf:THETA with 0 < THETA < 1, not \"%s\"",
-                                  distribution);
+        return program_fail_usage(
+            "--dist must be uniform, in-turn, latest or zipf:THETA with 0 < THETA < 1, not \"%s\"", distribution);
     if (!parse_value(bench->value, options))
-        return program_fail_usage("--value is a size up to 16MiB, or two, \"4KiB..1MiB\", not \"%s\"", bench->value);
+        return program_fail_usage("--value must be a size up to 16MiB, or a range like \"4KiB..1MiB\", not \"%s\"",
+                                  bench->value);
     if (bench->duration_ns == UINT64_MAX && bench->op_count_max == UINT64_MAX)
         options->duration_ns = UINT64_C(10000000000);
     if (strlen(bench->prefix) > LOAD_PREFIX_BYTES_MAX)
-        return program_fail_usage("--prefix has up to %d bytes", LOAD_PREFIX_BYTES_MAX);
+        return program_fail_usage("--prefix may have up to %d bytes", LOAD_PREFIX_BYTES_MAX);
     if (bench->history && options->value_bytes_min < LOAD_STAMP_BYTES)
         return program_fail_usage("a history needs values that differ: --value must be at least %d B",
                                   LOAD_STAMP_BYTES);
@@ -449,7 +451,7 @@ static enum exit_code run_bench(struct call *call)
         {"history", 0, FLAG_TEXT, &bench.history, "FILE", "record every operation, for areg-lab check", 0, 0},
         {"first-client", 0, FLAG_COUNT, &bench.first_client, "N",
          "number of the first client in the history (default: 0)", 0, 0},
-        {"csv", 0, FLAG_TEXT, &bench.csv, "FILE", "write a row for each second, and one for all", 0, 0},
+        {"csv", 0, FLAG_TEXT, &bench.csv, "FILE", "write a row for each second, and one for the whole run", 0, 0},
         {0},
     };
     enum exit_code exit_code;

@@ -60,7 +60,7 @@ static int read_history(const struct check *check, const char *path)
         size_t key_bytes;
         error = history_parse(line, strlen(line), &op, key, &key_bytes, why);
         if (error && feof(file) && !strchr(line, '\n'))
-            snprintf(why, sizeof why, "the line is cut off, as if what wrote it had been killed");
+            snprintf(why, sizeof why, "the line is cut off; the program that wrote it may have been killed");
         if (error)
             break;
         error = atomicity_add(atomicity, &op, slice_borrow(key, key_bytes));

@@ -18,7 +18,7 @@ const struct command command_plot = {
     .summary = "draw the plots of runs again",
     .synopsis = "plot RUN... [FLAG...]",
     .text = "Draw plots/*.svg and *.pdf of run directories again, from their tables. The plots are those listed in\n"
-            "the experiment.cfg of the run, which may be edited before. This needs matplotlib: apt-get install\n"
+            "the experiment.cfg of the run, which you may edit first. This needs matplotlib: apt-get install\n"
             "python3-matplotlib.",
     .examples = "  areg-lab plot areg-experiments/value-size-20260401T120000Z\n",
     .word_count_max = UINT16_MAX,

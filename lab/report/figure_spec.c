@@ -31,7 +31,7 @@ static enum areg_error find_kind(const config_setting_t *group, const struct plo
     for (*kind = kinds; *kind < kinds + sizeof kinds / sizeof kinds[0]; ++*kind)
         if (strcmp((*kind)->name, name) == 0)
             return AREG_OK;
-    return conf_blame(group, why, "unknown kind of plot \"%s\"; there are lines, cdf, timeline, bars", name);
+    return conf_blame(group, why, "unknown kind of plot \"%s\"; available: lines, cdf, timeline, bars", name);
 }
 
 static enum areg_error print_switch(const config_setting_t *group, const char *name, bool is_on, FILE *to,
@@ -39,7 +39,7 @@ static enum areg_error print_switch(const config_setting_t *group, const char *n
 {
     const config_setting_t *setting = config_setting_get_member(group, name);
     if (setting && config_setting_type(setting) != CONFIG_TYPE_BOOL)
-        return conf_blame(setting, why, "\"%s\" is true or false", name);
+        return conf_blame(setting, why, "\"%s\" must be true or false", name);
     fprintf(to, ",\"%s\":%s", name, (setting ? config_setting_get_bool(setting) : is_on) ? "true" : "false");
     return AREG_OK;
 }
@@ -81,7 +81,7 @@ static enum areg_error print_plots(const config_setting_t *list, FILE *to, char 
     const int count = list ? config_setting_length(list) : 0;
     enum areg_error error = AREG_OK;
     if (list && (config_setting_type(list) != CONFIG_TYPE_LIST || count > PLOT_COUNT_MAX))
-        return conf_blame(list, why, "\"plots\" is a list ( { kind = \"lines\"; ... }, ... ) of up to %d",
+        return conf_blame(list, why, "\"plots\" must be a list ( { kind = \"lines\"; ... }, ... ) of up to %d plots",
                           PLOT_COUNT_MAX);
     fputc('[', to);
     for (int i = 0; !error && i < count; i++) {

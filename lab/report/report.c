@@ -20,8 +20,8 @@ static const char by_name[] = "import sys\n"
                               "try:\n"
                               "    from areg_lab.program import main\n"
                               "except ImportError as error:\n"
-                              "    print(f'areg-lab: {error}: pip install the folder python/ of areg, which draws and "
-                              "compares', file=sys.stderr)\n"
+                              "    print(f'areg-lab: {error}: to draw and compare, pip install the folder "
+                              "python/ of areg', file=sys.stderr)\n"
                               "    sys.exit(4)\n"
                               "sys.exit(main(sys.argv[1:]))\n";
 
@@ -77,7 +77,8 @@ int report_run_program(const char *const *words, int input_fd)
     const int error = start(arguments, input_fd, &pid);
     free(arguments);
     if (error)
-        return program_fail(AREG_EUNAVAIL, "python3, which draws and compares: %s: apt-get install python3-matplotlib",
+        return program_fail(AREG_EUNAVAIL,
+                            "cannot start python3: %s; to draw and compare, run: apt-get install python3-matplotlib",
                             strerror(error));
     while (waitpid(pid, &status, 0) < 0)
         if (errno != EINTR)
@@ -129,7 +130,7 @@ int report_write(const struct report_order *order)
         fputc(']', wanted);
     }
     if (!words || !wanted || fflush(wanted) != 0 || lseek(fileno(wanted), 0, SEEK_SET) != 0)
-        program_fail(AREG_EIO, "a temporary file: %s", strerror(errno));
+        program_fail(AREG_EIO, "cannot write a temporary file: %s", strerror(errno));
     else
         exit_code = report_run_program(words, fileno(wanted));
     if (wanted)

@@ -109,9 +109,9 @@ static void tell_quantity(const struct scale_options *options, const double *sum
     if (!study_is_settled(options) || quantity > BUSY_SLOTS)
         return;
     if (quantity == SLOTS)
-        scale_check_most(result, "slots-balanced", max, floor(mean) + 2, "slots of the host that has the most of them");
+        scale_check_most(result, "slots-balanced", max, floor(mean) + 2, "most slots on one host");
     else
-        scale_check_most(result, "busy-slots-balanced", max, mean + 4, "slots that reads fetch from, of one host");
+        scale_check_most(result, "busy-slots-balanced", max, mean + 4, "most slots that serve reads on one host");
 }
 
 enum areg_error study_balance(const struct scale_options *options, struct scale_result *result)
@@ -225,7 +225,7 @@ enum areg_error study_movement(const struct scale_options *options, struct scale
                           movement.copied_values > 0 ? movement.values / movement.copied_values : 1);
         if (study_is_settled(options))
             scale_check_most(result, "movement-least", (double)movement.slots, (double)movement.least_slots * 1.05,
-                             "slots that another host has now; 5 % above what fair shares by weight take");
+                             "moved slots; the limit is 5 % above the minimum for a fair placement");
     }
     free(before);
     field_fini(&field);

@@ -198,7 +198,7 @@ static void tell(const struct recovery *recovery, const struct field *field, str
     }
     scale_check_most(result, "nothing-lost", recovery->lost_count, 0, "shards that have too few fragments left");
     scale_check_most(result, "recovery-parallel", full_s, least_s * 1.25 + 1,
-                     "full_s; a quarter above what the host with the most to do needs");
+                     "full_s; the limit is 25 % above the busiest host's transfer time, plus 1 s");
 }
 
 enum areg_error study_recovery(const struct scale_options *options, struct scale_result *result)

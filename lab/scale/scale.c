@@ -65,7 +65,7 @@ static enum areg_error validate_word(const char *setting, const char *word, cons
     if (is_one_of(word, names))
         return AREG_OK;
     const char *near = text_suggest(word, names);
-    size_t used = (size_t)snprintf(why, SCALE_WHY_BYTES, "there is no scale.%s \"%s\"%s%s%s;", setting, word,
+    size_t used = (size_t)snprintf(why, SCALE_WHY_BYTES, "there is no scale.%s \"%s\"%s%s%s; available:", setting, word,
                                    near ? " (did you mean \"" : "", near ? near : "", near ? "\"?)" : "");
     for (unsigned i = 0; names[i] && used < SCALE_WHY_BYTES; i++)
         used += (size_t)snprintf(why + used, SCALE_WHY_BYTES - used, " %s", names[i]);
@@ -78,7 +78,7 @@ static enum areg_error validate_change(const struct scale_options *options, char
     unsigned count;
     const bool is_groups = strcmp(options->placement, "groups") == 0;
     if (field_parse_change(options->change, &kind, &count) != AREG_OK) {
-        snprintf(why, SCALE_WHY_BYTES, "scale.change is add N, lose N, lose-racks N or grow N, not \"%s\"",
+        snprintf(why, SCALE_WHY_BYTES, "scale.change must be add N, lose N, lose-racks N or grow N, not \"%s\"",
                  options->change);
         return AREG_EINVAL;
     }
@@ -90,13 +90,13 @@ static enum areg_error validate_change(const struct scale_options *options, char
     if (is_groups && (kind == CHANGE_ADD || kind == CHANGE_GROW || lost_count > options->host_count % options->code.n))
         problem = "with groups, spare hosts take the places of lost ones, and nothing else can change";
     else if (kind == CHANGE_ADD && options->host_count + count > PLACEMENT_HOST_COUNT_MAX)
-        problem = "so many hosts can not be added";
+        problem = "the cluster would have too many hosts";
     else if (kind == CHANGE_GROW && count > options->host_count)
-        problem = "more hosts are to grow than there are";
+        problem = "the cluster has fewer hosts than that";
     else if (options->host_count < lost_count + options->code.n)
-        problem = "so few hosts would be left that no shard finds its members";
+        problem = "too few hosts would be left for one shard";
     if (!problem && strcmp(options->study, "recovery") == 0 && kind != CHANGE_LOSE && kind != CHANGE_LOSE_RACKS)
-        problem = "a recovery begins with hosts that are lost";
+        problem = "the study \"recovery\" needs lose N or lose-racks N";
     if (problem)
         snprintf(why, SCALE_WHY_BYTES, "scale.change \"%s\": %s", options->change, problem);
     return problem ? AREG_EINVAL : AREG_OK;
@@ -121,7 +121,7 @@ enum areg_error scale_validate(const struct scale_options *options, char why[SCA
     else if (options->delay_min_ns > options->delay_max_ns)
         problem = "delay_max is below delay";
     else if (key_choice_parse(options->distribution, options->key_count, &keys) != AREG_OK)
-        problem = "scale.dist is uniform, in-turn or zipf:THETA with 0 < THETA < 1";
+        problem = "scale.dist must be uniform, in-turn or zipf:THETA with 0 < THETA < 1";
     if (problem) {
         snprintf(why, SCALE_WHY_BYTES, "%s", problem);
         return AREG_EINVAL;

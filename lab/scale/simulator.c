@@ -196,9 +196,9 @@ static void compare(const struct outcome *engines, const struct outcome *model, 
         p99_error = fmax(p99_error, fabs(model->p99_us[TRAFFIC_WRITE] / engines->p99_us[TRAFFIC_WRITE] - 1));
     }
     scale_check_most(result, has_writes ? "model-idle-p50" : "model-loaded-p50", p50_error, 0.05,
-                     "share that the model's p50_us is away from that of the engines");
+                     "relative difference of p50_us between the model and the engines");
     scale_check_most(result, has_writes ? "model-idle-p99" : "model-loaded-p99", p99_error, 0.1,
-                     "share that the model's p99_us is away from that of the engines");
+                     "relative difference of p99_us between the model and the engines");
 }
 
 /* A sample with a single shard on n hosts. */

@@ -69,14 +69,14 @@ enum areg_error study_slow_hosts(const struct scale_options *options, struct sca
         const struct traffic_tally *with = &reports[1].kinds[TRAFFIC_READ];
         const double most = us_of(without, 99000) * 1.1;
         scale_check_most(result, "hedging-harmless", us_of(with, 99000), most,
-                         "p99_us of reads; a tenth above what it is without hedging");
+                         "p99_us of reads; the limit is 10 % above that without hedging");
         scale_check_most(result, "hedging-cheap", (double)with->hedge_count,
                          (double)with->op_count * (options->slow_per_mille / 1000.0 * options->code.k * 1.5 + 0.005),
-                         "fragments fetched a second time; half as much again as there are from slow hosts, and a few");
+                         "hedged fetches; the limit is 1.5 times the fetches from slow hosts, plus 0.5 % of reads");
         scale_check_most(result, "nothing-refused", (double)(reports[0].refused_count + reports[1].refused_count), 0,
                          "operations that found hosts overloaded");
         scale_check_most(result, "little", little_error(options, &reports[1]), 0.1,
-                         "operations under way against rate times latency; share that they differ by");
+                         "relative difference between operations in flight and rate times latency");
     }
     field_fini(&field);
     free(reports);

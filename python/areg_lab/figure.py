@@ -126,7 +126,7 @@ def _choose_table(run: Run, plot: dict[str, Any]) -> Table:
         raise DataError(f"points.csv has no column {plot['bound']}")
     for column in _words(plot["series"]):
         if column not in run.points.columns:
-            raise DataError(f"points.csv has no column {column}, which is to tell series apart")
+            raise DataError(f"points.csv has no column {column} (named in series)")
     return table
 
 
@@ -145,7 +145,7 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     facets = _find_facets(run, points, series_columns + ([x] if table is run.points else []))
     series, panels = _Groups(series_columns, points), _Groups(facets, points)
     if len(series.first) > GROUP_COUNT_MAX:
-        raise DataError(f"there are more than {GROUP_COUNT_MAX} series; name fewer columns to tell them apart")
+        raise DataError(f"there are more than {GROUP_COUNT_MAX} series; name fewer columns in series")
 
     shared = [name for name in ("point", "op") if name in table.columns and name in run.points.columns]
     point_of: dict[tuple[str, ...], Row] = {}
@@ -202,7 +202,7 @@ def _add_points(figure: Figure, measured: _Measured) -> None:
             limit = median_range(limits).middle
             panel.bounds.setdefault(series, []).append(Point(limit, key) if is_cdf else Point(key, limit))
     if not any(counts):
-        raise DataError("nothing was measured of it")
+        raise DataError("nothing was measured for this plot")
     figure.note = _note(figure.kind, min(counts - {0}), max(counts))
     if figure.kind != "bars" and not all(panel.has_common_bound for panel in figure.panels):
         figure.note += " A bound ends with its series' marker."

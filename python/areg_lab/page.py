@@ -175,7 +175,7 @@ def _summary(run: Run) -> str:
 def _limits(limits: Table) -> str:
     rows = ["".join(_parameter(row, name) for name in limits.columns) for row in limits.rows[:LINE_COUNT_MAX]]
     return _table([_head(quantity_of(name).label, "n", name) for name in limits.columns], rows,
-                  "Of this program on this machine, and not the same the next time.")  # fmt: skip
+                  "CPU time and memory on this machine; they vary from run to run.")  # fmt: skip
 
 
 def _check(check: Row, labels: dict[str, str]) -> str:
@@ -275,7 +275,7 @@ def _chapter(run: Run, plots: list[Drawn], number: int) -> str:
         *(f'<p class="problem">{escape(problem)}</p>' for problem in run.problems),
         *(_figure(drawn, index, f"p{number}-{index}") for index, drawn in enumerate(plots, 1)),
         f"<h3>Measured</h3>\n{_summary(run)}",
-        f"<h3>What it took</h3>\n{_limits(limits)}" if limits.rows else "",
+        f"<h3>Cost of the simulation</h3>\n{_limits(limits)}" if limits.rows else "",
         f"<h3>Checks</h3>\n{_checks(run)}",
         f'<p class="quiet">Data, in the directory of this run: {data}.</p>\n</section>',
     ]

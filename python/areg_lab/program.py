@@ -78,7 +78,7 @@ def draw_runs(has_plots: bool, page: str, directories: list[str]) -> int:
             drawn = [draw(run, plot, ["svg", "pdf"] if has_plots else ["svg"]) for plot in run.plots]
             if has_plots:
                 if want.get("problem"):
-                    fail(0, f"{want['problem']}; sensible plots are drawn instead")
+                    fail(0, f"{want['problem']}; default plots are drawn instead")
                 code = write_plots(run.dir / "plots", drawn) or code
         except (OSError, DataError) as error:
             code = fail_data(error)
@@ -107,7 +107,7 @@ def compare_runs(metrics: str, tolerance: float, form: str, before: str, after: 
     elif form == "text":
         print_text(comparison)
     if comparison.repeats_min < 3 and form != "quiet":
-        print("areg-lab: some points have fewer than 3 repeats; intervals of so few say little", file=sys.stderr)
+        print("areg-lab: some points have fewer than 3 repeats, so their intervals are unreliable", file=sys.stderr)
     return FAILED if comparison.worse_count else 0
 
 
@@ -122,11 +122,11 @@ def main(arguments: list[str]) -> int:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(encoding="utf-8", errors="surrogateescape")
-    parser = argparse.ArgumentParser(prog="areg_lab", description="What areg-lab draws and compares with.")
+    parser = argparse.ArgumentParser(prog="areg_lab", description="Draw and compare runs of areg-lab experiments.")
     commands = parser.add_subparsers(dest="command", required=True)
     drawing = commands.add_parser("draw", help="figures and reports; stdin: a JSON list of the plots of each run")
     drawing.add_argument("--plots", action="store_true", help="write plots/ of each run")
-    drawing.add_argument("--page", metavar="FILE", default="", help="write one page over all runs")
+    drawing.add_argument("--page", metavar="FILE", default="", help="write one page about all runs")
     drawing.add_argument("runs", nargs="+")
     comparing = commands.add_parser("compare", help="show what is worse in the second of two runs")
     for name in ("metrics", "tolerance", "form", "before", "after"):

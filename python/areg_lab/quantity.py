@@ -54,13 +54,13 @@ LABELS = {
     "max_us": "largest latency", "sent_values_per_op": "values sent per operation",
     "received_values_per_op": "values received per operation", "stored_values_max": "values stored at most",
     "stored_values_rest": "values stored at rest", "moved_values": "values moved by changes",
-    "overhead_bytes_per_op": "bytes beside values per operation",
+    "overhead_bytes_per_op": "overhead bytes per operation",
     "client_cpu_us_per_op": "CPU of clients per operation", "hosts_cpu_us_per_op": "CPU of hosts per operation",
     "configuration_max": "last configuration", "bound_rounds": "bound of rounds",
     "bound_sent_values": "bound of values sent", "bound_received_values": "bound of values received",
     "bound_stored_values": "bound of values stored", "bound_latency_us": "bound of latency",
-    "whole_share": "shards that are whole again", "whole_s": "after", "full_s": "until all are whole",
-    "bound_full_s": "bound of until all are whole", "cpu_s": "CPU", "virtual_s": "virtual time",
+    "whole_share": "share of shards rebuilt", "whole_s": "time to rebuild", "full_s": "time to rebuild all",
+    "bound_full_s": "bound of time to rebuild all", "cpu_s": "CPU", "virtual_s": "virtual time",
 }  # fmt: skip
 
 # Formats for the values of parameters. Others are printed as "LABEL VALUE".

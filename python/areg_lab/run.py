@@ -141,7 +141,7 @@ def read_run(directory: str, plots: list[dict[str, Any]] | None = None, problem:
     except OSError as error:
         run.problems.append(f"manifest.json: {error.strerror}")
     except (ValueError, RecursionError):
-        run.problems.append("manifest.json is no JSON object")
+        run.problems.append("manifest.json is not a JSON object")
     run.parameters = _find_parameters(run.points)
     run.plots = run.plots or _choose_plots(run)
     return run

@@ -91,8 +91,8 @@ static bool settle_machines(struct consultation *it, enum exit_code *code)
         settle_bounds(flags->rtt_min_ns, flags->rtt_max_ns, &rtt_min_ns, &rtt_max_ns) &&
         settle_bounds(flags->commit_min_ns, flags->commit_max_ns, &machines->commit_min_ns, &machines->commit_max_ns);
     if (!is_sound) {
-        *code = call_fail_usage(it->admin->call, "the shortest is longer than the longest: --rtt and --rtt-max, "
-                                                 "--commit and --commit-max");
+        *code = call_fail_usage(it->admin->call,
+                                "--rtt must not exceed --rtt-max, and --commit must not exceed --commit-max");
         return false;
     }
     machines->delay_min_ns = rtt_min_ns / 2;
@@ -515,9 +515,10 @@ const struct command command_advise = {
         "failures the code tolerates, what it stores and sends, the latency of reads and writes, the load of the\n"
         "busiest resource, and how much changing to it sends over the network. There is no prediction for ldr:D,R.\n\n"
         "Of the codes that tolerate enough failures and are fast enough, the cheapest is marked: it stores least,\n"
-        "then sends least, then has fewest members. Predictions are accurate to some percent while nothing fails; a\n"
+        "then sends least, then has fewest members. Predictions are accurate to a few percent while nothing fails; a\n"
         "code counts as fast enough if it stays below --slo-p99 by such a margin.\n\n"
-        "What is not given is measured on the cluster. Without a cluster, give --hosts, --value, --reads-per-s and\n"
+        "Inputs without a flag are measured on the cluster. Without a cluster, give --hosts, --value, --reads-per-s "
+        "and\n"
         "--writes-per-s.\n\n"
         "Exit code: 0, or 9 if no code meets the requirements; the nearest one is named.",
     .examples = "  areg-reconfig advise --slo-p99 20\n"

@@ -218,7 +218,7 @@ const struct command command_apply = {
     .synopsis = "apply [FLAG...] PLAN-ID | CHANGE...",
     .summary = "carry out a plan or a change",
     .text =
-        "Carry out a plan, or a change in words (see areg-reconfig plan --help), while clients go on reading and\n"
+        "Carry out a saved plan, or a CHANGE (see areg-reconfig plan --help), while clients go on reading and\n"
         "writing. Prints when the change is decided, the progress of the transfer, when the change is finalized, and\n"
         "which hosts can be decommissioned.\n\n"
         "A decided change stays decided: if this program or its terminal dies, no data is lost, hosts go on moving\n"

@@ -81,7 +81,7 @@ static enum areg_error read_host(struct reading *reading, const char *verb, stru
 static enum areg_error read_host_change(struct reading *reading, const char *verb, enum host_change_kind kind)
 {
     if (reading->change->host_count == CHANGE_HOST_COUNT_MAX)
-        return bad(reading, "one change names up to %d hosts", CHANGE_HOST_COUNT_MAX);
+        return bad(reading, "one change may name up to %d hosts", CHANGE_HOST_COUNT_MAX);
     struct host_change host = {.kind = kind};
     enum areg_error error = kind == HOST_ADD ? AREG_OK : read_id(reading, verb, &host.out);
     if (!error && kind != HOST_REMOVE)
