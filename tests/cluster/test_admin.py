@@ -295,7 +295,7 @@ class Advice(AdminTest):
         cluster.bench_end(load)
         self.assertEqual((workload["value_bytes"], workload["registers"]), (20 << 10, 20))
         for rate in (workload["reads_per_s"], workload["writes_per_s"]):
-            self.assertTrue(20 < rate < 180, workload)  # of 100, but a machine that has much to do is late
+            self.assertTrue(20 < rate < 180, workload)  # nominally 100, but a busy machine distorts it
 
 
 class Refusals(AdminTest):
@@ -342,7 +342,7 @@ class Refusals(AdminTest):
         self.admin("apply", "replace", "s3", large.word)
 
     def rot(self, value):
-        """Whoever has the value has other bytes in its place."""
+        """Corrupt the value on every host that stores it."""
         self.current.stop("s1", "s2", "s3")
         count = 0
         for path in self.current.dir.glob("s[123]/*"):

@@ -31,8 +31,8 @@ def line_count(path):
 
 class Truth(unittest.TestCase):
     def assert_hosts_count_the_same(self, cluster, group, counter, kind, *load, asked):
-        """Count at the hosts, by their own counters and our own clock, what the load is told to be its throughput. Each
-        operation goes to so many of them."""
+        """Compare the reported throughput with the hosts' counters, timed by our own clock. Each operation goes to
+        `asked` hosts."""
 
         def count():
             return sum(host["status"][group][counter] for host in cluster.status().values()) / asked
@@ -46,7 +46,7 @@ class Truth(unittest.TestCase):
         harness.wait_until(lambda: count() == count(), 10, "nothing is under way any more")
         end = count()
         self.assertAlmostEqual(end - begin, result[kind]["ok"], delta=0.1 * result[kind]["ok"])
-        # From the last sample that knows of nothing to the first one that knows of all, but those last under way.
+        # From the last sample before the load to the first that counts all but the final operations in flight.
         begin_s = max(when for when, seen in samples if seen <= begin)
         end_s = min([when for when, seen in samples if seen > end - result["clients"]] or [samples[-1][0]])
         at_hosts = (end - begin) / (end_s - begin_s)
@@ -79,7 +79,7 @@ class Omission(unittest.TestCase):
     OPS = 2000
 
     def read_during_a_stall(self, cluster, *load):
-        """The reads of a load in the midst of which two of three hosts stand still."""
+        """The reads of a load during which two of three hosts are paused."""
         history = cluster.dir / f"{load[0]}.jsonl"
         child = cluster.bench_begin("--mix", "c", "--keys", 10, "--clients", 1, "--run", "1h", "--history", history,
                                     *load)  # fmt: skip
@@ -90,7 +90,7 @@ class Omission(unittest.TestCase):
         harness.wait_until(lambda: line_count(history) > self.OPS, 60, f"{self.OPS} operations")
         result = cluster.bench_end(child)
         reads = result["read"]
-        # What was due when the load was told to end may not have begun.
+        # Operations that were due when the load was stopped may not have begun.
         self.assertLessEqual(reads["failed"] - reads["errors"].get("AREG_EBUSY", 0) + reads["unknown"], 0)
         print(f"{load[0]}: of {reads['ops']} reads, p50 {reads['p50_ns'] / 1e6:.1f} ms, "
               f"p99.9 {reads['p999_ns'] / 1e6:.1f} ms, the slowest {reads['max_ns'] / 1e6:.1f} ms")  # fmt: skip
@@ -108,7 +108,7 @@ class Omission(unittest.TestCase):
             result = self.read_during_a_stall(cluster, "--rate", 500)
             reads = result["read"]
             self.assertGreater(reads["p999_ns"], 0.9e9 * self.STALL_S)
-            # That they had to wait was not the generator's doing.
+            # The cluster caused the wait, not the generator.
             self.assertLess(result["generator"]["late_p99_ns"], reads["p999_ns"] / 2)
 
 
@@ -185,7 +185,7 @@ class Operations(unittest.TestCase):
                     while piece := os.read(ours, 4096):
                         shown.append(piece)
                 except OSError:
-                    pass  # that is how a terminal says that nobody writes to it any more
+                    pass  # a terminal reports this error when its last writer has closed it
 
             reader = threading.Thread(target=read)
             reader.start()
@@ -204,7 +204,7 @@ class Comparison(unittest.TestCase):
     SIDES = ("areg", "before", "bare")
 
     def compare(self, workspace, *flags):
-        """What it prints, and its measurements."""
+        """Run the script; returns its output and its measurements."""
         script = pathlib.Path(__file__).parents[1] / "bench" / "compare.py"
         command = [sys.executable, str(script), "--bin", str(harness.BIN_DIR), "--dir", str(workspace.dir / "bench")]
         result = harness.must(harness.run([*command, "--quick", "--run", "0.1", *flags], seconds_max=120))

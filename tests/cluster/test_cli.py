@@ -77,7 +77,7 @@ class OnCluster(unittest.TestCase):
 
     def test_a_ping_without_descriptors_says_so(self):
         told = []
-        for count in range(4, 12):  # with the fewest there is no handle, and with some more there is an answer
+        for count in range(4, 12):  # from too few descriptors for a handle to enough for an answer
             arguments = ["prlimit", f"--nofile={count}", harness.program("areg"), "ping", "--seeds", self.cluster.seeds]
             told.append(subprocess.run(arguments, capture_output=True, timeout=30).stderr)
         self.assertTrue(any(b"no file descriptor" in text for text in told), told)
@@ -222,7 +222,7 @@ class OnCluster(unittest.TestCase):
 
 
 class Usage(unittest.TestCase):
-    """What needs no cluster."""
+    """Tests that need no cluster."""
 
     def refused(self, *arguments):
         result = harness.run([harness.program("areg"), *arguments])

@@ -1,4 +1,4 @@
-"""areg-lab exp: what is measured, what is checked, and how an interrupted run is gone on with."""
+"""areg-lab exp: what is measured, what is checked, and how an interrupted run is continued."""
 
 import csv
 import json
@@ -31,7 +31,7 @@ def tables(run_dir):
 
 
 def begin(*arguments):
-    """A run that is going to be interrupted; what it says goes nowhere."""
+    """A run that is going to be interrupted; its output is discarded."""
     return subprocess.Popen([harness.program("areg-lab"), "exp", "run", *map(str, arguments)],
                             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
@@ -55,7 +55,7 @@ class Measured(unittest.TestCase):
                 self.assertGreater(float(row["hosts_cpu_us_per_op"]), 0)
                 self.assertAlmostEqual(float(row["stored_values_rest"]), 3, delta=0.2)
                 self.assertEqual(row["bound_stored_values"], "9")
-                self.assertEqual(row["bound_latency_us"], "")  # nobody promises one of a machine
+                self.assertEqual(row["bound_latency_us"], "")  # real machines have no latency bound
             write = points[3]
             self.assertEqual((float(write["rounds_per_op"]), write["bound_sent_values"]), (2, "3"))
             self.assertAlmostEqual(float(write["sent_values_per_op"]), 3, delta=0.1)
@@ -145,7 +145,7 @@ class Measured(unittest.TestCase):
 
 
 class Larger(unittest.TestCase):
-    """Those that come with areg, about clusters of two hundred hosts instead of a thousand."""
+    """The included experiments on large clusters, with two hundred hosts instead of a thousand."""
 
     FEWER = ["--set", "scale.hosts=200", "--set", "scale.shards=2048", "--set", "scale.keys=10000"]
 
@@ -168,7 +168,7 @@ class Larger(unittest.TestCase):
             for row in limits:
                 self.assertGreater(float(row["events_per_s"]), 0)
                 self.assertGreater(float(row["memory_bytes_per_host"]), 0)
-            # Rows of one trial are no repeats of each other: each is there, among what was measured and what it took.
+            # Rows of one trial are not merged as repeats: this one appears under both measurements and costs.
             self.assertEqual((run_dir / "report.html").read_text().count("<td>hosts x 2</td>"), 2)
 
 

@@ -93,7 +93,7 @@ class LostDisks(unittest.TestCase):
             harness.must(cluster.reconfig("apply", "replace", "s3", "s3"))
             self.assertEqual(cluster.reconfig("status").returncode, 0)
             harness.wait_until(lambda: cluster.own_status("s3")["store"]["register_count"] == KEY_COUNT, 5, "its data")
-            cluster.kill("s1")  # which is not missed: s3 counts again
+            cluster.kill("s1")  # tolerated, because s3 counts towards quorums again
             load.wait_for_progress()
             load.end()
 
@@ -113,7 +113,7 @@ class LostDisks(unittest.TestCase):
 
 class LostValues(unittest.TestCase):
     def rot(self, cluster, host, marker):
-        """Turn bits of whatever the host, which is down, has of a value."""
+        """Flip bits in the stored data of a value, on a host that is down."""
         found = 0
         for path in (cluster.dir / host).rglob("*"):
             content = path.read_bytes() if path.is_file() else b""
@@ -151,7 +151,7 @@ class LostValues(unittest.TestCase):
                 )
                 self.assertIn(b"too few intact fragments", cluster.areg("get", "lost").stderr)
                 harness.must(cluster.areg(*anew))
-                # On a slow machine nothing may have moved for so long that it has given up.
+                # On a slow machine the command may have timed out for lack of progress.
                 self.assertIn(harness.finish(admin, 60).returncode, (0, 6))
                 harness.must(cluster.reconfig("resume"))
                 self.assertEqual(cluster.members(), ["s1", "s2", "s3", "s4", "s6"])

@@ -36,7 +36,7 @@ class Chain(unittest.TestCase):
         with harness.Cluster(name="chain") as cluster:
             first, second, third = GENERATIONS
             words = dict(zip(second + third, cluster.add_hosts(*second, *third)))
-            # Operations that are under way when their process falls asleep are not to fail of it.
+            # Operations in progress must not time out while their process is paused.
             load = harness.Load(cluster, KEYS, flags=["--timeout", 600000])
             load.signal(signal.SIGSTOP)
             changes = list(chain(random, words))
@@ -53,8 +53,8 @@ class Chain(unittest.TestCase):
             for host in third:
                 self.assertEqual(cluster.own_status(host)["store"]["register_count"], KEY_COUNT, host)
 
-            # All that the sleepers know of is the first generation. One of them is enough, if somebody is left who came
-            # when it went: a host knows nothing of what has happened after that.
+            # The paused clients know only the first hosts. One of those is enough, if a host that joined when it left
+            # is still running: a removed host has no record of later configurations.
             place = random.randrange(5)
             guides = [first[place], second[place]]
             cluster.kill(*[host for host in first + second if host not in guides])

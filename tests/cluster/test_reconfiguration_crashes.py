@@ -22,7 +22,7 @@ def crash_count():
 
 class AdminsThatDie(unittest.TestCase):
     def kill_amid(self, cluster, change, seconds):
-        """Begin a change, and kill its admin after this time; whether it had not ended before."""
+        """Begin a change, and kill its admin after this time; returns whether it was still running."""
         admin = cluster.reconfig_begin("apply", *change)
         try:
             admin.wait(timeout=seconds)
@@ -50,12 +50,12 @@ class AdminsThatDie(unittest.TestCase):
                 change = random.choice([["replace", host, spare], ["recode", code]])
                 was_killed = self.kill_amid(cluster, change, random.uniform(0, whole_seconds))
                 was_pending = cluster.shard()["pending"] is not None
-                # All that the other one is told of is one host, which was a member before.
+                # The second admin gets a single seed: a member from before the change.
                 guide = cluster.addresses[random.choice(before["members"])["id"]]
                 harness.must(cluster.reconfig_elsewhere([guide], "resume"))
                 after = cluster.shard()
                 self.assertIsNone(after["pending"])
-                # All of it has happened, or nothing.
+                # The change took effect completely or not at all.
                 is_done = after["config"]["index"] > before["index"]
                 self.assertEqual(after["config"]["index"], before["index"] + is_done)
                 self.assertTrue(is_done or (was_killed and not was_pending))
@@ -77,7 +77,7 @@ class HostsThatDie(unittest.TestCase):
             new = [f"s{i}" for i in range(6, 11)]
             words = cluster.add_hosts(*new)
             change = [part for old, word in zip(cluster.ids, words) for part in ("replace", old, word)]
-            # So slowly that they die amid it.
+            # The rate is so low that the hosts are killed during the transfer.
             admin = cluster.reconfig_begin("apply", *change, "--rate", "1 kB/s", "--timeout", 1200)
             harness.wait_until(lambda: cluster.shard()["pending"], 20, "a pending configuration")
             dead = ["s7", "s8", "s10"]
@@ -93,7 +93,7 @@ class HostsThatDie(unittest.TestCase):
             self.assertEqual(again.returncode, 6, again)
             for host in dead:
                 self.assertIn(f"{host} (tcp://".encode(), again.stderr)
-            # Every operation needs the new hosts now, so clients wait; what ends too early has no effect.
+            # Every operation needs the new hosts now, so clients wait; one that times out has no effect.
             get = cluster.areg("get", "k1", "--timeout", 500)
             self.assertEqual(get.returncode, 4, get)
             status = cluster.reconfig("status")

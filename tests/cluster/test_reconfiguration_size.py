@@ -51,7 +51,7 @@ class Registers:
         cluster.bench_end(self._bench)
 
     def read_all(self, cluster):
-        """Each of them once."""
+        """Read each register once."""
         result = cluster.bench("--mix", "c", "--no-fill", "--dist", "in-turn", "--ops", self.count,
                                *self._record(cluster))  # fmt: skip
         assert result["read"]["ok"] == self.count, result
@@ -98,7 +98,7 @@ class Sizes(unittest.TestCase):
              f"{self.value_bytes / seconds / 2**20:.1f} MiB/s; over the network {moved:.3f} bytes for each byte of a "
              f"value, announced {announced:.3f}")  # fmt: skip
         self.times.append((f"during {' '.join(change[:2])}", began_ns, ended_ns))
-        # What fails amid a page, since a host is too busy, is moved again with its page.
+        # If a busy host makes a move fail, its whole page of registers is moved again.
         self.assertGreaterEqual(result["registers"], self.register_count)
         self.assertAlmostEqual(moved / announced, 1, delta=0.1)
         return moved

@@ -31,7 +31,7 @@ def lab(*arguments):
 
 
 def box_of(group):
-    """What the first path of a group takes: left, top, right, bottom. It is made of absolute moves and lines."""
+    """The bounding box of a group's first path: left, top, right, bottom. It is made of absolute moves and lines."""
     pairs = re.findall(r"[ML] (-?[\d.]+) (-?[\d.]+)", group.find(f"{NAMESPACE}path").get("d"))
     xs, ys = ([float(pair[i]) for pair in pairs] for i in range(2))
     return min(xs), min(ys), max(xs), max(ys)
@@ -49,7 +49,7 @@ def without_matplotlib(directory):
 
 
 class Page(html.parser.HTMLParser):
-    """All that a page consists of, with a check that what is opened is closed."""
+    """A parsed page. Also checks that every opened element is closed."""
 
     EMPTY = {"meta", "rect", "path", "br", "img", "link"}
 
@@ -331,7 +331,7 @@ class Reports(WithRuns):
 
 
 class Texts(WithRuns):
-    """What tables say, in the words of people: areg_lab itself."""
+    """Tests of areg_lab's own functions for reading tables and formatting values."""
 
     def test_units_come_from_the_endings_of_names(self):
         for column, told in {

@@ -1,4 +1,4 @@
-/* One table of flags: parsing, help, and what a typing mistake is answered with. */
+/* Tables of flags: parsing, help, and suggestions for mistyped flags. */
 #include "cli/command_line.h"
 
 #include <setjmp.h>

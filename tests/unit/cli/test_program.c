@@ -1,4 +1,4 @@
-/* The frame of all programs: where the command is among the flags, words, exit codes. */
+/* The code shared by all programs: finding the command among the flags, arguments, exit codes. */
 #include "cli/program.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Closed standard descriptors, each pattern of them in a process of its own. */
+/* Closed standard descriptors. Each combination is tested in its own process. */
 #include "cli/standard_fds.h"
 
 #include <errno.h>
@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-/* Whether the descriptors of `closed` are of no use afterwards, and the others as they were; 0 if so. */
+/* Returns 0 if the descriptors in `closed` are reserved but unusable, and the others still work. */
 static int check_descriptors(unsigned closed)
 {
     char byte = 0;

@@ -1,4 +1,4 @@
-/* Codes: their text, and which members are a quorum for what. */
+/* Codes: parsing, printing, and quorums. */
 #include "core/code.h"
 
 #include <setjmp.h>
@@ -10,7 +10,7 @@
 
 enum { CODE_TRY_BYTES = 64 };
 
-/* ---------------------------------------------------------------- text */
+/* ---------------------------------------------------------------- roles of members */
 
 static void every_possible_code_prints_and_parses_back(void **state)
 {
@@ -98,7 +98,7 @@ static unsigned members_in(unsigned members, unsigned from, unsigned to)
     return count;
 }
 
-/* Written down a second time. */
+/* An independent definition of write quorums. */
 static bool suffices(struct code code, unsigned members)
 {
     const unsigned d = code.shape;
@@ -116,7 +116,7 @@ static void a_set_of_members_is_a_quorum_if_it_has_enough_of_each_kind(void **st
         for (unsigned members = 0; members < 1u << code.n; members++) {
             const struct voters voters = {members};
             assert_int_equal(code_is_quorum(code, QUORUM_WRITE, voters), suffices(code, members));
-            /* The smallest set of members whose loss is one too many. */
+            /* Find the smallest set of members whose loss destroys the quorum. */
             int spare_count = suffices(code, members) ? (int)code.n : -1;
             for (unsigned lost = members; lost > 0; lost = (lost - 1) & members)
                 if (!suffices(code, members & ~lost) && (int)members_in(lost, 0, code.n) - 1 < spare_count)
@@ -150,7 +150,7 @@ static void fragments_are_the_same_for_one_k_at_one_position_or_as_whole_copies(
     }
 }
 
-/* ---------------------------------------------------------------- what is no code */
+/* ---------------------------------------------------------------- invalid codes */
 
 static void whatever_else_is_no_code_and_changes_nothing(void **state)
 {
@@ -247,12 +247,12 @@ static void quorums_meet(struct code code, unsigned a)
     const struct voters from = {a};
     const bool writes = code_is_quorum(code, QUORUM_WRITE, from);
     const bool decides = code_is_quorum(code, QUORUM_DECIDE, from);
-    /* If operations complete, they can also read, and hear of a successor. */
+    /* A write quorum is also a read and a deciding quorum. So the checks below cover two write quorums, too. */
     assert_true(!writes || (code_is_quorum(code, QUORUM_READ, from) && decides));
     for (unsigned b = 0; b < 1u << code.n && (writes || decides); b++) {
         const struct voters to = {b};
         const bool reads = code_is_quorum(code, QUORUM_READ, to);
-        /* Directories stand for the values that they know of. */
+        /* With directories, one common member is enough: it records where the value is. */
         const unsigned least = voters_count(code_holders(code)) == code.n ? code.k : 1;
         assert_false(writes && reads && voters_count(voters_common(from, to)) < least);
         assert_false(writes && code_is_quorum(code, QUORUM_DECIDE, to) && !(a & b));

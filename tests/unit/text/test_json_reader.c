@@ -36,7 +36,7 @@ static void fields_come_in_order(void **state)
     assert_false(reader.failed);
 }
 
-/* Read all of it; whether it was a good object. */
+/* Whether the whole text parses as one object. */
 static bool is_object(const char *text, size_t text_bytes)
 {
     struct json_reader reader = json_reader_on(text, text_bytes);

@@ -25,7 +25,7 @@ static int make_dir(void **state)
 static int remove_dir(void **state)
 {
     (void)state;
-    return rmdir(dir); /* fails if a draft was left behind */
+    return rmdir(dir); /* fails if a temporary file was left behind */
 }
 
 static const char *path_of(const char *name, char path[64])
@@ -130,7 +130,7 @@ struct feed {
     size_t bytes;
 };
 
-/* Write in small steps, so that the reader gets the content in many. */
+/* Write in small pieces, so that the reader needs many reads. */
 static void *feed_pipe(void *arg)
 {
     const struct feed *feed = arg;

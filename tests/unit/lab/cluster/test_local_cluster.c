@@ -1,6 +1,4 @@
-/*
- * Clusters in a directory, and the processes in them: with a script in the host's place that says "ready" and waits.
- */
+/* Local clusters and their processes. A script that reports "ready" and waits stands in for aregd. */
 #include "lab/cluster/local_hosts.h"
 
 #include <fcntl.h>
@@ -382,7 +380,7 @@ static void *sleep_for_long(void *arg)
     return NULL;
 }
 
-/* This very program as a process whose first thread has ended and whose second one has not. */
+/* End the main thread of this process while a second thread keeps running. */
 _Noreturn static void lose_first_thread(void)
 {
     pthread_t thread;

@@ -1,4 +1,4 @@
-/* Processes, and what they use. */
+/* Processes and their CPU time. */
 #include "lab/cluster/process.h"
 
 #include <setjmp.h>
@@ -21,7 +21,7 @@ static void burn(void)
     while ((uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec < BURNT_NS);
 }
 
-/* A process that burns, says so at `told[1]`, and then stays until nobody holds `life[1]` any more. */
+/* Use CPU time, report that on `told[1]`, then wait until all copies of `life[1]` are closed. */
 static void burn_and_stay(const int told[2], const int life[2])
 {
     char byte = 0;
@@ -57,7 +57,7 @@ static void the_cpu_of_a_process_is_that_of_its_children_too_also_when_they_have
     }
     assert_int_equal(read(told[0], &byte, 1), 1);
     const uint64_t tick_ns = UINT64_C(1000000000) / (uint64_t)sysconf(_SC_CLK_TCK);
-    assert_true(process_family_cpu_ns(parent) >= 2 * BURNT_NS - 2 * tick_ns); /* what has ended is known in ticks */
+    assert_true(process_family_cpu_ns(parent) >= 2 * BURNT_NS - 2 * tick_ns); /* exited children are counted in ticks */
     close(life[1]);
     int status;
     assert_int_equal(waitpid(parent, &status, 0), parent);

@@ -117,7 +117,7 @@ static void receive_all(int fd, uint8_t *bytes, size_t wanted_bytes)
 
 /* ---------------------------------------------------------------- streams */
 
-/* One direction of a connection: what has been sent and received of a sequence that both sides know. */
+/* One direction of a connection, carrying a pseudo-random sequence that the receiver can verify. */
 struct stream {
     int from;
     int to;
@@ -213,7 +213,7 @@ static void every_message_takes_at_least_the_delay_each_way(void **state)
         assert_true(taken_ns >= 4 * MS);
         best_ns = taken_ns < best_ns ? taken_ns : best_ns;
     }
-    /* Of forty, the luckiest is not later than the longest delay. */
+    /* The fastest of forty attempts is within the longest delay. */
     assert_true(best_ns < 6 * MS);
     close_pair(ends);
     close_network(&network);
@@ -310,7 +310,7 @@ static size_t buffer_bytes_max(const char *name)
     return most;
 }
 
-/* Send until nobody takes any more. */
+/* Send until all buffers are full. */
 static void send_until_blocked(struct stream *stream, struct random_source *random)
 {
     enum { QUIET_MS = 200 };
@@ -342,7 +342,7 @@ static void a_slow_receiver_slows_the_sender_down_and_loses_nothing(void **state
     struct stream stream = {ends[0], ends[1], bytes, bytes, 0, 0};
     send_until_blocked(&stream, &random);
     assert_true(stream.sent_bytes >= RELAY_FLOW_BYTES_MAX);
-    /* Never empty meanwhile, what is kept goes around. */
+    /* The ring buffer never empties here, so it wraps around. */
     receive_up_to(&stream, stream.sent_bytes / 2);
     send_until_blocked(&stream, &random);
     receive_up_to(&stream, stream.sent_bytes);
@@ -387,7 +387,7 @@ static void who_connects_to_a_host_that_is_gone_is_told(void **state)
     await(fd, POLLIN);
     assert_true(recv(fd, &byte, 1, 0) <= 0);
     close(fd);
-    /* Those that were there are not disturbed, until the relay itself ends. */
+    /* Existing connections keep working until the relay is destroyed. */
     assert_int_equal(send(ends[1], "x", 1, 0), 1);
     receive_all(ends[0], &byte, 1);
     relay_destroy(network.relay);

@@ -1,6 +1,4 @@
-/*
- * Trials in the simulator: what the study measures arrives in a trial's terms.
- */
+/* Trials in the simulator: the conversion of its results to a measurement. */
 #include "lab/experiment/trial.h"
 
 #include <setjmp.h>

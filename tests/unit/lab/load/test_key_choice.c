@@ -75,7 +75,7 @@ static void latest_draws_what_was_written_last_the_most_often(void **state)
     uint64_t counts[KEY_COUNT] = {0};
     for (unsigned i = 0; i < DRAW_COUNT; i++)
         counts[key_choice_next(&choice, WRITTEN_COUNT, &random)]++;
-    /* Keys 41, 40, 39 ... 0, then 999, 998 ... 42 have been written ever longer ago. */
+    /* From newest to oldest write, the keys are 41, 40 ... 0, 999, 998 ... 42. */
     uint64_t ranked[KEY_COUNT];
     draw("zipf:0.99", KEY_COUNT, memset(ranked, 0, sizeof ranked));
     for (unsigned rank = 0; rank < KEY_COUNT; rank++)

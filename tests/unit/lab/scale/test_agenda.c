@@ -1,4 +1,4 @@
-/* The order of what happens in virtual time. */
+/* The order of events in virtual time. */
 #include "lab/scale/agenda.h"
 
 #include "tests/unit/seed.h"

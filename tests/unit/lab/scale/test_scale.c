@@ -1,4 +1,4 @@
-/* The model of a large cluster: against queueing theory, against itself, and against what it promises. */
+/* The model of a large cluster: agreement with queueing theory, consistency, and the studies' own checks. */
 #include "lab/scale/scale.h"
 #include "lab/scale/traffic.h"
 
@@ -56,8 +56,8 @@ static double cell(const struct scale_result *result, unsigned row, const char *
     return NAN;
 }
 
-/* One host that one request at a time takes a fixed time of, and requests that come by chance: M/D/1, where the mean
- * waiting time is known [Pollaczek, Khinchine]. */
+/* One host with a fixed service time and random arrivals is an M/D/1 queue, whose mean waiting time is known
+ * [Pollaczek, Khinchine]. */
 static void one_host_is_the_queue_that_theory_describes(void **state)
 {
     (void)state;
@@ -86,7 +86,7 @@ static void one_host_is_the_queue_that_theory_describes(void **state)
     }
 }
 
-/* Each operation waits for all that the host has fallen behind with since the beginning. */
+/* Each operation waits for the backlog that has built up since the start. */
 static void a_host_that_is_asked_for_too_much_falls_behind_steadily(void **state)
 {
     (void)state;
@@ -98,7 +98,7 @@ static void a_host_that_is_asked_for_too_much_falls_behind_steadily(void **state
     options.read_percent = 100;
     options.client_count = 100000;
     options.processing_ns = 100000;
-    options.rate_hz = 15000; /* half as much again as it can do */
+    options.rate_hz = 15000; /* 1.5 times its capacity */
     options.duration_ns = UINT64_C(2000000000);
     struct traffic_report *report = run(&options, true);
     const double behind_ns = 0.5 * 1.1 * (double)options.duration_ns;
@@ -242,7 +242,7 @@ static void a_lost_host_is_restored_as_fast_as_hosts_may(void **state)
     free(settled);
 }
 
-/* The simulator has room for more multiples of them than the study runs. */
+/* With one member, the simulator would allow more runs with idle hosts than the study has. */
 static void the_simulator_is_studied_with_few_members_too(void **state)
 {
     (void)state;

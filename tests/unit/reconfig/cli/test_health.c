@@ -102,7 +102,7 @@ static void strangers_and_hosts_that_lost_their_disks_do_not_count(void **state)
     hosts[2].hello.incarnation = 7;
     assert_int_equal(member_state(&shard.current, 2, &hosts[2]), MEMBER_SILENT);
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).health, HEALTH_AT_RISK);
-    shard.current.members[2].incarnation = 0; /* whichever it was first */
+    shard.current.members[2].incarnation = 0; /* any incarnation matches */
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).health, HEALTH_GOOD);
 }
 

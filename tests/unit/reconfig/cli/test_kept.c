@@ -1,4 +1,4 @@
-/* What the admin's machine keeps: plans and configurations, in files that may be damaged. */
+/* The local cache of plans and configurations, including damaged files. */
 #include "reconfig/cli/kept.h"
 
 #include "tests/unit/reconfig/cli/cluster.h"
@@ -181,7 +181,7 @@ static void configurations_are_kept_once_and_found_by_their_ids(void **state)
     struct shard *shard = &fixture->shards.at[1];
     struct config_id ids[4] = {shard->current.id};
     kept_configs_add(&fixture->admin, &fixture->shards);
-    assert_int_equal(count_kept(&fixture->admin), 0); /* genesis tells those */
+    assert_int_equal(count_kept(&fixture->admin), 0); /* configurations from genesis are not cached */
     for (unsigned i = 1; i < 4; i++) {
         go_on(shard);
         ids[i] = shard->current.id;

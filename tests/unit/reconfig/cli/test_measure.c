@@ -1,4 +1,4 @@
-/* Rates from what hosts have counted. */
+/* Operation rates computed from the hosts' counters. */
 #include "reconfig/cli/measure.h"
 
 #include <math.h>
@@ -34,7 +34,7 @@ static void a_status_tells_the_counts_or_that_it_does_not(void **state)
     assert_int_equal(counts.puts, 3);
     assert_int_equal(counts.put_bytes, 4000);
     assert_false(counts_of("{\"replica\":{\"puts\":3},\"service\":{\"reads\":9}}")
-                     .is_told); /* of a version that does not count them */
+                     .is_told); /* a release without these counters */
     assert_false(counts_of("{\"service\":{\"gets\":-1},\"replica\":{\"puts\":\"a\",\"put_bytes\":}}").is_told);
     const struct host_asked silent = {0};
     assert_false(host_counts_of(&silent).is_told);

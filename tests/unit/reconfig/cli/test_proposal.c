@@ -34,7 +34,7 @@ static void assert_fails(struct fixture *fixture, const char *line, enum exit_co
     assert_int_equal(code, expected);
 }
 
-/* What it leads to is there now. */
+/* Make the proposal's configurations the current ones. */
 static void carry_out(struct fixture *fixture, struct proposal *proposal, uint64_t time_ns)
 {
     proposal_sign(proposal, "test", "", time_ns);

@@ -1,4 +1,4 @@
-/* Which changes are proposed, by whom their hosts reach, and who is named otherwise. */
+/* The reachability check before a change, and the hosts that its message names. */
 #include "reconfig/cli/reach.h"
 
 #include <setjmp.h>
@@ -26,7 +26,7 @@ static void set_config(struct config *config, const char *code, const char *memb
     }
 }
 
-/* The host has heard from these others, `age_ms` ago; NULL: its release does not tell. */
+/* Let the host report that it heard from `others`, `age_ms` ago; NULL: its release lacks this figure. */
 static void set_heard(unsigned host_index, const char *others, unsigned age_ms)
 {
     char *text = texts[host_index];
@@ -84,7 +84,7 @@ static void a_new_host_that_others_do_not_reach_is_named_by_them(void **state)
     set_heard(2, "13", 0);
     assert_false(is_proven());
     assert_string_equal(why, "s1 cannot reach s5 at tcp://h5:1; s2 cannot reach s5 at tcp://h5:1");
-    /* Of a coded value, one more host has to be reached. */
+    /* An erasure code needs a quorum with one more host. */
     open_change("rs:5,3", "12345", "rs:5,3", "12346");
     set_heard(6, "1245", 0);
     assert_true(is_proven());

@@ -1,4 +1,4 @@
-/* What an admin is told of a change that was cut off. */
+/* The outcomes and messages of interrupted changes. */
 #include "reconfig/cli/verdict.h"
 
 #include <setjmp.h>
@@ -9,7 +9,7 @@
 
 static const struct plan plan = {.wanted = {.author = "me", .time_ns = 7}};
 
-/* Our own change, which was cut off by an error in a step. */
+/* A run whose own change ended with `error` in `step`. */
 static struct run run_in(struct shard *shard, enum reconfigure_step step, enum areg_error error)
 {
     *shard = (struct shard){.has_current = true};

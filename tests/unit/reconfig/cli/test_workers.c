@@ -1,4 +1,4 @@
-/* Which workers are named, and for what. */
+/* The lists of workers in messages. */
 #include "reconfig/cli/workers.h"
 
 #include <setjmp.h>
@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-/* Workers s1, s2, ..., which have told of registers that cannot be moved. */
+/* Workers s1, s2, ... that report these numbers of stuck registers. */
 static void make_workers(struct workers *workers, const uint32_t *stuck_counts, unsigned count)
 {
     memset(workers, 0, sizeof *workers);

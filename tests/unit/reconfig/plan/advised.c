@@ -14,7 +14,7 @@ static double draw_unit(struct random_source *random)
     return (double)(random_next(random) >> 11) / (double)(UINT64_C(1) << 53);
 }
 
-/* As often between 1 and 10 as between 10 and 100. */
+/* Log-uniform: as often between 1 and 10 as between 10 and 100. */
 static double draw_log(struct random_source *random, double min, double max)
 {
     return min * pow(max / min, draw_unit(random));
@@ -37,20 +37,20 @@ struct case_of_advice advised_draw(uint64_t seed)
     machines->disk_bytes_per_s = (uint64_t)draw_log(&random, 50e6, 1e9);
     machines->processing_ns = (uint64_t)draw_log(&random, 2 * US, 20 * US);
     workload->value_bytes = (uint64_t)draw_log(&random, 4 << 10, 64 << 10);
-    /* A value takes a hundredth of a delay, or five delays, or something in between. */
+    /* Transmitting a value takes between 0.01 and 5 network delays. */
     machines->bandwidth_bytes_per_s =
         (uint64_t)((double)workload->value_bytes * 1e9 / (double)machines->delay_max_ns / draw_log(&random, 0.01, 5));
     workload->register_count = STUDY_KEY_MAX;
     workload->client_count = 1 + (unsigned)random_below(&random, 8);
     const double reads = 0.35 + 0.3 * draw_unit(&random);
-    /* Some code in the middle is busy with a tenth to two thirds of what it can do, of what it has least of. */
+    /* Choose the rate so that a code with a medium k uses 2 to 50 % of its busiest resource. */
     const struct code middle = {
         .dap = DAP_TREAS, .n = (uint8_t)it.wish.host_count_max, .k = (uint8_t)((it.wish.host_count_max + 1) / 2)};
     workload->reads_per_s = reads;
     workload->writes_per_s = 1 - reads;
     const struct forecast forecast = forecast_make(workload, machines, middle);
-    /* But four in a thousand writes at most wait for one of their own client to the same register, of which the
-     * simulator has few: where that is about one in a hundred, p99 is anything. */
+    /* The simulator has few registers, so limit the rate: at most 0.4 % of writes wait for their client's previous
+     * write to the same register. Near 1 %, the p99 would be erratic. */
     const double write_s = (4 * (double)machines->delay_max_ns + (double)machines->commit_max_ns) / 1e9;
     const double rate_max = 0.004 * STUDY_KEY_MAX * workload->client_count / write_s / (1 - reads);
     const double rate = 1 + floor(fmin(draw_log(&random, 0.02, 0.5) / forecast.utilisation, fmin(rate_max, 1000)));
@@ -126,7 +126,7 @@ struct truth advised_simulate(const struct case_of_advice *it, struct code code,
         CHECK(latencies.ns[kind] != NULL);
     }
     study_run(&options, &report);
-    /* What is asked for more than it can do may not even be filled in time. */
+    /* An overloaded cluster may even fail to write the initial values in time. */
     latencies.has_failed = latencies.has_failed || report.broken[0];
     for (unsigned kind = 0; kind < 2; kind++)
         qsort(latencies.ns[kind], latencies.counts[kind], sizeof *latencies.ns[kind], compare);

@@ -1,13 +1,10 @@
-/*
- * Advice against the truth: a workload, what each code really comes to with it in a simulated cluster, and whether what
- * was advised is what should have been.
- */
+/* Checks advice against the simulator: draws a workload, simulates the codes, and assesses the recommendation. */
 #ifndef TESTS_LAB_ADVISED_H
 #define TESTS_LAB_ADVISED_H
 
 #include "reconfig/plan/advise.h"
 
-/** A workload, the machines that it is for, and what is wished; all of it from a seed. */
+/** A workload, machines and requirements, all drawn from a seed. */
 struct case_of_advice {
     uint64_t seed;
     struct workload workload;
@@ -17,7 +14,7 @@ struct case_of_advice {
 /** Without `wish.p99_ns`. */
 struct case_of_advice advised_draw(uint64_t seed);
 
-/** What a code comes to. */
+/** The simulated latencies of a code. */
 struct truth {
     double read_p50_ns;
     double read_p99_ns;
@@ -34,15 +31,15 @@ void advised_draw_p99(struct case_of_advice *it, const struct advices *advices);
 
 enum advised_verdict {
     ADVISED_WELL,
-    ADVISED_UNSAFE,   /* the code tolerates less than was wished */
-    ADVISED_TOO_SLOW, /* the code needs longer than was wished */
-    ADVISED_TOO_DEAR, /* another one stores less than 1/1.1 of it, and is clearly fast enough */
-    ADVISED_NOTHING,  /* though a code is clearly fast enough */
+    ADVISED_UNSAFE,   /* the code tolerates too few failures */
+    ADVISED_TOO_SLOW, /* the code misses the latency limit */
+    ADVISED_TOO_DEAR, /* it stores over 10 % more than a code that is clearly fast enough */
+    ADVISED_NOTHING,  /* no code was recommended, although one is clearly fast enough */
 };
 const char *advised_verdict_name(enum advised_verdict verdict);
 
-/* At the edge both answers are right: a code whose simulated p99 is within so much of what is wished may be taken for
- * fast enough, and for too slow. That is what the model may be off, and what p99 of a few thousand operations is. */
+/* A code whose simulated p99 is within this fraction of the limit may count as fast enough or as too slow. This covers
+ * the model's error, and the noise in the p99 of a few thousand operations. */
 #define ADVISED_EDGE 0.1
 
 /** Assess the advice against the simulated results of each code, given in the same order. */
@@ -50,8 +47,8 @@ enum advised_verdict advised_assess(const struct case_of_advice *it, const struc
                                     const struct truth *truths);
 
 /**
- * Draw, advise, simulate, and assess. Simulated are all codes from the cheapest to the first that is clearly fast
- * enough, and what was advised: what is dearer changes no verdict. `advices` and `truths` (ADVICE_COUNT_MAX, infinite
+ * Draw, advise, simulate, and assess. Simulates the recommended code, and all codes from the cheapest to the first that
+ * is clearly fast enough; costlier ones cannot change the verdict. `advices` and `truths` (ADVICE_COUNT_MAX, infinite
  * where nothing was simulated) are overwritten.
  */
 enum advised_verdict advised_check(uint64_t seed, uint32_t op_count, struct case_of_advice *it, struct advices *advices,

@@ -1,4 +1,4 @@
-/* What is advised, against simulations of every code; the program advise_truth does the same with many more. */
+/* Advice compared with simulations of the codes. The program advise_truth does this for many more cases. */
 #include "tests/unit/reconfig/plan/advised.h"
 
 #include <math.h>
@@ -61,7 +61,7 @@ static void assert_near(double forecast_ns, double simulated_ns, double toleranc
         fail_msg("%.0f ns, and %.0f in the simulator", forecast_ns, simulated_ns);
 }
 
-/* With so many writes that some reads in a hundred, and not just about one, are of fresh values. */
+/* Writes are frequent enough that clearly more than 1 % of reads find a fresh value. */
 static void a_grid_takes_as_long_as_in_the_simulator(void **state)
 {
     (void)state;

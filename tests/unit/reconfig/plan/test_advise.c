@@ -1,4 +1,4 @@
-/* Which codes are considered, what is said of them, and which one is chosen. */
+/* Advice: the candidate codes, their predictions, and the choice among them. */
 #include "reconfig/plan/advise.h"
 
 #include "reconfig/plan/plan.h"
@@ -169,7 +169,7 @@ static void it_costs_nothing_to_stay_and_as_much_as_a_plan_says_to_go(void **sta
     assert_true(advices.at[0].moved < 0);
 }
 
-/* One that n and k do not describe, or that is never better than another one. */
+/* The current code is a candidate even if code_plain() does not produce it. */
 static void the_present_code_is_evaluated_whatever_its_kind(void **state)
 {
     (void)state;

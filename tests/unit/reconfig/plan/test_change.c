@@ -1,4 +1,4 @@
-/* Changes of a configuration: the words, and what they make of it. */
+/* Parsing changes, and applying them to a configuration. */
 #include "reconfig/plan/change.h"
 
 #include "tests/unit/seed.h"
@@ -304,7 +304,7 @@ static void a_code_that_tolerates_no_loss_is_refused_unless_forced(void **state)
     change.is_forced = true;
     assert_int_equal(change_apply(&change, &base, NULL, &applied.wanted, &applied.renewed, applied.why),
                      CHANGE_POSSIBLE);
-    /* Where it is so already, it does not keep one from replacing a host. */
+    /* A code that already tolerates no failure does not prevent a replacement. */
     assert_makes("repl:2", "replace s1 s3@tcp://h:3", "repl:2", "s3 s2");
 }
 
@@ -346,7 +346,7 @@ static void what_is_as_wanted_already_is_nothing_to_do(void **state)
 
 /* ---------------------------------------------------------------- any change */
 
-/* Who must be there, in no order, by the meaning of the words alone. */
+/* The expected members, in any order, derived from the change alone. */
 struct expected {
     unsigned count;
     char ids[MEMBER_COUNT_MAX + CHANGE_HOST_COUNT_MAX][HOST_ID_BYTES_MAX + 1];

@@ -1,4 +1,4 @@
-/* When a round ends, and how long operations take: against all sets of members, written down a second time. */
+/* The latency model's rounds and operations, compared with a brute-force search over all sets of members. */
 #include "reconfig/plan/forecast.h"
 
 #include "tests/unit/seed.h"
@@ -11,7 +11,7 @@
 
 #define MS UINT64_C(1000000)
 
-/* Whole copies on rows and columns; or, with 0 columns, on so many members, of whom a majority is a quorum. */
+/* A grid; or, with 0 columns, replication on `rows` members with majority quorums. */
 struct shape {
     const char *code;
     unsigned rows;
@@ -46,7 +46,7 @@ static bool suffices(const struct shape *shape, enum quorum quorum, unsigned mem
     return has_whole_column || quorum == QUORUM_READ;
 }
 
-/* Of all sets that suffice, the one whose last member is the first to answer. */
+/* The earliest time at which all members of some quorum have answered. */
 static double first_of_all_sets(const struct shape *shape, enum quorum quorum, unsigned before, const double *heard_ns)
 {
     const unsigned n = shape->rows * (shape->columns ? shape->columns : 1);
@@ -93,7 +93,7 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* There and back, of each member. */
+/* Draw a round-trip time for each member. */
 static void draw_answers(struct random_source *random, const struct machines *machines, double *heard_ns)
 {
     const uint64_t spread_ns = machines->delay_max_ns - machines->delay_min_ns;
@@ -137,7 +137,7 @@ static void a_forecast_is_what_all_sets_of_members_come_to(void **state)
     }
 }
 
-/* A quorum for reads in a grid cannot tell whether what was written just now is complete. */
+/* A grid's read quorum cannot prove that a recent write is complete. */
 static void a_read_of_a_fresh_value_takes_another_round_in_a_grid_alone(void **state)
 {
     (void)state;

@@ -122,7 +122,7 @@ static void assert_shares_within(const struct field *field, double slots)
     }
 }
 
-/* Settle, and tell how many slots have another host now; who was a member and still is has its position. */
+/* Place the shards, and check that remaining members keep their positions. Returns the number of moved slots. */
 static unsigned settle(struct field *field)
 {
     uint16_t before[SLOTS_MAX];

@@ -1,4 +1,4 @@
-/* Plans: who keeps, who gets, what it costs; and their names. */
+/* Plans: which hosts keep or receive fragments, the network cost, and plan ids. */
 #include "reconfig/plan/plan.h"
 
 #include "tests/unit/seed.h"
@@ -99,7 +99,7 @@ static void replacing_one_host_costs_one_value(void **state)
     assert_cost(plan_of("rs:5,3", "abcde", "rs:6,4", "uvwxyz"), 1.0 + 5.0 / 4);
 }
 
-/* Each worker for itself, fragment by fragment. */
+/* An independent computation of the cost, which counts each worker's fragments. */
 static double cost_by_counting(const struct plan *plan)
 {
     double sum = 0;
