@@ -35,9 +35,9 @@ AREG_API int areg_it(void);
     "net/loop.h": "/* Loop. */\n#ifndef NET_LOOP_H\n#define NET_LOOP_H\n#endif\n",
     "tests/unit/core/CMakeLists.txt": "areg_unit_test(core it)\n",
     "tests/unit/core/test_it.c": '#include "core/it.h"\n',
-    "README.md": "A tree to be judged.\n",
-    "docs/protocol.md": "# Protocol\n\n| `[ARES, get-tag]` | by name: get-tag, read |\n\n**The transfer** moves.\n",
-    "docs/simulator.md": "| I1 | one successor |\n",
+    "README.md": "A tree with a [link](docs/protocol.md#protocol).\n",
+    "docs/protocol.md": "# Protocol\n\n| `[ARES, get-tag]` | by name: get-tag, read |\n\n**The transfer** moves.\n"
+                        "| I1 | one successor |\n",
     "tests/sim/scenarios/S01-told.scenario": """# S1: I1 holds [ARES, read,
 # get-tag; docs/protocol.md, "The
 # transfer"].
@@ -98,6 +98,8 @@ PLANTED = [
     ("citations", header("core/a.h", comment="/* A [ARES, read, get-all]. */\n"), "'get-all' is none"),
     ("citations", {"README.md": "See docs/proofs.md.\n"}, "there is no docs/proofs.md"),
     ("citations", {"README.md": 'See docs/protocol.md, "The proof".\n'}, "has no 'The proof'"),
+    ("links", {"README.md": "See [the proofs](proofs.md).\n"}, "does not exist"),
+    ("links", {"README.md": "See [the proof](docs/protocol.md#proof).\n"}, "has no heading #proof"),
     ("citations", {"README.md": "It is I2.\n"}, "I2 is no invariant"),
     ("citations", {"README.md": "It is S19.\n"}, "S19 is no invariant"),
     ("opening", header("core/a.h", comment=""), "opens with a comment"),

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Checks mechanically what can be checked of the project's style and architecture.
 
-    tidy.py [--root DIR] [--build DIR]    judge the tree; with --build also what was built there
-    tidy.py --changed [REVISION]          judge only files that differ from REVISION (default: HEAD) or are new
-    tidy.py --selftest                    plant violations, see each of them reported
+    tidy.py [--root DIR] [--build DIR]    check the tree; with --build also the libraries in DIR
+    tidy.py --changed [REVISION]          check only files that differ from REVISION (default: HEAD) or are new
+    tidy.py --selftest                    plant violations, and check that each is reported
 
 The tables below are the repository's statement of the architecture: which folder may include which, and who may use
 which library. A violation prints as FILE:LINE: what is wrong [rule]. Exit code 0, or 1 if there is any.
@@ -270,7 +270,7 @@ GAP = r"(?:[ \t]+|[ \t]*\n[ \t]*(?:\*|//|#)?[ \t]*)"
 PAPER_CITED = re.compile(rf"[\[(](?:[^\[\]()]*;{GAP})?ARES,{GAP}([^\[\]();:]+)")
 PAGE_CITED = re.compile(rf'\b(docs/[\w-]+\.md)(?:(?:,{GAP}|{GAP}\()"([^"]+)")?')
 NAME_CITED = re.compile(r"\b[IS][1-9]\d?\b")
-# What only somebody with the right edition, or with notes of ours, could look up.
+# Citations that depend on one edition of the paper, or on notes outside the repository.
 NUMBER_CITED = re.compile(rf"\u00a7|\bARES,?{GAP}(?:sections?\b|\d)|\b(?!README)[A-Z]{{3,}}\.md\b|"
                           rf"\b(?:Alg\.|[Aa]lgorithm|[Tt]heorem|[Ff]igure|traps?){GAP}\d")
 
@@ -287,9 +287,10 @@ def titles_of(page):
 
 def rule_citations(tree):
     """What is cited can be opened: docs/protocol.md, "What is cited", has the forms, and the names from the paper."""
-    listed = re.search(r"^\| `\[ARES,\s.*: (.+) \|$", tree.text.get("docs/protocol.md", ""), re.MULTILINE)
+    protocol = tree.text.get("docs/protocol.md", "")
+    listed = re.search(r"^\| `\[ARES,\s.*: (.+) \|$", protocol, re.MULTILINE)
     paper = set(listed.group(1).split(", ")) if listed else set()
-    names = set(re.findall(r"^\| (I\d+) \|", tree.text.get("docs/simulator.md", ""), re.MULTILINE))
+    names = set(re.findall(r"^\| (I\d+) \|", protocol, re.MULTILINE))
     names |= {f"S{int(number)}" for number in re.findall(r"^tests/sim/scenarios/S(\d+)-", "\n".join(tree.text), re.M)}
     titles = {path: titles_of(text) for path, text in tree.text.items() if path.startswith("docs/")}
     for path in tree.files(TEXT_NAMES):
@@ -309,6 +310,24 @@ def rule_citations(tree):
         for match in NAME_CITED.finditer(text):
             if match.group(0) not in names:
                 yield path, line_of(text, match), f"{match.group(0)} is no invariant and no schedule"
+
+
+def anchors_of(page):
+    headings = re.findall(r"^#+ (.+)$", page, re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def rule_links(tree):
+    """Relative links in Markdown lead to an existing file and heading."""
+    for path in tree.files((".md",)):
+        text = tree.text[path]
+        for match in re.finditer(r"\]\(([\w./-]*)(?:#([\w-]+))?\)", text):
+            file, anchor = match.groups()
+            target = os.path.normpath(os.path.join(os.path.dirname(path), file)) if file else path
+            if not os.path.exists(os.path.join(tree.root, target)):
+                yield path, line_of(text, match), f"the link's target {target} does not exist"
+            elif anchor and anchor not in anchors_of(tree.text.get(target, "")):
+                yield path, line_of(text, match), f"{target} has no heading #{anchor}"
 
 
 def rule_opening(tree):
