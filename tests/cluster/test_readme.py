@@ -22,7 +22,7 @@ def block(heading, language):
 
 
 def commands_on_a_cluster():
-    """The commands of the five minutes, but for those that build and that set the path: this build stands for them."""
+    """The commands of "Five minutes", except those that build and set the path: the test uses its own build."""
     lines = block("Five minutes", "sh").splitlines()
     kept = [line for line in lines if not line.startswith(("./scripts/", "export PATH="))]
     assert len(lines) - len(kept) == 2, lines
@@ -44,11 +44,11 @@ def console(page):
 
 
 def without_chance(lines):
-    """What is the same each time: without sizes, times, ports and names that are drawn."""
+    """The lines without the parts that vary between runs: sizes, times, ports and random names."""
     kept = []
     for line in lines:
         if re.match(r"areg-reconfig: \w+: [a-z ]+: \d.* registers, ", line):
-            continue  # how far it is, if it takes a while
+            continue  # progress lines appear only in slow runs
         for pattern, name in (
             (r"127\.0\.0\.1:\d+", "ADDRESS"), (r"\bp-[0-9a-f]{10}\b", "PLAN"), (r"\blab-[0-9a-f]{8}\b", "CLUSTER"),
             (r"\b\d+\.[0-9a-f]{7,16}\b", "TAG"),
@@ -138,14 +138,16 @@ class Readme(unittest.TestCase):
         notes.unlink()
 
     def test_the_example_in_c_writes_and_reads(self):
-        (self.directory / "app.c").write_text(block("Five minutes", "c"))
-        library_dir = harness.BIN_DIR.parent / "lib"
-        start = next(line for line in commands_on_a_cluster() if "areg-lab up" in line)
-        result = self.run_script([
-            f"cc app.c -I'{SOURCE_DIR}/include' -L'{library_dir}' -Wl,-rpath,'{library_dir}' -lareg -o app",
-            start, "./app"])
+        (self.directory / "app.c").write_text(block("Use from C", "c"))
+        (self.directory / "build").mkdir()
+        (self.directory / "build" / "release").symlink_to(harness.BIN_DIR.parent)
+        result = self.run_script(["unset LD_LIBRARY_PATH", block("Use from C", "sh")])
         self.assertEqual(result.returncode, 0, result.stdout)
         self.assertTrue(result.stdout.rstrip().endswith("hello"), result.stdout)
+
+    def test_the_table_of_pages_is_complete(self):
+        listed = re.findall(r"^\| \[.*?\]\(docs/(.*?)\)", README, re.MULTILINE)
+        self.assertCountEqual(listed, [page.name for page in (SOURCE_DIR / "docs").glob("*.md")])
 
     def test_reconfiguration_is_as_its_page_shows(self):
         self.run_page("reconfiguration.md")
