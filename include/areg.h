@@ -51,7 +51,7 @@ enum areg_error {
     AREG_OK = 0,
     /* No effect, now or ever. */
     AREG_ENOTFOUND = 1,  /* the register holds no value */
-    AREG_ESTALE = 2,     /* conditional write: the register has another tag than `base` */
+    AREG_ESTALE = 2,     /* conditional write: the register has a tag other than `base` */
     AREG_EINVAL = 3,     /* a bad argument */
     AREG_ETOOBIG = 4,    /* value above AREG_VALUE_BYTES_MAX */
     AREG_EBUSY = 5,      /* too many operations in flight; try again */
@@ -116,14 +116,14 @@ AREG_API struct areg_value *areg_value_create(size_t value_bytes) AREG_MUST_USE;
  */
 AREG_API struct areg_value *areg_value_wrap(const void *data, size_t value_bytes, areg_free_fn *free_fn,
                                             void *arg) AREG_MUST_USE;
-/** One more reference to the same value. */
+/** Add a reference to the value; returns `value`. */
 AREG_API struct areg_value *areg_value_ref(struct areg_value *value);
 /** Release one reference; NULL is allowed. */
 AREG_API void areg_value_free(struct areg_value *value);
-/** Its size in bytes. */
+/** The value's size in bytes. */
 AREG_API size_t areg_value_bytes(const struct areg_value *value);
 /**
- * All bytes in one piece, lent until the value is freed; never NULL, also for an empty value.
+ * All bytes in one piece, lent until the value is freed; an empty value has a valid pointer, too.
  * A value that was read may have arrived in up to k pieces. The first call then copies them into one, and keeps it;
  * areg_value_pieces() avoids this copy. NULL if there is no memory for it.
  */
@@ -215,8 +215,8 @@ struct areg_request {
     const void *data; /* PUT without `value`: copied */
     size_t data_bytes;
     struct areg_value *value; /* PUT: written without a copy; one more reference is held while needed; or NULL */
-    /* PUT, DEL: a conditional write, which is refused with AREG_ESTALE if the register has another tag than this;
-     * copied; or NULL. This is no compare-and-set: of several concurrent writes with the same base, more than one may
+    /* PUT, DEL: a conditional write, which is refused with AREG_ESTALE if the register has a different tag;
+     * copied; or NULL. This is not a compare-and-set: several concurrent writes with the same base may all
      * succeed, and the last one stays. */
     const struct areg_tag *base;
     uint32_t timeout_ms; /* 0 = the handle's default; AREG_FOREVER = no deadline */
@@ -298,7 +298,7 @@ AREG_API enum areg_error areg_get(struct areg_client *client, const void *key, s
 AREG_API enum areg_error areg_put(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
                                   size_t data_bytes, const struct areg_op_options *options,
                                   struct areg_tag *tag) AREG_MUST_USE;
-/** Write a counted value, without a copy; the caller keeps its reference. */
+/** Write a struct areg_value, without a copy; the caller keeps its reference. */
 AREG_API enum areg_error areg_put_value(struct areg_client *client, const void *key, size_t key_bytes,
                                         struct areg_value *value, const struct areg_op_options *options,
                                         struct areg_tag *tag) AREG_MUST_USE;
@@ -318,7 +318,7 @@ typedef bool areg_key_fn(const void *key, size_t key_bytes, struct areg_tag tag,
  * List the keys that begin with `prefix`, in the order of their bytes. Exception: keys above 463 bytes that share their
  * first 448 bytes have a fixed, but different order. `each` returns false to stop.
  *
- * Weak: keys that are written or deleted at the same time may or may not be listed; all others are right.
+ * The list is not a snapshot: keys being written or deleted during the call may or may not be listed.
  * Returns AREG_OK, AREG_EUNAVAIL, AREG_EINVAL, AREG_ENOMEM, AREG_EIO, AREG_ECANCELED. The deadline is for each page of
  * keys.
  */
@@ -363,7 +363,7 @@ enum areg_counter {
 };
 /** A counter of this handle since areg_open(); 0 if `counter` is unknown. */
 AREG_API uint64_t areg_counter(const struct areg_client *client, enum areg_counter counter);
-/** Its name, such as "read_rounds"; NULL if `counter` is unknown. */
+/** The counter's name, such as "read_rounds"; NULL if `counter` is unknown. */
 AREG_API const char *areg_counter_name(enum areg_counter counter);
 
 /** The version of the library, such as "0.1.0". */

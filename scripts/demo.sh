@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# A cluster on this machine whose code, hosts and size change while clients read and write; hosts that fail; and the
-# verdict on everything that the clients have seen. Installs what is missing and builds first. The exit code is the
-# verdict; all files are below build/demo/, and nothing is left running.
+# Changes the code, hosts and size of a local cluster while clients read and write, makes hosts fail, and checks the
+# clients' history. Installs missing packages and builds first. Exits with 0 if all checks pass. All files are in
+# build/demo/, and no process is left running.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "$0")/.."
@@ -11,12 +11,12 @@ clients_per_process=4
 key_count=1000
 value_kib=16
 window_ms=3000
-# A change must not make the slowest hundredth of the operations slower than so many times what it was before.
+# A change may raise the 99th percentile of the latency by at most this factor.
 rise_max=5
 
 case "${1:-}" in
 '') ;;
---quick) # the same story in a hurry, in which latencies say nothing
+--quick) # the same steps, too short for meaningful latencies
     window_ms=300
     rise_max=1000
     ;;
@@ -29,7 +29,7 @@ esac
 demo=build/demo
 bin=build/release/bin
 
-# ---------------------------------------------------------------- what it looks like
+# ---------------------------------------------------------------- output
 
 bold='' dim='' red='' green='' plain=''
 if [[ -t 1 && -z ${NO_COLOR:-} ]]; then
@@ -41,7 +41,7 @@ clock_ms() {
     echo $((now / 1000))
 }
 
-# Milliseconds as seconds, microseconds as milliseconds, tenths as a number.
+# Print a number of tenths as a decimal: 25 is 2.5.
 tenths() {
     printf '%d.%d' $(($1 / 10)) $(($1 % 10))
 }
@@ -64,7 +64,7 @@ remark() {
 
 heading() {
     printf '%s%8s  %-33s  %7s %6s %7s  %8s %6s %7s  %7s  %6s  %s%s\n' "$dim" \
-        '' '' reads/s p50 p99 writes/s p50 p99 longest failed 'p99 to before' "$plain"
+        '' '' reads/s p50 p99 writes/s p50 p99 longest failed 'p99 change' "$plain"
 }
 
 # A sleep that a signal ends at once.
@@ -79,22 +79,21 @@ max() {
     echo $(($1 > $2 ? $1 : $2))
 }
 
-# ---------------------------------------------------------------- what clients see
+# ---------------------------------------------------------------- measurements
 
 p99_read=0 p99_write=0 # of the last window, in microseconds
 problems=()
 unsettled=() # the change whose next window is awaited: its name and p99s, and those of the window before
-changes=()   # of each: how many times, in tenths, its p99 is that of its neighbours; a colon; its name
-noise=10     # the same between thirds of a window in which nothing happens
+changes=()   # RISE:NAME for each change; RISE is the ratio of its p99 to that of the adjacent windows, in tenths
+noise=10     # the same ratio between thirds of a window in which nothing happens
 
-# How many times, in tenths, the p99s $1 (reads) and $2 (writes) are $3 and $4.
+# The larger of the p99 ratios $1/$3 (reads) and $2/$4 (writes), in tenths.
 rise() {
     max $(($1 * 10 / ($3 > 0 ? $3 : 1))) $(($2 * 10 / ($4 > 0 ? $4 : 1)))
 }
 
-# A change is compared with the window before it. But more hosts on the same cores are slower for ever, and a machine
-# may become slow just then for reasons of its own; then the next window, in which nothing changes, is as slow.
-# So what counts is what stands out from both.
+# Compare a change with the windows before and after it, and count the smaller rise. More hosts on the same cores, or
+# other programs, also slow down the window after the change; that part of the rise is not caused by the transfer.
 settle_change() {
     ((${#unsettled[@]})) || return 0
     local before after
@@ -123,8 +122,8 @@ measure_noise() {
     done
 }
 
-# measure quiet|event|change: let the load go on until the event's window is over, and print what its operations came
-# to in it; latencies in milliseconds.
+# measure quiet|event|change: let the load go on until the event's window is over, and print the window's
+# throughput, and latencies in milliseconds.
 measure() {
     [[ $1 != quiet ]] || measure_noise
     local left_ms=$((event_ms + window_ms - $(clock_ms)))
@@ -149,7 +148,7 @@ measure() {
     [[ $1 != change ]] || unsettled=("$event_name" "${p99s[@]}" "${before[@]}")
 }
 
-# A machine whose p99 differs by so much while nothing happens can not tell less of a change.
+# A rise within the machine's own noise is not blamed on the change.
 check_changes() {
     local limit change rise worst=0
     limit=$(max $((10 * rise_max)) "$noise")
@@ -204,7 +203,7 @@ areg() { "$bin/areg" "$@"; }
 host() { "$bin/areg-lab" host "$@"; }
 reconfig() { "$bin/areg-reconfig" "$@" --plans "$demo/plans"; }
 
-# Carry a change out, and keep what areg-reconfig says of it.
+# Apply a change, and save the output of areg-reconfig.
 apply() {
     local begun_ms
     begun_ms=$(clock_ms)
@@ -223,9 +222,15 @@ apply() {
 started_ms=$(clock_ms)
 echo
 cat <<EOT
-${bold}areg${plain}: atomic registers, whose hosts and code change while clients read and write. The cluster starts
-with five whole copies of each value, so any two hosts may fail. All processes are real. The table shows what clients
-see: operations, latencies in ms, failures, and the 99th percentile compared with the line before.
+${bold}areg${plain} is a store of named values (registers). This demo changes a local cluster while clients use it.
+
+  repl:5   5 hosts each store a whole copy of every value; any 2 hosts may fail
+  rs:5,3   an erasure code: 5 hosts each store a fragment, a third of the value's size; any 1 host may fail
+  s1, c1   s1, s2, ... are hosts; c1, c2, ... are the configurations (hosts and code) after each change
+
+The table shows the clients' throughput, latency in ms (p50: median, p99: 99th percentile) and failed operations.
+The last column compares p99 with the previous measurement. Finally, all operations are checked to be linearizable:
+each one appears to take effect at a single instant, so no read returns an outdated value.
 EOT
 echo
 heading
@@ -261,7 +266,7 @@ for ((i = 0; i < process_count; i++)); do
 done
 note "$process_count processes x $clients_per_process clients read and write $key_count registers of $value_kib KiB"
 
-event "no events"
+event "steady load"
 measure quiet
 
 event "recode: repl:5 -> rs:5,3"
@@ -269,14 +274,14 @@ apply recode rs:5,3 -m "a third of the disks"
 measure change
 remark "$applied"
 
-event "no events"
+event "steady load"
 measure quiet
 
 event "kill s3 (kill -9)"
 host s3 kill
 measure event
 
-event "no events"
+event "steady load"
 measure quiet
 
 event "replace s3 by a new host, s6"
@@ -284,7 +289,7 @@ apply replace s3 "$(host s6 add)" -m "s3 is gone"
 measure change
 remark "$applied"
 
-event "no events"
+event "steady load"
 measure quiet
 
 event "add s7 s8 s9 s10: rs:9,5"
@@ -293,7 +298,7 @@ apply recode rs:9,5 add "${comes[0]}" add "${comes[1]}" add "${comes[2]}" add "$
 measure change
 remark "$applied"
 
-event "no events"
+event "steady load"
 measure quiet
 
 event "freeze s4 (SIGSTOP)"

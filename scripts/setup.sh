@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that are missing for building and testing areg. Where all are there, it needs no root,
+# Installs the Debian packages that are missing for building and testing areg. If none is missing, it needs no root,
 # touches no network and prints nothing.
 #
-#   --tests  instead, what only tests of strangers' programs and of reports need: the languages of docs/languages.md,
+#   --tests  install the extra packages for tests of applications and reports: the languages of docs/languages.md,
 #            valgrind, matplotlib, which draws reports, and a browser, about 1 GB together
 set -euo pipefail
 
@@ -13,7 +13,7 @@ packages=(
 )
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv valgrind)
-    # A newer one from elsewhere will do.
+    # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)
     command -v rustc >/dev/null || packages+=(rustc)
@@ -25,7 +25,7 @@ is_installed() {
 }
 
 if ! command -v dpkg-query >/dev/null; then
-    echo "setup: this is no Debian system; install what corresponds to: ${packages[*]}" >&2
+    echo "setup: this is not a Debian system; install the equivalents of: ${packages[*]}" >&2
     exit 1
 fi
 
@@ -33,7 +33,7 @@ missing=()
 for package in "${packages[@]}"; do
     is_installed "$package" || missing+=("$package")
 done
-# What Node.js calls C with, for the tests alone.
+# The Node.js example calls C through koffi.
 install_koffi() {
     local folder=build/npm
     [[ ${1-} != --tests || -d $folder/node_modules/koffi ]] ||
@@ -61,7 +61,7 @@ install_missing() {
 echo "setup: installing ${missing[*]}"
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-# The package lists may be missing or too old; so they are renewed only if the first try fails.
+# The package lists may be missing or too old: update them if the first try fails.
 if ! install_missing >"$log" 2>&1; then
     if ! { "${as_root[@]}" apt-get update -q && install_missing; } >"$log" 2>&1; then
         tail -n 20 "$log" >&2

@@ -9,16 +9,15 @@ usage() {
 usage: scripts/test.sh [--preset NAME]... [--quick | --full]
        scripts/test.sh TEST...
 
-With names of tests, or parts of them: these tests alone, in the dev build, and all that they print.
+With TEST: run the tests whose names contain TEST in the dev build, and show their output.
 
-Without options: all tests in the dev build, all that can differ there with the address and undefined-behaviour
-sanitizers, and those of threads with the thread sanitizer. What is shipped is built, too: its optimisation warns of
-more.
+Without arguments: run all tests in the dev build, then the relevant ones with the address, undefined-behaviour and
+thread sanitizers. The release preset is built, too, because its optimisation reveals more warnings.
 
   --preset NAME  only this preset (see CMakePresets.json); may be repeated
   --quick        only the dev preset, without the tests of real clusters
-  --full         also what finds rare faults, for an hour each (AREG_TEST_SECONDS: another time): new seeds in the
-                 simulator, and real clusters whose connections break
+  --full         also run two long tests, each for AREG_TEST_SECONDS (default: 3600): the simulator with new seeds,
+                 and real clusters with network faults
 EOT
 }
 
@@ -60,7 +59,7 @@ builds=()
 ((${#presets[@]})) || { presets=(dev asan tsan) && builds=(release); }
 
 scripts/setup.sh || exit 1
-((${#ctest_options[@]})) || scripts/setup.sh --tests || echo "test: tests that need what is missing will fail"
+((${#ctest_options[@]})) || scripts/setup.sh --tests || echo "test: tests that need missing packages will fail"
 
 # A passed test is one short line; the header and the summary of each run are left out for the one at the end.
 summary='^[0-9]+% tests passed, '
@@ -71,7 +70,7 @@ failed_presets=()
 for preset in "${builds[@]}"; do
     scripts/build.sh "$preset" || failed_presets+=("$preset (build)")
 done
-declare -A targets=([tsan]=threads_tests) # what else is there would be built for nothing
+declare -A targets=([tsan]=threads_tests) # build only the tests that run with this preset
 for preset in "${presets[@]}"; do
     scripts/build.sh "$preset" ${targets[$preset]:+"${targets[$preset]}"} ||
         { failed_presets+=("$preset (build)") && continue; }
@@ -109,7 +108,7 @@ fi
 if ((${#failed_presets[@]})); then
     echo "test: failed: ${failed_presets[*]}" >&2
 fi
-# What could not be built or run at all counts as one failure each, so that this line never says 100% by mistake.
+# A preset that could not be built or run counts as one failure, so that this line never says 100% by mistake.
 if ((failed_count == 0 && ${#failed_presets[@]})); then
     failed_count=${#failed_presets[@]}
     test_count=$((test_count + failed_count))

@@ -16,12 +16,12 @@ from ._errors import Busy, Error, InvalidArgument, NotFound
 
 class AsyncClient:
     """
-    As Client, for asyncio:
+    Like Client, for asyncio:
 
         async with areg.AsyncClient(seeds) as client:
             await asyncio.gather(*(client.put(f"key {i}", b"value") for i in range(10_000)))
 
-    Operations that tasks begin together travel together. Those above `inflight_max` wait for their turn.
+    Operations that tasks begin together share packets. Those above `inflight_max` wait for their turn.
     """
 
     def __init__(
@@ -53,7 +53,7 @@ class AsyncClient:
         await self.close()
 
     async def close(self) -> None:
-        """Give up what is under way, and let go of the connections."""
+        """Cancel the operations in progress, and release the connections."""
         if not self._handle:
             return
         handle, self._handle = self._handle, None
@@ -90,12 +90,12 @@ class AsyncClient:
         return tag
 
     async def delete(self, key: str | bytes, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
-        """The register holds no value afterwards."""
+        """Delete the register's value."""
         tag: c.Tag = await self._do(c.DEL, key, b"", base, timeout)
         return tag
 
     async def stat(self, key: str | bytes, *, timeout: float | None = None) -> c.Size:
-        """The size of the value, which is not moved, and its tag."""
+        """The value's size and tag, without transferring the value."""
         size: c.Size = await self._do(c.STAT, key, b"", None, timeout)
         return size
 
@@ -104,7 +104,7 @@ class AsyncClient:
         return await asyncio.to_thread(self._with_own_client, lambda client: client.list_keys(prefix, timeout=timeout))
 
     async def ping(self, *, timeout: float | None = None) -> list[c.Host]:
-        """How every host of the cluster is."""
+        """The status of every host."""
         return await asyncio.to_thread(self._with_own_client, lambda client: client.ping(timeout=timeout))
 
     def _with_own_client(self, call: Any) -> Any:
@@ -127,11 +127,11 @@ class AsyncClient:
                     await room
                 except asyncio.CancelledError:
                     if room.done() and not room.cancelled():
-                        self._make_room()  # for somebody else
+                        self._make_room()  # pass the free slot to the next task
                     raise
         future: asyncio.Future[Any] = self._loop.create_future()
         self._under_way[operation] = op, future
-        if not self._is_turn_planned:  # after all tasks that are ready now have begun theirs
+        if not self._is_turn_planned:  # send once all ready tasks have submitted their operations
             self._is_turn_planned = True
             self._loop.call_soon(self._turn)
         try:
@@ -150,7 +150,7 @@ class AsyncClient:
                 return
 
     def _turn(self) -> None:
-        """Send what was begun, and hear what has ended."""
+        """Send new requests, and collect finished operations."""
         self._is_turn_planned = False
         if not self._handle:
             return

@@ -1,4 +1,4 @@
-"""A client that waits."""
+"""The blocking client."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ._errors import Error, InvalidArgument, NotFound
 
 T = TypeVar("T")
 
-# So soon does Python notice a signal, like Ctrl-C, in a call that waits.
+# The longest time until a blocking call notices a signal, such as Ctrl-C.
 _WAIT_MS = 50
 
 
@@ -30,14 +30,14 @@ def _read_tag(result: c.CResult) -> c.Tag:
     return c.tag_of(result.tag)
 
 
-# What an operation's outcome is made of.
+# For each kind of operation, the function that converts its result to Python.
 READERS: dict[int, Callable[[c.CResult], Any]] = {
     c.GET: _read_value, c.STAT: _read_size, c.PUT: _read_tag, c.DEL: _read_tag,
 }  # fmt: skip
 
 
 class Handle:
-    """What is behind a client, and the requests that it makes."""
+    """A handle of the C library, and the requests made on it."""
 
     def __init__(self, seeds: str | Iterable[str] | None, timeout: float | None, inflight_max: int) -> None:
         self.at: ctypes.c_void_p | None = None
@@ -78,7 +78,7 @@ class Handle:
 
     def list_keys(self, prefix: str | bytes, timeout: float | None) -> list[c.Key]:
         keys: list[c.Key] = []
-        raised: list[BaseException] = []  # Ctrl-C, which ctypes would keep to itself
+        raised: list[BaseException] = []  # Ctrl-C, which ctypes would swallow
 
         def note(key: Any, key_bytes: int, tag: c.CTag, _: object) -> bool:
             try:
@@ -141,17 +141,17 @@ class Pending(Generic[T]):
             self._error = error
 
     def done(self) -> bool:
-        """Whether it has ended; waits for nothing."""
+        """Whether the operation has ended; does not block."""
         if not self._has_ended:
             self._client._turn(c.NO_WAIT)
         return self._has_ended
 
     def cancel(self) -> None:
-        """Give it up: result() then raises Canceled, or MaybeApplied for a write that may have reached a host."""
+        """Cancel: result() then raises Canceled, or MaybeApplied for a write that may have reached a host."""
         self._client._cancel(self._operation)
 
     def result(self) -> T:
-        """What the call would have returned that begins and waits; or raises."""
+        """Wait for the operation, then return or raise like the blocking call."""
         while not self._has_ended:
             self._client._turn(_WAIT_MS)
         if self._error:
@@ -161,13 +161,13 @@ class Pending(Generic[T]):
 
 class Client:
     """
-    Reads and writes registers, and waits for each operation. For one thread at a time: make one for each, they share
+    Reads and writes registers, and waits for each operation. Use one client per thread; all clients share
     the process's connections.
 
     seeds         addresses of some hosts, "tcp://h1:7600,tcp://h2:7600" or a list of them; or the path of a settings
                   file; without it, $AREG_SEEDS
-    timeout       seconds that an operation may take, unless it says otherwise; 5 by default
-    inflight_max  operations that may be under way at once (begin_get() and so on)
+    timeout       deadline in seconds, for operations without their own (default: 5)
+    inflight_max  limit of concurrent operations (begin_read() and so on)
     """
 
     def __init__(
@@ -179,7 +179,7 @@ class Client:
         self._handle = Handle(seeds, timeout, inflight_max)
 
     def close(self) -> None:
-        """Give up what is under way, and let go of the connections."""
+        """Cancel the operations in progress, and release the connections."""
         with self._alone():
             if self._handle.at is None:
                 return
@@ -242,11 +242,11 @@ class Client:
         return self._wait(self.begin_put(key, data, base=base, timeout=timeout))
 
     def delete(self, key: str | bytes, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
-        """The register holds no value afterwards."""
+        """Delete the register's value."""
         return self._wait(self.begin_delete(key, base=base, timeout=timeout))
 
     def stat(self, key: str | bytes, *, timeout: float | None = None) -> c.Size:
-        """The size of the value, which is not moved, and its tag."""
+        """The value's size and tag, without transferring the value."""
         return self._wait(self.begin_stat(key, timeout=timeout))
 
     def list_keys(self, prefix: str | bytes = b"", *, timeout: float | None = None) -> list[c.Key]:
@@ -258,7 +258,7 @@ class Client:
         return (key.key for key in self.list_keys())
 
     def ping(self, *, timeout: float | None = None) -> list[c.Host]:
-        """How every host of the cluster is."""
+        """The status of every host."""
         with self._alone():
             return self._handle.ping(timeout)
 
@@ -285,7 +285,7 @@ class Client:
     def begin_stat(self, key: str | bytes, *, timeout: float | None = None) -> Pending[c.Size]:
         return self._begin(c.STAT, key, b"", None, timeout)
 
-    # Inside.
+    # Internals.
 
     def _alone(self) -> _Alone:
         return _Alone(self._lock)
@@ -307,13 +307,13 @@ class Client:
             raise
 
     def _turn(self, wait_ms: int) -> None:
-        """Let operations end: at least one, or as many as have, without waiting longer."""
+        """Wait up to `wait_ms` for one operation to end, then collect all others that have ended."""
         with self._alone():
             while self._take(wait_ms):
                 wait_ms = c.NO_WAIT
 
     def _take(self, wait_ms: int) -> bool:
-        """The outcome of one more operation; also if Ctrl-C comes meanwhile."""
+        """Collect one outcome, without losing it if Ctrl-C arrives meanwhile."""
         result = self._result
         result.id = 0
         try:
@@ -330,7 +330,7 @@ class Client:
 
 
 class _Alone:
-    """The library leaves it to the program that one thread at a time uses a client; a mistake must not end Python."""
+    """Raises if two threads use a client at once. The C library does not check this, and could crash."""
 
     def __init__(self, lock: threading.Lock) -> None:
         self._lock = lock

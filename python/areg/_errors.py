@@ -1,5 +1,5 @@
 """
-What may become of an operation, by what it means for the register.
+Exceptions, grouped by the operation's effect on the register.
 
     Error
       NoEffect      the operation has not changed anything, and never will: it may be repeated
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Error(Exception):
-    """What areg raises. `tag`, if there is one, is that of the value that is in the way, or of the write itself."""
+    """The base of all areg errors. `tag`, if set, is the tag of the conflicting value, or of the write itself."""
 
     def __init__(self, message: str, tag: Tag | None = None) -> None:
         super().__init__(message)
@@ -58,7 +58,7 @@ class Unavailable(NoEffect, ConnectionError):
 
 
 class Full(NoEffect):
-    """Too many hosts have no room for another value."""
+    """Too many hosts have no free space for the value."""
 
 
 class AccessDenied(NoEffect, PermissionError):
@@ -74,15 +74,15 @@ class Corrupt(NoEffect):
 
 
 class Canceled(NoEffect):
-    """It was given up before it had any effect."""
+    """The operation was canceled before it had any effect."""
 
 
 class OutOfMemory(NoEffect, MemoryError):
-    """There is no memory for it."""
+    """This process is out of memory."""
 
 
 class LocalFailure(NoEffect, OSError):
-    """A file, a socket or a limit of this process."""
+    """A local file or socket failed, or this process has no descriptor or thread left."""
 
 
 BY_CODE: dict[int, type[Error]] = {

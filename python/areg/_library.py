@@ -1,4 +1,4 @@
-"""areg.h in Python: its structs and functions, and what comes out of them."""
+"""areg.h in Python: its structs and functions, and the conversion of results."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ FOREVER = 0xFFFFFFFF
 
 
 class Tag(NamedTuple):
-    """Tells which write a value is from: tags are ordered, and no two writes have the same."""
+    """Identifies the write that a value is from. Tags are ordered, and unique per write."""
 
     z: int
     writer: int
@@ -26,14 +26,14 @@ class Tag(NamedTuple):
 
 
 class Value(NamedTuple):
-    """What a register holds."""
+    """A register's value and tag."""
 
     data: bytes
     tag: Tag
 
 
 class Size(NamedTuple):
-    """How large the value of a register is."""
+    """The size and tag of a register's value."""
 
     size: int
     tag: Tag
@@ -47,7 +47,7 @@ class Key(NamedTuple):
 
 
 class Host(NamedTuple):
-    """How one host has answered; `status` is a JSON object with its counters, or empty."""
+    """One host's reply to a ping; `status` is a JSON object with its counters, or empty."""
 
     id: str
     address: str
@@ -110,7 +110,7 @@ class CHost(ctypes.Structure):
 KEY_FN = ctypes.CFUNCTYPE(c_bool, POINTER(c_char), c_size_t, CTag, c_void_p)
 HOST_FN = ctypes.CFUNCTYPE(None, POINTER(CHost), c_void_p)
 
-# name -> what it returns, and what it takes
+# name -> return type and argument types
 FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
     "areg_version": (c_char_p, []),
     "areg_strerror": (c_char_p, [c_int]),
@@ -147,7 +147,7 @@ lib = _load()
 
 
 def library_version() -> str:
-    """That of the C library."""
+    """The version of the C library."""
     return _text(lib.areg_version())
 
 
@@ -168,7 +168,7 @@ def tag_of(tag: CTag) -> Tag:
 
 
 def take_bytes(result: CResult) -> bytes:
-    """The value that was read, which the library frees."""
+    """Copy the value that was read, and free the library's memory."""
     value, result.value = result.value, None
     try:
         data = lib.areg_value_data(value)
@@ -194,7 +194,7 @@ def data_bytes(data: bytes | bytearray | memoryview) -> bytes:
 
 
 def milliseconds(timeout: float | None) -> int:
-    """Of seconds, as the library counts; None is the default."""
+    """Convert seconds to the library's milliseconds; None selects the default."""
     if timeout is None:
         return 0
     if not timeout > 0:

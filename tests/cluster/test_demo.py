@@ -1,4 +1,4 @@
-"""The demo is a story that comes to a good end."""
+"""scripts/demo.sh runs to its end, and its history is linearizable."""
 
 import pathlib
 import unittest

@@ -43,7 +43,7 @@ fi
 
 # By pkg-config.
 export PKG_CONFIG_PATH=$lib/pkgconfig
-[[ $(pkg-config --modversion libareg) == "$version" ]] || fail "pkg-config knows another version"
+[[ $(pkg-config --modversion libareg) == "$version" ]] || fail "pkg-config reports another version"
 read -ra flags <<<"$(pkg-config --cflags --libs libareg)"
 strict=(-Wall -Wextra -Werror -pedantic)
 cc -std=c11 "${strict[@]}" -o "$work/by_pkg_config_c" "$consumer/main.c" "${flags[@]}"
@@ -62,7 +62,7 @@ for program in "$prefix"/bin/*; do
     env -u LD_LIBRARY_PATH "$program" --version | grep -qF "$version" || fail "$program does not say its version"
 done
 
-# What compares and draws, in Python, is found beside them.
+# areg-lab finds its Python package in the prefix.
 mkdir "$work/run"
 printf 'point,op,p50_us\n0,read,100\n' >"$work/run/points.csv"
 "$prefix/bin/areg-lab" compare "$work/run" "$work/run" --metric p50_us 2>"$work/compare.log" |
