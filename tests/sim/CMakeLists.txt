@@ -1,5 +1,4 @@
-# A campaign of the simulator with seeds that nobody has run yet: as many as fit in the time. The sanitizers' builds run
-# the same for a shorter one.
+# A campaign of random seeds for a fixed time, which is shorter with sanitizers.
 set(campaign_seconds 60)
 if(AREG_SANITIZE)
     set(campaign_seconds 10)
@@ -7,7 +6,7 @@ endif()
 add_test(NAME sim.campaign COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/campaign.sh $<TARGET_FILE:areg-lab> ${campaign_seconds})
 set_tests_properties(sim.campaign PROPERTIES LABELS sim PROCESSORS 2 TIMEOUT 300)
 
-# Runs that once found something.
+# Seeds that have found a bug before.
 add_test(NAME sim.regress COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regress.sh $<TARGET_FILE:areg-lab>
                                   ${CMAKE_CURRENT_SOURCE_DIR}/regress.seeds)
 set_tests_properties(sim.regress PROPERTIES LABELS sim PROCESSORS 2 TIMEOUT 300)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs simulations of random seeds for some seconds; AREG_SEED gives the first one. No seed may find anything.
+# Runs random seeds for SECONDS, and fails if any run fails. AREG_SEED sets the first seed.
 #   campaign.sh AREG_LAB SECONDS
 set -euo pipefail
 seed=${AREG_SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs every line of regress.seeds again; nothing may be found.
+# Runs every line of regress.seeds, and fails if any run fails.
 #   regress.sh AREG_LAB SEEDS
 set -euo pipefail
 run_count=0
