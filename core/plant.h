@@ -1,7 +1,7 @@
 /*
- * Planted bugs: mistakes that are easily made in this protocol, each at the place where it would be made. They exist in
- * the simulator's copy of the engines only, where one at a time is chosen by name, so that it can be shown that the
- * simulator finds it. In every other build PLANTED() is false, and nothing of them is left.
+ * Planted bugs: plausible mistakes in the protocol, which show that the simulator's checks can fail. They exist only in
+ * the simulator's build of the engines, where one at a time is enabled by name. In all other builds PLANTED() is the
+ * constant false, and the compiler removes them.
  */
 #ifndef CORE_PLANT_H
 #define CORE_PLANT_H
@@ -50,7 +50,7 @@ enum plant {
 
 #ifdef AREG_PLANTED
 
-/** The one that is in force: the simulator's. */
+/** The enabled bug; defined in sim/plant.c. */
 extern enum plant plant_active;
 #define PLANTED(plant) (plant_active == (plant))
 

@@ -10,11 +10,11 @@
 
 struct atomicity {
     struct history_op *ops;
-    uint32_t *key_indices; /* of each operation */
+    uint32_t *key_indices; /* for each operation, the index of its key */
     size_t op_count;
     size_t op_room;
     size_t key_index_room;
-    /* The keys: in the order of their first operations, and a hash table of positions in it, plus 1; 0 is empty. */
+    /* Keys in order of first use, and a hash table that holds their indices plus 1 (0: empty slot). */
     struct slice *keys;
     size_t key_count;
     size_t key_room;
@@ -52,9 +52,9 @@ const struct atomicity_counts *atomicity_counts(const struct atomicity *atomicit
     return &atomicity->counts;
 }
 
-/* ---------------------------------------------------------------- taking operations */
+/* ---------------------------------------------------------------- adding operations */
 
-/* Make room for one more element; false without memory. */
+/* Make room for one more element. Returns false if out of memory. */
 static bool grow(void **elements, size_t count, size_t *room, size_t element_bytes)
 {
     if (count < *room)
@@ -68,7 +68,7 @@ static bool grow(void **elements, size_t count, size_t *room, size_t element_byt
     return true;
 }
 
-/* The place of a key in the table: where it is, or where it belongs. */
+/* The table slot that holds the key, or the empty slot where it belongs. */
 static size_t find_slot(const struct atomicity *atomicity, struct slice key)
 {
     size_t slot = key_hash(key) & (atomicity->table_room - 1);
@@ -137,7 +137,7 @@ enum areg_error atomicity_add(struct atomicity *atomicity, const struct history_
 
 /* ---------------------------------------------------------------- checking */
 
-/* The numbers of all operations by register, in each as they were taken; `ends` becomes where each register ends. */
+/* Group the operation indices by register, keeping their order. `ends` receives the end of each group. */
 static void sort_by_register(const struct atomicity *atomicity, uint32_t *op_indices, uint32_t *ends)
 {
     for (size_t i = 0; i < atomicity->op_count; i++)

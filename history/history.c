@@ -53,7 +53,7 @@ static bool parse_version(const struct json_field *field, struct tag *version)
     return json_get_count(&z, &version->z) && parse_hex(dot + 1, field->text_bytes - z.text_bytes - 1, &version->w);
 }
 
-/* Position of a string among names; -1 if it is none. */
+/* The index of the field's string in `names`, or -1. */
 static int find_name(const struct json_field *field, const char *const *names, unsigned name_count)
 {
     for (unsigned i = 0; field->kind == JSON_STRING && i < name_count; i++)
@@ -62,7 +62,7 @@ static int find_name(const struct json_field *field, const char *const *names, u
     return -1;
 }
 
-/* The fields of a line; each is required but the version. In the order of `field_names`. */
+/* The fields of a line, in the order of `field_names`. Only the version is optional. */
 enum seen {
     SEEN_CLIENT = 1 << 0,
     SEEN_OP = 1 << 1,
@@ -78,7 +78,7 @@ enum seen {
 static const char *const field_names[] = {"client",  "op",       "key",    "value_hash",
                                           "version", "start_ns", "end_ns", "status"};
 
-/* Take one field; false if its value makes no sense. Sets which one it was; 0 for one that is not known. */
+/* Parse one field; returns false if its value is invalid. `seen` receives the field's bit, or 0 if unknown. */
 static bool parse_field(const struct json_field *field, struct history_op *op, char *key, size_t *key_bytes,
                         unsigned *seen)
 {
@@ -126,19 +126,19 @@ static bool parse_field(const struct json_field *field, struct history_op *op, c
     return true;
 }
 
-/* What the fields must be to each other; NULL if they are. */
+/* An error message if the fields contradict each other, otherwise NULL. */
 static const char *problem_of(const struct history_op *op)
 {
     if (op->end_ns < op->start_ns)
-        return "it ended before it began";
+        return "\"end_ns\" is smaller than \"start_ns\"";
     if (op->status == HISTORY_INFO && op->end_ns != UINT64_MAX)
-        return "an operation of unknown outcome has no end";
+        return "\"end_ns\" must be null if \"status\" is \"info\"";
     if (op->status == HISTORY_OK && op->end_ns == UINT64_MAX)
-        return "an operation that completed has an end";
+        return "\"end_ns\" must be a number if \"status\" is \"ok\"";
     if (op->kind == HISTORY_WRITE && !op->has_value)
-        return "a write has a value";
+        return "\"value_hash\" must not be null for a write";
     if (op->kind == HISTORY_DELETE && op->has_value)
-        return "a delete has no value";
+        return "\"value_hash\" must be null for a delete";
     return NULL;
 }
 
@@ -157,14 +157,16 @@ enum areg_error history_parse(const char *line, size_t line_bytes, struct histor
     while (json_next(&reader, &field)) {
         unsigned seen;
         if (!parse_field(&field, op, key, key_bytes, &seen) || (all_seen & seen)) {
-            snprintf(why, HISTORY_WHY_BYTES, "bad value of \"%.*s\"",
+            snprintf(why, HISTORY_WHY_BYTES, "invalid or repeated field \"%.*s\"",
                      (int)(field.name_bytes < 40 ? field.name_bytes : 40), field.name);
             return AREG_EINVAL;
         }
         all_seen |= seen;
     }
     const unsigned missing = SEEN_REQUIRED & ~all_seen;
-    const char *problem = reader.failed ? "no JSON object" : missing ? "there is no" : problem_of(op);
+    const char *problem = reader.failed ? "the line is not a valid JSON object"
+                          : missing     ? "missing field"
+                                        : problem_of(op);
     if (!problem)
         return AREG_OK;
     const bool names_field = !reader.failed && missing;

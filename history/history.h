@@ -23,7 +23,7 @@ enum history_kind {
 };
 
 enum history_status {
-    HISTORY_OK,   /* completed; a read that found nothing, too */
+    HISTORY_OK,   /* completed; includes a read that found no value */
     HISTORY_FAIL, /* certainly no effect, now or ever */
     HISTORY_INFO, /* outcome unknown: it may take effect now, later, or never */
 };
@@ -32,32 +32,32 @@ struct history_op {
     uint64_t client;
     enum history_kind kind;
     enum history_status status;
-    bool has_value; /* not for a read that found nothing, a read that failed, or a delete */
+    bool has_value; /* false for a delete, and for a read that failed or found no value */
     uint64_t value_hash;
-    bool has_version; /* areg's own tools know it of everything that completed; others may not */
+    bool has_version; /* areg's tools record a version for every completed operation; other tools may not */
     struct tag version;
     uint64_t start_ns;
     uint64_t end_ns; /* UINT64_MAX for INFO */
 };
 
 enum {
-    /* A key of which every byte is escaped, and 256 bytes for all the rest of a line, are well below it. */
+    /* Enough for the longest key with every byte escaped, plus 256 bytes for the rest of the line. */
     HISTORY_LINE_BYTES_MAX = 16 << 10,
     HISTORY_WHY_BYTES = 128,
     HISTORY_VERSION_BYTES = 40,
 };
 
 /**
- * Check one line. Fields that are not known are passed over.
+ * Parse and validate one line. Unknown fields are ignored.
  *
  * @key  Room for HISTORY_LINE_BYTES_MAX bytes.
- * Returns AREG_EINVAL and a sentence in `why`.
+ * Returns AREG_EINVAL with a message in `why` if the line is invalid.
  */
 enum areg_error history_parse(const char *line, size_t line_bytes, struct history_op *op, char *key, size_t *key_bytes,
                               char why[HISTORY_WHY_BYTES]) MUST_USE;
 /** Write one line. */
 void history_print(FILE *to, const struct history_op *op, const char *key, size_t key_bytes);
-/** The same object, within a larger document. */
+/** Write the object without a newline, for use in a larger document. */
 void history_print_object(FILE *to, const struct history_op *op, const char *key, size_t key_bytes);
 
 /** "read", "write", "delete". */

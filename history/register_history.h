@@ -1,9 +1,9 @@
 /*
- * What a checker of one register is given, and what it answers. There are two checkers, which share nothing but this:
- * history/version_order.h goes by versions, history/value_order.h by values.
+ * The input and the result of checking one register. This is all that the two checkers share (history/version_order.h,
+ * history/value_order.h).
  *
- * An operation precedes another one if it ended before the other one began: its end is smaller than the other's start.
- * Operations that touch at one instant are concurrent, and may have taken effect in either order.
+ * An operation precedes another one if its end is smaller than the other's start. If the two times are equal, the
+ * operations are concurrent and may have taken effect in either order.
  */
 #ifndef HISTORY_REGISTER_HISTORY_H
 #define HISTORY_REGISTER_HISTORY_H
@@ -11,10 +11,10 @@
 #include "history/history.h"
 
 struct register_history {
-    const struct history_op *ops; /* of all registers, as they were recorded */
-    const uint32_t *op_indices;   /* of those that are this one's, ascending */
+    const struct history_op *ops; /* the operations of all registers, in recorded order */
+    const uint32_t *op_indices;   /* indices of this register's operations, ascending */
     size_t op_count;              /* at least 1 */
-    /* The history begins amid the life of its registers: what nobody in it wrote is from before. */
+    /* The registers existed before the history began, so reads may return values that it does not write. */
     bool is_partial;
 };
 
@@ -24,13 +24,13 @@ enum violation_kind {
     VIOLATION_ZERO_WRITTEN,    /* a write has the version 0.0 */
     VIOLATION_UNKNOWN_VERSION, /* a read returned a version that nobody wrote */
     VIOLATION_UNKNOWN_VALUE,   /* a read returned a value that nobody wrote */
-    VIOLATION_FAILED_SEEN,     /* a read returned what was written by an operation that has failed */
+    VIOLATION_FAILED_SEEN,     /* a read returned the value of a failed write */
     VIOLATION_OTHER_VALUE,     /* two operations have one version and different values */
-    VIOLATION_FUTURE_READ,     /* a read ended before the write of what it returned began */
+    VIOLATION_FUTURE_READ,     /* a read ended before the write of its value began */
     VIOLATION_STALE_READ,      /* a read returned an older version than an operation that had ended before */
-    VIOLATION_STALE_WRITE,     /* a write has no newer version than an operation that had ended before */
-    VIOLATION_FORGOTTEN,       /* a read found nothing, as if nothing that had ended before had ever been */
-    VIOLATION_VALUE_RETURNED, /* of two values, each was there both before and after the other, or in the midst of it */
+    VIOLATION_STALE_WRITE,     /* a write's version is not newer than that of an earlier operation */
+    VIOLATION_FORGOTTEN,       /* a read found the initial state after a value had been written or read */
+    VIOLATION_VALUE_RETURNED,  /* each of two values must have come before the other */
 };
 
 enum { VIOLATION_OPS_MAX = 4 };
@@ -39,24 +39,24 @@ enum { VIOLATION_OPS_MAX = 4 };
 struct violation {
     enum violation_kind kind;
     unsigned op_count;
-    uint32_t op_indices[VIOLATION_OPS_MAX]; /* each once */
+    uint32_t op_indices[VIOLATION_OPS_MAX]; /* no duplicates */
 };
 
-/** What one checker thinks of one register. */
+/** One checker's result for one register. */
 struct register_finding {
-    uint32_t left_out_count; /* operations that this checker can say nothing about; the others are checked */
-    uint32_t left_out[2];    /* one of them, and another one if it takes two to see why; else the same again */
+    uint32_t left_out_count; /* operations that could not be checked; all others were checked */
+    uint32_t left_out[2];    /* the two operations that caused the first omission; equal if one caused it */
     struct violation violation;
 };
 
-/** Note so many operations that are left out, because of `a` and `b`. */
+/** Record that `count` operations can not be checked because of the operations `a` and `b`. */
 void register_finding_leave_out(struct register_finding *finding, size_t count, uint32_t a, uint32_t b);
 
-/** Note a violation of one operation, or of two; always returns false, for "goes on no further". */
+/** Record a violation by `a` and `b`, which may be equal. Always returns false, so that callers can stop with it. */
 bool register_finding_accuse(struct register_finding *finding, enum violation_kind kind, uint32_t a, uint32_t b);
-/** One more operation that takes part, unless it is named already. */
+/** Add an operation to the violation, unless it is already listed. */
 void violation_add_op(struct violation *violation, uint32_t op_index);
-/** A sentence. */
+/** A description of the violation. It also identifies the kind in the output of `check --json`. */
 const char *violation_sentence(enum violation_kind kind);
 
 #endif

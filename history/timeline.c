@@ -16,17 +16,17 @@ enum {
 
 struct timeline_row {
     const struct history_op *op;
-    const char *place; /* NULL: it is known by its number */
+    const char *place; /* file and line; NULL: print the operation's number */
     uint32_t op_index;
     char client[TEXT_BYTES];
-    char seen[TEXT_BYTES]; /* what the checker goes by */
+    char seen[TEXT_BYTES]; /* the version or the value, depending on the checker */
 };
 
 struct timeline {
     enum checker checker;
     struct timeline_row rows[VIOLATION_OPS_MAX];
     unsigned row_count;
-    uint64_t instants[INSTANTS_MAX]; /* ascending, each once */
+    uint64_t instants[INSTANTS_MAX]; /* ascending, without duplicates */
     unsigned instant_count;
 };
 
@@ -51,7 +51,7 @@ static void print_version(const struct history_op *op, char text[TEXT_BYTES])
     snprintf(text, TEXT_BYTES, "%s", version);
 }
 
-/* Rows stand in the order in which their operations began. */
+/* Rows are sorted by start time. */
 static void add_row(struct timeline *timeline, const struct timeline_row *row)
 {
     unsigned position = timeline->row_count++;
@@ -128,7 +128,7 @@ static void print_bars(FILE *to, const struct timeline *timeline)
     }
 }
 
-/* What the picture does not show; times are since the first operation of the history. */
+/* Print the details below the bars. Times are relative to the start of the history. */
 static void print_details(FILE *to, const struct timeline *timeline, uint64_t origin_ns)
 {
     for (unsigned i = 0; i < timeline->row_count; i++) {

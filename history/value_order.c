@@ -4,14 +4,14 @@
 
 #include <stdlib.h>
 
-/* What tells a cluster from the others. */
+/* How a cluster (a write and its reads) is identified. */
 enum identity_kind {
     BY_VALUE,           /* the value's hash */
-    BY_DELETES_VERSION, /* the version */
-    BY_ITSELF,          /* the operation: absence without a version, written or read */
+    BY_DELETES_VERSION, /* the delete's version */
+    BY_ITSELF,          /* the operation's index: a delete or an empty read without a version */
 };
 
-/* In the order in which they stand in a group. */
+/* The sort order within a group. */
 enum role {
     ROLE_FAILED_WRITE,
     ROLE_WRITE, /* may have had an effect */
@@ -26,7 +26,7 @@ struct sighting {
     uint8_t role;
 };
 
-/* All that matters of a cluster in the end, and the operations that it comes from. */
+/* The earliest end and the latest start in a cluster, and the operations that have them. */
 struct zone {
     uint64_t first_end_ns;
     uint64_t last_start_ns;
@@ -39,16 +39,16 @@ struct value_order {
     struct register_finding *finding;
     struct sighting *sightings;
     size_t sighting_count;
-    struct sighting *joined; /* room for some of them */
+    struct sighting *joined; /* scratch space for join_writes() */
     struct zone *zones;
     size_t zone_count;
-    bool joins_writes; /* those of one value are taken for one cluster, which is possible, and may be wrong */
+    bool joins_writes; /* treat all writes of one value as one cluster; this may miss a valid order */
     bool has_joined;
     bool has_left_out_end;
-    uint32_t first_left_out_end; /* of operations on values that are left out, the one that ended first */
+    uint32_t first_left_out_end; /* the earliest-ending operation on a value that was left out */
     uint64_t first_delete_ns;    /* the beginning of the first delete that may have had an effect */
     bool has_initial_read;
-    uint32_t last_initial_read; /* the one that began last */
+    uint32_t last_initial_read; /* the read of the initial state that began last */
 };
 
 static int compare_numbers(uint64_t a, uint64_t b)
@@ -102,7 +102,7 @@ static bool accuse(const struct value_order *order, enum violation_kind kind, ui
 
 /* ---------------------------------------------------------------- absence */
 
-/* A read that found nothing, and no delete that it names. */
+/* Handle a read that found no value and whose version matches no delete. */
 static void take_absence(struct value_order *order, uint32_t read_index)
 {
     const struct history_op *read = op_at(order, read_index);
@@ -149,8 +149,8 @@ static void add_zone(struct value_order *order, const struct sighting *sightings
 }
 
 /*
- * Nobody has read it: writes stand for themselves, even if they wrote the same. One of unknown outcome is in nobody's
- * way, as its end is not known: it may always come last.
+ * If a value was never read, each of its writes is a separate cluster. A write of unknown outcome never conflicts: it
+ * has no end, so it can always come last.
  */
 static void take_unread(struct value_order *order, const struct group *group)
 {
@@ -158,7 +158,7 @@ static void take_unread(struct value_order *order, const struct group *group)
         add_zone(order, &group->writes[i], 1);
 }
 
-/* Reads of what no write has written that may have had an effect. */
+/* Check reads whose value has no write, or only failed writes. */
 static bool check_orphans(struct value_order *order, const struct group *group)
 {
     if (group->reads->identity_kind != BY_VALUE) {
@@ -175,7 +175,7 @@ static bool check_orphans(struct value_order *order, const struct group *group)
     return true;
 }
 
-/* Writes of one value stand together with all its reads, if one of them can come first. */
+/* Make one cluster of all writes and reads of a value. Returns false if none of the writes can come first in it. */
 static bool join_writes(struct value_order *order, const struct group *group)
 {
     struct sighting *block = order->joined;
@@ -184,7 +184,7 @@ static bool join_writes(struct value_order *order, const struct group *group)
     for (const struct sighting *at = group->writes; at < group->reads + group->read_count; at++) {
         const struct history_op *op = op_at(order, at->op_index);
         if (op->end_ns == UINT64_MAX)
-            continue; /* whose outcome is unknown need not have taken effect */
+            continue; /* a write of unknown outcome need not have taken effect */
         block[count++] = *at;
         first_end_ns = op->end_ns < first_end_ns ? op->end_ns : first_end_ns;
     }
@@ -200,7 +200,7 @@ static void leave_out(struct value_order *order, const struct group *group)
     register_finding_leave_out(order->finding, group->write_count + group->read_count, group->writes[0].op_index,
                                group->writes[1].op_index);
     for (size_t i = 0; i < group->write_count + group->read_count; i++) {
-        const uint32_t op_index = group->writes[i].op_index; /* the reads stand behind the writes */
+        const uint32_t op_index = group->writes[i].op_index; /* the reads follow the writes in the array */
         if (!order->has_left_out_end ||
             op_at(order, op_index)->end_ns < op_at(order, order->first_left_out_end)->end_ns)
             order->first_left_out_end = op_index;
@@ -228,11 +228,11 @@ static bool check_group(struct value_order *order, const struct group *group)
     for (size_t i = 0; i < group->read_count; i++)
         if (op_at(order, group->reads[i].op_index)->end_ns < op_at(order, write_index)->start_ns)
             return accuse(order, VIOLATION_FUTURE_READ, group->reads[i].op_index, write_index);
-    add_zone(order, group->writes, 1 + group->read_count); /* the reads stand behind the write */
+    add_zone(order, group->writes, 1 + group->read_count); /* the reads follow the write in the array */
     return true;
 }
 
-/* The end of those sightings from `at` on that belong to the group that begins with `first`, in this role. */
+/* Starting at `at`, skip the sightings that have this role and the same identity as `first`. */
 static const struct sighting *find_end(const struct value_order *order, const struct sighting *first,
                                        const struct sighting *at, enum role role)
 {
@@ -264,7 +264,7 @@ static bool check_groups(struct value_order *order)
 
 /* ---------------------------------------------------------------- zones */
 
-/* No operation on anything that was ever written may precede a read of the initial state. */
+/* No operation on a written value may precede a read of the initial state. */
 static bool check_initial_reads(const struct value_order *order)
 {
     if (!order->has_initial_read)
@@ -278,7 +278,7 @@ static bool check_initial_reads(const struct value_order *order)
     return true;
 }
 
-/* One operation of `inner` that must come both before and after the other cluster, if one that it is known by does. */
+/* Find an operation that lies entirely inside `outer`, among the two that define `inner`. */
 static bool find_inner(const struct value_order *order, const struct zone *inner, const struct zone *outer,
                        uint32_t *op_index)
 {
@@ -292,7 +292,7 @@ static bool find_inner(const struct value_order *order, const struct zone *inner
     return false;
 }
 
-/* Two clusters of which each must come before the other: no more of their operations than it takes to see it. */
+/* Report two clusters that must each precede the other, with only the operations needed to show it. */
 static bool accuse_zones(const struct value_order *order, const struct zone *a, const struct zone *b)
 {
     CHECK(a->first_end_ns < b->last_start_ns && b->first_end_ns < a->last_start_ns);
@@ -307,8 +307,7 @@ static bool accuse_zones(const struct value_order *order, const struct zone *a, 
 }
 
 /*
- * The last one of the forward zones that begins before `at_ns`; NULL if there is none. As they do not overlap, it is
- * also the one that ends last.
+ * The last forward zone that begins before `at_ns`, or NULL. Forward zones do not overlap, so it also ends last.
  */
 static const struct zone *find_forward(const struct zone *zones, size_t forward_count, uint64_t at_ns)
 {
@@ -362,8 +361,7 @@ static struct sighting make_sighting(uint32_t op_index, const struct history_op 
     return sighting;
 }
 
-/* Sort out what can say something. Failed deletes can't (nobody can have seen their value), nor can reads without a
- * result. */
+/* Collect the relevant operations. Failed deletes and reads without a result constrain nothing. */
 static void take_ops(struct value_order *order)
 {
     order->first_delete_ns = UINT64_MAX;
@@ -379,7 +377,7 @@ static void take_ops(struct value_order *order)
     }
 }
 
-/* False: there is no order, or, if writes were joined, perhaps only none in which they stand together. */
+/* Returns false if no order was found. If writes were joined, an order that separates them may still exist. */
 static bool find_order(struct value_order *order)
 {
     *order->finding = (struct register_finding){0};

@@ -1,40 +1,39 @@
 /*
- * Was a register atomic? A checker that goes by values, and believes nobody about versions.
+ * Checks one register for linearizability by its values, without trusting the order of versions.
  *
- * Where every write has a value of its own, it is known which write a read has seen, and then it takes no search to
- * tell whether there is an order [Gibbons and Korach, "Testing Shared Memories", SIAM J. Comput. 26(4), 1997, section
- * 3]. In any order a write and its reads, a *cluster*, stand together. So cluster A must come before cluster B as soon
- * as any operation of A precedes any of B: if the first end in A is smaller than the last start in B. Two clusters that
- * must each come before the other are a violation, and if there are no two such there is no longer circle either (in a
- * shortest one, first ends would descend all the way round). Hence a register is linearizable if and only if
+ * If all writes have different values, each read identifies its write, and no search is needed [Gibbons and Korach,
+ * "Testing Shared Memories", SIAM J. Comput. 26(4), 1997, section 3]. A write and its reads form a *cluster*, which is
+ * contiguous in any valid order. So cluster A must come before cluster B if the first end in A is smaller than the last
+ * start in B. Two clusters that must each come before the other are a violation. Every longer cycle implies such a pair
+ * (otherwise the first ends would decrease all the way round a shortest cycle). Hence a register is linearizable if and
+ * only if
  *
- *   - what was read was written, by no operation that has failed, and no read precedes its write;
- *   - no operation precedes a read of the initial state, which finds nothing;
+ *   - every value read has a write that did not fail, and no read precedes its write;
+ *   - no operation on a written value precedes a read of the initial state;
  *   - no two clusters A, B have first_end(A) < last_start(B) and first_end(B) < last_start(A).
  *
- * The third in terms of zones: the zone of a cluster lies between its first end and its last start. It is *forward* if
- * the first end is smaller: the value was there all through it. Otherwise it is *backward*: all operations have an
- * instant in common. Two forward zones must not overlap, no backward zone may lie inside a forward one; touching at a
- * border is neither. Two backward zones never conflict. This is decided by sorting, in O(n log n).
+ * The third condition is checked by sorting zones, in O(n log n). A cluster's *zone* lies between its first end and its
+ * last start. The zone is *forward* if the first end is smaller: the register held the value throughout. Otherwise it
+ * is *backward*: all its operations share an instant. Forward zones must not overlap, and a backward zone must not lie
+ * inside a forward zone. Zones may touch, and two backward zones never conflict.
  *
- * Writes of unknown outcome count from their beginning on if somebody has read them, and not at all otherwise.
+ * A write of unknown outcome counts from its start if its value was read, and is ignored otherwise.
  *
- * What it can't check it leaves out and counts, and the rest is still checked: leaving out a value with all its reads,
- * or a read, never makes a violation where there is none.
+ * The checker leaves out and counts the following operations, and checks the rest. This never causes a false violation.
  *
- *   - A value that was read and that two writes wrote (failed ones apart): the writes and the reads, unless there is an
- *     order in which all of them stand together.
- *   - A read that found nothing: absence has no value, so which delete it has seen is told by its version alone, the
- *     only use that this checker makes of versions; 0.0 is the initial state. Without a version, or if no delete has
- *     that version, it has seen the initial state if no delete had begun by its end; otherwise it is left out. So of
- *     deletes without versions only their own place in time is checked, not that what they deleted is gone.
+ *   - The writes and reads of a value that was read and has two or more writes that did not fail, unless an order
+ *     exists in which all of them are contiguous.
+ *   - A read that found no value, if its delete can not be identified. The read's version identifies the delete, and
+ *     0.0 is the initial state; this is the only use of versions here. Without a matching version, the read saw the
+ *     initial state if it ended before any delete began, and is left out otherwise. So for deletes without versions,
+ *     the checker verifies only their place in time, not that the value is gone.
  */
 #ifndef HISTORY_VALUE_ORDER_H
 #define HISTORY_VALUE_ORDER_H
 
 #include "history/register_history.h"
 
-/** AREG_ENOMEM. O(n log n). */
+/** Takes O(n log n) time. May return AREG_ENOMEM. */
 enum areg_error value_order_check(const struct register_history *history, struct register_finding *finding) MUST_USE;
 
 #endif

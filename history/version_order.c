@@ -4,34 +4,34 @@
 
 #include <stdlib.h>
 
-/* An operation and its version: its own one, or for a write that was never told, the one under which it was read. */
+/* An operation and its version. A write without a version gets the version under which its value was read. */
 struct versioned {
     struct tag version;
     uint32_t op_index;
 };
 
-/* A write without a version, which may have written what was read under a version that no write is known to have. */
+/* A write without a version. It can explain a read whose version belongs to no other write. */
 struct unversioned {
     uint64_t value_hash;
     uint64_t start_ns;
     bool has_value;
     bool has_failed;
     uint32_t op_index;
-    uint32_t taken_count; /* for the first one of a value: so many of this value have been given versions */
+    uint32_t taken_count; /* in the first write of each value: how many writes of the value were assigned a version */
 };
 
 /* The beginning or the end of an operation that took effect. */
 struct moment {
     uint64_t at_ns;
-    uint32_t position; /* in `effective` */
+    uint32_t position; /* index into `effective` */
 };
 
 struct version_order {
     const struct register_history *history;
     struct register_finding *finding;
-    struct versioned *versioned; /* by version */
+    struct versioned *versioned; /* sorted by version */
     size_t versioned_count;
-    struct unversioned *unversioned; /* by value, those of unknown outcome first, by their beginnings */
+    struct unversioned *unversioned; /* sorted by value, then unknown before failed, then by start */
     size_t unversioned_count;
     struct versioned *effective; /* the operations that took effect */
     size_t effective_count;
@@ -99,7 +99,7 @@ static bool same_value(const struct history_op *a, const struct history_op *b)
     return a->has_value == b->has_value && (!a->has_value || a->value_hash == b->value_hash);
 }
 
-/* ---------------------------------------------------------------- what was read is what was written */
+/* ---------------------------------------------------------------- matching reads to writes */
 
 /*
  * Choose a write without a version that may have written what was read: one of unknown outcome, else one that has
@@ -128,19 +128,19 @@ static const struct unversioned *take_unversioned(struct version_order *order, c
     return &order->unversioned[position];
 }
 
-/* What the operations of one version have to do with each other. */
+/* All operations that have the same version. */
 struct version_group {
     const struct versioned *first;
     size_t count;
-    const struct versioned *write;  /* that may have had an effect */
-    const struct versioned *failed; /* that had none */
+    const struct versioned *write;  /* the write that completed or has an unknown outcome; may be NULL */
+    const struct versioned *failed; /* a failed write; may be NULL */
     bool was_read;
 };
 
 /*
- * What must have been read under a version that no write with an effect is known to have: of a write of unknown outcome
- * that was never told its version, or from before the history began. False, and a violation, if there is nothing of the
- * kind, or if the version is that of a write that has failed: no two writes have the same.
+ * Find the source of a version that was read, but that no completed or unknown write carries. The source is a write of
+ * unknown outcome without a version, or lies before a partial history. Records a violation and returns false if there
+ * is no source, or if the version belongs to a failed write.
  */
 static bool find_origin(struct version_order *order, const struct version_group *group, uint32_t read_index,
                         uint32_t *origin_index)
@@ -159,7 +159,7 @@ static bool find_origin(struct version_order *order, const struct version_group 
     return order->history->is_partial || accuse(order, VIOLATION_UNKNOWN_VERSION, read_index, read_index);
 }
 
-/* The reads of one version against its write. */
+/* Check the reads of one version against its write. */
 static bool check_reads(struct version_order *order, const struct version_group *group)
 {
     bool has_origin = group->write != NULL;
@@ -184,7 +184,6 @@ static bool check_reads(struct version_order *order, const struct version_group 
     return true;
 }
 
-/* All operations of one version. */
 static bool check_version(struct version_order *order, const struct versioned *first, size_t count)
 {
     struct version_group group = {.first = first, .count = count};
@@ -225,9 +224,9 @@ static bool check_versions(struct version_order *order)
     return true;
 }
 
-/* ---------------------------------------------------------------- the order of time */
+/* ---------------------------------------------------------------- real-time order */
 
-/* A sweep over the operations as they begin, with the newest version of all that had ended before. */
+/* Visit the operations in order of start time, and compare each with the newest version that had ended before. */
 static bool check_time(struct version_order *order)
 {
     for (uint32_t i = 0; i < order->effective_count; i++) {
@@ -257,7 +256,7 @@ static bool check_time(struct version_order *order)
 
 /* ---------------------------------------------------------------- one register */
 
-/* Sort out what can say something. False if a completed operation has no version. */
+/* Collect the relevant operations. Returns false if a completed operation has no version. */
 static bool take_ops(struct version_order *order)
 {
     for (size_t i = 0; i < order->history->op_count; i++) {

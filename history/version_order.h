@@ -1,27 +1,26 @@
 /*
- * Was a register atomic? A checker that goes by versions.
+ * Checks one register for linearizability by its versions.
  *
- * Versions are totally ordered and a write's is its own, so the order in which operations took effect is not searched
- * for: it must be the order of versions, a write before the reads that returned it. What is checked:
+ * Versions are totally ordered and unique per write, so no search is needed: operations must take effect in the order
+ * of their versions, each write before its reads. The checker verifies that
  *
- *   - every version is written once, and 0.0 never;
- *   - what was read under a version is what was written under it, and was not written by an operation that has failed;
- *   - of two operations of which one ended before the other began, the later one has no older version; if it is a
- *     write, it has a newer one. (So no read returns what is written only afterwards.)
+ *   - no version is written twice, and 0.0 is never written (failed writes do not count);
+ *   - a read returns the value that was written under its version, by a write that did not fail;
+ *   - if A ended before B began, B's version is at least as new as A's, and newer if B is a write. So no read returns a
+ *     value that is written only later.
  *
- * These hold if and only if the history is linearizable in the order of its versions. Writes of unknown outcome count
- * from their beginning on if somebody has read them, and not at all otherwise.
+ * These conditions hold if and only if the history is linearizable in the order of its versions. A write of unknown
+ * outcome counts from its start if it was read, and is ignored otherwise. If a completed operation has no version, the
+ * whole register is left out. docs/histories.md defines the version for each status.
  *
- * A register of which a completed operation has no version is not checked at all.
- *
- * The checker knows nothing of the protocol; it never trusts what it is fed.
+ * The checker is independent of the protocol, and treats its input as untrusted.
  */
 #ifndef HISTORY_VERSION_ORDER_H
 #define HISTORY_VERSION_ORDER_H
 
 #include "history/register_history.h"
 
-/** AREG_ENOMEM. O(n log n). */
+/** Takes O(n log n) time. May return AREG_ENOMEM. */
 enum areg_error version_order_check(const struct register_history *history, struct register_finding *finding) MUST_USE;
 
 #endif

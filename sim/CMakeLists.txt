@@ -1,4 +1,4 @@
-# The engines are the planted ones: the same code, in which one bug of core/plant.h can be put in force.
+# Links the build of the engines that contains the planted bugs (core/plant.h).
 areg_folder(sim
     SOURCES ablation.c agent.c connection.c events.c expectations.c host.c invariants.c nemesis.c network.c plant.c
             process.c reconfigurer.c run.c scenario.c script.c script_expect.c script_steps.c script_words.c sequence.c

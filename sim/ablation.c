@@ -1,5 +1,5 @@
 /*
- * The ablations' names, and which are in force.
+ * The optimisations that can be switched off: their names, and the current selection.
  */
 #include "core/ablation.h"
 
@@ -10,15 +10,15 @@
 
 static const struct {
     const char *name;
-    const char *sentence; /* what is done without it */
+    const char *sentence; /* the behaviour without the optimisation */
 } ablations[] = {
-    [ABLATION_ONE_ROUND_READ] = {"one-round-read", "a read always writes back what it has found, to all members"},
+    [ABLATION_ONE_ROUND_READ] = {"one-round-read", "every read writes its value back to all members"},
     [ABLATION_PIGGYBACKED_NEXT] = {"piggybacked-next",
-                                   "a round before and a round after each operation ask for the successor"},
-    [ABLATION_CONFIRM] = {"confirm", "nothing is confirmed: lists keep delta + 1 values"},
-    [ABLATION_TWO_STEP_GET_DATA] = {"two-step-get-data", "a get-data fetches the fragments of whole lists, of all"},
+                                   "extra rounds before and after each operation ask for the successor"},
+    [ABLATION_CONFIRM] = {"confirm", "no confirmations: lists keep delta + 1 values"},
+    [ABLATION_TWO_STEP_GET_DATA] = {"two-step-get-data", "get-data fetches all fragments from all members"},
     [ABLATION_ADOPT] = {"adopt", "every member of a new configuration is sent its fragment"},
-    [ABLATION_DIRECT_TRANSFER] = {"direct-transfer", "registers are moved by way of the admin's machine"},
+    [ABLATION_DIRECT_TRANSFER] = {"direct-transfer", "registers move through the admin's machine"},
 };
 
 _Static_assert(sizeof ablations / sizeof ablations[0] == ABLATION_COUNT, "every ablation has a name");

@@ -1,11 +1,11 @@
 /*
- * The agent of a host: the host as a client of other hosts, and of itself, which moves registers from one configuration
- * to the next. It does what aregd's agent does with a thread: it lives and dies with its host, has the host's clock,
- * and hands what it has done to the host's writer.
+ * A host's agent: the client engine that runs the host's worker, which moves registers to the next configuration. Like
+ * aregd's agent thread, it starts and stops with its host, uses the host's clock, and passes its progress to the host's
+ * writer.
  */
 #include "sim/inside.h"
 
-/* So many steps of a worker in a row lead nowhere. */
+/* A worker that takes this many steps without waiting is in an endless loop. */
 enum { STEP_COUNT_MAX = 10000 };
 
 static uint32_t first_agent(const struct sim *sim)
@@ -82,7 +82,7 @@ void agent_step(struct sim *sim, uint32_t client_index)
         while (worker_next_note(agent->worker, &note))
             host_note(sim, agent_host(sim, client_index), &note);
         if (++step_count == STEP_COUNT_MAX) {
-            broken(sim, "liveness", "the worker of %s does not come to rest",
+            broken(sim, "liveness", "the worker of %s is in an endless loop",
                    sim->hosts[agent_host(sim, client_index)].id.text);
             return;
         }

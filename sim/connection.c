@@ -1,9 +1,8 @@
 /*
- * Connections: the links at both ends of each, and what the transport between them does. Processes and hosts send and
- * receive as libareg and aregd do.
+ * The links at both ends of each connection. Processes and hosts send and receive as libareg and aregd do.
  *
- * Processes of an older release have no links: messages travel as the engines gave them, in packets of version 1. So it
- * is with all processes where somebody decides on each message by itself, as in a scenario.
+ * Processes that act as an older release have no links, and send the engines' messages directly in packets of version
+ * 1. So do all processes when a scenario or a test controls each message.
  */
 #include "sim/inside.h"
 
@@ -19,7 +18,7 @@ static uint64_t host_now(const struct sim *sim, uint32_t host_index)
     return clock_local(&sim->hosts[host_index].clock, sim->now_ns);
 }
 
-/* All that the link has to send now. */
+/* Send everything that the link has ready. */
 static void flush(struct sim *sim, struct peer_link *link, uint64_t now_ns, const struct transit *like)
 {
     static struct packet parcel;
@@ -28,7 +27,7 @@ static void flush(struct sim *sim, struct peer_link *link, uint64_t now_ns, cons
     link_check(link);
 }
 
-/* A message that travels without a link, with others in one packet unless somebody decides on each by itself. */
+/* Queue a message without a link. Messages share a packet, unless a scenario or a test controls delivery. */
 static void add(struct sim *sim, struct packet_writer *writer, const struct request *request, const struct reply *reply,
                 const struct transit *like)
 {
@@ -131,8 +130,8 @@ static struct peer_link *find_end(struct sim *sim, const struct caller *caller)
     return NULL;
 }
 
-/* The first packet of a connection makes the host's end of it, in the place of the oldest one. NULL: it is older still,
- * and the host has forgotten it. */
+/* Create the host's end for a connection's first packet, replacing the oldest end. Returns NULL if the connection is
+ * older than all ends that the host keeps. */
 static struct peer_link *make_end(struct sim *sim, const struct caller *caller)
 {
     struct sim_end *ends = link_of(sim, caller->client_index, caller->host_index)->answers;

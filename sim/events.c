@@ -1,6 +1,6 @@
 /*
- * The heap of events, earliest first. Ties are broken by a number drawn when the event was pushed, so that simultaneous
- * events come in an order of the seed's.
+ * The heap of events, earliest first. A random number breaks ties, so the seed determines the order of simultaneous
+ * events.
  */
 #include "sim/inside.h"
 

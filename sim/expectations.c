@@ -1,5 +1,5 @@
 /*
- * What a step of a scenario expects: of operations, of what hosts have committed, of messages under way.
+ * Checks a scenario's expectations about operations, committed data and messages in flight.
  */
 #include "sim/stage.h"
 
@@ -12,7 +12,7 @@ static const char *host_name(const struct stage *stage, unsigned host)
 
 /* ---------------------------------------------------------------- values */
 
-/* What a host or a read has, in the words of the scenario: "a", or the operation that deleted. */
+/* Describe an entry as the scenario would: by its quoted value, or by the name of its delete. */
 static const char *describe_value(const struct stage *stage, unsigned key, const struct entry *found, char *text,
                                   size_t text_bytes)
 {
@@ -32,7 +32,7 @@ static const char *describe_value(const struct stage *stage, unsigned key, const
             snprintf(text, text_bytes, "%s", op->name);
         return text;
     }
-    snprintf(text, text_bytes, "what nobody wrote");
+    snprintf(text, text_bytes, "an unknown value");
     return text;
 }
 
@@ -50,7 +50,7 @@ static const char *describe_tag(const struct stage *stage, unsigned key, struct 
             snprintf(text, text_bytes, "%s", op->name);
         return text;
     }
-    snprintf(text, text_bytes, tag_is_zero(tag) ? "nothing" : "what nobody knows");
+    snprintf(text, text_bytes, tag_is_zero(tag) ? "nothing" : "an unknown tag");
     return text;
 }
 
@@ -61,7 +61,7 @@ static const char *describe_read(const struct stage *stage, unsigned op, char *t
     return describe_value(stage, stage->script->ops[op].key, &found, text, text_bytes);
 }
 
-/* "c1", "c0"; for messages. */
+/* A configuration's name in the scenario, such as "c1". */
 static const char *config_name(const struct stage *stage, uint32_t number)
 {
     if (number == CONFIG_NONE)
@@ -97,7 +97,7 @@ static bool fail_with_end(struct stage *stage, unsigned op)
                       stage_describe_end(stage, op, text, sizeof text));
 }
 
-/* Has it ended? Says what it is if it has not. */
+/* Whether the operation has ended. If not, fails the step with the operation's state. */
 static bool has_ended(struct stage *stage, unsigned op)
 {
     const struct op_state state = stage_state(stage, op);
@@ -105,7 +105,7 @@ static bool has_ended(struct stage *stage, unsigned op)
     if (!state.has_begun)
         return stage_fail(stage, "%s has not begun", name);
     if (state.is_lost)
-        return stage_fail(stage, "%s has ended with its process", name);
+        return stage_fail(stage, "%s was lost when its process crashed", name);
     if (!state.has_ended) {
         stage_fail(stage, "%s is pending", name);
         stage_describe_held(stage);
@@ -160,7 +160,7 @@ static bool expect_rounds(struct stage *stage, const struct step *step)
         return false;
     const struct sim_op *op = stage_op(stage, (unsigned)step->op);
     return op->rounds == step->round_count ||
-           stage_fail(stage, "%s took %u", stage->script->ops[step->op].name, op->rounds);
+           stage_fail(stage, "the round count of %s is %u", stage->script->ops[step->op].name, op->rounds);
 }
 
 /* ---------------------------------------------------------------- hosts */
@@ -179,7 +179,8 @@ static bool is_entry_of(const struct stage *stage, const struct entry *found, un
 static bool find_config(struct stage *stage, int config, uint32_t *number)
 {
     *number = stage_config(stage, config);
-    return *number != CONFIG_NONE || stage_fail(stage, "no host knows %s", stage->script->ops[config].name);
+    return *number != CONFIG_NONE ||
+           stage_fail(stage, "no host has stored configuration %s", stage->script->ops[config].name);
 }
 
 static bool expect_list(struct stage *stage, const struct step *step, unsigned host)
@@ -222,7 +223,7 @@ static bool expect_tag(struct stage *stage, const struct step *step, unsigned ho
                       describe_tag(stage, step->key, tag, text, sizeof text));
 }
 
-/* ---------------------------------------------------------------- what hosts know of configurations */
+/* ---------------------------------------------------------------- configurations on hosts */
 
 static struct store_txn *begin_read(const struct stage *stage, unsigned host)
 {
@@ -231,13 +232,13 @@ static struct store_txn *begin_read(const struct stage *stage, unsigned host)
     return txn;
 }
 
-/* The number of a descriptor on a disk; CONFIG_NONE: it is empty. */
+/* The configuration number for a stored descriptor; CONFIG_NONE if the descriptor is empty. */
 static uint32_t number_of(const struct stage *stage, struct slice descriptor)
 {
     return descriptor.bytes ? sequence_number(stage->sim, descriptor) : CONFIG_NONE;
 }
 
-/* A host as a member of the step's configuration: as what is it told of? */
+/* Check the successor that a host has stored or accepted for the step's configuration. */
 static bool expect_next(struct stage *stage, const struct step *step, unsigned host)
 {
     static const char *const states[] = {"shows", "shows pending", "shows finalized"};
@@ -258,7 +259,7 @@ static bool expect_next(struct stage *stage, const struct step *step, unsigned h
     const uint32_t found = number_of(stage, is_link ? link.descriptor : acceptor.descriptor);
     store_abort(txn);
     if (error != AREG_OK)
-        return stage_fail(stage, "%s is no member of %s", host_name(stage, host), config_name(stage, number));
+        return stage_fail(stage, "%s is not a member of %s", host_name(stage, host), config_name(stage, number));
     const uint32_t wanted = step->next == CONFIG_UNSAID ? CONFIG_NONE : stage_config(stage, step->next);
     const bool is_known = step->next == CONFIG_UNSAID || wanted != CONFIG_NONE;
     if (is_known && found == wanted && (!is_link || link.status == step->link))
@@ -272,7 +273,8 @@ static bool expect_final(struct stage *stage, const struct step *step, unsigned 
     const uint32_t known = stage->sim->hosts[host].final;
     const uint32_t wanted = stage_config(stage, step->config);
     return (known == wanted && known != CONFIG_NONE) ||
-           stage_fail(stage, "%s knows %s", host_name(stage, host), config_name(stage, known));
+           stage_fail(stage, "the last finalized configuration on %s is %s", host_name(stage, host),
+                      config_name(stage, known));
 }
 
 static bool expect_up(struct stage *stage, const struct step *step, unsigned host)
@@ -307,12 +309,12 @@ static bool expect_messages(struct stage *stage, const struct step *step)
     }
     if (found == wanted)
         return true;
-    stage_fail(stage, "that is not what is under way");
+    stage_fail(stage, "the messages do not match");
     stage_describe_held(stage);
     return false;
 }
 
-/* ---------------------------------------------------------------- all of them */
+/* ---------------------------------------------------------------- dispatch */
 
 bool stage_expect(struct stage *stage, const struct step *step)
 {
@@ -342,10 +344,10 @@ bool stage_expect(struct stage *stage, const struct step *step)
     case STEP_EXPECT_SILENCE:
         return expect_messages(stage, step);
     case STEP_EXPECT_ATOMIC:
-        sim_judge(stage->sim);
+        sim_check_history(stage->sim);
         return !stage->sim->is_broken;
     default:
-        CHECK(!"that is no expectation");
+        CHECK(!"the step is not an expectation");
         return false;
     }
 }

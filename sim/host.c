@@ -1,13 +1,13 @@
 /*
- * A host: its process, its disk, and the driver around its replica. It does what aregd does with two threads: read-only
- * requests are answered at once from committed state, mutating ones wait for a batch, and replies for its commit.
+ * A simulated host: its process, its disk, and the driver for its replica. Like aregd, it answers read-only requests
+ * immediately from committed state, batches mutating requests, and replies to them after the commit.
  */
 #include "sim/inside.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* One commit takes up to so many requests. */
+/* The maximum number of requests in one commit. */
 enum { BATCH_REQUEST_MAX = 64 };
 
 bool host_is_up(const struct sim *sim, uint32_t host_index)
@@ -49,7 +49,7 @@ static bool is_key(const struct sim *sim, uint32_t index, struct slice key)
 
 static uint32_t key_index_of(const struct sim *sim, struct slice key)
 {
-    /* Most often its name is a letter and its number. */
+    /* Fast path: most keys are a letter followed by their index. */
     uint32_t number = 0;
     for (size_t i = 1; i < key.bytes && number < SIM_KEY_MAX; i++)
         number = 10 * number + key.at[i] - '0';
@@ -171,7 +171,7 @@ static void answer_read(struct sim *sim, const struct request *request, const st
     store_abort(txn);
 }
 
-/* Those of a job wait for the commit. */
+/* A job's replies are kept until its commit. */
 static void keep_reply(struct sim *sim, const struct reply *reply)
 {
     CHECK(packet_add_reply(sim->reply_writer, reply) == AREG_OK);
@@ -229,7 +229,7 @@ static void release_replies(struct sim *sim, uint32_t host_index, struct host_jo
 
 /* ---------------------------------------------------------------- the writer */
 
-/* What is looked at again when the reply is released. */
+/* Record the parts of a reply that are checked when it is sent. */
 static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_item *item, const struct reply *reply)
 {
     const enum message_kind kind = item->request.kind;
@@ -314,7 +314,7 @@ static void refuse_batch(struct sim *sim, struct host_job *jobs)
     }
 }
 
-/* What the worker noted is handled before all that waits, since nobody else repeats it. Returns the other jobs. */
+/* Put the worker's notes back at the front of the queue, because they are never resent. Returns the other jobs. */
 static struct host_job *keep_notes(struct sim_host *host, struct host_job *jobs)
 {
     struct host_job *notes = NULL;
@@ -357,7 +357,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     if (sim->listener)
         sim->listener->on_commit(host_index, sim->listener->arg);
     if (error == AREG_EIO) {
-        /* It must not answer from a state that may be lost: the process stops. */
+        /* The host stops, because it must not answer from a state that may be lost. */
         host_crash(sim, host_index);
         sim_push(sim, sim->now_ns + draw_between(sim, 1 * MS, 100 * MS),
                  (struct event){.kind = EVENT_REPAIR, .a = FAULT_DISK, .b = host_index});
@@ -370,7 +370,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     host_wake(sim, host_index);
 }
 
-/* ---------------------------------------------------------------- what happens to it */
+/* ---------------------------------------------------------------- events */
 
 void host_wake(struct sim *sim, uint32_t host_index)
 {
@@ -391,7 +391,7 @@ void host_wake(struct sim *sim, uint32_t host_index)
     sim_push(sim, wake_ns, (struct event){.kind = EVENT_HOST_WAKE, .a = host_index});
 }
 
-/* As a host that speaks version 1 alone. */
+/* Reply like a host that supports only version 1. */
 static void answer_version(struct sim *sim, const struct caller *to)
 {
     const struct reply reply = {.kind = MESSAGE_HELLO,
@@ -454,7 +454,7 @@ void host_start(struct sim *sim, uint32_t host_index)
     host_wake(sim, host_index);
 }
 
-/* What a process has counted ends with it. */
+/* Destroy the host's process, after adding its counters to the report. */
 static void end_process(struct sim *sim, struct sim_host *host)
 {
     struct replica_counters counters;
@@ -476,7 +476,7 @@ void host_crash(struct sim *sim, uint32_t host_index)
     trace(sim, TRACE_HOST_DOWN, host_index, host->life, 0, 0);
     if (host->txn) {
         if (random_below(&sim->random, 2))
-            CHECK(store_commit(host->txn) != AREG_ENOMEM); /* just made it, and nobody was told */
+            CHECK(store_commit(host->txn) != AREG_ENOMEM); /* the commit succeeds, but no reply is sent */
         else
             store_abort(host->txn);
         host->txn = NULL;

@@ -1,25 +1,27 @@
 /*
- * The inside of the simulator, shared by its own files only.
+ * The simulator's internals, private to sim/ and its tests.
  *
- *   run.c         the two phases, the verdict
- *   world.c       creation, virtual time, which event is next
- *   events.c      the heap of events
- *   network.c     packets on their way, and what happens to them
- *   connection.c  the links at both ends of each connection
- *   host.c        a host: its disk, its writer, its process
- *   process.c     a process with a client engine, and its connections
- *   agent.c       a host as a client of other hosts, for transfers
- *   reconfigurer.c  who changes configurations, and what became of it
- *   workload.c    what clients do, and what became of it
- *   nemesis.c     faults that come and go
- *   study.c       a run without faults that is measured (study_words.c: what its changes are)
- *   ablation.c    what can be switched off for it
- *   invariants.c  what must hold of registers and operations after every step
- *   sequence.c    the configurations, as disks tell of them, and what must hold of them
- *   trace.c       what happened, as a digest and as text
+ *   run.c           the phases of a run, and the final checks
+ *   world.c         creation, virtual time, the event loop
+ *   events.c        the heap of events
+ *   network.c       packets in flight and network faults
+ *   connection.c    the links at both ends of each connection
+ *   host.c          a host: its disk, its writer, its process
+ *   process.c       a process with a client engine: a client, a reconfigurer or an agent
+ *   agent.c         the client engine that runs a host's worker
+ *   reconfigurer.c  changes of configuration and their outcomes
+ *   workload.c      client operations and their outcomes
+ *   nemesis.c       injection and repair of faults
+ *   study.c         a measured run (study_words.c parses its changes)
+ *   ablation.c      optimisations that a study can switch off
+ *   invariants.c    invariants of registers and operations
+ *   sequence.c      the configurations found on the disks, and their invariants
+ *   trace.c         the digest and the log of events
  *
- * Every source of order is drawn from the seed: which of two simultaneous events comes first, delays, losses, the
- * random bits of clients. Nothing else may be looked at: no address, no real clock.
+ * A `life` is a counter that grows when a process restarts, so that events for the old process can be ignored.
+ *
+ * All randomness comes from the seed, including the order of simultaneous events. Nothing may depend on memory
+ * addresses or the real clock.
  */
 #ifndef SIM_INSIDE_H
 #define SIM_INSIDE_H
@@ -46,18 +48,18 @@ enum event_kind {
     EVENT_PACKET,      /* `packet` arrives */
     EVENT_HOST_WAKE,   /* a: host */
     EVENT_CLIENT_WAKE, /* a: client */
-    EVENT_COMMIT,      /* a: host, b: its life; the disk is done */
-    EVENT_SUBMIT,      /* a: client, b: its life; it wants to begin an operation */
-    EVENT_CANCEL,      /* a: client, b: its life, c: an operation that it gives up, if it is still under way */
-    EVENT_CONNECTION,  /* a: client, b: host, c: 1 up, 0 down; the transport notices */
-    EVENT_FAULT,       /* a: class; it strikes */
-    EVENT_REPAIR,      /* a: class, b: whom, c: class's own; what it did ends */
-    EVENT_STUDY,       /* a: what, b: whom; a study goes on */
+    EVENT_COMMIT,      /* a: host, b: its life; the commit finishes */
+    EVENT_SUBMIT,      /* a: client, b: its life; the client may start an operation */
+    EVENT_CANCEL,      /* a: client, b: its life, c: the operation to cancel if it is still running */
+    EVENT_CONNECTION,  /* a: client, b: host, c: 1 up, 0 down; the transport detects the change */
+    EVENT_FAULT,       /* a: class of the fault to inject */
+    EVENT_REPAIR,      /* a: class of the fault to end, b: target, c: depends on the class */
+    EVENT_STUDY,       /* a: enum study_step, b: its argument */
 };
 
 struct event {
     uint64_t due_ns;
-    uint64_t tie; /* decides between simultaneous events: random, or in the order in which they were moved */
+    uint64_t tie; /* orders simultaneous events: random, or a counter for rescheduled events */
     enum event_kind kind;
     uint32_t a;
     uint32_t b;
@@ -86,7 +88,7 @@ struct sim_clock {
 enum { CLOCK_RATE_ONE = 1 << 20 };
 
 uint64_t clock_local(const struct sim_clock *clock, uint64_t now_ns);
-/** The first moment at which the clock shows `local_ns` or more. */
+/** The earliest global time at which the clock shows at least `local_ns`. */
 uint64_t clock_global(const struct sim_clock *clock, uint64_t local_ns);
 
 /* ---------------------------------------------------------------- network */
@@ -95,16 +97,16 @@ uint64_t clock_global(const struct sim_clock *clock, uint64_t local_ns);
 enum transit_stage {
     TRANSIT_ON_ITS_WAY, /* its first bit is about to arrive */
     TRANSIT_ARRIVED,
-    TRANSIT_READ, /* by the host's processor */
+    TRANSIT_READ, /* the host has processed it */
 };
 
 struct transit {
     uint32_t client_index;
     uint32_t client_life;
     uint32_t host_index;
-    uint32_t connection; /* of the process with the host: its number */
+    uint32_t connection; /* sequence number of the connection between this process and this host */
     bool to_host;
-    enum message_kind kind; /* of its first message; 0: it has none */
+    enum message_kind kind; /* kind of the first message; 0 if the packet has no messages */
     enum transit_stage stage;
     uint64_t sent_ns;
     unsigned message_count;
@@ -113,7 +115,7 @@ struct transit {
     struct slice payloads[];
 };
 
-/** Who asks a host, over which of the connections that they have had. */
+/** The sender of a request, and the connection that it used. */
 struct caller {
     uint32_t client_index;
     uint32_t client_life;
@@ -123,30 +125,30 @@ struct caller {
 
 /** A host's end of one connection. */
 struct sim_end {
-    struct peer_link *link; /* NULL: the place is free */
+    struct peer_link *link; /* NULL: unused */
     struct caller caller;
 };
 
-/* The present one, and one before, of which something may still be on its way. */
+/* The current connection and the previous one, which may still have packets in flight. */
 enum { SIM_END_MAX = 2 };
 
-/** What is between a process and a host. */
+/** The network path between a process and a host. Arrays of two are indexed by `to_host`. */
 struct sim_link {
-    uint64_t last_due_ns[2];  /* to the client, to the host: what is sent later must not arrive sooner */
-    uint64_t arrived_ns[2];   /* in a study: when the last packet has arrived, each way, */
-    uint64_t read_ns[2];      /* and was dealt with */
-    uint64_t read_sent_ns[2]; /* in a study: when what was dealt with last was sent */
-    uint32_t slowness;        /* delays are so many times longer, in 16ths */
-    uint16_t cut[2];          /* by so many partitions: to the client, to the host */
-    bool is_connected;        /* as the process has been told */
-    uint32_t connection;      /* counts them */
+    uint64_t last_due_ns[2];  /* later packets must not arrive before this time */
+    uint64_t arrived_ns[2];   /* in a study: when the last packet arrived */
+    uint64_t read_ns[2];      /* in a study: when the last packet was processed */
+    uint64_t read_sent_ns[2]; /* in a study: when that packet was sent */
+    uint32_t slowness;        /* factor for delays, in 16ths */
+    uint16_t cut[2];          /* number of partitions that cut this direction */
+    bool is_connected;        /* as last reported to the process */
+    uint32_t connection;      /* sequence number of the current connection */
     struct peer_link *asks;   /* the process's end; NULL: it has never been connected */
     struct sim_end answers[SIM_END_MAX];
 };
 
 enum delay_kind { DELAY_CONSTANT, DELAY_UNIFORM, DELAY_LOGNORMAL };
 
-/** How the network is today. */
+/** The network conditions of this run. */
 struct weather {
     enum delay_kind delay;
     uint64_t delay_min_ns;
@@ -157,62 +159,62 @@ struct weather {
     bool reorders;
 };
 
-/** What there is of everything in a study; zeroes: without limit, at once. */
+/** The resource limits of a study. Zero means unlimited, or no time. */
 struct capacity {
     uint64_t host_bytes_per_s; /* each way */
     uint64_t client_bytes_per_s;
     uint64_t disk_bytes_per_s;
-    uint64_t processing_ns; /* of a message, at a host */
+    uint64_t processing_ns; /* a host's time for one message */
 };
 
-/** Until when somebody sends and receives what is there already. */
+/** A network interface: the times until which it is busy. */
 struct nic {
     uint64_t sends_until_ns;
     uint64_t receives_until_ns;
 };
 
-/** How long so many bytes take; 0 bytes per second: no time. */
+/** The time to transfer `bytes`. A rate of 0 means unlimited. */
 static inline uint64_t transfer_ns(uint64_t bytes, uint64_t bytes_per_s)
 {
     return bytes_per_s ? (bytes * SECOND + bytes_per_s - 1) / bytes_per_s : 0;
 }
 
-/** Send a packet, whose references are taken over; `like` tells from whom to whom. */
+/** Send a packet; takes its references. `like` gives the sender and the receiver. */
 void network_send(struct sim *sim, struct packet *packet, const struct transit *like);
-/** Send what the writer holds; nothing if it is empty. */
+/** Send the writer's messages as one packet, if there are any. */
 void network_flush(struct sim *sim, struct packet_writer *writer, const struct transit *like);
 void network_deliver(struct sim *sim, struct transit *transit);
 void network_heal(struct sim *sim);
 void transit_free(struct transit *transit);
 struct transit *transit_copy(const struct transit *from);
-/** Whether a packet is held back: then it arrives when somebody says so. */
+/** Decides whether to hold a packet instead of delivering it. */
 typedef bool hold_fn(const struct transit *transit, void *arg);
-/** It arrives when somebody says so. */
+/** Hold a packet until a scenario or a test delivers it. */
 void network_hold(struct sim *sim, struct transit *transit);
 struct sim_link *link_of(struct sim *sim, uint32_t client_index, uint32_t host_index);
 
 /* ---------------------------------------------------------------- connections */
 
-/** Whether a process that starts now has links. */
+/** Choose whether a new process uses links, or acts as an older release without them. */
 bool connection_draw_links(struct sim *sim);
-/** A process is connected to a host, perhaps again. */
+/** Connect or reconnect a process to a host. */
 void connection_up(struct sim *sim, uint32_t client_index, uint32_t host_index);
-/** A process is gone, and its ends with it. */
+/** Destroy a process's ends of all its connections. */
 void connection_drop(struct sim *sim, uint32_t client_index);
 void connection_drop_host(struct sim *sim, uint32_t host_index);
-/** Something is asked; it leaves with connection_send_requests(). */
+/** Queue a request for connection_send_requests(). */
 void connection_ask(struct sim *sim, uint32_t client_index, uint32_t host_index, const struct request *request);
 void connection_send_requests(struct sim *sim, uint32_t client_index);
-/** Something is answered; it leaves with connection_send_replies(). */
+/** Queue a reply for connection_send_replies(). */
 void connection_answer(struct sim *sim, const struct caller *to, const struct reply *reply);
 void connection_send_replies(struct sim *sim, const struct caller *to);
 /** As link_is_clogged(), link_work_begin() and link_work_end(). */
 bool connection_is_clogged(struct sim *sim, const struct caller *caller);
 unsigned connection_begin_work(struct sim *sim, const struct caller *caller, unsigned count);
 void connection_end_work(struct sim *sim, const struct caller *caller, unsigned turn, unsigned count);
-/** Room may have come free at a host. */
+/** Grant any free receive memory of a host to the links that wait for it. */
 void connection_grant(struct sim *sim, uint32_t host_index);
-/** A packet has come to the process, or to the host. False: it has no messages, and is gone. */
+/** Pass a received packet through its link. Returns false if the link consumed it and left no messages. */
 bool connection_hear_reply(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet);
 bool connection_hear_request(struct sim *sim, const struct caller *from, struct packet *packet);
 
@@ -227,25 +229,25 @@ enum { PROCESS_NAME_BYTES = 48 };
 
 struct host_job_item {
     struct request request;
-    /* Of the reply. */
+    /* The remaining fields describe the reply. */
     enum reply_status status;
     bool is_granted; /* PREPARE, ACCEPT, ADOPT */
-    uint32_t told;   /* the configuration that it tells of; CONFIG_NONE */
+    uint32_t told;   /* the configuration in the reply's `next`, or CONFIG_NONE */
 };
 
 /** Mutating requests of one packet, or a note of the host's own worker, waiting for the writer. */
 struct host_job {
     struct host_job *next;
-    struct caller caller; /* its client is PROCESS_NONE: the worker */
-    unsigned turn;        /* of the link's work */
+    struct caller caller; /* client_index is PROCESS_NONE for a note of the worker */
+    unsigned turn;        /* from connection_begin_work() */
     bool is_answered;
-    struct slice header;  /* the requests' keys lie in it */
-    struct slice replies; /* a header of replies, to be sent after the commit */
+    struct slice header;  /* the requests' keys point into it */
+    struct slice replies; /* the encoded replies, sent after the commit */
     unsigned item_count;
     struct host_job_item items[];
 };
 
-/** What a register was when it was last seen, and whether it may have gone back. */
+/** A register's state at the last check, kept to detect lost or reverted data. */
 struct shadow {
     struct tag trimmed;
     struct tag confirmed;
@@ -253,11 +255,11 @@ struct shadow {
     struct tag tags[ENTRY_COUNT_MAX];
 };
 
-/** What a host's disk had of a configuration when it was last seen. */
+/** A configuration's state on one host's disk at the last check. */
 struct config_shadow {
-    uint32_t slot; /* 0: the host is no member, as far as its disk goes */
+    uint32_t slot; /* 0: the disk does not contain the configuration */
     enum link_status link;
-    uint32_t next; /* the configuration that the link names; CONFIG_NONE */
+    uint32_t next; /* the configuration that the link names, or CONFIG_NONE */
     struct ballot promised;
     struct ballot accepted;
     struct transfer_progress transfer;
@@ -270,63 +272,63 @@ struct sim_host {
     char address[ADDRESS_BYTES_MAX + 1];
     struct store *store;
     struct replica *replica; /* NULL: the process is down */
-    bool has_links;          /* else its process speaks version 1 of the protocol alone */
-    struct room *room;       /* of its links */
+    bool has_links;          /* false: the process supports only version 1 of the protocol */
+    struct room *room;       /* receive memory, shared by its links */
     uint32_t life;
-    uint64_t incarnation; /* of its disk, written at its first start */
-    bool is_lost;         /* its disk is gone, and there is no other yet */
+    uint64_t incarnation; /* identifies the disk; written at the first start */
+    bool is_lost;         /* the disk is lost and not yet replaced */
     bool is_full;
     struct sim_clock clock;
     uint64_t paused_until_ns;
-    uint64_t wake_ns; /* of the event that is scheduled; UINT64_MAX: none */
+    uint64_t wake_ns; /* time of the scheduled wake-up; UINT64_MAX: none */
     struct host_job *first_job;
     struct host_job *last_job;
-    unsigned waiting_count; /* requests */
+    unsigned waiting_count; /* number of queued requests */
     /* The batch that the disk is working on. */
     struct store_txn *txn;
     struct host_job *batch;
     uint64_t disk_min_ns;
     uint64_t disk_max_ns;
     struct nic nic;
-    uint64_t busy_until_ns;        /* its processor */
-    struct config_shadow *configs; /* by number; room for `config_room` */
+    uint64_t busy_until_ns;        /* when its processor becomes free */
+    struct config_shadow *configs; /* indexed by configuration number; `config_room` entries */
     uint32_t config_room;
-    uint32_t slot_max;  /* that was seen */
-    uint32_t finalizer; /* the process that last told it of a finalized configuration; PROCESS_NONE */
+    uint32_t slot_max;  /* the largest slot seen on its disk */
+    uint32_t finalizer; /* the process that sent the last FINALIZE, or PROCESS_NONE */
     uint32_t finalizer_life;
-    uint64_t touched[SIM_KEY_MAX / 64]; /* registers that commits since the last look may have changed, by requests */
-    uint32_t final;                     /* the last finalized configuration that it knows; CONFIG_NONE */
+    uint64_t touched[SIM_KEY_MAX / 64]; /* bitmap of registers that requests may have changed since the last check */
+    uint32_t final;                     /* the last configuration that it has recorded as finalized, or CONFIG_NONE */
 };
 
-/** Of its first disk. */
+/** The incarnation of a host's first disk. */
 static inline uint64_t host_first_incarnation(uint32_t host_index)
 {
     return 1 + host_index;
 }
 
-/** It is not up yet. */
+/** Initialize a host without starting it. */
 void host_init(struct sim *sim, uint32_t host_index);
 void host_fini(struct sim *sim, uint32_t host_index);
 bool host_is_up(const struct sim *sim, uint32_t host_index);
 void host_start(struct sim *sim, uint32_t host_index);
-/** A host whose disk was lost is up again, with an empty one. */
+/** Restart a host that lost its disk, with an empty one. */
 void host_renew(struct sim *sim, uint32_t host_index);
-/** kill -9: what was not committed is gone, or just made it. */
+/** Like kill -9. A commit in progress may or may not reach the disk. */
 void host_crash(struct sim *sim, uint32_t host_index);
 void host_receive(struct sim *sim, const struct caller *from, struct packet *packet);
 void host_wake(struct sim *sim, uint32_t host_index);
 void host_commit(struct sim *sim, uint32_t host_index);
-/** Its worker has moved something, which is to be made durable. Slices are copied. */
+/** Queue a note from the host's worker for the next commit. Copies the note's slices. */
 void host_note(struct sim *sim, uint32_t host_index, const struct request *note);
-/** A configuration's register as it is committed; false if there is none. */
+/** Read a register's committed state in one configuration. Returns false if the register does not exist. */
 bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                    struct stored_register *found);
 
 /* ---------------------------------------------------------------- configurations */
 
 /*
- * Known by numbers, in the order in which disks first showed them; c0 is 0. Most are in the sequence; others were
- * joined, and something else was decided.
+ * Configurations get a `number` in the order in which they first appear on a disk; c0 is 0. This differs from their
+ * `index` in the sequence, because hosts also join proposals that are never decided.
  */
 enum { CONFIG_NONE = UINT32_MAX, CONFIG_COUNT_MAX = 128 };
 
@@ -339,133 +341,133 @@ struct votes {
 
 struct sim_config {
     struct config config;
-    struct slice descriptor; /* counted */
+    struct slice descriptor; /* holds a reference */
     uint8_t hosts[MEMBER_COUNT_MAX];
-    uint64_t rotted; /* bits of hosts whose fragments may be */
-    /* What disks have shown, whatever has become of them. */
+    uint64_t rotted; /* bitmap of hosts that may have corrupted fragments */
+    /* The remaining fields accumulate everything seen on disks, including disks that were lost later. */
     struct voters joined;
-    struct voters linked; /* they had a successor of it, pending or not */
-    uint32_t parts_moved; /* into it, as workers said */
-    uint32_t chosen;      /* its successor, by a majority of its members; CONFIG_NONE */
-    bool is_finalized;    /* some host knows that it is */
+    struct voters linked; /* members that stored a successor, pending or finalized */
+    uint32_t parts_moved; /* bitmap of parts that workers reported as moved into this configuration */
+    uint32_t chosen;      /* the successor that a deciding quorum accepted, or CONFIG_NONE */
+    bool is_finalized;    /* at least one host has recorded it as finalized */
     struct votes *votes;
     uint32_t votes_count;
     uint32_t votes_room;
 };
 
-/** All that is known of the shard's configurations, from disks alone. */
+/** The shard's configurations, reconstructed from the disks. */
 struct sequence {
     struct sim_config *configs[CONFIG_COUNT_MAX];
     uint32_t config_count;
-    uint32_t numbers[CONFIG_COUNT_MAX]; /* by index: the successor of each that some host has shown */
+    uint32_t numbers[CONFIG_COUNT_MAX]; /* maps an index in the sequence to a configuration number */
     uint32_t count;
-    uint32_t base; /* index of the last finalized one */
+    uint32_t base; /* index of the last finalized configuration */
 };
 
 void sequence_init(struct sim *sim);
 void sequence_fini(struct sequence *sequence);
 /** The number of the configuration with this descriptor; CONFIG_NONE: it does not decode. */
 uint32_t sequence_number(struct sim *sim, struct slice descriptor);
-/** Whether a configuration with this reason, which is of one change alone, is in the sequence. */
+/** Whether a configuration with this reason was decided. Every change has a unique reason. */
 bool sequence_has_reason(const struct sim *sim, const char *reason);
 uint32_t sequence_find(const struct sim *sim, struct config_id id);
-/** The position of a host among the members; -1 if it is none. */
+/** The position of a host among the members, or -1. */
 int sequence_member(const struct sim_config *config, uint32_t host_index);
-/** Whether a member has lost what it had as one, and must keep silent: its disk is gone, or is another one. */
+/** Whether a member has lost the disk that it had in this configuration, and so must not serve it. */
 bool sequence_has_forgotten(const struct sim *sim, uint32_t number, unsigned member_index);
-/** Whether operations may still need it: no majority of its members knows that a later one is finalized, or none of
- * that one's members does. */
+/** Whether operations may still need the configuration. This ends when a deciding quorum of its members has recorded it
+ * as retired, and a deciding quorum of the successor has recorded the successor as finalized. */
 bool sequence_is_live(const struct sim *sim, uint32_t number);
 
-/** Look at all of a host's disk (I1, I2, I4, I7, I9, I10), as it is committed. */
+/** Check all committed data of a host (I1, I2, I4, I7, I9, I10). */
 void watch_disk(struct sim *sim, uint32_t host_index);
-/** A host has committed: the same, without what can hardly have changed. */
+/** Like watch_disk(), after a commit. Usually skips data that the commit should not have changed. */
 void watch_commit(struct sim *sim, uint32_t host_index);
-/** A host is about to say this, of what is in `txn`. Returns the configuration that the reply's `next` names. */
+/** Check a reply against the state in `txn`. Returns the configuration that the reply's `next` names. */
 uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *txn, const struct request *request,
                       const struct reply *reply);
-/** A host tells of a configuration: it must be the one of its index (I3). */
+/** Check that a configuration in a host's reply is in the sequence (I3). */
 void watch_told(struct sim *sim, uint32_t host_index, uint32_t told);
-/** A process takes this for the last finalized configuration, or for its pending successor (I3). */
+/** Check a configuration that a process returned as finalized or as pending (I3). */
 void watch_known(struct sim *sim, uint32_t client_index, uint32_t number, bool is_finalized);
-/** An operation is complete in the configuration of this index alone, which is pending. */
+/** An operation completed only in the pending configuration `index`: check that later operations find it (I11). */
 void watch_propagated(struct sim *sim, uint32_t index);
-/** A host is about to release the reply to something about configurations, which must be on disk (I8, I9). */
+/** Check that a request about configurations has taken effect on disk before its reply is sent (I8, I9). */
 void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_job_item *item);
 
 /* ---------------------------------------------------------------- clients */
 
 struct sim_client {
     struct client *engine; /* NULL: an agent whose host is down */
-    struct worker *worker; /* an agent's */
+    struct worker *worker; /* agents only */
     uint32_t life;
-    bool has_links; /* as for hosts */
+    bool has_links; /* see struct sim_host */
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns;
     unsigned peers_told;
     uint32_t peer_hosts[2 * SIM_HOST_MAX];
     uint32_t outstanding_count;
-    uint64_t think_ns;               /* between operations, at most */
-    struct nic nic;                  /* an agent's is its host's */
-    struct tag written[SIM_KEY_MAX]; /* by the writes of this life that have ended: the last one's */
+    uint64_t think_ns;               /* mean pause between operations */
+    struct nic nic;                  /* an agent uses its host's interface instead */
+    struct tag written[SIM_KEY_MAX]; /* for each key, the tag of the last write that ended in this life */
 };
 
 enum process_role process_role(const struct sim *sim, uint32_t client_index);
 /** "c3", "r1", "s2" for the agent of s2. */
 const char *process_name(const struct sim *sim, uint32_t client_index, char name[PROCESS_NAME_BYTES]);
-/** A process is a client of the hosts with these addresses. */
+/** Create the process's client engine with these seed addresses. */
 void process_open(struct sim *sim, uint32_t client_index, const char *const *seeds, unsigned seed_count);
-/** A client, or a reconfigurer. */
+/** Start a client or a reconfigurer. */
 void process_start(struct sim *sim, uint32_t client_index);
-/** The process dies; another takes its place. */
+/** Crash the process and start a new one with the same index. */
 void process_crash(struct sim *sim, uint32_t client_index);
 void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet);
 void process_wake(struct sim *sim, uint32_t client_index);
 void process_connection(struct sim *sim, uint32_t client_index, uint32_t host_index, bool is_up);
-/** Take all effects of the engine. */
+/** Handle all effects of the engine: requests, results and timers. */
 void process_drain(struct sim *sim, uint32_t client_index);
 uint64_t process_now(const struct sim *sim, uint32_t client_index);
-/** An agent's is its host's. */
+/** An agent is paused whenever its host is. */
 uint64_t process_paused_until(const struct sim *sim, uint32_t client_index);
 
 /* ---------------------------------------------------------------- agents */
 
-/** The process that is a host's agent; PROCESS_NONE: there are none in this run. */
+/** The process index of a host's agent, or PROCESS_NONE if this run has no agents. */
 uint32_t agent_of_host(const struct sim *sim, uint32_t host_index);
 uint32_t agent_host(const struct sim *sim, uint32_t client_index);
-/** It lives as long as its host's process. */
+/** An agent starts and stops with its host. */
 void agent_start(struct sim *sim, uint32_t host_index);
 void agent_stop(struct sim *sim, uint32_t host_index);
-/** The host's store has news for the worker. */
+/** Reload the worker's tasks from the host's store. */
 void agent_load(struct sim *sim, uint32_t host_index);
 void agent_done(struct sim *sim, uint32_t client_index, struct client_done *done);
-/** The worker does what it can do now. */
+/** Run the worker until it has to wait. */
 void agent_step(struct sim *sim, uint32_t client_index);
 
 /* ---------------------------------------------------------------- reconfigurers */
 
-/** An operation RECONFIGURE. */
+/** The record of one RECONFIGURE operation. */
 struct sim_change {
     uint32_t client_index;
     uint32_t client_life;
     enum reconfigure_goal goal;
-    uint32_t expected; /* CHANGE: the number of the configuration that it is made for */
+    uint32_t expected; /* CHANGE: number of the configuration that the plan is based on */
     bool is_limited;   /* it has a deadline, or was canceled */
     bool has_ended;
     bool is_lost; /* its process died */
     struct config wanted;
-    uint64_t wanted_hosts; /* bits */
-    uint32_t floor;        /* index of the last configuration that a completed operation had found when it began */
+    uint64_t wanted_hosts; /* bitmap */
+    uint32_t floor;        /* largest finalized index that any reconfiguration had returned when this one began */
     enum areg_error error;
-    uint32_t current; /* it has ended: the last finalized configuration that it found; CONFIG_NONE */
-    uint32_t pending; /* and its successor */
+    uint32_t current; /* result: the last finalized configuration, or CONFIG_NONE */
+    uint32_t pending; /* result: its pending successor, or CONFIG_NONE */
     uint64_t engine_id;
     uint64_t start_ns;
     uint64_t end_ns;
 };
 
-/** A configuration to be, as hosts in their places. */
+/** A desired configuration, with its hosts in member order. */
 struct wish {
     struct code code;
     unsigned delta;
@@ -476,8 +478,8 @@ struct wish {
 struct change_request {
     enum reconfigure_goal goal;
     const struct wish *wish; /* CHANGE */
-    const char *reason;      /* CHANGE; NULL: one is made up */
-    uint32_t expected;       /* CHANGE: the number of the configuration that it is made for */
+    const char *reason;      /* CHANGE; NULL: generated */
+    uint32_t expected;       /* CHANGE: number of the configuration that the plan is based on */
     uint64_t timeout_ns;     /* UINT64_MAX: none */
 };
 
@@ -489,22 +491,22 @@ struct changes {
     uint32_t floor;
 };
 
-/** "r1.3": a reconfigurer in its third life, as the author of configurations. */
+/** The author recorded in configurations: "r1.3" is the first reconfigurer in its third life. */
 const char *reconfigurer_author(const struct sim *sim, uint32_t client_index, uint32_t life,
                                 char author[HOST_ID_BYTES_MAX + 1]);
-/** As fast as can be. Returns the index of the change. */
+/** Start a reconfiguration without a rate limit. Returns the index of the change. */
 uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struct change_request *request);
-/** Somebody wants another configuration, or to know which there are. */
+/** Start a random reconfiguration: a change, a look or a finish. */
 void reconfigurer_strike(struct sim *sim);
-/** Finish what is pending, with a process that has just started; its index. */
+/** Restart a reconfigurer and let it finish any pending change. Returns the index of the change. */
 uint32_t reconfigurer_finish(struct sim *sim);
-/** Change the configuration to one whose hosts are all up; the index. */
+/** Start a random change that uses only running hosts. Returns the index of the change. */
 uint32_t reconfigurer_change(struct sim *sim);
-/** The same, to this code with these hosts in their places, as fast as can be. */
+/** Start a change to this code and these hosts, without a rate limit. Returns the index of the change. */
 uint32_t reconfigurer_want(struct sim *sim, uint32_t client_index, struct code code, const uint32_t *hosts);
 void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct client_done *done);
 void reconfigurer_died(struct sim *sim, uint32_t client_index);
-/** Everything has healed: what still waits for a host that is gone is given up. */
+/** After the faults have ended, cancel the changes that need a host that stays down. */
 void reconfigurer_heal(struct sim *sim);
 void reconfigurer_fini(struct sim *sim);
 
@@ -516,14 +518,14 @@ struct sim_op {
     enum client_op_kind kind;
     uint32_t key_index;
     bool has_base;
-    bool has_after; /* LIST: not from the first key on */
+    bool has_after; /* LIST: starts after a given key */
     bool has_ended;
     bool is_lost;    /* its client died */
     bool is_limited; /* it has a deadline, or was canceled */
     struct tag base;
     struct tag tag;
     struct tag floor;    /* the largest tag of its key that had completed when it began */
-    uint32_t base_index; /* of the last finalized configuration when it began */
+    uint32_t base_index; /* index of the last finalized configuration when it began */
     uint64_t value_digest;
     uint32_t value_bytes;
     enum areg_error error;
@@ -538,50 +540,50 @@ struct sim_key {
     uint32_t text_bytes;
     struct tag completed; /* the largest tag of an operation that has completed */
     uint64_t value_count;
-    uint64_t sized_count[8]; /* values of so few bytes that there are not many different ones */
+    uint64_t sized_count[8]; /* values generated for each size below 8 bytes, where distinct values can run out */
     uint64_t written_ns;     /* when the first put had completed; UINT64_MAX: none has */
-    bool was_deleted;        /* by an operation that may have had an effect */
+    bool was_deleted;        /* a delete was started, whatever its outcome */
 };
 
 struct op_request {
     enum client_op_kind kind;
     uint32_t key_index;
     size_t value_bytes;
-    struct slice value;  /* PUT: borrowed; empty: one of `value_bytes` is made up */
+    struct slice value;  /* PUT: borrowed; if empty, a value of `value_bytes` is generated */
     uint64_t timeout_ns; /* UINT64_MAX: none */
     bool has_base;
     struct tag base;
-    bool has_after;         /* LIST: only what comes after the key */
+    bool has_after;         /* LIST: start after the key */
     uint32_t key_count_max; /* LIST: 0: as many as a page holds */
 };
 
-/** Told of every operation that ends. `done` is borrowed. */
+/** Called when an operation ends. Borrows `done`. */
 typedef void done_fn(uint32_t op_index, const struct client_done *done, void *arg);
 
-/** Who watches a study; NULL: nobody. */
+/** The callbacks through which a study observes the run. */
 struct listener {
     void (*on_event)(uint32_t what, uint32_t whom, void *arg);
-    void (*on_request)(uint32_t client_index, const struct request *request, void *arg); /* leaves a process */
-    void (*on_reply)(uint32_t client_index, const struct reply *reply, void *arg);       /* has come to one */
+    void (*on_request)(uint32_t client_index, const struct request *request, void *arg); /* when sent */
+    void (*on_reply)(uint32_t client_index, const struct reply *reply, void *arg);       /* when received */
     void (*on_commit)(uint32_t host_index, void *arg);
     void *arg;
 };
 
 /** Returns the index of the operation. */
 uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op_request *request);
-/** A client wants to begin an operation of its own choice. */
+/** Start a random operation, if the client may start another one. */
 void workload_next(struct sim *sim, uint32_t client_index);
 void workload_done(struct sim *sim, uint32_t client_index, const struct client_done *done);
 void workload_cancel(struct sim *sim, uint32_t client_index, uint32_t op_index);
-/** Its operations will never end. */
+/** Mark the running operations of a crashed client as lost. */
 void workload_client_died(struct sim *sim, uint32_t client_index);
 struct history_op workload_history_op(const struct sim_op *op, bool *is_wanted);
 
 /* ---------------------------------------------------------------- invariants */
 
-/** What a tag names, wherever it was seen. */
+/** The value that belongs to a tag, as first seen anywhere. */
 struct named {
-    struct tag tag; /* zero: free */
+    struct tag tag; /* zero: empty slot */
     uint32_t key_index;
     uint32_t value_bytes;
     uint64_t value_digest;
@@ -595,9 +597,9 @@ struct names {
     size_t room; /* a power of two */
 };
 
-/** What the fragment of a value at one position is, for all codes that cut it alike; wherever it was seen. */
+/** The checksum of a value's fragment at one position, as first seen. Codes with the same k share it. */
 struct piece {
-    struct tag tag; /* zero: free */
+    struct tag tag; /* zero: empty slot */
     uint32_t key_index;
     uint8_t k;
     uint8_t position; /* 0 for whole copies */
@@ -610,28 +612,28 @@ struct pieces {
     size_t room; /* a power of two */
 };
 
-/** Something is broken: the run ends. Only the first is kept. */
+/** Record a failed check, which ends the run. Only the first failure is kept. */
 void broken(struct sim *sim, const char *name, const char *format, ...) __attribute__((format(printf, 3, 4)));
-/** A tag was seen to name this value (I6). */
+/** Record the entry's tag and value, and check that the tag had no other value before (I6). */
 struct named *watch_name(struct sim *sim, uint32_t key_index, const struct entry *entry);
-/** What a client takes the cluster to be (I3). */
+/** Check that a client has the right cluster identity (I3). */
 void watch_cluster(struct sim *sim, uint32_t client_index);
-/** A register as it is on a host's disk now (I7, I8, I10); NULL: there is none. */
+/** Check a register on a host's disk (I7, I8, I10). `found` is NULL if the register does not exist. */
 void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                     const struct stored_register *found);
-/** A host is about to say that it has this (I8). */
+/** Check that a tag is on disk before the host acknowledges it (I8). */
 void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag);
 /** Members of a configuration that have a tag, or may have had it: listed, or covered by `trimmed`. */
 struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag);
 /** Whether a quorum has this tag, or has a newer one. */
 bool watch_has_arrived(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag);
-/** An operation has ended, with an outcome that it can have had. */
+/** Check that the run contains a cause for the operation's outcome. */
 void watch_outcome(struct sim *sim, const struct sim_op *op);
-/** The writes of one client to one register take effect in the order in which they were begun. */
+/** Check that one client's writes to one register have increasing tags. */
 void watch_turn(struct sim *sim, const struct sim_op *op);
-/** A conditional write has ended. */
+/** Check the outcome of a conditional write against its base. */
 void watch_base(struct sim *sim, const struct sim_op *op);
-/** An operation has ended with this tag (I5, I11). */
+/** Check the tag and the value of a completed operation (I5, I11). */
 void watch_end(struct sim *sim, const struct sim_op *op);
 void names_fini(struct names *names);
 void pieces_fini(struct pieces *pieces);
@@ -640,19 +642,19 @@ void pieces_fini(struct pieces *pieces);
 
 struct nemesis {
     uint32_t enabled;
-    bool is_over;                  /* everything has healed */
-    bool keeps_retired;            /* enough hosts of retired configurations stay to send on who comes late */
+    bool is_over;                  /* no more faults are injected */
+    bool keeps_retired;            /* keep enough hosts of retired configurations to redirect late clients */
     bool keeps_quorums;            /* no configuration has more members down than it tolerates */
-    unsigned down_max;             /* else so many */
-    uint32_t victim;               /* the host whose disk is lost; it rots, too, */
-    unsigned rot_max;              /* and so do the next ones: so many may */
-    uint64_t pace_ns[FAULT_COUNT]; /* the mean time between two strikes */
+    unsigned down_max;             /* otherwise, the maximum number of members that are down */
+    uint32_t victim;               /* the host that loses its disk, and the first member with bit rot */
+    unsigned rot_max;              /* number of consecutive members that may have bit rot */
+    uint64_t pace_ns[FAULT_COUNT]; /* mean time between two faults of each class */
 };
 
 void nemesis_init(struct sim *sim);
 void nemesis_strike(struct sim *sim, enum fault fault);
 void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t what);
-/** End all faults. Only as many hosts stay down as may be down for good. */
+/** End all faults. Some hosts may stay down, within the code's tolerance. */
 void nemesis_heal(struct sim *sim);
 bool fault_is_on(const struct sim *sim, enum fault fault);
 
@@ -662,23 +664,23 @@ enum trace_kind {
     TRACE_SUBMIT,    /* client, operation */
     TRACE_DONE,      /* client, operation, outcome */
     TRACE_SEND,      /* packet leaves */
-    TRACE_DROP,      /* packet is lost, or arrives nowhere */
+    TRACE_DROP,      /* packet is lost, or its receiver is gone */
     TRACE_ARRIVE,    /* packet arrives */
-    TRACE_COMMIT,    /* host, messages in it, outcome */
-    TRACE_FAULT,     /* class, whom */
-    TRACE_REPAIR,    /* class, whom */
+    TRACE_COMMIT,    /* host, outcome */
+    TRACE_FAULT,     /* class, target */
+    TRACE_REPAIR,    /* class, target */
     TRACE_HOST_UP,   /* host */
     TRACE_HOST_DOWN, /* host */
     TRACE_CLIENT_UP, /* client, life */
     TRACE_BROKEN,
     TRACE_DECIDED,   /* index, number */
-    TRACE_FINALIZED, /* index, number, the first host that knows it, who told it */
+    TRACE_FINALIZED, /* index, number, the first host that recorded it, the process that finalized it */
     TRACE_CHANGE,    /* process, change, goal */
     TRACE_CHANGED,   /* process, change, outcome */
     TRACE_MOVED,     /* host, number, parts */
 };
 
-/** a, b, c and d mean what trace.c makes of them for this kind. */
+/** Record an event. The meaning of a, b, c and d depends on `kind`. */
 void trace(struct sim *sim, enum trace_kind kind, uint64_t a, uint64_t b, uint64_t c, uint64_t d);
 
 /* ---------------------------------------------------------------- the world */
@@ -689,17 +691,17 @@ struct sim {
     struct random_source random;
     uint64_t now_ns;
     struct events events;
-    uint64_t moved_count;        /* events whose time was changed */
-    uint32_t moment_event_count; /* at `now_ns`, so far */
+    uint64_t moved_count;        /* number of rescheduled events */
+    uint32_t moment_event_count; /* events handled since time last advanced */
     struct weather weather;
     struct capacity capacity;
-    unsigned old_permyriad; /* of processes, when they start: they are of an older release (connection.c) */
+    unsigned old_permyriad; /* chance in 10,000 that a new process acts as an older release (connection.c) */
     size_t piece_bytes;     /* larger payloads travel in pieces */
-    uint64_t room_bytes;    /* at each host, for payloads in pieces */
+    uint64_t room_bytes;    /* each host's memory for payloads that arrive in pieces */
     struct nemesis nemesis;
     struct cluster cluster;
     struct sequence sequence;
-    uint32_t host_count; /* of genesis, and spares */
+    uint32_t host_count; /* hosts of genesis plus spare hosts */
     unsigned queue_max;
     bool is_submitting; /* clients begin new operations */
     struct sim_host hosts[SIM_HOST_MAX];
@@ -718,28 +720,28 @@ struct sim {
     struct packet_writer *reply_writer;
     uint64_t digest;
     bool is_broken;
-    /* If somebody decides what becomes of messages; each travels alone then. */
+    /* Set when a scenario or a test controls delivery. Each message then gets its own packet. */
     hold_fn *holds;
     void *holds_arg;
     struct transit **held;
     size_t held_count;
     size_t held_room;
-    done_fn *on_done; /* NULL: nobody listens */
+    done_fn *on_done; /* may be NULL */
     void *on_done_arg;
     const struct listener *listener;
 };
 
-/** Draws what is not given. */
+/** Create the world. Options that are not set are chosen from the seed. */
 struct sim *sim_create(const struct sim_options *options, struct sim_report *report);
 void sim_destroy(struct sim *sim);
-/** Deal with the next event; false if there is none, or it is later than `until_ns`. */
+/** Handle the next event. Returns false if no event is due by `until_ns`. */
 bool sim_step(struct sim *sim, uint64_t until_ns);
-/** Have both checkers of histories look at what has happened so far. */
-void sim_judge(struct sim *sim);
-/** To the options' file. */
+/** Run both checkers on the history so far. */
+void sim_check_history(struct sim *sim);
+/** Write the history to `options.history`. */
 void sim_print_history(const struct sim *sim);
 void sim_push(struct sim *sim, uint64_t due_ns, struct event event);
-/** What is due later than that is due then, in its order. */
+/** Move all events that are due after `latest_ns` to that time, keeping their order. */
 void sim_hasten(struct sim *sim, uint64_t latest_ns);
 
 /** Uniform in [low, high]. */
@@ -749,7 +751,7 @@ uint64_t draw_exponential(struct sim *sim, uint64_t mean);
 /** Log-uniform in [low, high]. */
 uint64_t draw_scale(struct sim *sim, uint64_t low, uint64_t high);
 bool draw_chance(struct sim *sim, unsigned permyriad);
-/** One of those that runs are about. */
+/** A random one of the sample codes. */
 struct code draw_code(struct sim *sim);
 
 #endif

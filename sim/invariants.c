@@ -1,6 +1,6 @@
 /*
- * What must hold after every step (docs/simulator.md, "What is checked"). The checks look at what hosts have committed
- * and at what operations returned, never at what the engines believe.
+ * The invariants of registers and operations (docs/simulator.md, "What is checked"). The checks use committed data and
+ * the results of operations, and do not rely on the engines' internal state.
  */
 #include "sim/inside.h"
 
@@ -58,7 +58,7 @@ void names_fini(struct names *names)
     free(names->table);
 }
 
-/* NULL: nobody has seen it. */
+/* Returns NULL if the tag has not been seen yet. */
 static struct named *find_name(const struct names *names, uint32_t key_index, struct tag tag)
 {
     if (names->room == 0)
@@ -83,7 +83,7 @@ struct named *watch_name(struct sim *sim, uint32_t key_index, const struct entry
                                 .flags = flags};
     } else if (named->value_digest != entry->value_digest || named->value_bytes != entry->value_bytes ||
                named->flags != flags) {
-        broken(sim, "I6", "%s: the tag " TAG_FORMAT " names two values", sim->keys[key_index].text,
+        broken(sim, "I6", "%s: the tag " TAG_FORMAT " has two different values", sim->keys[key_index].text,
                TAG_ARGUMENTS(entry->tag));
     }
     return named;
@@ -122,14 +122,14 @@ void pieces_fini(struct pieces *pieces)
     free(pieces->table);
 }
 
-/* What hosts have stored, whatever has become of the bits on the disk since. */
+/* Compares the checksums stored with the entries, so later bit rot does not matter. */
 static void watch_piece(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                         const struct stored_entry *stored)
 {
     const struct sim_config *config = sim->sequence.configs[number];
     const int position = sequence_member(config, host_index);
     struct pieces *pieces = &sim->pieces;
-    /* A directory keeps where the value is, and no fragment. */
+    /* A directory stores the value's location instead of a fragment. */
     if (stored->fragment_bytes == 0 || position < 0 ||
         !voters_has(code_holders(config->config.code), (unsigned)position))
         return;
@@ -146,18 +146,18 @@ static void watch_piece(struct sim *sim, uint32_t host_index, uint32_t number, u
         *known = piece;
         pieces->count++;
     } else if (known->checksum != piece.checksum) {
-        broken(sim, "I6", "%s: host %s has another fragment %d of " TAG_FORMAT " than others had",
+        broken(sim, "I6", "%s: on host %s, fragment %d of " TAG_FORMAT " differs from an earlier copy",
                sim->keys[key_index].text, sim->hosts[host_index].id.text, position, TAG_ARGUMENTS(piece.tag));
     }
 }
 
-/* ---------------------------------------------------------------- I3: what clients know */
+/* ---------------------------------------------------------------- I3: the clients' cluster identity */
 
 void watch_cluster(struct sim *sim, uint32_t client_index)
 {
     const struct cluster *known = client_cluster(sim->clients[client_index].engine);
     if (known && memcmp(&known->digest, &sim->cluster.digest, sizeof known->digest) != 0)
-        broken(sim, "I3", "c%u takes the cluster to be another one", client_index + 1);
+        broken(sim, "I3", "client c%u has the wrong cluster identity", client_index + 1);
 }
 
 /* ---------------------------------------------------------------- I7: what a host keeps */
@@ -170,14 +170,14 @@ static bool lists(const struct stored_register *found, struct tag tag)
     return false;
 }
 
-/* Whether hosts replace an entry by a newer one at once: then the values of many writes take no more room than one. */
+/* Whether the code keeps only the newest entry. Its storage cost then does not grow with concurrent writes. */
 static bool keeps_one_entry(const struct sim *sim, uint32_t number)
 {
     const struct code_costs costs = code_costs(sim->sequence.configs[number]->config.code, 1);
     return costs.stored_max == costs.sent;
 }
 
-/* Whether it was put here, as far as the host can tell: listed, or dropped since, or older than what was dropped. */
+/* Whether the host may have received the tag: it is listed, covered by `trimmed`, or replaced by a newer entry. */
 static bool may_have_had(const struct sim *sim, uint32_t number, const struct stored_register *found, struct tag tag)
 {
     if (lists(found, tag) || tag_compare(tag, found->trimmed) <= 0)
@@ -185,7 +185,7 @@ static bool may_have_had(const struct sim *sim, uint32_t number, const struct st
     return keeps_one_entry(sim, number) && found->entry_count > 0 && tag_compare(tag, found->entries[0].entry.tag) <= 0;
 }
 
-/* Of whose register of which configuration something is said. */
+/* Identifies a register in one configuration on one host. */
 struct register_place {
     uint32_t host_index;
     uint32_t number;
@@ -194,7 +194,7 @@ struct register_place {
 
 static void accuse(struct sim *sim, const char *name, const char *what, struct register_place place, struct tag tag)
 {
-    broken(sim, name, "host %s, c%u, %s: " TAG_FORMAT " %s", sim->hosts[place.host_index].id.text,
+    broken(sim, name, "host %s, c%u, %s: tag " TAG_FORMAT " %s", sim->hosts[place.host_index].id.text,
            sim->sequence.configs[place.number]->config.index, sim->keys[place.key_index].text, TAG_ARGUMENTS(tag),
            what);
 }
@@ -203,38 +203,38 @@ static void watch_confirmed(struct sim *sim, struct register_place place, struct
 {
     const struct named *named = find_name(&sim->names, place.key_index, confirmed);
     if (!named || !named->is_completed)
-        accuse(sim, "I7", "is called confirmed, and no operation with it has completed", place, confirmed);
+        accuse(sim, "I7", "is confirmed, but no operation with this tag has completed", place, confirmed);
 }
 
-/* What was there before must be there, or be accounted for. */
+/* Every entry seen at the last check must still be listed, or have been dropped by the rules. */
 static void watch_dropped(struct sim *sim, struct register_place place, const struct shadow *shadow,
                           const struct stored_register *found)
 {
-    /* At the limit the smallest goes: what is left is not superseded either, so the list is still full. */
+    /* A list at the hard limit drops its smallest entry without a confirmation, and stays full. */
     const bool is_at_limit = found->entry_count == ENTRY_COUNT_MAX;
     if (tag_compare(found->trimmed, shadow->trimmed) < 0)
-        accuse(sim, "I7", "is `trimmed` now, which went back", place, found->trimmed);
+        accuse(sim, "I7", "is the new `trimmed`, which has decreased", place, found->trimmed);
     if (tag_compare(found->confirmed, shadow->confirmed) < 0)
-        accuse(sim, "I7", "is `confirmed` now, which went back", place, found->confirmed);
+        accuse(sim, "I7", "is the new `confirmed`, which has decreased", place, found->confirmed);
     for (uint32_t i = 0; i < shadow->entry_count; i++) {
         const struct tag tag = shadow->tags[i];
         if (lists(found, tag))
             continue;
         if (!may_have_had(sim, place.number, found, tag))
-            accuse(sim, "I7", "was dropped, and nothing tells of it", place, tag);
-        /* Nor is anything confirmed where nobody confirms: then the paper's rule applies, as at the limit. */
+            accuse(sim, "I7", "was dropped, but `trimmed` does not cover it", place, tag);
+        /* With confirmations switched off, the paper's rule applies, as it does at the hard limit. */
         if (!keeps_one_entry(sim, place.number) && !is_at_limit && !SWITCHED_OFF(ABLATION_CONFIRM) &&
             tag_compare(tag, found->confirmed) >= 0)
-            accuse(sim, "I7", "was dropped, and nothing confirmed is newer", place, tag);
+            accuse(sim, "I7", "was dropped, but no newer tag is confirmed", place, tag);
     }
 }
 
-/* A register disappears only with its configuration, of which this host must know that it is not needed any more. */
+/* A register may disappear only after the host has recorded its configuration as retired. */
 static void watch_gone(struct sim *sim, struct register_place place, struct shadow *shadow)
 {
     const enum link_status link = sim->hosts[place.host_index].configs[place.number].link;
     if (shadow->entry_count > 0 && link != LINK_FINALIZED)
-        accuse(sim, link == LINK_NONE ? "I8" : "I10", "was committed, and the register is gone", place,
+        accuse(sim, link == LINK_NONE ? "I8" : "I10", "was committed, but the register is gone", place,
                shadow->tags[0]);
     *shadow = (struct shadow){0};
 }
@@ -258,7 +258,7 @@ void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint3
         const struct entry *entry = &found->entries[i].entry;
         shadow->tags[i] = entry->tag;
         if (tag_compare(entry->tag, found->trimmed) <= 0)
-            accuse(sim, "I7", "is listed, and not above `trimmed`", place, entry->tag);
+            accuse(sim, "I7", "is listed, but is not above `trimmed`", place, entry->tag);
         if (i > 0 && tag_compare(found->entries[i - 1].entry.tag, entry->tag) >= 0)
             accuse(sim, "I7", "is listed out of order", place, entry->tag);
         watch_name(sim, key_index, entry);
@@ -281,7 +281,7 @@ void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint
     if (key_index == UINT32_MAX || number == CONFIG_NONE || is_retired_on(sim, host_index, number))
         return;
     if (!host_register(sim, host_index, number, key_index, &found) || !may_have_had(sim, number, &found, tag))
-        accuse(sim, "I8", "is acknowledged, and not on disk", place, tag);
+        accuse(sim, "I8", "was acknowledged, but is not on disk", place, tag);
 }
 
 /* ---------------------------------------------------------------- I5 and I11: what has completed */
@@ -291,12 +291,12 @@ static bool is_write(const struct sim_op *op)
     return op->kind == CLIENT_PUT || op->kind == CLIENT_DEL;
 }
 
-static void judge_order(struct sim *sim, const struct sim_op *op)
+static void check_order(struct sim *sim, const struct sim_op *op)
 {
     const int order = tag_compare(op->tag, op->floor);
     if (order > 0 || (order == 0 && !is_write(op)))
         return;
-    broken(sim, "I5", "%s: a %s ends with " TAG_FORMAT ", and " TAG_FORMAT " had completed before it began",
+    broken(sim, "I5", "%s: a %s ended with tag " TAG_FORMAT ", but tag " TAG_FORMAT " had completed before it began",
            sim->keys[op->key_index].text, is_write(op) ? "write" : "read", TAG_ARGUMENTS(op->tag),
            TAG_ARGUMENTS(op->floor));
 }
@@ -308,7 +308,7 @@ struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index
     struct voters holders = {0};
     for (unsigned i = 0; i < config->config.member_count; i++) {
         const uint32_t host_index = config->hosts[i];
-        /* A host whose disk is lost had it, for all we know. */
+        /* A host that lost its disk may have had the tag. */
         if (sequence_has_forgotten(sim, number, i) ||
             (host_register(sim, host_index, number, key_index, &found) && may_have_had(sim, number, &found, tag)))
             voters_add(&holders, i);
@@ -316,8 +316,8 @@ struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index
     return holders;
 }
 
-/* Whether no read can miss what these members have. The code's word is not enough: the others, with fewer of these than
- * make a value, must not be a quorum for reads. */
+/* Whether a write quorum has the tag. The engines share code_is_quorum(), so also test the intersection: the other
+ * members plus k - 1 holders must not form a read quorum, or a read could miss the value. */
 static bool has_quorum(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag)
 {
     const struct code code = sim->sequence.configs[number]->config.code;
@@ -351,14 +351,15 @@ bool watch_has_arrived(struct sim *sim, uint32_t number, uint32_t key_index, str
 }
 
 /*
- * An operation is complete when its tag has reached a quorum, or a newer operation is complete. A quorum of which
- * configuration? Of the last one that is finalized, or of its pending successor: what is only in an older one is lost
- * to whoever begins now. What is only in the older of these two, the transfer must still find: that is seen when the
- * other is finalized (I4), which every completed tag must have reached by then. To what is only in the newer, whoever
- * begins now must be shown the way (S9). If one has been finalized while the operation was under way, the transfer may
- * have found a newer tag, and have left this one behind.
+ * When an operation completes, a newer operation must have completed, or one of these must hold:
+ *
+ *   - A quorum of the last finalized configuration has its tag. I4 checks later that the transfer finds the tag.
+ *   - A quorum of the pending successor has its tag, and new operations are sure to find that successor (S9).
+ *   - A configuration was finalized during the operation, and has a newer tag that the transfer moved instead.
+ *
+ * A quorum of an older configuration does not count, because new operations no longer read from it.
  */
-static void judge_quorum(struct sim *sim, const struct sim_op *op)
+static void check_quorum(struct sim *sim, const struct sim_op *op)
 {
     const struct sequence *sequence = &sim->sequence;
     const uint32_t base = sequence->numbers[sequence->base];
@@ -371,20 +372,22 @@ static void judge_quorum(struct sim *sim, const struct sim_op *op)
     }
     if (op->base_index < sequence->base && watch_has_arrived(sim, base, op->key_index, op->tag))
         return;
-    broken(sim, "I11", "%s: a %s with " TAG_FORMAT " has completed, and %u hosts of c%u have it, not %u",
+    broken(sim, "I11",
+           "%s: a %s with tag " TAG_FORMAT
+           " completed without a quorum: %u hosts of c%u have the tag (smallest quorum: %u)",
            sim->keys[op->key_index].text, is_write(op) ? "write" : "read", TAG_ARGUMENTS(op->tag),
            voters_count(watch_holders(sim, last, op->key_index, op->tag)), sequence->count - 1,
            code_quorum(sequence->configs[last]->config.code));
 }
 
-static void judge_value(struct sim *sim, const struct sim_op *op)
+static void check_value(struct sim *sim, const struct sim_op *op)
 {
     if (is_write(op)) {
         const struct entry entry = {.tag = op->tag,
                                     .value_digest = op->value_digest,
                                     .value_bytes = op->value_bytes,
                                     .flags = op->kind == CLIENT_DEL ? ENTRY_TOMBSTONE : 0};
-        /* Perhaps no host has stored it: something newer was known to be complete. */
+        /* Hosts may have skipped storing the value because a newer tag was confirmed. */
         watch_name(sim, op->key_index, &entry);
         return;
     }
@@ -393,7 +396,7 @@ static void judge_value(struct sim *sim, const struct sim_op *op)
     if (!named || has_value == ((named->flags & ENTRY_TOMBSTONE) != 0) ||
         (has_value && named->value_bytes != op->value_bytes) ||
         (op->kind == CLIENT_GET && has_value && named->value_digest != op->value_digest))
-        broken(sim, "value", "%s: what was read under " TAG_FORMAT " is not what was written",
+        broken(sim, "value", "%s: the value read under tag " TAG_FORMAT " differs from the value written",
                sim->keys[op->key_index].text, TAG_ARGUMENTS(op->tag));
 }
 
@@ -405,7 +408,8 @@ void watch_turn(struct sim *sim, const struct sim_op *op)
     if (!is_write(op) || (op->error != AREG_OK && op->error != AREG_EMAYBE) || tag_is_zero(op->tag))
         return;
     if (tag_compare(op->tag, *last) <= 0)
-        broken(sim, "turn", "%s: a write has " TAG_FORMAT ", and an earlier one of the same client " TAG_FORMAT,
+        broken(sim, "turn",
+               "%s: a write has tag " TAG_FORMAT ", but an earlier write of the same client had tag " TAG_FORMAT,
                sim->keys[op->key_index].text, TAG_ARGUMENTS(op->tag), TAG_ARGUMENTS(*last));
     *last = op->tag;
 }
@@ -439,7 +443,7 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
         break;
     }
     if (!is_possible)
-        broken(sim, "outcome", "an operation has ended with %s, for which there is no reason", error_name(op->error));
+        broken(sim, "outcome", "an operation ended with the unexpected error %s", error_name(op->error));
 }
 
 void watch_base(struct sim *sim, const struct sim_op *op)
@@ -448,23 +452,25 @@ void watch_base(struct sim *sim, const struct sim_op *op)
     if (!op->has_base)
         return;
     if (op->error == AREG_OK && tag_compare(op->base, op->floor) < 0)
-        broken(sim, "base", "%s: a write covers " TAG_FORMAT ", and " TAG_FORMAT " had completed before it began", key,
-               TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->floor));
+        broken(sim, "base",
+               "%s: a conditional write succeeded with base " TAG_FORMAT ", but tag " TAG_FORMAT
+               " had completed before it began",
+               key, TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->floor));
     if (op->error == AREG_ESTALE && (tag_equal(op->tag, op->base) || tag_compare(op->tag, op->floor) < 0))
-        broken(sim, "base", "%s: a write over " TAG_FORMAT " is refused because of " TAG_FORMAT, key,
-               TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->tag));
+        broken(sim, "base", "%s: a conditional write with base " TAG_FORMAT " was wrongly refused with tag " TAG_FORMAT,
+               key, TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->tag));
 }
 
-/* ---------------------------------------------------------------- all that an end tells */
+/* ---------------------------------------------------------------- completed operations */
 
 void watch_end(struct sim *sim, const struct sim_op *op)
 {
     struct sim_key *key = &sim->keys[op->key_index];
-    judge_order(sim, op);
+    check_order(sim, op);
     if (tag_is_zero(op->tag))
         return;
-    judge_value(sim, op);
-    judge_quorum(sim, op);
+    check_value(sim, op);
+    check_quorum(sim, op);
     struct named *named = find_name(&sim->names, op->key_index, op->tag);
     if (named)
         named->is_completed = true;

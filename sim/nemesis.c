@@ -1,6 +1,6 @@
 /*
- * Faults: how the network is in this run, and what strikes now and then, within what the protocol promises to survive
- * as far as liveness goes. Safety must hold whatever strikes.
+ * Fault injection: the network conditions of a run, and faults that occur at random times. Permanent damage stays
+ * within the code's tolerance, so that liveness can be checked. Safety must hold under all faults.
  */
 #include "sim/inside.h"
 
@@ -28,13 +28,13 @@ static const struct sim_config *config_of(const struct sim *sim, uint32_t number
     return sim->sequence.configs[number];
 }
 
-/* Of c0. */
+/* The tolerance of the first configuration. */
 static unsigned tolerance(const struct sim *sim)
 {
     return code_tolerance(sim->options.code);
 }
 
-/* Those that strike now and then, and not with every message. */
+/* Whether faults of this class are scheduled as events. The other classes apply to each message. */
 static bool strikes(enum fault fault)
 {
     return fault >= FAULT_PARTITION && fault < FAULT_COUNT;
@@ -51,8 +51,7 @@ static void repair_after(struct sim *sim, enum fault fault, uint32_t whom, uint3
     sim_push(sim, sim->now_ns + after_ns, (struct event){.kind = EVENT_REPAIR, .a = fault, .b = whom, .c = what});
 }
 
-/* How long a strike of a class lasts: mostly much shorter than the time to the next one, so that something gets done.
- */
+/* The duration of a fault. It is usually much shorter than the time to the next one, so operations make progress. */
 static uint64_t draw_duration(struct sim *sim, enum fault fault)
 {
     const uint64_t pace_ns = sim->nemesis.pace_ns[fault];
@@ -65,7 +64,7 @@ static void count(struct sim *sim, enum fault fault, uint32_t whom)
     trace(sim, TRACE_FAULT, fault, whom, 0, 0);
 }
 
-/* ---------------------------------------------------------------- the weather of the run */
+/* ---------------------------------------------------------------- network conditions */
 
 static void draw_weather(struct sim *sim)
 {
@@ -85,8 +84,9 @@ static void draw_weather(struct sim *sim)
     weather->reorders = fault_is_on(sim, FAULT_REORDER);
 }
 
-/* In some of the runs with faults releases are mixed, in some payloads travel in small pieces, with little room for
- * them. Where many packets are lost or overtaken, which no real connection does to them, hardly one would arrive. */
+/* Some runs with faults mix releases, and some send payloads in small pieces with little receive memory. Small pieces
+ * need a steady network: with heavy loss or reordering, which real connections do not have, few payloads would
+ * arrive. */
 static void draw_links(struct sim *sim)
 {
     const struct weather *weather = &sim->weather;
@@ -111,7 +111,7 @@ void nemesis_init(struct sim *sim)
     nemesis->keeps_retired = true;
     nemesis->victim = (uint32_t)random_below(&sim->random, n);
     nemesis->rot_max = tolerance(sim) > 0 ? (unsigned)draw_between(sim, 1, tolerance(sim)) : 0;
-    /* Mostly what the cluster can take, so that it gets somewhere; now and then anything. */
+    /* Most runs keep a quorum up, so that operations make progress. */
     nemesis->keeps_quorums = random_below(&sim->random, 4);
     nemesis->down_max = nemesis->keeps_quorums ? 0 : (unsigned)draw_between(sim, 1, n);
     draw_weather(sim);
@@ -130,9 +130,9 @@ void nemesis_init(struct sim *sim)
     }
 }
 
-/* ---------------------------------------------------------------- hosts that die */
+/* ---------------------------------------------------------------- crashes and lost disks */
 
-/* Those that answer, if they are reached. */
+/* Members that are running and still have their disk. */
 static struct voters members_up(const struct sim *sim, uint32_t number)
 {
     const struct sim_config *config = config_of(sim, number);
@@ -143,7 +143,7 @@ static struct voters members_up(const struct sim *sim, uint32_t number)
     return up;
 }
 
-/* Whether every configuration that is in use can do without one more. */
+/* Whether the host can go down without exceeding this run's limit in any configuration that is in use. */
 static bool may_go_down(const struct sim *sim, uint32_t host_index)
 {
     const struct nemesis *nemesis = &sim->nemesis;
@@ -176,7 +176,7 @@ static void revive(struct sim *sim, uint32_t host_index)
         host_start(sim, host_index);
 }
 
-/* Members whose fragments are neither rotten nor gone, as far as it is known. */
+/* Members without bit rot or a lost disk. */
 static struct voters members_sound(const struct sim *sim, uint32_t number)
 {
     const struct sim_config *config = config_of(sim, number);
@@ -187,7 +187,7 @@ static struct voters members_sound(const struct sim *sim, uint32_t number)
     return sound;
 }
 
-/* Whether all hosts of genesis have registered: until then they need each other, and nobody may be gone for good. */
+/* Whether all hosts of genesis have registered. Until then they need each other, so none may fail permanently. */
 static bool has_begun(const struct sim *sim)
 {
     const struct sim_config *genesis = config_of(sim, 0);
@@ -209,7 +209,7 @@ static bool has_begun(const struct sim *sim)
     return has_begun;
 }
 
-/* Whether the configuration may be needed yet. Of those that are retired somebody may think that they are not. */
+/* Whether the configuration may still be needed. Late clients may contact even a retired configuration. */
 static bool is_needed(const struct sim *sim, uint32_t number)
 {
     return sim->nemesis.keeps_retired || config_of(sim, number)->config.index > sim->sequence.base ||
@@ -224,8 +224,9 @@ static unsigned forgotten_count(const struct sim *sim, uint32_t number)
     return count;
 }
 
-/* Hosts that genesis names are known to each other alone, also when it is retired: when too many of them lose their
- * disks before they hear of that, those take themselves for the hosts of a new cluster. */
+/* Whether another member of genesis may lose its disk. Only these members record each other's incarnations, even after
+ * genesis is retired. If too many lose their disks before learning of the retirement, they would start a new
+ * cluster. */
 static bool may_be_forgotten(const struct sim *sim)
 {
     const struct sim_config *genesis = config_of(sim, 0);
@@ -236,7 +237,7 @@ static bool may_be_forgotten(const struct sim *sim)
     return genesis->config.member_count > 1 && unaware_count < (tolerance > 1 ? tolerance : 1);
 }
 
-/* Whether no configuration is worse off than it can take if this host is. */
+/* Whether every configuration tolerates the loss of this host's disk. */
 static bool may_go_bad(const struct sim *sim, uint32_t host_index)
 {
     for (uint32_t i = 0; i < sim->sequence.config_count; i++) {
@@ -247,7 +248,7 @@ static bool may_go_bad(const struct sim *sim, uint32_t host_index)
             return false;
         if (!is_needed(sim, i))
             continue;
-        /* So many remember who is who, whatever kind they are of. */
+        /* Enough members, of any role, must keep their records of the others' incarnations. */
         if (forgotten_count(sim, i) >= code_tolerance(config->config.code))
             return false;
         if (!(config->rotted >> host_index & 1) && code_spare_count(config->config.code, members_sound(sim, i)) <= 0)
@@ -256,7 +257,7 @@ static bool may_go_bad(const struct sim *sim, uint32_t host_index)
     return true;
 }
 
-/* Rather a host that its configurations can do without. */
+/* Choose a host, preferably one whose loss all its configurations tolerate. */
 static uint32_t draw_victim(struct sim *sim)
 {
     uint32_t whom = (uint32_t)random_below(&sim->random, sim->host_count);
@@ -265,9 +266,8 @@ static uint32_t draw_victim(struct sim *sim)
     return whom;
 }
 
-/* Its disk is gone, and it does not come back, or comes back without memory, and must be replaced by itself. What it
- * had, the others must do without; late, since after it there may be nothing left to lose, unless others take its
- * place. */
+/* Destroy a host's disk. The host stays down, or restarts empty and must be added again by a change. Without
+ * reconfigurers this happens late in the run, because it uses up tolerance that other faults need. */
 static void strike_lost(struct sim *sim)
 {
     const bool is_replaced = fault_is_on(sim, FAULT_RECONFIG);
@@ -286,9 +286,9 @@ static void strike_lost(struct sim *sim)
         repair_after(sim, FAULT_LOST, whom, 0, draw_duration(sim, FAULT_LOST));
 }
 
-/* ---------------------------------------------------------------- processes that stop, clocks that lie */
+/* ---------------------------------------------------------------- pauses, clocks, client crashes */
 
-/* Agents are not among them: they are as their hosts are. */
+/* Excludes agents, which share the faults of their hosts. */
 static uint32_t client_count(const struct sim *sim)
 {
     return sim->options.client_count + sim->options.reconfigurer_count;
@@ -317,10 +317,10 @@ static void strike_clock(struct sim *sim)
     if (random_below(&sim->random, 2))
         clock->rate = draw_between(sim, CLOCK_RATE_ONE / 2, CLOCK_RATE_ONE * 3 / 2);
     const uint64_t jump_ns = random_below(&sim->random, 2) ? draw_scale(sim, 1 * MS, 30 * SECOND) : 0;
-    /* It never goes back: that much the kernel promises. */
+    /* Like the kernel's monotonic clock, this clock never goes back. */
     clock->offset_ns = 0;
     clock->offset_ns = (int64_t)(was_ns + jump_ns - clock_local(clock, sim->now_ns));
-    /* Its timers may be due; if it is paused, they have to wait. */
+    /* Timers may be due now. A paused process handles them when it continues. */
     if (whom < sim->host_count)
         sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_HOST_WAKE, .a = whom});
     const uint32_t client_index = whom < sim->host_count ? agent_of_host(sim, whom) : whom - sim->host_count;
@@ -344,7 +344,7 @@ static bool is_remote(const struct sim *sim, uint32_t client_index, uint32_t hos
     return client_index != agent_of_host(sim, host_index);
 }
 
-/* Which links are cut is drawn again from the partition's own number when it heals. */
+/* The partition's number seeds the choice of links, so the repair can compute the same links again. */
 static bool is_cut(const struct sim *sim, uint32_t number, uint32_t client_index, uint32_t host_index, bool to_host)
 {
     struct random_source random = {.state = number};
@@ -363,9 +363,9 @@ static bool is_cut(const struct sim *sim, uint32_t number, uint32_t client_index
         return host_side != client_side;
     if (shape == 1) /* all clients lose some hosts */
         return host_side && (hosts >> (host_index + 32) % 64 & 1);
-    if (shape == 3) /* the same, and the hosts among themselves do not */
+    if (shape == 3) /* the same, but hosts still reach each other */
         return role != ROLE_AGENT && host_side && (hosts >> (host_index + 32) % 64 & 1);
-    if (shape == 4) /* reconfigurers get through to one */
+    if (shape == 4) /* reconfigurers reach only one host */
         return role == ROLE_RECONFIGURER && host_index != bridge;
     return host_index != bridge && host_side != client_side;
 }
@@ -378,7 +378,7 @@ static void cut_links(struct sim *sim, uint32_t number, int change)
             for (int to_host = 0; to_host <= 1 && is_remote(sim, i, j); to_host++)
                 if (is_cut(sim, number, i, j, to_host))
                     link->cut[to_host] = (uint16_t)(link->cut[to_host] + change);
-            /* Some notice: their connection breaks, and comes back when it can. */
+            /* Some cut connections break visibly, and reconnect when the partition ends. */
             if ((link->cut[0] > 0 || link->cut[1] > 0) && change > 0 && random_below(&sim->random, 4) == 0)
                 sim_push(sim, sim->now_ns + draw_between(sim, 1 * MS, 100 * MS),
                          (struct event){.kind = EVENT_CONNECTION, .a = i, .b = j, .c = 0});
@@ -413,8 +413,8 @@ static bool is_clogged(struct sim *sim, enum clog_shape shape, bool is_the_clien
     return false;
 }
 
-/* One link, or one client with all hosts, or one host with all clients, is slow for long: a reader that sleeps through
- * everything that happens, a host that hears of it last, although other hosts ask it. */
+/* Slow down one link, or the links of one client or one host. This produces readers that miss many writes, and hosts
+ * that receive writes last while other hosts still query them. */
 static void strike_clog(struct sim *sim)
 {
     const uint64_t shape = random_below(&sim->random, sim->options.reconfigurer_count > 0 ? 5 : 3);
@@ -489,8 +489,7 @@ static bool rot(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t 
                             random_next(&sim->random)) == AREG_OK;
 }
 
-/* Bits rot on no more members of a configuration than may be down, so that the others can do without them. False if it
- * must wait. */
+/* Corrupt a stored fragment, on at most as many members as the code tolerates. Returns false if a commit is running. */
 static bool strike_rot(struct sim *sim)
 {
     static struct stored_register found;
@@ -518,7 +517,7 @@ static bool strike_rot(struct sim *sim)
     return true;
 }
 
-/* ---------------------------------------------------------------- all of them */
+/* ---------------------------------------------------------------- dispatch */
 
 void nemesis_strike(struct sim *sim, enum fault fault)
 {
@@ -552,7 +551,7 @@ void nemesis_strike(struct sim *sim, enum fault fault)
         break;
     case FAULT_ROT:
         if (!strike_rot(sim)) {
-            /* The store lets no bit rot under a writer: as soon as there is none. */
+            /* The store can not be corrupted during a write transaction, so retry shortly. */
             sim_push(sim, sim->now_ns + draw_between(sim, 1 * US, 100 * US),
                      (struct event){.kind = EVENT_FAULT, .a = fault});
             return;
@@ -565,7 +564,7 @@ void nemesis_strike(struct sim *sim, enum fault fault)
         reconfigurer_strike(sim);
         break;
     default:
-        CHECK(!"the weather does not strike");
+        CHECK(!"per-message faults are not scheduled");
     }
     schedule(sim, fault);
 }
@@ -594,18 +593,18 @@ void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t w
         host_renew(sim, whom);
         break;
     default:
-        CHECK(!"nothing else is repaired");
+        CHECK(!"this class of faults has no repair");
     }
 }
 
-/* Whether it is used, or may be yet: all its members have joined it. */
+/* Whether all members have joined the configuration, so that it is or may become part of the sequence. */
 static bool is_possible(const struct sim *sim, uint32_t number)
 {
     const struct sim_config *config = config_of(sim, number);
     return voters_count(config->joined) == config->config.member_count;
 }
 
-/* Of a configuration that may be needed yet. */
+/* Whether the host belongs to a configuration that may still be needed. */
 static bool is_member(const struct sim *sim, uint32_t host_index)
 {
     for (uint32_t i = 0; i < sim->sequence.config_count; i++)
@@ -614,8 +613,8 @@ static bool is_member(const struct sim *sim, uint32_t host_index)
     return false;
 }
 
-/* Whether a member may stay down for good, beside others: if somebody may come late, also configurations that are
- * retired need some, who send him on. */
+/* Whether the host may stay down permanently, in addition to `others`. If the run has late clients, retired
+ * configurations also need enough members to redirect them. */
 static bool may_stay_down(const struct sim *sim, uint32_t host_index, uint64_t others)
 {
     bool is_wanted = false;
@@ -634,7 +633,7 @@ static bool may_stay_down(const struct sim *sim, uint32_t host_index, uint64_t o
     return is_wanted;
 }
 
-/* All hosts that they know may be gone: others take their place, who know today's. */
+/* Restart all clients with current seed addresses, because all their old hosts may be gone. */
 static void renew_clients(struct sim *sim)
 {
     for (uint32_t i = 0; i < client_count(sim); i++)
@@ -646,7 +645,7 @@ void nemesis_heal(struct sim *sim)
     struct nemesis *nemesis = &sim->nemesis;
     nemesis->is_over = true;
     network_heal(sim);
-    /* What pauses and slow links have held up goes on soon, too. */
+    /* Events delayed by pauses and slow links happen soon, too. */
     sim_hasten(sim, sim->now_ns + sim->weather.delay_max_ns);
     unsigned spared_count = (unsigned)draw_between(sim, 0, tolerance(sim));
     if (!has_begun(sim))

@@ -1,5 +1,5 @@
 /*
- * Packets on their way: delays, losses, doubles, flipped bits, cut links. A packet is the real one, of wire/.
+ * The simulated network: delays, losses, duplicates, flipped bits and cut links. It carries real packets of wire/.
  */
 #include "sim/inside.h"
 
@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A host's agent is on the same machine: what it says to its host arrives. */
+/* An agent runs on its host's machine, so packets between the two always arrive. */
 static bool is_loopback(const struct sim *sim, uint32_t client_index, uint32_t host_index)
 {
     return client_index == agent_of_host(sim, host_index) && !SWITCHED_OFF(ABLATION_DIRECT_TRANSFER);
 }
 
-/* The machine of who changes configurations; there, and not with the hosts, workers are if they may not be. */
+/* Whether the process runs on the admin's machine. Workers do when direct transfer is switched off. */
 static bool is_of_admin(const struct sim *sim, uint32_t client_index)
 {
     const enum process_role role = process_role(sim, client_index);
@@ -60,7 +60,7 @@ static uint64_t draw_delay(struct sim *sim, const struct sim_link *link)
     return delay_ns * link->slowness / 16;
 }
 
-/* The kind of its first message, and, if that matters, how many there are. */
+/* Record the kind of the first message. Count all messages only if processing time is modelled. */
 static void look_into(const struct sim *sim, struct packet *packet, struct transit *transit)
 {
     static struct request request;
@@ -131,7 +131,7 @@ void network_hold(struct sim *sim, struct transit *transit)
         sim->held = realloc(sim->held, sim->held_room * sizeof *sim->held);
         CHECK(sim->held != NULL);
     }
-    /* What leaves together is held in the order of the hosts, however a client shuffles them. */
+    /* Packets sent together are held in host order, regardless of the client's shuffling. */
     size_t place = sim->held_count++;
     for (; place > 0 && leave_together(sim->held[place - 1], transit); place--) {
         if (sim->held[place - 1]->host_index <= transit->host_index)
@@ -141,7 +141,7 @@ void network_hold(struct sim *sim, struct transit *transit)
     sim->held[place] = transit;
 }
 
-/* ---------------------------------------------------------------- what it takes */
+/* ---------------------------------------------------------------- bandwidth and processing time */
 
 static uint64_t bytes_of(const struct transit *transit)
 {
@@ -151,7 +151,7 @@ static uint64_t bytes_of(const struct transit *transit)
     return bytes;
 }
 
-/* Something that does one thing after the other does this one, too. Returns when it begins. */
+/* Reserve a serial resource for `for_ns`. Returns the start of the reservation. */
 static uint64_t occupy(uint64_t *until_ns, uint64_t now_ns, uint64_t for_ns)
 {
     const uint64_t begin_ns = *until_ns > now_ns ? *until_ns : now_ns;
@@ -159,7 +159,7 @@ static uint64_t occupy(uint64_t *until_ns, uint64_t now_ns, uint64_t for_ns)
     return begin_ns;
 }
 
-/* One of the two ends of a packet's way, and how fast it is: an admin's machine is like the hosts'. */
+/* The interface and bandwidth at one end of a packet's path. The admin's machine has a host's bandwidth. */
 static struct nic *nic_of(struct sim *sim, const struct transit *transit, bool of_host, uint64_t *bytes_per_s)
 {
     const uint32_t client_index = transit->client_index;
@@ -183,8 +183,8 @@ static uint64_t leave(struct sim *sim, const struct transit *transit, uint64_t *
     return occupy(&nic->sends_until_ns, sim->now_ns, *duration_ns);
 }
 
-/* The first bit is there; when the last one will be, which the sender may be slower to send than this one to receive.
- * Until then others can be received, too, as far as there is room beside it. */
+/* Called when the first bit arrives; returns when the last bit will. If the sender is slower than the receiver, other
+ * packets can use the remaining bandwidth. */
 static uint64_t arrive(struct sim *sim, const struct transit *transit)
 {
     uint64_t from_bytes_per_s;
@@ -201,7 +201,7 @@ static uint64_t arrive(struct sim *sim, const struct transit *transit)
     return nic->receives_until_ns > sent_ns ? nic->receives_until_ns : sent_ns;
 }
 
-/* When a host has read it all. */
+/* Returns when the host will have processed all messages of the packet. */
 static uint64_t process(struct sim *sim, const struct transit *transit)
 {
     uint64_t *until_ns = &sim->hosts[transit->host_index].busy_until_ns;
@@ -211,14 +211,14 @@ static uint64_t process(struct sim *sim, const struct transit *transit)
     return *until_ns;
 }
 
-/* A connection keeps its packets in order, also those of one moment. */
+/* Keep a connection's packets in order, even if they are due at the same time. */
 static uint64_t after_last(uint64_t *last_ns, uint64_t due_ns)
 {
     *last_ns = due_ns > *last_ns ? due_ns : *last_ns + 1;
     return *last_ns;
 }
 
-/* Whether it is only on its way to be dealt with. */
+/* Returns true, and reschedules the packet, if it needs more time to be received or processed. */
 static bool is_held_up(struct sim *sim, struct transit *transit)
 {
     while (transit->stage != TRANSIT_READ) {

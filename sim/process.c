@@ -1,11 +1,11 @@
 /*
- * A process with a client engine: the driver around it, and its connections. It does what libareg does with sockets.
+ * The driver for a client engine and its connections: the simulator's counterpart of libareg.
  */
 #include "sim/inside.h"
 
 #include <string.h>
 
-/* ---------------------------------------------------------------- who it is */
+/* ---------------------------------------------------------------- roles and names */
 
 enum process_role process_role(const struct sim *sim, uint32_t client_index)
 {
@@ -50,7 +50,7 @@ static uint32_t host_of_address(const struct sim *sim, const char *address)
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (strcmp(sim->hosts[i].address, address) == 0)
             return i;
-    CHECK(!"clients learn of the cluster's hosts only");
+    CHECK(!"the address belongs to no simulated host");
     return 0;
 }
 
@@ -119,7 +119,7 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
              (struct event){.kind = EVENT_CLIENT_WAKE, .a = client_index, .b = client->life});
 }
 
-/* False if nothing has ended. */
+/* Returns whether any operation has ended. */
 static bool take_outcomes(struct sim *sim, uint32_t client_index)
 {
     const enum process_role role = process_role(sim, client_index);
@@ -154,7 +154,7 @@ void process_drain(struct sim *sim, uint32_t client_index)
     } else {
         take_outcomes(sim, client_index);
     }
-    /* What ended may have let the next operation start. */
+    /* An operation that ended may have allowed the next one to start. */
     send_requests(sim, client_index);
     client_check(client->engine);
     watch_cluster(sim, client_index);
@@ -181,7 +181,7 @@ void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index
     process_drain(sim, client_index);
 }
 
-/* Without links, what has waited for so long is taken for lost. */
+/* Without links, a request counts as lost after this time. */
 #define LOST_NS SECOND
 
 static void tick_connection(struct sim *sim, uint32_t client_index, unsigned peer_index)
@@ -217,7 +217,7 @@ void process_wake(struct sim *sim, uint32_t client_index)
     process_drain(sim, client_index);
 }
 
-/* The transport notices that a host is there, or not. It may notice late that it had not been there for a while. */
+/* The transport reports a connection as up or down. A "down" may arrive after the host has already restarted. */
 void process_connection(struct sim *sim, uint32_t client_index, uint32_t host_index, bool is_up)
 {
     struct sim_client *client = &sim->clients[client_index];
@@ -228,7 +228,7 @@ void process_connection(struct sim *sim, uint32_t client_index, uint32_t host_in
     if (is_up && !host_is_up(sim, host_index))
         return;
     if (is_up && (link->cut[0] > 0 || link->cut[1] > 0)) {
-        /* It tries again. */
+        /* The link is cut, so retry later. */
         sim_push(sim, sim->now_ns + draw_between(sim, 100 * MS, SECOND),
                  (struct event){.kind = EVENT_CONNECTION, .a = client_index, .b = host_index, .c = 1});
         return;
@@ -247,7 +247,7 @@ void process_connection(struct sim *sim, uint32_t client_index, uint32_t host_in
     process_drain(sim, client_index);
 }
 
-/* ---------------------------------------------------------------- life and death */
+/* ---------------------------------------------------------------- start and crash */
 
 void process_open(struct sim *sim, uint32_t client_index, const char *const *seeds, unsigned seed_count)
 {
@@ -271,7 +271,7 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
     process_drain(sim, client_index);
 }
 
-/* As many as it takes for one of them to be up. */
+/* Choose enough hosts of genesis that at least one of them is up. */
 static unsigned seeds_of_genesis(struct sim *sim, const char *seeds[SIM_HOST_MAX])
 {
     const uint32_t first = (uint32_t)random_below(&sim->random, sim->options.host_count);
@@ -281,7 +281,7 @@ static unsigned seeds_of_genesis(struct sim *sim, const char *seeds[SIM_HOST_MAX
     return seed_count;
 }
 
-/* All of them: a majority knows that it is finalized. */
+/* Use all members of the last finalized configuration, since a majority of them has recorded it as finalized. */
 static unsigned seeds_of_today(const struct sim *sim, const char *seeds[SIM_HOST_MAX])
 {
     const struct sequence *sequence = &sim->sequence;

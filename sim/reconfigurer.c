@@ -1,13 +1,13 @@
 /*
- * Who changes configurations: processes that want hosts to come and go, to change places and codes, several at once,
- * and that die in the middle of it; and what became of each operation. What they want is drawn; most of it makes sense.
+ * Reconfigurers: processes that concurrently add, remove and reorder hosts and change the code, and that may crash at
+ * any step. Their changes are random and mostly feasible. This file also checks the outcomes.
  */
 #include "sim/inside.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* ---------------------------------------------------------------- what is wanted */
+/* ---------------------------------------------------------------- choosing a change */
 
 static bool is_in(const struct wish *wish, uint32_t host_index)
 {
@@ -22,7 +22,7 @@ static bool is_well(const struct sim *sim, uint32_t host_index)
     return host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost;
 }
 
-/* A host that is no member yet; seldom one that is down: then nothing comes of it. CONFIG_NONE: there is none. */
+/* Choose a host that is not a member, or PROCESS_NONE. Rarely it is a host that is down, which stalls the change. */
 static uint32_t draw_newcomer(struct sim *sim, const struct wish *wish)
 {
     uint32_t fit[SIM_HOST_MAX];
@@ -34,7 +34,7 @@ static uint32_t draw_newcomer(struct sim *sim, const struct wish *wish)
     return fit_count ? fit[random_below(&sim->random, fit_count)] : PROCESS_NONE;
 }
 
-/* The place of a member; rather of one that is down. */
+/* Choose the position of a member to remove, preferably one that is down. */
 static unsigned draw_leaver(struct sim *sim, const struct wish *wish)
 {
     for (unsigned i = 0; i < wish->count; i++)
@@ -106,13 +106,13 @@ static void draw_change(struct sim *sim, struct wish *wish)
     case 6:
         swap(sim, wish);
         break;
-    default: /* The same again, with another id and delta. */
+    default: /* Keep the members and change only delta. */
         wish->delta = (unsigned)draw_between(sim, 0, 8);
         break;
     }
 }
 
-/* As near to the code as so many members allow. */
+/* Adapt the code to the number of members. */
 static void fit_code(struct wish *wish)
 {
     const struct code before = wish->code;
@@ -151,7 +151,7 @@ static void spell_out(const struct sim *sim, const struct wish *wish, uint32_t c
     wanted->member_count = (uint8_t)wish->count;
     wanted->time_ns = sim->now_ns;
     reconfigurer_author(sim, client_index, sim->clients[client_index].life, wanted->author);
-    int used = snprintf(wanted->reason, sizeof wanted->reason, "change %u: %s of", sim->changes.count - 1,
+    int used = snprintf(wanted->reason, sizeof wanted->reason, "change %u: %s on", sim->changes.count - 1,
                         code_print(wish->code, code));
     for (unsigned i = 0; i < wish->count; i++) {
         const struct sim_host *host = &sim->hosts[wish->hosts[i]];
@@ -186,7 +186,7 @@ static struct sim_change *add_change(struct sim *sim, uint32_t client_index, enu
     return change;
 }
 
-/* Of the transfer; mostly none. */
+/* The transfer's rate limit in bytes per second; usually 0 (unlimited). */
 static uint64_t draw_pace(struct sim *sim)
 {
     return random_below(&sim->random, 4) == 0 ? draw_scale(sim, 1 << 20, 64 << 20) : 0;
@@ -230,7 +230,7 @@ uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struc
     return change_index;
 }
 
-/* The last one that anybody has shown. */
+/* The number of the last configuration in the sequence. */
 static uint32_t last_number(const struct sim *sim)
 {
     return sim->sequence.numbers[sim->sequence.count - 1];
@@ -241,7 +241,7 @@ static uint32_t draw_reconfigurer(struct sim *sim)
     return sim->options.client_count + (uint32_t)random_below(&sim->random, sim->options.reconfigurer_count);
 }
 
-/* Without end, or given up at any point. */
+/* Either no deadline, or one that can expire at any step. */
 static uint64_t draw_timeout(struct sim *sim)
 {
     return random_below(&sim->random, 2) ? UINT64_MAX : draw_scale(sim, 1 * MS, 5 * SECOND);
@@ -317,7 +317,7 @@ uint32_t reconfigurer_want(struct sim *sim, uint32_t client_index, struct code c
 
 /* ---------------------------------------------------------------- ending */
 
-static void judge_error(struct sim *sim, const struct sim_change *change)
+static void check_error(struct sim *sim, const struct sim_change *change)
 {
     bool is_possible = false;
     switch (change->error) {
@@ -328,7 +328,7 @@ static void judge_error(struct sim *sim, const struct sim_change *change)
         is_possible = change->goal == RECONFIGURE_CHANGE;
         break;
     case AREG_EMAYBE:
-        /* Or others have changed so much since that nobody can tell. */
+        /* A change can also be overtaken by so many others that its outcome can not be determined. */
         is_possible = change->is_limited || change->goal == RECONFIGURE_CHANGE;
         break;
     case AREG_EUNAVAIL:
@@ -336,19 +336,18 @@ static void judge_error(struct sim *sim, const struct sim_change *change)
         is_possible = change->is_limited;
         break;
     case AREG_EINVAL:
-        /* A host has lost its disk after it was greeted, and is another one now. */
+        /* A new member lost its disk after the greeting, and has a new incarnation. */
         is_possible = change->goal == RECONFIGURE_CHANGE && sim->report->fault_counts[FAULT_LOST] > 0;
         break;
     default:
         break;
     }
     if (!is_possible)
-        broken(sim, "outcome", "a reconfiguration has ended with %s, for which there is no reason",
-               error_name(change->error));
+        broken(sim, "outcome", "a reconfiguration ended with the unexpected error %s", error_name(change->error));
 }
 
-/* What it has found are configurations of the sequence (I3), and no older ones than somebody had found before (I2). */
-static void judge_end(struct sim *sim, struct sim_change *change, const struct client_done *done)
+/* The returned configurations must be in the sequence (I3), and at least as new as earlier results (I2). */
+static void check_end(struct sim *sim, struct sim_change *change, const struct client_done *done)
 {
     const struct sequence *sequence = &sim->sequence;
     const uint32_t current = done->current.bytes ? sequence_number(sim, done->current) : CONFIG_NONE;
@@ -359,31 +358,31 @@ static void judge_end(struct sim *sim, struct sim_change *change, const struct c
         watch_known(sim, change->client_index, current, true);
     if (done->pending.bytes)
         watch_known(sim, change->client_index, pending, false);
-    /* Without a limit, only if others have changed more since than one can see. */
+    /* Without a deadline, the outcome may be unknown only if the sequence has advanced by three or more. */
     if (done->error == AREG_EMAYBE && !change->is_limited &&
         (current == CONFIG_NONE ||
          sequence->configs[current]->config.index < sequence->configs[change->expected]->config.index + 3))
-        broken(sim, "outcome", "nobody knows whether \"%s\" has taken effect, without a reason", change->wanted.reason);
+        broken(sim, "outcome", "\"%s\" ended with an unknown outcome, without a cause", change->wanted.reason);
     const bool is_said_undone =
         done->error == AREG_ESTALE || done->error == AREG_EUNAVAIL || done->error == AREG_ECANCELED;
     if (change->goal == RECONFIGURE_CHANGE && is_said_undone && pending == CONFIG_NONE &&
         sequence_has_reason(sim, change->wanted.reason))
-        broken(sim, "outcome", "\"%s\" ends with %s, and has taken effect", change->wanted.reason,
+        broken(sim, "outcome", "\"%s\" failed with %s, but took effect", change->wanted.reason,
                error_name(done->error));
     if (done->error != AREG_OK || sim->is_broken)
         return;
     if (current == CONFIG_NONE || (pending != CONFIG_NONE && change->goal != RECONFIGURE_LOOK && !change->is_limited)) {
-        broken(sim, "outcome", "a reconfiguration has ended well, and leaves %s",
-               current == CONFIG_NONE ? "nothing" : "a pending configuration");
+        broken(sim, "outcome", "a reconfiguration succeeded, but returned %s",
+               current == CONFIG_NONE ? "no configuration" : "a pending configuration");
         return;
     }
     const struct config *found = &sequence->configs[current]->config;
-    /* Who only looks asks the members of what is pending, too, but does not insist on their answer. */
+    /* A look asks the members of a pending configuration, but does not wait for their replies. */
     if (found->index < change->floor && pending == CONFIG_NONE)
-        broken(sim, "I2", "a reconfiguration ends with c%u, and c%u was finalized before it began", found->index,
+        broken(sim, "I2", "a reconfiguration returned c%u, but c%u was finalized before it began", found->index,
                change->floor);
     if (change->goal == RECONFIGURE_CHANGE && !sequence_has_reason(sim, change->wanted.reason))
-        broken(sim, "outcome", "\"%s\" has ended well, and is not in the sequence", change->wanted.reason);
+        broken(sim, "outcome", "\"%s\" succeeded, but is not in the sequence", change->wanted.reason);
     if (found->index > sim->changes.floor)
         sim->changes.floor = found->index;
 }
@@ -404,8 +403,8 @@ void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct clie
     counts->unknown += done->error == AREG_EMAYBE;
     counts->failed += done->error != AREG_OK && done->error != AREG_ESTALE && done->error != AREG_EMAYBE;
     trace(sim, TRACE_CHANGED, client_index, (uintptr_t)done->context, done->error, 0);
-    judge_error(sim, change);
-    judge_end(sim, change, done);
+    check_error(sim, change);
+    check_end(sim, change, done);
 }
 
 void reconfigurer_died(struct sim *sim, uint32_t client_index)

@@ -1,21 +1,21 @@
 /*
- * One run: the phase of faults, the phase in which all must end, and the verdict.
+ * One run: the phase with faults, the liveness phase, and the final checks.
  */
 #include "sim/inside.h"
 
 #include "history/atomicity.h"
 #include "history/timeline.h"
 
-/* After everything has healed, all that is under way must end within this: several of the longest waits of a client,
- * with its clock at half speed. */
+/* After the faults end, operations must end within this time. It covers several of a client's longest waits, with its
+ * clock at half speed. */
 #define LIVENESS_NS (120 * SECOND)
-/* The first phase ends if no operation has begun or ended for so long: whatever strikes is over after some minutes. */
+/* The first phase ends after this time without progress. A single fault lasts a few minutes at most. */
 #define STALL_NS (3600 * SECOND)
-/* It also ends after this many steps. Where hosts crash every few milliseconds hardly any operation ends, and clients
- * that wait for one begin no other. */
+/* The first phase also has a step limit. If hosts crash every few milliseconds, few operations end, and waiting clients
+ * start no new ones. */
 enum { FAULT_STEP_COUNT_MAX = 5000000, FAULT_STEP_COUNT_PER_OP = 2000 };
 
-/* The first phase, until all operations have begun. If few end any more, healing shows whether they still can. */
+/* Run until all operations have started, or until progress stalls. The liveness phase then checks that they end. */
 static void run_under_faults(struct sim *sim)
 {
     uint64_t progress_ns = sim->now_ns;
@@ -39,21 +39,21 @@ static void run_until_quiet(struct sim *sim, uint64_t until_ns)
         ;
 }
 
-/* The first reconfiguration that is still under way. */
-static void judge_changes(struct sim *sim, const char *what)
+/* Report the first reconfiguration that is still running. */
+static void check_changes(struct sim *sim, const char *what)
 {
     char name[PROCESS_NAME_BYTES];
     for (uint32_t i = 0; i < sim->changes.count && sim->changes.open_count > 0; i++) {
         const struct sim_change *change = sim->changes.items[i];
         if (!change->has_ended && !change->is_lost)
-            broken(sim, "liveness", "change %u of %s, %s, has not ended %llu s after all had healed", i,
+            broken(sim, "liveness", "change %u of %s (%s) did not end within %llu s without faults", i,
                    process_name(sim, change->client_index, name), what, (unsigned long long)(LIVENESS_NS / SECOND));
     }
 }
 
-static void judge_liveness(struct sim *sim, const char *what)
+static void check_liveness(struct sim *sim, const char *what)
 {
-    judge_changes(sim, what);
+    check_changes(sim, what);
     if (sim->open_op_count == 0 || sim->is_broken)
         return;
     for (uint32_t i = 0; i < sim->op_count; i++) {
@@ -61,13 +61,13 @@ static void judge_liveness(struct sim *sim, const char *what)
         if (op->has_ended || op->is_lost)
             continue;
         broken(sim, "liveness",
-               "%u operations %s have not ended %llu s after all had healed: first, operation %u of c%u",
+               "%u operations (%s) did not end within %llu s without faults; the first is operation %u of client c%u",
                sim->open_op_count, what, (unsigned long long)(LIVENESS_NS / SECOND), i, op->client_index + 1);
         return;
     }
 }
 
-/* Every register can be read, by every client. */
+/* Check that every client can read every register. */
 static void read_all(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->options.client_count; i++) {
@@ -75,16 +75,16 @@ static void read_all(struct sim *sim)
             const struct op_request request = {.kind = CLIENT_GET, .key_index = j, .timeout_ns = UINT64_MAX};
             const uint32_t op_index = workload_submit(sim, i, &request);
             run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-            judge_liveness(sim, "of the last reads");
+            check_liveness(sim, "final reads");
             const enum areg_error error = sim->ops[op_index].error;
             if (!sim->is_broken && error != AREG_OK && error != AREG_ENOTFOUND)
-                broken(sim, "liveness", "%s can not be read after all has healed: %s", sim->keys[j].text,
+                broken(sim, "liveness", "%s can not be read after the faults ended: %s", sim->keys[j].text,
                        error_name(error));
         }
     }
 }
 
-/* And written again. */
+/* Check that every register can be written. */
 static void write_all(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->options.key_count && !sim->is_broken; i++) {
@@ -92,41 +92,41 @@ static void write_all(struct sim *sim)
             .kind = CLIENT_PUT, .key_index = i, .value_bytes = 8, .timeout_ns = UINT64_MAX};
         const uint32_t op_index = workload_submit(sim, i % sim->options.client_count, &request);
         run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-        judge_liveness(sim, "of the last writes");
+        check_liveness(sim, "final writes");
         if (!sim->is_broken && sim->ops[op_index].error != AREG_OK)
-            broken(sim, "liveness", "%s can not be written after all has healed: %s", sim->keys[i].text,
+            broken(sim, "liveness", "%s can not be written after the faults ended: %s", sim->keys[i].text,
                    error_name(sim->ops[op_index].error));
     }
 }
 
 /* ---------------------------------------------------------------- configurations */
 
-/* What is pending is finished by somebody who has just come, and then the configuration can be changed again. */
+/* Check that a new reconfigurer can finish a pending change, and that another change is possible afterwards. */
 static void finish_configurations(struct sim *sim)
 {
     if (sim->options.reconfigurer_count == 0 || sim->is_broken)
         return;
     reconfigurer_finish(sim);
     run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-    judge_liveness(sim, "of the last");
+    check_liveness(sim, "finishing a pending change");
     if (!sim->is_broken && sim->sequence.base + 1 < sim->sequence.count)
-        broken(sim, "liveness", "c%u is still pending after somebody has finished it", sim->sequence.count - 1);
+        broken(sim, "liveness", "c%u is still pending after a reconfigurer finished it", sim->sequence.count - 1);
     if (sim->is_broken || random_below(&sim->random, 2))
         return;
     const uint32_t change_index = reconfigurer_change(sim);
     run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-    judge_liveness(sim, "of the last");
-    /* What was decided, and never shown to anybody, comes first. */
+    check_liveness(sim, "final change");
+    /* AREG_ESTALE is valid: an earlier change may have been decided but never installed. */
     const enum areg_error error = sim->changes.items[change_index]->error;
     if (!sim->is_broken && error != AREG_OK && error != AREG_ESTALE)
-        broken(sim, "liveness", "a configuration can not be changed after all has healed: %s", error_name(error));
+        broken(sim, "liveness", "the configuration can not be changed after the faults ended: %s", error_name(error));
 }
 
-/* Time for hosts to hear that they have something to delete (some times LOOKOUT_NS, with a clock at half speed), and to
- * delete it. */
+/* Time for hosts to find out that a configuration is retired and to delete it: several LOOKOUT_NS at half clock
+ * speed. */
 #define EMPTY_NS (600 * SECOND)
 
-/* A host that keeps registers of a configuration that is retired; PROCESS_NONE: there is none. */
+/* A running host that still stores registers of a retired configuration, or PROCESS_NONE. */
 static uint32_t find_keeper(const struct sim *sim, uint32_t *number)
 {
     const uint32_t base = sim->sequence.numbers[sim->sequence.base];
@@ -139,7 +139,7 @@ static uint32_t find_keeper(const struct sim *sim, uint32_t *number)
     return PROCESS_NONE;
 }
 
-static void judge_emptiness(struct sim *sim)
+static void check_emptiness(struct sim *sim)
 {
     const uint64_t until_ns = sim->now_ns + EMPTY_NS;
     uint32_t number;
@@ -147,7 +147,7 @@ static void judge_emptiness(struct sim *sim)
         ;
     const uint32_t keeper = find_keeper(sim, &number);
     if (keeper != PROCESS_NONE)
-        broken(sim, "I10", "host %s keeps registers of c%u, which has been retired for %llu s",
+        broken(sim, "I10", "host %s still stores registers of c%u, which has been retired for %llu s",
                sim->hosts[keeper].id.text, sim->sequence.configs[number]->config.index,
                (unsigned long long)(EMPTY_NS / SECOND));
 }
@@ -163,7 +163,7 @@ void sim_print_history(const struct sim *sim)
     }
 }
 
-void sim_judge(struct sim *sim)
+void sim_check_history(struct sim *sim)
 {
     struct atomicity *atomicity = atomicity_create();
     CHECK(atomicity != NULL);
@@ -199,17 +199,17 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     sim->is_submitting = false;
     nemesis_heal(sim);
     run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-    judge_liveness(sim, "under way");
+    check_liveness(sim, "started during the faults");
     finish_configurations(sim);
     if (!sim->is_broken)
         read_all(sim);
     if (!sim->is_broken)
         write_all(sim);
     if (!sim->is_broken)
-        judge_emptiness(sim);
-    /* What an invariant found shows in the history, too, if it came to its clients. */
+        check_emptiness(sim);
+    /* After a failed invariant, the timeline shows whether clients saw the effect. */
     if (!sim->is_broken || sim->options.timeline)
-        sim_judge(sim);
+        sim_check_history(sim);
     if (sim->options.history)
         sim_print_history(sim);
     report->trace_digest = sim->digest;

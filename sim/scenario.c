@@ -20,7 +20,7 @@ static void fail(struct scenario_report *report, const char *path, const struct 
     va_end(arguments);
 }
 
-/* ---------------------------------------------------------------- what is printed */
+/* ---------------------------------------------------------------- output */
 
 static void print_head(const struct script *script, unsigned choice_index, FILE *out)
 {
@@ -40,7 +40,7 @@ static void print_head(const struct script *script, unsigned choice_index, FILE 
     fprintf(out, "\n");
 }
 
-/* Operations that this step has brought to an end. */
+/* Print the operations that ended in this step. */
 static void print_ends(const struct stage *stage, uint64_t since_ns, FILE *out)
 {
     for (unsigned i = 0; i < stage->script->op_count; i++) {
@@ -67,7 +67,7 @@ static bool play_step(struct stage *stage, const struct step *step, const struct
     if (is_well)
         return true;
     if (stage->sim->is_broken)
-        fail(report, options->path, step, "%s is broken: %s", stage->report.broken, stage->report.why);
+        fail(report, options->path, step, "check %s failed: %s", stage->report.broken, stage->report.why);
     else
         fail(report, options->path, step, "%s", stage->why);
     return false;
@@ -81,10 +81,10 @@ static void play(const struct script *script, const struct scenario_options *opt
     while (played < script->step_count && play_step(&stage, &script->steps[played], options, report))
         played++;
     if (report->verdict == SCENARIO_PASSED) {
-        sim_judge(stage.sim);
+        sim_check_history(stage.sim);
         if (stage.sim->is_broken)
-            fail(report, options->path, &script->steps[played - 1], "at the end, by %s: %s", stage.report.broken,
-                 stage.report.why);
+            fail(report, options->path, &script->steps[played - 1], "the history is not linearizable by %s: %s",
+                 stage.report.broken, stage.report.why);
     }
     stage_close(&stage);
 }

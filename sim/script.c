@@ -12,16 +12,16 @@ _Static_assert(SCRIPT_OP_MAX <= UINT8_MAX, "operations must fit a step's list");
 _Static_assert(SCRIPT_PROCESS_MAX + MEMBER_COUNT_MAX <= 64, "processes must fit a word");
 _Static_assert(PLANT_COUNT <= 64, "planted bugs must fit a word");
 
-/* ---------------------------------------------------------------- the head */
+/* ---------------------------------------------------------------- the header */
 
 static bool parse_cluster(struct script_reader *reader)
 {
     struct script *script = reader->script;
     const char *word = words_next(reader);
     if (script->code.n > 0)
-        return script_complain(reader, "there is one cluster, and it was described above");
+        return script_complain(reader, "only one \"cluster\" line is allowed");
     if (!word || code_parse(word, &script->code) != AREG_OK)
-        return script_complain(reader, "a cluster is described by its code, such as rs:5,3 or repl:3");
+        return script_complain(reader, "\"cluster\" needs a valid code, such as rs:5,3 or repl:3");
     script->host_count = script->code.n;
     script->delta = 1;
     if (words_accept(reader, "delta") && !words_count(reader, DELTA_MAX, &script->delta))
@@ -29,16 +29,16 @@ static bool parse_cluster(struct script_reader *reader)
     return words_end(reader);
 }
 
-/* hosts 6: more than the first configuration has */
+/* "hosts 6": the total number of hosts, including spare ones. */
 static bool parse_hosts(struct script_reader *reader)
 {
     struct script *script = reader->script;
     if (script->code.n == 0 || script_named_count(script) > 0)
-        return script_complain(reader, "hosts stand between the cluster and the clients");
+        return script_complain(reader, "\"hosts\" must come after \"cluster\" and before \"clients\"");
     if (!words_count(reader, MEMBER_COUNT_MAX, &script->host_count))
         return false;
     if (script->host_count < script->code.n)
-        return script_complain(reader, "the cluster has %u members", script->code.n);
+        return script_complain(reader, "too few hosts: the code needs %u", script->code.n);
     return words_end(reader);
 }
 
@@ -57,10 +57,10 @@ static bool parse_clients(struct script_reader *reader, bool is_stranger)
     if (script->code.n == 0)
         return script_complain(reader, "describe the cluster first: cluster rs:5,3 delta 1");
     if (script->step_count > 0 || script->reconfigurer_count > 0)
-        return script_complain(reader, "clients stand before reconfigurers and the first step");
+        return script_complain(reader, "clients must come before reconfigurers and the first step");
     for (const char *word = words_next(reader); word; word = words_next(reader)) {
         if (script->client_count == SCRIPT_CLIENT_MAX)
-            return script_complain(reader, "at most %d clients", SCRIPT_CLIENT_MAX);
+            return script_complain(reader, "too many clients (maximum: %d)", SCRIPT_CLIENT_MAX);
         if (!parse_process(reader, word, is_stranger))
             return false;
         script->client_count++;
@@ -72,10 +72,10 @@ static bool parse_reconfigurers(struct script_reader *reader)
 {
     struct script *script = reader->script;
     if (script->client_count == 0 || script->step_count > 0)
-        return script_complain(reader, "reconfigurers stand between the clients and the first step");
+        return script_complain(reader, "reconfigurers must come after clients and before the first step");
     for (const char *word = words_next(reader); word; word = words_next(reader)) {
         if (script->reconfigurer_count == SCRIPT_RECONFIGURER_MAX)
-            return script_complain(reader, "at most %d reconfigurers", SCRIPT_RECONFIGURER_MAX);
+            return script_complain(reader, "too many reconfigurers (maximum: %d)", SCRIPT_RECONFIGURER_MAX);
         if (!parse_process(reader, word, false))
             return false;
         script->reconfigurer_count++;
@@ -91,7 +91,7 @@ static bool parse_caught_with(struct script_reader *reader)
     names[PLANT_COUNT - 1] = NULL;
     while (words_peek(reader)) {
         unsigned which;
-        if (!words_one_of(reader, "the planted bug", names, &which))
+        if (!words_one_of(reader, "planted bug", names, &which))
             return false;
         reader->script->caught_by |= UINT64_C(1) << (which + 1);
     }
@@ -104,18 +104,18 @@ static bool parse_for(struct script_reader *reader, unsigned choice_index)
     const char *word = words_next(reader);
     char name[SCRIPT_NAME_BYTES];
     if (script->choice_count > 0 || script->step_count > 0)
-        return script_complain(reader, "there is one \"for\", before the first step");
+        return script_complain(reader, "\"for\" is allowed only once, before the first step");
     if (!word || !words_name(reader, word, name) || !words_require(reader, "in"))
-        return script_complain(reader, "for NAME in NUMBER...");
+        return script_complain(reader, "expected: for NAME in NUMBER...");
     while (words_peek(reader)) {
         if (script->choice_count == SCRIPT_CHOICE_MAX)
-            return script_complain(reader, "at most %d numbers", SCRIPT_CHOICE_MAX);
+            return script_complain(reader, "too many numbers (maximum: %d)", SCRIPT_CHOICE_MAX);
         if (!words_count(reader, MEMBER_COUNT_MAX, &script->choices[script->choice_count]))
             return false;
         script->choice_count++;
     }
     if (script->choice_count == 0)
-        return script_complain(reader, "for NAME in NUMBER...");
+        return script_complain(reader, "expected: for NAME in NUMBER...");
     snprintf(script->variable, sizeof script->variable, "%s", name);
     reader->choice = script->choices[choice_index < script->choice_count ? choice_index : 0];
     return true;
@@ -144,7 +144,7 @@ static bool parse_line(struct script_reader *reader, const char *line, size_t li
     if (strcmp(word, "for") == 0)
         return parse_for(reader, choice_index);
     if (script->step_count == SCRIPT_STEP_MAX)
-        return script_complain(reader, "at most %d steps", SCRIPT_STEP_MAX);
+        return script_complain(reader, "too many steps (maximum: %d)", SCRIPT_STEP_MAX);
     struct step *step = &script->steps[script->step_count];
     *step = (struct step){.line = reader->line, .text = line, .op = -1};
     if (!script_parse_step(reader, word, step))
@@ -171,18 +171,19 @@ static enum areg_error read_source(struct script_reader *reader, size_t *source_
     const bool has_failed = ferror(file);
     fclose(file);
     if (has_failed || *source_bytes > SCRIPT_BYTES_MAX) {
-        script_complain(reader, has_failed ? "can not be read" : "is too long: at most %d bytes", SCRIPT_BYTES_MAX);
+        script_complain(reader, has_failed ? "can not be read" : "the file is too long (maximum: %d bytes)",
+                        SCRIPT_BYTES_MAX);
         return has_failed ? AREG_ENOTFOUND : AREG_EINVAL;
     }
     reader->script->source[*source_bytes] = 0;
     if (memchr(reader->script->source, 0, *source_bytes)) {
-        script_complain(reader, "is no text");
+        script_complain(reader, "not a text file");
         return AREG_EINVAL;
     }
     return AREG_OK;
 }
 
-/* The first line of comment, without its sign. */
+/* The title is the first comment line, without the '#'. */
 static void note_title(struct script *script, const char *line)
 {
     if (script->title[0] || line[0] != '#')
@@ -208,7 +209,7 @@ static bool parse_lines(struct script_reader *reader, size_t source_bytes, unsig
         line = line_end + 1;
     }
     if (reader->script->step_count == 0)
-        return script_complain(reader, "there is no step in it");
+        return script_complain(reader, "the scenario has no steps");
     return true;
 }
 

@@ -1,14 +1,12 @@
 /*
- * A scenario as written down: a text of one sentence a line becomes a list of steps, in which every name has been
- * looked up. docs/scenarios.md describes the language.
+ * The parser for scenarios (docs/scenarios.md). It turns a file into a list of steps with all names resolved.
  *
- *   script.c         the file and its head
- *   script_steps.c   what happens
- *   script_expect.c  what is expected
- *   script_words.c   the words of a line, and the names in them
+ *   script.c         the file and its header
+ *   script_steps.c   actions
+ *   script_expect.c  expectations
+ *   script_words.c   words and names
  *
- * A text is validated as a whole before anything of it is played: an unknown word, host or name is found even if the
- * line would never be reached.
+ * The whole file is validated before any step runs, so errors are found even in lines that are never reached.
  */
 #ifndef SIM_SCRIPT_H
 #define SIM_SCRIPT_H
@@ -17,54 +15,54 @@
 #include "core/config.h"
 #include "core/plant.h"
 
-/* Far more than a conversation has that anybody can follow. */
+/* These limits are far above the needs of a readable scenario. */
 enum {
     SCRIPT_BYTES_MAX = 64 << 10,
     SCRIPT_LINE_BYTES_MAX = 160,
-    SCRIPT_WORD_MAX = 64, /* of one line */
+    SCRIPT_WORD_MAX = 64, /* per line */
     SCRIPT_STEP_MAX = 500,
     SCRIPT_CLIENT_MAX = 16,
     SCRIPT_RECONFIGURER_MAX = 8,
-    SCRIPT_PROCESS_MAX = SCRIPT_CLIENT_MAX + SCRIPT_RECONFIGURER_MAX, /* with names of their own */
+    SCRIPT_PROCESS_MAX = SCRIPT_CLIENT_MAX + SCRIPT_RECONFIGURER_MAX, /* not counting workers */
     SCRIPT_KEY_MAX = 8,
     SCRIPT_OP_MAX = 100,
-    SCRIPT_CHOICE_MAX = 16, /* of `for j in ...` */
+    SCRIPT_CHOICE_MAX = 16, /* numbers in `for j in ...` */
     SCRIPT_NAME_BYTES = 16, /* with the final NUL */
     SCRIPT_VALUE_BYTES = 64,
     SCRIPT_WHY_BYTES = 800,
 };
-/* Virtual time that a step may take. */
+/* The maximum virtual time of a step, and of a whole scenario. */
 #define SCRIPT_TIME_NS_MAX UINT64_C(3600000000000)
 
-/* ---------------------------------------------------------------- what steps speak of */
+/* ---------------------------------------------------------------- steps and their arguments */
 
 /** Hosts by their index, in the order in which they are written. */
 struct host_list {
-    bool is_rest; /* those that have such a message; no host is listed */
+    bool is_rest; /* "the rest": all hosts with a matching message; `hosts` is empty */
     unsigned count;
     uint8_t hosts[MEMBER_COUNT_MAX];
 };
 
-/** Which half of a question and its answer. */
+/** The direction of the messages that a step selects. */
 enum leg {
-    LEG_BOTH, /* there and back again */
+    LEG_BOTH, /* a request and its reply */
     LEG_REQUESTS,
     LEG_REPLIES,
 };
 
-/* A configuration is named after the operation that wants it; the first one is "c0". */
+/* A configuration is identified by the index of the operation that proposes it, or by one of these values. */
 enum {
     CONFIG_GENESIS = -1, /* c0 */
-    CONFIG_LAST = -2,    /* the last one that any host has shown */
+    CONFIG_LAST = -2,    /* the last configuration in the sequence */
     CONFIG_UNSAID = -3,
 };
 
-/** Messages under way: of one operation, or of one process, of one kind, to or from some hosts. */
+/** Selects messages in flight by operation or process, kind, and hosts. */
 struct message_pattern {
-    int op;           /* -1: of any of the process's */
-    unsigned process; /* whose they are */
+    int op;           /* -1: any operation of the process */
+    unsigned process; /* the sender of the requests */
     enum message_kind kind;
-    int config; /* requests: that they are about; CONFIG_UNSAID: any */
+    int config; /* the configuration of the requests; CONFIG_UNSAID: any */
     enum leg leg;
     struct host_list hosts;
 };
@@ -84,25 +82,25 @@ enum step_kind {
     STEP_COMMIT,          /* hosts */
     STEP_RELEASE_COMMITS, /* hosts */
     STEP_FAIL_COMMIT,     /* hosts */
-    STEP_RUN,             /* processes, hosts (without them), ops or op, progress or time_ns or neither */
+    STEP_RUN,             /* processes, hosts to exclude; optionally ops, or op and progress, or time_ns */
     STEP_EXPECT_OUTCOME,  /* op, outcome */
-    STEP_EXPECT_VALUE,    /* op, ops[0]: what it read is what that one wrote */
-    STEP_EXPECT_FOUND,    /* op, config: nothing is pending, and this was finalized last */
+    STEP_EXPECT_VALUE,    /* op: the read, ops[0]: the write of the expected value */
+    STEP_EXPECT_FOUND,    /* op, config: the last finalized one, with no pending successor */
     STEP_EXPECT_ROUNDS,   /* op, round_count */
-    STEP_EXPECT_LIST,     /* hosts, config, key, ops: exactly what these wrote, in order of tags */
-    STEP_EXPECT_TRIMMED,  /* hosts, config, key, ops: none, or the one */
+    STEP_EXPECT_LIST,     /* hosts, config, key, ops: the expected writes, in order of tags */
+    STEP_EXPECT_TRIMMED,  /* hosts, config, key, ops: zero or one write */
     STEP_EXPECT_CONFIRMED,
     STEP_EXPECT_LINK,     /* hosts, config, link, next */
     STEP_EXPECT_ACCEPTED, /* hosts, config, next; CONFIG_UNSAID: nothing */
-    STEP_EXPECT_FINAL,    /* hosts, config: the last one that they know to be finalized */
+    STEP_EXPECT_FINAL,    /* hosts, config: the last one recorded as finalized */
     STEP_EXPECT_UP,       /* hosts */
     STEP_EXPECT_DOWN,     /* hosts */
-    STEP_EXPECT_MESSAGES, /* messages: exactly these hosts have any */
-    STEP_EXPECT_SILENCE,  /* messages: none; its hosts are not set */
+    STEP_EXPECT_MESSAGES, /* messages: in flight for exactly these hosts */
+    STEP_EXPECT_SILENCE,  /* messages: none in flight; the pattern has no hosts */
     STEP_EXPECT_ATOMIC,
 };
 
-enum { OUTCOME_PENDING = -1 }; /* else an enum areg_error */
+enum { OUTCOME_PENDING = -1 }; /* other outcomes are values of enum areg_error */
 
 struct step {
     enum step_kind kind;
@@ -112,11 +110,11 @@ struct step {
     int outcome;
     unsigned key;
     uint32_t round_count;
-    enum reconfigure_step progress; /* LOOKING: none is given */
-    uint64_t time_ns;               /* 0: none is given */
-    uint64_t processes;             /* bits */
+    enum reconfigure_step progress; /* RECONFIGURE_LOOKING: not given */
+    uint64_t time_ns;               /* 0: not given */
+    uint64_t processes;             /* bitmap */
     int config;
-    int next; /* its successor */
+    int next; /* the successor of `config` */
     enum link_status link;
     struct host_list hosts;
     struct message_pattern messages;
@@ -124,14 +122,14 @@ struct step {
     uint8_t ops[SCRIPT_OP_MAX];
 };
 
-/* ---------------------------------------------------------------- the whole */
+/* ---------------------------------------------------------------- the script */
 
 struct script_process {
     char name[SCRIPT_NAME_BYTES];
-    bool is_stranger; /* has not greeted any host when the first step begins */
+    bool is_stranger; /* its hello messages are not delivered automatically */
 };
 
-enum { BASE_NONE = -1, BASE_NOTHING = -2 }; /* else an operation */
+enum { BASE_NONE = -1, BASE_NOTHING = -2 }; /* other bases are operation indices */
 
 struct script_op {
     char name[SCRIPT_NAME_BYTES];
@@ -143,26 +141,26 @@ struct script_op {
     uint64_t timeout_ns;            /* UINT64_MAX: none */
     /* RECONFIGURE */
     enum reconfigure_goal goal;
-    struct code code; /* CHANGE, and the rest */
+    struct code code; /* CHANGE only, like the following fields */
     unsigned delta;
     struct host_list hosts;
     int after;
 };
 
 struct script {
-    char *source;      /* what steps' texts lie in */
+    char *source;      /* the file's contents; the steps' texts point into it */
     const char *title; /* the first line of comment; "" if there is none */
     struct code code;
     unsigned delta;
-    unsigned host_count; /* members of c0, and further ones */
-    uint64_t caught_by;  /* bits of enum plant: with each of these bugs planted, the scenario must fail */
-    /* `for NAME in CHOICES`: the scenario is played once for each; the script is of one of them. */
+    unsigned host_count; /* members of c0 plus spare hosts */
+    uint64_t caught_by;  /* bits of enum plant: the bugs that must make the scenario fail */
+    /* `for NAME in CHOICES`. The file is parsed and run once for each choice. */
     char variable[SCRIPT_NAME_BYTES];
     unsigned choice_count;
     unsigned choices[SCRIPT_CHOICE_MAX];
     unsigned client_count;
-    unsigned reconfigurer_count;                         /* with any of them, hosts have workers */
-    struct script_process processes[SCRIPT_PROCESS_MAX]; /* clients, then reconfigurers; by index, as are the bits */
+    unsigned reconfigurer_count;                         /* if above 0, hosts have workers */
+    struct script_process processes[SCRIPT_PROCESS_MAX]; /* clients, then reconfigurers */
     unsigned key_count;
     char keys[SCRIPT_KEY_MAX][SCRIPT_NAME_BYTES];
     unsigned op_count;
@@ -172,23 +170,23 @@ struct script {
 };
 
 /**
- * Read a scenario.
+ * Read and parse a scenario.
  *
- * @choice_index  Which of the values of `for` is meant; 0 if there is no `for`.
- * Returns AREG_ENOTFOUND (the file cannot be read), AREG_EINVAL, AREG_ENOMEM; then `why` is a sentence, which begins
- * with the file and the line. The script holds nothing then.
+ * @choice_index  Selects the value of `for`; 0 if there is no `for`.
+ * Returns AREG_ENOMEM, or AREG_ENOTFOUND (unreadable file) or AREG_EINVAL with file, line and message in `why`. After
+ * an error the script owns no memory.
  */
 enum areg_error script_read(struct script *script, const char *path, unsigned choice_index,
                             char why[SCRIPT_WHY_BYTES]) MUST_USE;
 void script_fini(struct script *script);
 
-/** Clients and reconfigurers; the worker of host i is the process of this index and i. */
+/** The number of clients and reconfigurers. The worker of host i has this number plus i as its process index. */
 static inline unsigned script_named_count(const struct script *script)
 {
     return script->client_count + script->reconfigurer_count;
 }
 
-/** "get-tag"; NULL if there is no such kind, or scenarios do not speak of it. */
+/** For example "get-tag"; NULL for kinds that scenarios do not support. */
 const char *script_message_name(enum message_kind kind);
 /** "pending", "ok", "maybe". */
 const char *script_outcome_name(int outcome);

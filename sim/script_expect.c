@@ -1,5 +1,5 @@
 /*
- * Steps that expect something, as they are written down.
+ * Parses the "expect" steps of a scenario.
  */
 #include "sim/script_words.h"
 
@@ -36,7 +36,7 @@ static bool parse_expect_result(struct script_reader *reader, struct step *step)
     }
     step->kind = STEP_EXPECT_VALUE;
     if (op->kind != CLIENT_GET)
-        return script_complain(reader, "%s reads no value", op->name);
+        return script_complain(reader, "%s is not a get, so it returns no value", op->name);
     if (!words_value(reader, op->key, &writer))
         return false;
     step->ops[step->op_count++] = (uint8_t)writer;
@@ -53,7 +53,7 @@ static bool parse_expect_op(struct script_reader *reader, struct step *step)
     if (words_accept(reader, "took")) {
         step->kind = STEP_EXPECT_ROUNDS;
         if (reader->script->ops[step->op].kind == CLIENT_RECONFIGURE)
-            return script_complain(reader, "rounds are counted of reads and writes");
+            return script_complain(reader, "rounds are not counted for reconfigurations");
         if (!words_count(reader, 1000, &step->round_count))
             return false;
         if (!words_accept(reader, "round") && !words_require(reader, "rounds"))
@@ -65,7 +65,7 @@ static bool parse_expect_op(struct script_reader *reader, struct step *step)
     for (unsigned i = 0; i < OUTCOME_COUNT; i++)
         names[i] = outcomes[i].name;
     unsigned which;
-    if (!words_one_of(reader, "the outcome", names, &which))
+    if (!words_one_of(reader, "outcome", names, &which))
         return false;
     step->outcome = outcomes[which].outcome;
     return words_end(reader);
@@ -99,7 +99,7 @@ static bool parse_expect_link(struct script_reader *reader, struct step *step)
     static const char *const states[] = {"nothing", "pending", "finalized", NULL};
     static const enum link_status statuses[] = {LINK_NONE, LINK_PENDING, LINK_FINALIZED};
     unsigned which;
-    if (!words_one_of(reader, "what hosts show,", states, &which))
+    if (!words_one_of(reader, "successor state", states, &which))
         return false;
     step->link = statuses[which];
     step->next = CONFIG_UNSAID;
@@ -127,7 +127,7 @@ static bool parse_expect_hosts(struct script_reader *reader, struct step *step)
                                            STEP_EXPECT_LINK,      STEP_EXPECT_LINK, STEP_EXPECT_ACCEPTED,
                                            STEP_EXPECT_FINAL,     STEP_EXPECT_FINAL};
     unsigned which;
-    if (!words_hosts(reader, false, &step->hosts) || !words_one_of(reader, "what hosts do,", verbs, &which))
+    if (!words_hosts(reader, false, &step->hosts) || !words_one_of(reader, "expectation", verbs, &which))
         return false;
     step->kind = kinds[which];
     switch (step->kind) {
@@ -145,7 +145,7 @@ static bool parse_expect_hosts(struct script_reader *reader, struct step *step)
     }
 }
 
-/* Whether this is about messages: of a process, or "w1 put-data". */
+/* Whether the expectation is about messages: it starts with a process, or its second word is a message kind. */
 static bool is_of_messages(const struct script_reader *reader)
 {
     const char *after = reader->word_count > reader->at + 1 ? reader->words[reader->at + 1] : "";
@@ -160,7 +160,7 @@ static bool is_of_messages(const struct script_reader *reader)
 bool script_parse_expect(struct script_reader *reader, struct step *step)
 {
     if (!words_peek(reader))
-        return script_complain(reader, "what is expected?");
+        return script_complain(reader, "\"expect\" needs a condition, such as: expect w1 ok");
     if (words_accept(reader, "everything")) {
         step->kind = STEP_EXPECT_ATOMIC;
         return words_require(reader, "linearizable") && words_end(reader);

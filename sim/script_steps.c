@@ -1,5 +1,5 @@
 /*
- * Steps that do something, as they are written down.
+ * Parses the steps of a scenario that perform an action.
  */
 #include "core/limits.h"
 #include "sim/script_words.h"
@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---------------------------------------------------------------- names of things */
+/* ---------------------------------------------------------------- message kinds */
 
 const char *script_message_name(enum message_kind kind)
 {
@@ -38,7 +38,7 @@ static bool parse_kind(struct script_reader *reader, enum message_kind *kind)
     unsigned name_count = 0;
     const char *word = words_next(reader);
     if (!word)
-        return script_complain(reader, "a kind of message is missing at the end of the line");
+        return script_complain(reader, "expected a message kind at the end of the line");
     for (unsigned i = 0; i <= MESSAGE_REGISTER; i++) {
         const char *name = script_message_name((enum message_kind)i);
         if (!name)
@@ -49,7 +49,7 @@ static bool parse_kind(struct script_reader *reader, enum message_kind *kind)
             return true;
     }
     names[name_count] = NULL;
-    return script_complain_unknown(reader, "the kind of message", word, names);
+    return script_complain_unknown(reader, "message kind", word, names);
 }
 
 /* ---------------------------------------------------------------- operations */
@@ -59,12 +59,12 @@ static bool parse_key(struct script_reader *reader, unsigned *key)
     struct script *script = reader->script;
     const char *word = words_next(reader);
     if (!word || word[0] == '"' || strlen(word) >= SCRIPT_NAME_BYTES)
-        return script_complain(reader, "a register's name of at most %d bytes is missing here", SCRIPT_NAME_BYTES - 1);
+        return script_complain(reader, "expected a register name of at most %d bytes", SCRIPT_NAME_BYTES - 1);
     for (*key = 0; *key < script->key_count; (*key)++)
         if (strcmp(script->keys[*key], word) == 0)
             return true;
     if (script->key_count == SCRIPT_KEY_MAX)
-        return script_complain(reader, "at most %d registers", SCRIPT_KEY_MAX);
+        return script_complain(reader, "too many registers (maximum: %d)", SCRIPT_KEY_MAX);
     snprintf(script->keys[script->key_count++], SCRIPT_NAME_BYTES, "%s", word);
     return true;
 }
@@ -73,14 +73,14 @@ static bool parse_new_value(struct script_reader *reader, struct script_op *op)
 {
     const char *word = words_next(reader);
     if (!word || word[0] != '"')
-        return script_complain(reader, "a value in quotes is missing here");
+        return script_complain(reader, "expected a value in quotes");
     const size_t value_bytes = strlen(word + 1);
     if (value_bytes == 0 || value_bytes >= SCRIPT_VALUE_BYTES)
-        return script_complain(reader, "a value has 1 to %d bytes", SCRIPT_VALUE_BYTES - 1);
+        return script_complain(reader, "a value must have 1 to %d bytes", SCRIPT_VALUE_BYTES - 1);
     for (unsigned i = 0; i < reader->script->op_count; i++) {
         const struct script_op *other = &reader->script->ops[i];
         if (other->kind == CLIENT_PUT && other->key == op->key && strcmp(other->value, word + 1) == 0)
-            return script_complain(reader, "%s writes %s\" too: values must differ, so that a read tells whose it saw",
+            return script_complain(reader, "%s already writes %s\"; each write to a register needs a different value",
                                    other->name, word);
     }
     memcpy(op->value, word + 1, value_bytes + 1);
@@ -100,13 +100,13 @@ static bool parse_op_options(struct script_reader *reader, struct script_op *op)
     return !words_accept(reader, "within") || words_duration(reader, &op->timeout_ns);
 }
 
-/* What is read or written: put k "a" */
+/* A client operation, such as: put k "a" */
 static bool parse_access(struct script_reader *reader, struct script_op *op)
 {
     static const char *const verbs[] = {"get", "stat", "put", "delete", "list", NULL};
     static const enum client_op_kind kinds[] = {CLIENT_GET, CLIENT_STAT, CLIENT_PUT, CLIENT_DEL, CLIENT_LIST};
     unsigned which;
-    if (!words_one_of(reader, "the operation", verbs, &which))
+    if (!words_one_of(reader, "client operation", verbs, &which))
         return false;
     op->kind = kinds[which];
     if (op->kind != CLIENT_LIST && !parse_key(reader, &op->key))
@@ -123,23 +123,23 @@ static bool parse_change(struct script_reader *reader, struct script_op *op)
         return false;
     const char *word = words_next(reader);
     if (!word || code_parse(word, &op->code) != AREG_OK)
-        return script_complain(reader, "a code is missing here, such as rs:5,3 or repl:3");
+        return script_complain(reader, "expected a code, such as rs:5,3 or repl:3");
     if (!words_require(reader, "on") || !words_hosts(reader, false, &op->hosts))
         return false;
     if (op->hosts.count != op->code.n)
-        return script_complain(reader, "%s is a code for %u hosts, and here are %u", word, op->code.n, op->hosts.count);
+        return script_complain(reader, "%s needs %u hosts, but the line lists %u", word, op->code.n, op->hosts.count);
     if (words_accept(reader, "delta") && !words_count(reader, DELTA_MAX, &op->delta))
         return false;
     return !words_accept(reader, "after") || words_config(reader, &op->after);
 }
 
-/* What becomes of configurations: change to rs:5,3 on all */
+/* A reconfiguration, such as: change to rs:5,3 on all */
 static bool parse_reconfiguration(struct script_reader *reader, struct script_op *op)
 {
     static const char *const verbs[] = {"change", "finish", "look", NULL};
     static const enum reconfigure_goal goals[] = {RECONFIGURE_CHANGE, RECONFIGURE_FINISH, RECONFIGURE_LOOK};
     unsigned which;
-    if (!words_one_of(reader, "what reconfigurers do,", verbs, &which))
+    if (!words_one_of(reader, "reconfigurer operation", verbs, &which))
         return false;
     op->kind = CLIENT_RECONFIGURE;
     op->goal = goals[which];
@@ -151,11 +151,11 @@ static bool parse_op(struct script_reader *reader, unsigned process, struct step
 {
     struct script *script = reader->script;
     if (script->op_count == SCRIPT_OP_MAX)
-        return script_complain(reader, "at most %d operations", SCRIPT_OP_MAX);
+        return script_complain(reader, "too many operations (maximum: %d)", SCRIPT_OP_MAX);
     struct script_op *op = &script->ops[script->op_count];
     const char *name = words_next(reader);
     if (!name)
-        return script_complain(reader, "an operation is missing, such as: r1 = get k");
+        return script_complain(reader, "expected an operation, such as: r1 = get k");
     if (!words_name(reader, name, op->name) || !words_require(reader, "="))
         return false;
     op->process = process;
@@ -177,7 +177,7 @@ static bool parse_cancel(struct script_reader *reader, struct step *step)
 
 /* ---------------------------------------------------------------- messages */
 
-/* The process whose name it is; the worker of a host has its host's. -1: nobody's. */
+/* The index of the process with this name, or -1. A worker has its host's name. */
 static int find_process(const struct script_reader *reader, const char *word)
 {
     const int host = words_host(reader, word);
@@ -194,10 +194,9 @@ bool script_parse_whose(struct script_reader *reader, struct message_pattern *me
                         : word            ? find_process(reader, word)
                                           : -1;
     if (process < 0)
-        return script_complain(reader, "whose messages? \"%s\" is neither an operation nor a process",
-                               word ? word : "");
+        return script_complain(reader, "unknown operation or process \"%s\"", word ? word : "");
     if (process >= (int)script_named_count(reader->script) && reader->script->reconfigurer_count == 0)
-        return script_complain(reader, "without reconfigurers %s has nothing to say by itself", word);
+        return script_complain(reader, "%s has no worker, because the scenario has no reconfigurers", word);
     messages->process = (unsigned)process;
     if (!parse_kind(reader, &messages->kind))
         return false;
@@ -211,7 +210,7 @@ bool script_parse_messages(struct script_reader *reader, enum leg leg_without_wo
     messages->leg = leg_without_word;
     if (words_accept(reader, "replies")) {
         if (messages->config != CONFIG_UNSAID)
-            return script_complain(reader, "replies do not say what configuration they are about");
+            return script_complain(reader, "\"in CONFIG\" applies only to requests");
         messages->leg = LEG_REPLIES;
         return words_require(reader, "from") && words_hosts(reader, true, &messages->hosts) && words_end(reader);
     }
@@ -242,7 +241,7 @@ static bool parse_duplicate(struct script_reader *reader, struct step *step)
 
 /* ---------------------------------------------------------------- processes, disks, time */
 
-/* Clients and reconfigurers, if there are any. */
+/* Parse zero or more names of clients and reconfigurers. */
 static void parse_named(struct script_reader *reader, struct step *step)
 {
     for (const char *word = words_peek(reader); word && words_process(reader, word) >= 0; word = words_peek(reader)) {
@@ -251,7 +250,7 @@ static void parse_named(struct script_reader *reader, struct step *step)
     }
 }
 
-/* Processes and hosts, one at least. */
+/* Parse one or more names of processes and hosts. */
 static bool parse_processes(struct script_reader *reader, struct step *step)
 {
     parse_named(reader, step);
@@ -331,8 +330,8 @@ static bool parse_until(struct script_reader *reader, struct step *step)
         if (step->op_count == 1 && words_accept(reader, "is")) {
             step->op = step->ops[0];
             if (reader->script->ops[step->op].kind != CLIENT_RECONFIGURE)
-                return script_complain(reader, "%s is no reconfiguration", reader->script->ops[step->op].name);
-            if (!words_one_of(reader, "what a reconfiguration is at,", names, &which))
+                return script_complain(reader, "%s is not a reconfiguration", reader->script->ops[step->op].name);
+            if (!words_one_of(reader, "reconfiguration stage", names, &which))
                 return false;
             step->progress = (enum reconfigure_step)(RECONFIGURE_GREETING + which);
             return true;
@@ -343,10 +342,10 @@ static bool parse_until(struct script_reader *reader, struct step *step)
             return script_complain(reader, "too many operations");
         step->ops[step->op_count++] = (uint8_t)op;
     }
-    return step->op_count > 0 || script_complain(reader, "until which operation ends?");
+    return step->op_count > 0 || script_complain(reader, "\"until\" needs an operation, such as: until w1 ends");
 }
 
-/* Hosts as processes with something to say by themselves, if there are any. */
+/* Parse an optional list of hosts, and select their workers. */
 static bool parse_workers(struct script_reader *reader, struct step *step)
 {
     struct host_list hosts;
@@ -358,7 +357,7 @@ static bool parse_workers(struct script_reader *reader, struct step *step)
     for (unsigned i = 0; i < hosts.count; i++)
         step->processes |= UINT64_C(1) << (script_named_count(reader->script) + hosts.hosts[i]);
     return reader->script->reconfigurer_count > 0 ||
-           script_complain(reader, "without reconfigurers hosts have nothing to say by themselves");
+           script_complain(reader, "hosts have no workers, because the scenario has no reconfigurers");
 }
 
 /* run; run A B without s4 s5 until w1 ends; run G s6 until c1 ends; run for 100ms */
@@ -379,7 +378,7 @@ static bool parse_run(struct script_reader *reader, struct step *step)
     return words_end(reader);
 }
 
-/* ---------------------------------------------------------------- all of them */
+/* ---------------------------------------------------------------- dispatch */
 
 static const struct {
     const char *word;
@@ -395,7 +394,7 @@ enum { SENTENCE_COUNT = sizeof sentences / sizeof sentences[0] };
 static const char *const heads[] = {"cluster", "hosts", "clients", "strangers", "reconfigurers", "caught-with"};
 enum { HEAD_COUNT = sizeof heads / sizeof heads[0] };
 
-/* A step begins with a verb, or with who begins an operation: "A:". */
+/* A step begins with a verb, or with the process that starts an operation ("A:"). */
 bool script_parse_step(struct script_reader *reader, const char *word, struct step *step)
 {
     const char *names[SENTENCE_COUNT + HEAD_COUNT + 1] = {NULL};
@@ -407,7 +406,7 @@ bool script_parse_step(struct script_reader *reader, const char *word, struct st
         snprintf(name, sizeof name, "%.*s", (int)word_bytes - 1, word);
         const int process = words_process(reader, name);
         if (process < 0)
-            return script_complain(reader, "there is no client \"%s\"", name);
+            return script_complain(reader, "unknown client or reconfigurer \"%s\"", name);
         return parse_op(reader, (unsigned)process, step);
     }
     memcpy(names, heads, sizeof heads);
@@ -416,5 +415,5 @@ bool script_parse_step(struct script_reader *reader, const char *word, struct st
             return sentences[i].parse(reader, step);
         names[HEAD_COUNT + i] = sentences[i].word;
     }
-    return script_complain_unknown(reader, "the word", word, names);
+    return script_complain_unknown(reader, "keyword", word, names);
 }

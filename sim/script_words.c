@@ -31,13 +31,13 @@ bool script_complain_unknown(struct script_reader *reader, const char *what, con
                              const char *const *candidates)
 {
     const char *near = text_suggest(word, candidates);
-    return script_complain(reader, "%s \"%s\" is unknown%s%s%s", what, word, near ? " (did you mean \"" : "",
+    return script_complain(reader, "unknown %s \"%s\"%s%s%s", what, word, near ? " (did you mean \"" : "",
                            near ? near : "", near ? "\"?)" : "");
 }
 
 /* ---------------------------------------------------------------- words */
 
-/* Where the word that begins at `at` ends. NULL: a quote that is not closed. */
+/* The end of the word that begins at `at`; NULL if a closing quote is missing. */
 static const char *end_of_word(const char *at, const char *end)
 {
     if (*at == '"') {
@@ -61,7 +61,7 @@ bool words_split(struct script_reader *reader, const char *line, size_t line_byt
     size_t used_bytes = 0;
     reader->word_count = reader->at = 0;
     if (line_bytes > SCRIPT_LINE_BYTES_MAX)
-        return script_complain(reader, "a line has at most %d bytes", SCRIPT_LINE_BYTES_MAX);
+        return script_complain(reader, "the line is too long (maximum: %d bytes)", SCRIPT_LINE_BYTES_MAX);
     for (;;) {
         while (at < end && (*at == ' ' || *at == '\t'))
             at++;
@@ -69,9 +69,9 @@ bool words_split(struct script_reader *reader, const char *line, size_t line_byt
             return true;
         const char *word_end = end_of_word(at, end);
         if (!word_end)
-            return script_complain(reader, "a quote is not closed");
+            return script_complain(reader, "missing closing quote");
         if (reader->word_count == SCRIPT_WORD_MAX)
-            return script_complain(reader, "a line has at most %d words", SCRIPT_WORD_MAX);
+            return script_complain(reader, "the line has too many words (maximum: %d)", SCRIPT_WORD_MAX);
         const size_t word_bytes = (size_t)(word_end - at) - (*at == '"');
         char *word = reader->room + used_bytes;
         memcpy(word, at, word_bytes);
@@ -103,14 +103,14 @@ bool words_accept(struct script_reader *reader, const char *word)
     return true;
 }
 
-/* For messages: a quoted word with its closing quote, and "the end of the line". */
+/* Report that `wanted` was expected instead of the next word or the end of the line. */
 static bool complain_instead(struct script_reader *reader, const char *wanted)
 {
     const char *next = words_peek(reader);
     if (!next)
-        return script_complain(reader, "%s is missing at the end of the line", wanted);
+        return script_complain(reader, "expected %s at the end of the line", wanted);
     const bool is_quoted = next[0] == '"';
-    return script_complain(reader, "%s is expected here, not %s%s%s", wanted, is_quoted ? "" : "\"", next, "\"");
+    return script_complain(reader, "expected %s, found %s%s%s", wanted, is_quoted ? "" : "\"", next, "\"");
 }
 
 bool words_require(struct script_reader *reader, const char *word)
@@ -154,7 +154,7 @@ int words_op(const struct script_reader *reader, const char *word)
     return -1;
 }
 
-/* "s3", whether there is such a host or not; 0: it is no host. */
+/* The number in a name like "s3", even if that host does not exist; 0 for other words. */
 static unsigned host_number(const char *word)
 {
     uint64_t number;
@@ -180,16 +180,16 @@ bool words_name(struct script_reader *reader, const char *word, char name[SCRIPT
     static const char *const taken[] = {"all", "the",      "first",   "no", "nothing", "everything", "without", "until",
                                         "for", "requests", "replies", "to", "from",    "of",         "in",      "c0"};
     if (!isalpha((unsigned char)word[0]) || strlen(word) >= SCRIPT_NAME_BYTES)
-        return script_complain(reader, "\"%s\" is no name: a letter, then letters, digits, '-', '_', %d bytes at most",
+        return script_complain(reader, "invalid name \"%s\": it must start with a letter and have at most %d bytes",
                                word, SCRIPT_NAME_BYTES - 1);
     for (const char *at = word; *at; at++)
         if (!isalnum((unsigned char)*at) && *at != '-' && *at != '_')
-            return script_complain(reader, "\"%s\" is no name: '%c' can not be in it", word, *at);
+            return script_complain(reader, "invalid name \"%s\": '%c' is not a letter, a digit, '-' or '_'", word, *at);
     bool is_taken = host_number(word) > 0 || words_process(reader, word) >= 0 || words_op(reader, word) >= 0;
     for (unsigned i = 0; i < sizeof taken / sizeof taken[0]; i++)
         is_taken = is_taken || strcmp(word, taken[i]) == 0;
     if (is_taken)
-        return script_complain(reader, "the name \"%s\" is taken", word);
+        return script_complain(reader, "the name \"%s\" is reserved or already in use", word);
     snprintf(name, SCRIPT_NAME_BYTES, "%s", word);
     return true;
 }
@@ -200,9 +200,9 @@ bool words_duration(struct script_reader *reader, uint64_t *time_ns)
 {
     const char *word = words_peek(reader);
     if (!word || units_parse_duration(word, time_ns) != AREG_OK)
-        return complain_instead(reader, "a time, such as 500ms,");
+        return complain_instead(reader, "a duration such as 500ms");
     if (*time_ns == 0 || *time_ns > SCRIPT_TIME_NS_MAX)
-        return script_complain(reader, "a time is more than 0, and at most one hour");
+        return script_complain(reader, "a duration must be above 0 and at most one hour");
     reader->at++;
     return true;
 }
@@ -214,7 +214,7 @@ bool words_count(struct script_reader *reader, unsigned max, unsigned *count)
     if (!word || units_parse_count(word, &number) != AREG_OK)
         return complain_instead(reader, "a number");
     if (number > max)
-        return script_complain(reader, "%s is too many: at most %u", word, max);
+        return script_complain(reader, "%s is too large (maximum: %u)", word, max);
     *count = (unsigned)number;
     reader->at++;
     return true;
@@ -232,7 +232,7 @@ static bool add_host(struct script_reader *reader, struct host_list *hosts, cons
 {
     const int host = words_host(reader, word);
     if (host < 0)
-        return script_complain(reader, "there is no host %s: they are s1 to s%u", word, reader->script->host_count);
+        return script_complain(reader, "unknown host %s; the hosts are s1 to s%u", word, reader->script->host_count);
     for (unsigned i = 0; i < hosts->count; i++)
         if (hosts->hosts[i] == host)
             return script_complain(reader, "%s is listed twice", word);
@@ -278,7 +278,7 @@ bool words_key(struct script_reader *reader, unsigned *key)
             return true;
         }
     }
-    return complain_instead(reader, "a register that was written or read before");
+    return complain_instead(reader, "a register that an earlier step uses");
 }
 
 bool words_require_op(struct script_reader *reader, int *op)
@@ -325,5 +325,5 @@ bool words_value(struct script_reader *reader, unsigned key, int *op)
             return true;
         }
     }
-    return script_complain(reader, "nobody has written %s\" to %s before this line", word, script->keys[key]);
+    return script_complain(reader, "no earlier step writes %s\" to %s", word, script->keys[key]);
 }

@@ -1,21 +1,21 @@
 /*
- * The configurations of the shard as disks tell of them, and what must hold of them (docs/simulator.md, "What is
- * checked"). Nothing here asks an engine: a configuration is the successor of another because a host has committed that
- * it is, it is decided because a quorum of acceptors has, it is finalized because some host has recorded so.
+ * Reconstructs the shard's configurations from the disks, and checks their invariants (docs/simulator.md, "What is
+ * checked"). No engine is consulted. A configuration is a successor once a host has committed it as one, decided once a
+ * quorum has accepted it, and finalized once a host has recorded that.
  */
 #include "sim/inside.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* ---------------------------------------------------------------- which there are */
+/* ---------------------------------------------------------------- known configurations */
 
 static uint32_t host_of_id(const struct sim *sim, const struct host_id *id)
 {
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (host_id_equal(&sim->hosts[i].id, id))
             return i;
-    CHECK(!"members are hosts of this world");
+    CHECK(!"the member is not a simulated host");
     return 0;
 }
 
@@ -65,14 +65,14 @@ static uint32_t index_of(const struct sim *sim, uint32_t number)
     return sim->sequence.configs[number]->config.index;
 }
 
-/* Whether it is the one of its index, as far as anybody has been shown. */
+/* Whether the configuration is c0, or a host has stored it as a successor. */
 static bool is_in_sequence(const struct sim *sim, uint32_t number)
 {
     const uint32_t index = index_of(sim, number);
     return index < sim->sequence.count && sim->sequence.numbers[index] == number;
 }
 
-/* Whether it has been decided that it is its parent's successor. */
+/* Whether the configuration was decided as its parent's successor. */
 static bool is_chosen(const struct sim *sim, uint32_t number)
 {
     const uint32_t parent = sequence_find(sim, sim->sequence.configs[number]->config.parent);
@@ -117,15 +117,15 @@ bool sequence_has_forgotten(const struct sim *sim, uint32_t number, unsigned mem
            host->incarnation != (incarnation ? incarnation : host_first_incarnation(config->hosts[member_index]));
 }
 
-/* What the host's disk has of it; NULL: nothing. */
+/* The configuration's last seen state on the host's disk, or NULL. */
 static const struct config_shadow *shadow_of(const struct sim *sim, uint32_t host_index, uint32_t number)
 {
     const struct sim_host *host = &sim->hosts[host_index];
     return number < host->config_room && host->configs[number].slot ? &host->configs[number] : NULL;
 }
 
-/* Whether these members decide. The code's word is not enough: among the others there must be neither another quorum
- * that does nor one that reads without hearing of it. */
+/* Whether the members are a deciding quorum. The engines share code_is_quorum(), so also test the intersection: the
+ * other members must form neither a deciding quorum nor a read quorum. */
 static bool decide(const struct sim_config *config, struct voters members)
 {
     const struct code code = config->config.code;
@@ -134,7 +134,7 @@ static bool decide(const struct sim_config *config, struct voters members)
            !code_is_quorum(code, QUORUM_READ, others);
 }
 
-/* Whether those who know that it is finalized, or retired, and can say so, are enough. */
+/* Whether a deciding quorum with intact disks has recorded the configuration as finalized (or as retired). */
 static bool is_known(const struct sim *sim, uint32_t number, bool is_retired)
 {
     const struct sim_config *config = sim->sequence.configs[number];
@@ -161,7 +161,7 @@ bool sequence_is_live(const struct sim *sim, uint32_t number)
     return config->config.index + 1 == sequence->base && !is_known(sim, base, false);
 }
 
-/* ---------------------------------------------------------------- what is broken */
+/* ---------------------------------------------------------------- names for messages */
 
 static const char *host_name(const struct sim *sim, uint32_t host_index)
 {
@@ -227,12 +227,12 @@ static void vote(struct sim *sim, uint32_t host_index, uint32_t number, struct b
     const int member_index = sequence_member(config, host_index);
     CHECK(member_index >= 0);
     if (successor == CONFIG_NONE) {
-        broken(sim, "I9", "host %s has accepted what does not decode", host_name(sim, host_index));
+        broken(sim, "I9", "host %s accepted a configuration that can not be decoded", host_name(sim, host_index));
         return;
     }
     struct votes *votes = votes_under(config, ballot, successor);
     if (votes->successor != successor)
-        broken(sim, "I9", "one ballot of c%u stands for %s and for %s", config->config.index,
+        broken(sim, "I9", "one ballot of c%u has two values: %s and %s", config->config.index,
                describe(sim, votes->successor).text, describe(sim, successor).text);
     voters_add(&votes->voters, (unsigned)member_index);
     if (decide(config, votes->voters))
@@ -246,15 +246,15 @@ static void watch_acceptor(struct sim *sim, uint32_t host_index, uint32_t number
     CHECK(store_acceptor_get(txn, shadow->slot, &now) == AREG_OK);
     const char *what = NULL;
     if (ballot_order(now.promised, shadow->promised) < 0)
-        what = "has promised less than before";
+        what = "lowered its promised ballot";
     else if (ballot_order(now.accepted, now.promised) > 0)
-        what = "has accepted above its promise";
+        what = "accepted a ballot above its promise";
     else if (ballot_order(now.accepted, shadow->accepted) < 0)
-        what = "has accepted less than before";
+        what = "lowered its accepted ballot";
     else if (ballot_order(now.accepted, shadow->accepted) > 0 && ballot_order(now.accepted, shadow->promised) < 0)
-        what = "has accepted below its promise";
+        what = "accepted a ballot below its promise";
     if (what)
-        broken(sim, "I9", "host %s %s for the successor of %s: round %llu, and promised was %llu",
+        broken(sim, "I9", "host %s %s for the successor of %s: accepted round %llu, previously promised round %llu",
                host_name(sim, host_index), what, describe(sim, number).text, (unsigned long long)now.accepted.round,
                (unsigned long long)shadow->promised.round);
     if (ballot_order(now.accepted, shadow->accepted) > 0)
@@ -265,8 +265,8 @@ static void watch_acceptor(struct sim *sim, uint32_t host_index, uint32_t number
 
 /* ---------------------------------------------------------------- I4: before a configuration is finalized */
 
-/* Whether what has completed under the keys of these parts has reached the configuration. */
-static void judge_arrival(struct sim *sim, uint32_t number, uint32_t parts, const char *when)
+/* Check that the configuration has the completed tag, or a newer one, of every key in these parts. */
+static void check_arrival(struct sim *sim, uint32_t number, uint32_t parts, const char *when)
 {
     const unsigned quorum = code_quorum(sim->sequence.configs[number]->config.code);
     for (uint32_t i = 0; i < sim->options.key_count; i++) {
@@ -276,27 +276,28 @@ static void judge_arrival(struct sim *sim, uint32_t number, uint32_t parts, cons
         if (!(parts >> part & 1) || tag_is_zero(completed))
             continue;
         if (!watch_has_arrived(sim, number, i, completed))
-            broken(sim, "I4", "%s %s: %llu.%llx of %s has completed, and %u of its hosts have it, not %u",
+            broken(sim, "I4",
+                   "%s %s, but the completed tag %llu.%llx of %s is on only %u of its hosts (smallest quorum: %u)",
                    describe(sim, number).text, when, (unsigned long long)completed.z, (unsigned long long)completed.w,
                    key->text, voters_count(watch_holders(sim, number, i, completed)), quorum);
     }
 }
 
-static void judge_finalized(struct sim *sim, uint32_t number)
+static void check_finalized(struct sim *sim, uint32_t number)
 {
     const struct sim_config *config = sim->sequence.configs[number];
     const uint32_t parent = sim->sequence.numbers[config->config.index - 1];
     const struct sim_config *before = sim->sequence.configs[parent];
     if (!decide(before, before->linked))
-        broken(sim, "I4", "%s is finalized, and only %u hosts of c%u have it as their successor",
+        broken(sim, "I4", "%s is finalized, but only %u hosts of c%u store it as their successor",
                describe(sim, number).text, voters_count(before->linked), before->config.index);
     if (config->parts_moved != UINT32_MAX)
-        broken(sim, "I4", "%s is finalized, and the slices %08x have not been moved", describe(sim, number).text,
+        broken(sim, "I4", "%s is finalized, but the slices %08x have not been moved", describe(sim, number).text,
                ~config->parts_moved);
-    judge_arrival(sim, number, UINT32_MAX, "is finalized");
+    check_arrival(sim, number, UINT32_MAX, "is finalized");
 }
 
-/* A host has recorded that it is. */
+/* Called when a host has recorded the configuration as finalized. */
 static void finalize(struct sim *sim, uint32_t host_index, uint32_t number)
 {
     struct sim_config *config = sim->sequence.configs[number];
@@ -304,7 +305,7 @@ static void finalize(struct sim *sim, uint32_t host_index, uint32_t number)
     char author[HOST_ID_BYTES_MAX + 1];
     if (config->is_finalized)
         return;
-    judge_finalized(sim, number);
+    check_finalized(sim, number);
     config->is_finalized = true;
     sim->sequence.base = config->config.index;
     sim->report->reconfigurations.finalized++;
@@ -323,13 +324,13 @@ static void watch_pending(struct sim *sim, uint32_t host_index, uint32_t number,
     const struct config *successor = &sequence->configs[next]->config;
     const char *host = host_name(sim, host_index);
     if (!config_id_equal(successor->parent, config->config.id) || successor->index != config->config.index + 1)
-        broken(sim, "I1", "host %s shows %s as the successor of %s, of which it is none", host,
+        broken(sim, "I1", "host %s stores %s as the successor of %s, which is not its parent", host,
                describe(sim, next).text, describe(sim, number).text);
     else if (successor->index < sequence->count && !is_in_sequence(sim, next))
-        broken(sim, "I1", "host %s shows %s as the successor of c%u, and another one has shown %s", host,
+        broken(sim, "I1", "host %s stores %s as the successor of c%u, but another host stored %s", host,
                describe(sim, next).text, config->config.index, describe(sim, sequence->numbers[successor->index]).text);
     else if (config->chosen != next)
-        broken(sim, "I9", "host %s shows %s as the successor of c%u, and no majority has accepted it", host,
+        broken(sim, "I9", "host %s stores %s as the successor of c%u, but no deciding quorum has accepted it", host,
                describe(sim, next).text, config->config.index);
     else if (!config->is_finalized)
         broken(sim, "pending", "%s is the successor of %s, which is not finalized", describe(sim, next).text,
@@ -338,16 +339,16 @@ static void watch_pending(struct sim *sim, uint32_t host_index, uint32_t number,
         sequence->numbers[sequence->count++] = next;
 }
 
-/* Whether somebody may take this for finalized; `index_min`: what it knew before. */
+/* Check a configuration that a host records as finalized. Its index must be at least `index_min`. */
 static void watch_final(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t index_min)
 {
     const char *host = host_name(sim, host_index);
     if (number == CONFIG_NONE || !is_in_sequence(sim, number))
-        broken(sim, "I1", "host %s takes %s for finalized, and nobody has shown it as a successor", host,
-               number == CONFIG_NONE ? "something" : describe(sim, number).text);
+        broken(sim, "I1", "host %s records %s as finalized, but no host has stored it as a successor", host,
+               number == CONFIG_NONE ? "an invalid configuration" : describe(sim, number).text);
     else if (index_of(sim, number) < index_min)
-        broken(sim, "I2", "host %s takes %s for the last one finalized, and knew c%u", host, describe(sim, number).text,
-               index_min);
+        broken(sim, "I2", "host %s records %s as the last finalized configuration; expected c%u or later", host,
+               describe(sim, number).text, index_min);
     else
         finalize(sim, host_index, number);
 }
@@ -375,12 +376,13 @@ static void watch_link(struct sim *sim, uint32_t host_index, uint32_t number, st
     const uint32_t next = link.status == LINK_NONE ? CONFIG_NONE : sequence_number(sim, link.descriptor);
     const uint32_t index_min = shadow->next == CONFIG_NONE ? index_of(sim, number) + 1 : index_of(sim, shadow->next);
     if (link.status < shadow->link) {
-        broken(sim, "I2", "host %s has forgotten how %s ended", host_name(sim, host_index), describe(sim, number).text);
+        broken(sim, "I2", "host %s reverted the successor of %s to an earlier state", host_name(sim, host_index),
+               describe(sim, number).text);
     } else if (next == CONFIG_NONE) {
-        broken(sim, "I1", "host %s shows a successor of %s that does not decode", host_name(sim, host_index),
+        broken(sim, "I1", "host %s stores a successor of %s that can not be decoded", host_name(sim, host_index),
                describe(sim, number).text);
     } else if (link.status == LINK_PENDING && shadow->link == LINK_PENDING) {
-        broken(sim, "I1", "host %s showed %s as the successor of c%u, and shows %s now", host_name(sim, host_index),
+        broken(sim, "I1", "host %s stored %s as the successor of c%u, but now stores %s", host_name(sim, host_index),
                describe(sim, shadow->next).text, index_of(sim, number), describe(sim, next).text);
     } else if (link.status == LINK_PENDING) {
         watch_pending(sim, host_index, number, next);
@@ -401,7 +403,8 @@ static void watch_host_final(struct sim *sim, uint32_t host_index, struct store_
     CHECK(error == AREG_OK || error == AREG_ENOTFOUND);
     if (error == AREG_ENOTFOUND) {
         if (before != CONFIG_NONE)
-            broken(sim, "I2", "host %s has forgotten what is finalized", host_name(sim, host_index));
+            broken(sim, "I2", "host %s lost its record of the last finalized configuration",
+                   host_name(sim, host_index));
         return;
     }
     if (before != CONFIG_NONE && slice_equal(descriptor, sim->sequence.configs[before]->descriptor))
@@ -412,12 +415,12 @@ static void watch_host_final(struct sim *sim, uint32_t host_index, struct store_
 
 /* ---------------------------------------------------------------- transfers */
 
-/* A worker says that all registers of these parts are there. */
-static void judge_moved(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t parts)
+/* Check a worker's report that all registers of these parts are moved. */
+static void check_moved(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t parts)
 {
     sim->sequence.configs[number]->parts_moved |= parts;
     trace(sim, TRACE_MOVED, host_index, number, parts, 0);
-    judge_arrival(sim, number, parts, "has its slices, as a worker says");
+    check_arrival(sim, number, parts, "has slices reported as moved");
 }
 
 static void watch_transfer(struct sim *sim, uint32_t host_index, uint32_t number, struct store_txn *txn)
@@ -428,20 +431,21 @@ static void watch_transfer(struct sim *sim, uint32_t host_index, uint32_t number
     CHECK(store_transfer_get(txn, shadow->slot, &now) == AREG_OK);
     const struct transfer_progress *before = &shadow->transfer;
     if ((before->parts_given & ~now.progress.parts_given) || (before->parts_moved & ~now.progress.parts_moved))
-        broken(sim, "I2", "host %s has forgotten slices of %s", host_name(sim, host_index), describe(sim, number).text);
+        broken(sim, "I2", "host %s lost transfer progress of %s", host_name(sim, host_index),
+               describe(sim, number).text);
     const uint32_t moved = now.progress.parts_moved & ~before->parts_moved;
     const bool is_known = host->final != CONFIG_NONE && index_of(sim, host->final) >= index_of(sim, number);
-    /* Once it is finalized, whatever was to be moved counts as moved, and what completes may do so in its successor. */
+    /* Skip the check after finalization: all parts then count as moved, and operations may complete in a successor. */
     if (moved && !is_known && !sim->sequence.configs[number]->is_finalized)
-        judge_moved(sim, host_index, number, moved);
+        check_moved(sim, host_index, number, moved);
     sim->report->reconfigurations.registers_moved += now.progress.register_count - before->register_count;
     sim->report->reconfigurations.bytes_moved += now.progress.bytes - before->bytes;
     shadow->transfer = now.progress;
 }
 
-/* ---------------------------------------------------------------- all of a disk */
+/* ---------------------------------------------------------------- checking a whole disk */
 
-/* After so many commits, or as many as there are registers, also of what is not expected to change. */
+/* A whole disk is checked once in this many commits, or once in `key_count` commits if that is larger. */
 enum { FULL_LOOK_COMMITS = 16 };
 
 static void reserve(struct sim *sim, struct sim_host *host, uint32_t number)
@@ -469,18 +473,18 @@ static uint32_t number_of_slot(const struct sim_host *host, uint32_t slot)
     return CONFIG_NONE;
 }
 
-/* The host is a member of a configuration of which it was none before. */
+/* Check a configuration that has newly appeared on a host's disk. */
 static uint32_t watch_joined(struct sim *sim, uint32_t host_index, uint32_t slot, struct slice descriptor)
 {
     struct sim_host *host = &sim->hosts[host_index];
     const uint32_t number = sequence_number(sim, descriptor);
     const int member_index = number == CONFIG_NONE ? -1 : sequence_member(sim->sequence.configs[number], host_index);
     if (member_index < 0) {
-        broken(sim, "member", "host %s takes itself for a member of %s", host->id.text,
-               number == CONFIG_NONE ? "what does not decode" : describe(sim, number).text);
+        broken(sim, "member", "host %s joined %s, but is not listed as a member", host->id.text,
+               number == CONFIG_NONE ? "an invalid configuration" : describe(sim, number).text);
         return CONFIG_NONE;
     }
-    /* Genesis names no incarnations: a host with another disk takes itself for a member, and keeps silent. */
+    /* Genesis lists no incarnations, so a host with a new disk stores it again, but must not serve it. */
     struct sim_config *config = sim->sequence.configs[number];
     const uint64_t incarnation = config->config.members[member_index].incarnation;
     if (!sequence_has_forgotten(sim, number, (unsigned)member_index))
@@ -493,18 +497,18 @@ static uint32_t watch_joined(struct sim *sim, uint32_t host_index, uint32_t slot
     return number;
 }
 
-/* The whole of a configuration has been deleted. */
+/* Check a configuration that has disappeared from a host's disk. */
 static void watch_deleted(struct sim *sim, uint32_t host_index, uint32_t number)
 {
     struct config_shadow *shadow = &sim->hosts[host_index].configs[number];
     if (shadow->link != LINK_FINALIZED)
-        broken(sim, "I10", "host %s has deleted %s, which it did not know to be retired", host_name(sim, host_index),
+        broken(sim, "I10", "host %s deleted %s before recording it as retired", host_name(sim, host_index),
                describe(sim, number).text);
     free(shadow->registers);
     *shadow = (struct config_shadow){.next = CONFIG_NONE};
 }
 
-/* With so few registers all of them are looked at after every commit. */
+/* Up to this many registers, all are checked after every commit. */
 enum { FEW_KEYS = 16 };
 
 static void watch_registers(struct sim *sim, uint32_t host_index, uint32_t number, struct store_txn *txn, bool is_full)
@@ -526,7 +530,7 @@ static void watch_registers(struct sim *sim, uint32_t host_index, uint32_t numbe
     shadow->is_empty = is_empty;
 }
 
-/* Which configurations there are. What is there stays until the host starts again, so it is seldom looked for. */
+/* Find added and deleted configurations. Hosts delete them only at a restart, so only a full check looks for that. */
 static void watch_memberships(struct sim *sim, uint32_t host_index, struct store_txn *txn, bool is_full)
 {
     struct sim_host *host = &sim->hosts[host_index];
@@ -546,7 +550,7 @@ static void watch_memberships(struct sim *sim, uint32_t host_index, struct store
             watch_deleted(sim, host_index, i);
 }
 
-/* Of a configuration that is retired and empty nothing more is expected. */
+/* Retired, empty configurations are skipped, except in a full check. */
 static void watch_configs(struct sim *sim, uint32_t host_index, struct store_txn *txn, bool is_full)
 {
     struct sim_host *host = &sim->hosts[host_index];
@@ -555,7 +559,7 @@ static void watch_configs(struct sim *sim, uint32_t host_index, struct store_txn
         const struct config_shadow *shadow = &host->configs[i];
         is_due[i] = shadow->slot && (is_full || !shadow->is_empty || shadow->link != LINK_FINALIZED);
     }
-    /* What was decided comes before what is finalized, and both before what that allows. */
+    /* The order matters: decisions justify finalization, and finalization justifies deleting data. */
     for (uint32_t i = 0; i < host->config_room; i++)
         if (is_due[i])
             watch_acceptor(sim, host_index, i, txn);
@@ -592,9 +596,9 @@ void watch_commit(struct sim *sim, uint32_t host_index)
     look(sim, host_index, sim->report->commit_count % commits == 0);
 }
 
-/* ---------------------------------------------------------------- what hosts say */
+/* ---------------------------------------------------------------- replies */
 
-/* A host that has lost what it had must not speak as the one that it was (docs/protocol.md, "Who may answer"). */
+/* A host that lost its disk must not answer as its old incarnation (docs/protocol.md, "Who may answer"). */
 static void watch_memory(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     const uint32_t number = sequence_find(sim, request->config);
@@ -603,7 +607,7 @@ static void watch_memory(struct sim *sim, uint32_t host_index, const struct requ
                                request->kind == MESSAGE_READ_CONFIG || request->kind == MESSAGE_PREPARE ||
                                request->kind == MESSAGE_ACCEPT || request->kind == MESSAGE_TRANSFER;
     if (is_of_members && member_index >= 0 && sequence_has_forgotten(sim, number, (unsigned)member_index))
-        broken(sim, "amnesia", "host %s answers for %s, and has lost what it had there", host_name(sim, host_index),
+        broken(sim, "amnesia", "host %s serves %s after losing its disk", host_name(sim, host_index),
                describe(sim, number).text);
 }
 
@@ -616,11 +620,11 @@ uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *tx
         watch_memory(sim, host_index, request);
     if (sim->sequence.config_count == 1 && reply->next.status == LINK_NONE)
         return CONFIG_NONE;
-    /* Never from emptiness. */
+    /* A retired configuration must not be served, because its data may be deleted. */
     const bool is_of_registers = message_has_key(request->kind) || request->kind == MESSAGE_LIST_KEYS;
     if (is_of_registers && reply->status == REPLY_OK && store_config_find(txn, request->config, &slot) == AREG_OK &&
         store_link_get(txn, slot, &link) == AREG_OK && link.status == LINK_FINALIZED)
-        broken(sim, "I10", "host %s answers for a configuration that it knows to be retired",
+        broken(sim, "I10", "host %s serves a configuration that it has recorded as retired",
                host_name(sim, host_index));
     return reply->next.status == LINK_NONE ? CONFIG_NONE : sequence_number(sim, reply->next.descriptor);
 }
@@ -628,7 +632,7 @@ uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *tx
 void watch_told(struct sim *sim, uint32_t host_index, uint32_t told)
 {
     if (told != CONFIG_NONE && !is_in_sequence(sim, told))
-        broken(sim, "I3", "host %s tells of %s, which is not in the sequence", host_name(sim, host_index),
+        broken(sim, "I3", "host %s replied with %s, which is not in the sequence", host_name(sim, host_index),
                describe(sim, told).text);
 }
 
@@ -637,10 +641,11 @@ void watch_known(struct sim *sim, uint32_t client_index, uint32_t number, bool i
     char name[PROCESS_NAME_BYTES];
     process_name(sim, client_index, name);
     if (number == CONFIG_NONE || (!is_in_sequence(sim, number) && (is_finalized || !is_chosen(sim, number))))
-        broken(sim, "I3", "%s knows %s, which is not in the sequence", name,
-               number == CONFIG_NONE ? "something" : describe(sim, number).text);
+        broken(sim, "I3", "%s returned %s, which is not in the sequence", name,
+               number == CONFIG_NONE ? "an invalid configuration" : describe(sim, number).text);
     else if (is_finalized && !sim->sequence.configs[number]->is_finalized)
-        broken(sim, "I3", "%s takes %s for finalized, and no host does", name, describe(sim, number).text);
+        broken(sim, "I3", "%s returned %s as finalized, but no host has recorded that", name,
+               describe(sim, number).text);
 }
 
 void watch_propagated(struct sim *sim, uint32_t index)
@@ -648,8 +653,8 @@ void watch_propagated(struct sim *sim, uint32_t index)
     const uint32_t parent = sim->sequence.numbers[index - 1];
     const struct sim_config *config = sim->sequence.configs[parent];
     if (!decide(config, config->linked))
-        broken(sim, "I11", "an operation has completed in c%u, and only %u hosts of c%u have it as their successor",
-               index, voters_count(config->linked), config->config.index);
+        broken(sim, "I11", "an operation completed in c%u, but only %u hosts of c%u store it as their successor", index,
+               voters_count(config->linked), config->config.index);
 }
 
 static bool is_kept(const struct sim *sim, const struct config_shadow *shadow, const struct sim_host *host,
@@ -691,8 +696,9 @@ void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_
     const struct config_shadow *shadow = number == CONFIG_NONE ? NULL : shadow_of(sim, host_index, number);
     if (!is_kept(sim, shadow, host, item)) {
         const bool is_consensus = request->kind == MESSAGE_PREPARE || request->kind == MESSAGE_ACCEPT;
-        broken(sim, is_consensus ? "I9" : "I8", "host %s acknowledges a message of kind %u, and its disk does not",
-               host->id.text, request->kind);
+        broken(sim, is_consensus ? "I9" : "I8",
+               "host %s acknowledged a message of kind %u, but its effect is not on disk", host->id.text,
+               request->kind);
         return;
     }
     if (request->kind == MESSAGE_ACCEPT && item->is_granted && shadow)

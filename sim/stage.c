@@ -6,18 +6,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* One way over the network, when messages go by themselves. */
+/* The one-way delay of messages in a "run" step. */
 #define DELIVERY_NS (1 * MS)
-/* So long a step takes at least. */
+/* The minimum duration of a step. */
 #define STEP_NS (1 * US)
-/* An operation that is to end by itself ends within this. */
+/* The longest time that a "run" step waits for an operation. */
 #define RUN_NS_MAX (60 * SECOND)
-/* After the last operation has ended: confirmations are sent, and what is superseded is trimmed, within two grace times
- * of the hosts. */
+/* Extra time after the last operation, for confirmations and trimming. These take up to two grace periods. */
 #define QUIET_NS (2 * SECOND)
-/* So long after the start workers have nothing to do until they are given something, or for a minute. */
+/* Time for workers to start up. They are then idle for a minute, unless they get a transfer. */
 #define WORKERS_WAKE_NS (3 * SECOND)
-/* Of the messages under way, a failure names so many. */
+/* A failure message lists at most this many messages in flight. */
 enum { DESCRIBED_MAX = 12 };
 
 /* ---------------------------------------------------------------- failures */
@@ -137,7 +136,7 @@ const char *stage_process_name(const struct stage *stage, uint32_t process)
     return process < named_count ? stage->script->processes[process].name : host_name(stage, process - named_count);
 }
 
-/* ---------------------------------------------------------------- messages under way */
+/* ---------------------------------------------------------------- messages in flight */
 
 struct message_name stage_message(const struct stage *stage, size_t held_index)
 {
@@ -206,7 +205,8 @@ void stage_describe_held(struct stage *stage)
 {
     size_t used = strlen(stage->why);
     const size_t room = sizeof stage->why;
-    used += (size_t)snprintf(stage->why + used, room - used, stage->sim->held_count ? "; under way:" : "; nothing is");
+    used += (size_t)snprintf(stage->why + used, room - used,
+                             stage->sim->held_count ? "; in flight:" : "; no messages are in flight");
     for (size_t i = 0; i < stage->sim->held_count && used < room; i++) {
         const struct transit *transit = stage->sim->held[i];
         if (i == DESCRIBED_MAX) {
@@ -249,7 +249,7 @@ void stage_settle_connections(struct stage *stage)
             process_connection(sim, i, j, host_is_up(sim, j));
 }
 
-/* When something happens by itself; UINT64_MAX: never. */
+/* The time of the next event, or UINT64_MAX. Discards connection events, because the stage controls connections. */
 static uint64_t next_event_ns(struct stage *stage)
 {
     struct events *events = &stage->sim->events;
@@ -269,7 +269,7 @@ static bool pass_event(struct stage *stage)
 bool stage_pass_until(struct stage *stage, uint64_t until_ns)
 {
     if (until_ns > stage->end_ns)
-        return stage_fail(stage, "a scenario lasts at most an hour of its time");
+        return stage_fail(stage, "the scenario exceeds one hour of virtual time");
     while (next_event_ns(stage) <= until_ns)
         if (!pass_event(stage))
             return false;
@@ -284,9 +284,9 @@ static bool arrive(struct stage *stage, size_t held_index)
     return stage_is_well(stage) && stage_pass_until(stage, stage->sim->now_ns);
 }
 
-/* ---------------------------------------------------------------- messages that go by themselves */
+/* ---------------------------------------------------------------- automatic delivery */
 
-/* What flows: messages between these. */
+/* Bitmaps of the processes and hosts whose messages are delivered automatically. */
 struct stage_flow {
     uint64_t processes;
     uint64_t hosts;
@@ -300,7 +300,7 @@ static bool is_paused(const struct sim *sim, const struct transit *transit, uint
     return *until_ns > sim->now_ns;
 }
 
-/* The message that arrives next; HELD_NONE: nothing flows. */
+/* The held message of the flow that arrives next, or HELD_NONE. */
 static ptrdiff_t next_flowing(const struct stage *stage, const struct stage_flow *flow, uint64_t *due_ns)
 {
     const struct sim *sim = stage->sim;
@@ -323,7 +323,7 @@ static ptrdiff_t next_flowing(const struct stage *stage, const struct stage_flow
     return found;
 }
 
-/* One thing that happens, if it happens in time. */
+/* Handle the next message or event. If none is due by `until_ns`, advance to that time and clear `*has_passed`. */
 static bool flow_once(struct stage *stage, const struct stage_flow *flow, uint64_t until_ns, bool *has_passed)
 {
     uint64_t due_ns;
@@ -347,7 +347,7 @@ static bool flow_until(struct stage *stage, const struct stage_flow *flow, uint6
     return true;
 }
 
-/* Whether a reconfiguration is as far as that; LOOKING: whether an operation has ended. */
+/* Whether a reconfiguration has reached `progress`. For RECONFIGURE_LOOKING: whether the operation has ended. */
 static bool is_at(const struct stage *stage, unsigned op, enum reconfigure_step progress)
 {
     const struct op_state state = stage_state(stage, op);
@@ -365,12 +365,13 @@ static bool flow_until_at(struct stage *stage, const struct stage_flow *flow, un
     const char *name = stage->script->ops[op].name;
     const struct op_state begun = stage_state(stage, op);
     if (!begun.has_begun || begun.is_lost)
-        return stage_fail(stage, "%s %s", name, begun.has_begun ? "has ended with its process" : "has not begun");
+        return stage_fail(stage, "%s %s", name,
+                          begun.has_begun ? "was lost when its process crashed" : "has not begun");
     for (bool has_passed = true; !is_at(stage, op, progress);) {
         if (stage_state(stage, op).has_ended)
-            return stage_fail(stage, "%s has ended before", name);
+            return stage_fail(stage, "%s has already ended", name);
         if (!has_passed) {
-            stage_fail(stage, "%s has not %s after %llu s", name, progress ? "come so far" : "ended",
+            stage_fail(stage, "%s has not %s after %llu s", name, progress ? "reached this stage" : "ended",
                        (unsigned long long)(RUN_NS_MAX / SECOND));
             stage_describe_held(stage);
             return false;
@@ -412,7 +413,7 @@ void stage_greet(struct stage *stage, uint64_t processes)
         for (bool has_passed = true; (processes >> i & 1) && has_passed && !client_cluster(sim->clients[i].engine);)
             if (!flow_once(stage, &flow, until_ns, &has_passed))
                 return;
-    /* The other hosts that were greeted answer, too, and nobody needs it. */
+    /* Discard the remaining hello messages, which are no longer needed. */
     for (size_t i = 0; i < sim->held_count;) {
         const struct transit *transit = sim->held[i];
         if (transit->kind == MESSAGE_HELLO && (processes >> transit->client_index & 1))
@@ -422,7 +423,7 @@ void stage_greet(struct stage *stage, uint64_t processes)
     }
 }
 
-/* Hosts register with each other, and look for configurations; the next look comes in a minute. */
+/* Let hosts register with each other and look for newer configurations. They look again after a minute. */
 static void wake_workers(struct stage *stage)
 {
     const uint32_t named_count = script_named_count(stage->script);
@@ -438,13 +439,13 @@ static bool no_such_message(struct stage *stage, const struct message_pattern *p
 {
     const char *whose =
         pattern->op >= 0 ? stage->script->ops[pattern->op].name : stage_process_name(stage, pattern->process);
-    stage_fail(stage, "no %s %s %s %s is under way", whose, script_message_name(pattern->kind),
+    stage_fail(stage, "found no %s %s %s %s", whose, script_message_name(pattern->kind),
                is_reply ? "reply from" : "request to", host);
     stage_describe_held(stage);
     return false;
 }
 
-/* The message must be able to arrive: a scenario that counts on it is mistaken otherwise. */
+/* Fails the step if the receiver is down or paused, since that is a mistake in the scenario. */
 static bool deliver_one(struct stage *stage, size_t held_index)
 {
     const struct transit *transit = stage->sim->held[held_index];
@@ -458,7 +459,7 @@ static bool deliver_one(struct stage *stage, size_t held_index)
     return arrive(stage, held_index);
 }
 
-/* The answer to this question. */
+/* Deliver the reply to this request. A confirm has no reply. */
 static bool deliver_reply(struct stage *stage, const struct message_name *request)
 {
     struct sim *sim = stage->sim;
@@ -472,7 +473,7 @@ static bool deliver_reply(struct stage *stage, const struct message_name *reques
         if (reply.op_id == request->op_id && reply.phase == request->phase)
             return deliver_one(stage, i);
     }
-    return stage_fail(stage, "%s does not answer the %s: say \"requests\" to deliver no more than that",
+    return stage_fail(stage, "%s did not reply to the %s; write \"requests to\" to deliver only the request",
                       host_name(stage, request->host), script_message_name(request->kind));
 }
 

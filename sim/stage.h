@@ -1,11 +1,11 @@
 /*
- * Where a scenario is played: a simulated world in which every packet is held until a step says what becomes of it.
- * One message is in each packet, disks commit at once, and time passes only in steps that say so (and a microsecond for
- * each step, so that one comes after the other).
+ * The stage runs a parsed scenario. Each message gets its own packet, which is held until a step delivers or drops it.
+ * Disks commit immediately. Time passes only when a step asks for it, plus one microsecond per step to keep the steps
+ * in order.
  *
  *   stage.c            time and messages
  *   stage_processes.c  processes and disks
- *   expectations.c     what a step expects to be so
+ *   expectations.c     "expect" steps
  */
 #ifndef SIM_STAGE_H
 #define SIM_STAGE_H
@@ -17,25 +17,25 @@ struct stage {
     const struct script *script;
     struct sim *sim;
     struct sim_report report;
-    uint32_t op_indices[SCRIPT_OP_MAX]; /* of operations or changes in the simulator; UINT32_MAX: not begun */
-    uint64_t end_ns;                    /* time that must not be passed */
+    uint32_t op_indices[SCRIPT_OP_MAX]; /* index into the simulator's operations or changes; UINT32_MAX: not started */
+    uint64_t end_ns;                    /* the limit for virtual time */
     bool has_failed;
-    char why[SCRIPT_WHY_BYTES]; /* what is not as the scenario has it */
+    char why[SCRIPT_WHY_BYTES]; /* the failure message */
 };
 
-/** All clients but strangers have greeted their hosts; nothing is under way. `log` and `timeline` may be NULL. */
+/** Create the world, and let all clients except strangers greet their hosts. `log` and `timeline` may be NULL. */
 void stage_open(struct stage *stage, const struct script *script, FILE *log, FILE *timeline);
 void stage_close(struct stage *stage);
-/** Play one step. False if something is broken (`report`), or not as the scenario has it (`why`). */
+/** Run one step. Returns false if an invariant was violated (see `report`) or the step failed (see `why`). */
 bool stage_play(struct stage *stage, const struct step *step);
 
-/** A step is not as it should be; the first failure stands. Always false. */
+/** Record a failed step; only the first failure is kept. Always returns false. */
 bool stage_fail(struct stage *stage, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/** Nothing is broken, and all is as the scenario has it. */
+/** Whether all steps and checks have passed so far. */
 bool stage_is_well(const struct stage *stage);
 
-/** What has become of an operation, of either kind. */
+/** The state of a register operation or a reconfiguration. */
 struct op_state {
     bool has_begun;
     bool has_ended;
@@ -50,49 +50,49 @@ struct op_state stage_state(const struct stage *stage, unsigned op);
 const struct sim_op *stage_op(const struct stage *stage, unsigned op);
 /** The simulator's reconfiguration; NULL if it has not begun. */
 const struct sim_change *stage_change(const struct stage *stage, unsigned op);
-/** What a PUT writes; empty: it is none. */
+/** The value of a PUT; empty for other operations. */
 struct slice stage_value(const struct script_op *op);
-/** What a write put, in the terms of hosts. */
+/** The digest, size and flags that hosts store for a write. */
 struct entry stage_entry(const struct stage *stage, unsigned op);
-/** The tag of a write, from its outcome or from what hosts have stored of it; false if nobody knows it yet. */
+/** Find a write's tag in its result or on the hosts' disks. Returns false if it is in neither yet. */
 bool stage_tag(const struct stage *stage, unsigned op, struct tag *tag);
 
-/** The number of a configuration, or of CONFIG_LAST; CONFIG_NONE: no disk has shown it. */
+/** The simulator's number for a configuration of the script; CONFIG_NONE if it is on no disk yet. */
 uint32_t stage_config(const struct stage *stage, int config);
-/** "A", "G"; "s2": the worker of that host. */
+/** The name of a process in the script. A worker has its host's name. */
 const char *stage_process_name(const struct stage *stage, uint32_t process);
 
-/** A message under way, as far as steps tell messages apart. */
+/** The fields by which steps identify a message in flight. */
 struct message_name {
     unsigned process;
     unsigned host;
     bool to_host;
     enum message_kind kind;
-    uint64_t op_id; /* of the process's engine */
+    uint64_t op_id; /* assigned by the process's engine */
     uint32_t phase;
-    struct config_id config; /* a request's */
+    struct config_id config; /* requests only */
 };
 struct message_name stage_message(const struct stage *stage, size_t held_index);
-/** Whether it is one of the pattern's, whatever hosts the pattern has; `is_reply` chooses the leg. */
+/** Whether a held message matches the pattern, ignoring its hosts. `is_reply` selects the direction. */
 bool stage_matches(const struct stage *stage, size_t held_index, const struct message_pattern *pattern, bool is_reply);
-/** Append what is under way to the failure. */
+/** Append the messages in flight to the failure message. */
 void stage_describe_held(struct stage *stage);
-/** Take a message off the network, which the caller owns then. */
+/** Remove a held message from the network. The caller owns it. */
 struct transit *stage_take_held(struct stage *stage, size_t held_index);
 
-/** All that happens by itself until then, and then it is then. */
+/** Handle all events up to `until_ns`, and set the clock to that time. */
 bool stage_pass_until(struct stage *stage, uint64_t until_ns);
-/** Connections come and go as processes do, and at once: a scenario is about messages. Who is paused notices later. */
+/** Connect processes to running hosts and disconnect them from stopped hosts, without delay. Skips paused processes. */
 void stage_settle_connections(struct stage *stage);
-/** Processes (bits) learn what the cluster is from the hosts that they know first. */
+/** Deliver hello messages until the processes in the bitmap have the cluster's description. */
 void stage_greet(struct stage *stage, uint64_t processes);
 
-/** A step that does something to processes or disks. */
+/** Run a step that acts on processes or disks. */
 bool stage_play_process(struct stage *stage, const struct step *step);
 
-/** A step that expects something. */
+/** Run an "expect" step. */
 bool stage_expect(struct stage *stage, const struct step *step);
-/** "ok, 2 rounds", "\"a\" in 1 round": what became of an operation that has ended. */
+/** Describe the result of an ended operation, such as "ok, 2 rounds". */
 const char *stage_describe_end(const struct stage *stage, unsigned op, char *text, size_t text_bytes);
 
 #endif

@@ -1,10 +1,9 @@
 /*
- * What a step of a scenario does to processes: what they begin and give up, how they die and come back, and what their
- * disks do.
+ * Scenario steps that start and cancel operations, crash and restart processes, and control disks.
  */
 #include "sim/stage.h"
 
-/* When a disk commits that must not. */
+/* The duration of a held commit: longer than any scenario. */
 #define NEVER_NS (UINT64_C(1000000) * SECOND)
 
 static const char *host_name(const struct stage *stage, unsigned host)
@@ -20,13 +19,13 @@ static uint32_t submit_access(struct stage *stage, const struct script_op *op)
         .kind = op->kind, .key_index = op->key, .value = stage_value(op), .timeout_ns = op->timeout_ns};
     request.has_base = op->base != BASE_NONE;
     if (op->base >= 0 && !stage_tag(stage, (unsigned)op->base, &request.base)) {
-        stage_fail(stage, "nobody knows the tag of %s yet", stage->script->ops[op->base].name);
+        stage_fail(stage, "the tag of %s is not known yet", stage->script->ops[op->base].name);
         return UINT32_MAX;
     }
     return workload_submit(stage->sim, op->process, &request);
 }
 
-/* The configuration is known by the operation's name, which is its reason. */
+/* The operation's name becomes the configuration's reason, by which later steps find it. */
 static uint32_t submit_change(struct stage *stage, const struct script_op *op)
 {
     struct wish wish = {.code = op->code, .delta = op->delta, .count = op->hosts.count};
@@ -39,7 +38,7 @@ static uint32_t submit_change(struct stage *stage, const struct script_op *op)
                                            .expected = stage_config(stage, is_change ? op->after : CONFIG_LAST),
                                            .timeout_ns = op->timeout_ns};
     if (request.expected == CONFIG_NONE) {
-        stage_fail(stage, "there is no %s yet", stage->script->ops[op->after].name);
+        stage_fail(stage, "configuration %s does not exist yet", stage->script->ops[op->after].name);
         return UINT32_MAX;
     }
     return reconfigurer_submit(stage->sim, op->process, &request);
@@ -53,7 +52,7 @@ static bool play_submit(struct stage *stage, const struct step *step)
     if (client->paused_until_ns > stage->sim->now_ns)
         return stage_fail(stage, "%s is paused", name);
     if (client_room(client->engine) == 0)
-        return stage_fail(stage, "%s has too many operations under way", name);
+        return stage_fail(stage, "%s has too many running operations", name);
     stage->op_indices[step->op] = op->kind == CLIENT_RECONFIGURE ? submit_change(stage, op) : submit_access(stage, op);
     stage_settle_connections(stage);
     return stage_is_well(stage);
@@ -73,7 +72,7 @@ static bool play_cancel(struct stage *stage, const struct step *step)
     const struct script_op *op = &stage->script->ops[step->op];
     const uint32_t index = stage->op_indices[step->op];
     if (!state.has_begun || state.has_ended || state.is_lost)
-        return stage_fail(stage, "%s is not under way", op->name);
+        return stage_fail(stage, "%s is not running", op->name);
     if (op->kind == CLIENT_RECONFIGURE)
         cancel_change(stage->sim, stage->sim->changes.items[index]);
     else
@@ -83,7 +82,7 @@ static bool play_cancel(struct stage *stage, const struct step *step)
 
 /* ---------------------------------------------------------------- processes */
 
-/* What it has sent may still arrive; what was on its way to it cannot. */
+/* Drop the replies to a crashed process. Its requests can still arrive. */
 static void drop_replies_to(struct stage *stage, uint32_t process)
 {
     struct sim *sim = stage->sim;
@@ -102,7 +101,7 @@ static void crash_named(struct stage *stage, uint32_t process)
         stage_greet(stage, UINT64_C(1) << process);
 }
 
-/* What its disk has not committed is gone, and so is its worker. */
+/* The host loses its uncommitted data, and its worker stops. */
 static void crash_host(struct stage *stage, uint32_t host_index)
 {
     struct sim_host *host = &stage->sim->hosts[host_index];
@@ -120,7 +119,7 @@ static bool play_crash(struct stage *stage, const struct step *step)
 {
     for (unsigned i = 0; i < step->hosts.count; i++) {
         if (!host_is_up(stage->sim, step->hosts.hosts[i]))
-            return stage_fail(stage, "%s is down already", host_name(stage, step->hosts.hosts[i]));
+            return stage_fail(stage, "%s is already down", host_name(stage, step->hosts.hosts[i]));
         crash_host(stage, step->hosts.hosts[i]);
     }
     for (uint32_t i = 0; i < script_named_count(stage->script); i++)
@@ -129,7 +128,7 @@ static bool play_crash(struct stage *stage, const struct step *step)
     return stage_is_well(stage);
 }
 
-/* One that has lost its disk comes back with an empty one, as another incarnation. */
+/* A host that lost its disk restarts with an empty one and a new incarnation. */
 static bool play_restart(struct stage *stage, const struct step *step)
 {
     for (unsigned i = 0; i < step->hosts.count; i++) {
@@ -153,7 +152,7 @@ static bool play_lose_disk(struct stage *stage, const struct step *step)
     for (unsigned i = 0; i < step->hosts.count; i++) {
         const uint32_t host_index = step->hosts.hosts[i];
         if (stage->sim->hosts[host_index].is_lost)
-            return stage_fail(stage, "the disk of %s is lost already", host_name(stage, host_index));
+            return stage_fail(stage, "the disk of %s is already lost", host_name(stage, host_index));
         if (host_is_up(stage->sim, host_index))
             crash_host(stage, host_index);
         stage->sim->hosts[host_index].is_lost = true;
@@ -193,7 +192,7 @@ static bool play_disk(struct stage *stage, const struct step *step, uint32_t hos
         break;
     default:
         if (!is_held)
-            return stage_fail(stage, "%s holds no commits back", host_name(stage, host_index));
+            return stage_fail(stage, "the commits of %s are not held", host_name(stage, host_index));
         host->disk_min_ns = host->disk_max_ns = 0;
         if (host->txn)
             host_commit(stage->sim, host_index);
@@ -211,7 +210,7 @@ static bool play_disks(struct stage *stage, const struct step *step)
     return true;
 }
 
-/* ---------------------------------------------------------------- all of them */
+/* ---------------------------------------------------------------- dispatch */
 
 bool stage_play_process(struct stage *stage, const struct step *step)
 {

@@ -7,44 +7,43 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What a code with directories needs: its replicas drop only values that are confirmed, and directories hold no
- * fragments. */
+/* These can not be switched off for a code with directories: its replicas drop values only after a confirmation, and
+ * its directories hold no fragments. */
 #define LISTS_ALONE (1u << ABLATION_CONFIRM | 1u << ABLATION_TWO_STEP_GET_DATA)
 
 _Static_assert((int)STUDY_HOST_MAX == SIM_HOST_MAX && (int)STUDY_CLIENT_MAX == SIM_CLIENT_MAX &&
                    (int)STUDY_KEY_MAX == SIM_KEY_MAX && (int)STUDY_DEPTH_MAX == SIM_DEPTH_MAX,
-               "the limits are the simulator's");
+               "the limits of a study must equal those of the simulator");
 
-/* Everybody has met everybody, and hosts have registered. */
+/* Time for all processes to connect and for hosts to register. */
 #define SETTLE_NS (1 * SECOND)
-/* Confirmations have left, and what they supersede is gone. */
+/* Time to send confirmations and to trim superseded entries. */
 #define REST_NS (REPLICA_GRACE_NS + 500 * MS)
-/* Nothing has become less for so long: it will not. What hosts did not hear of, they look for after a minute. */
+/* The longest wait for storage to stop shrinking. A host that missed a change finds it after a minute. */
 #define REST_LONGEST_NS (150 * SECOND)
-/* A change that is not over so long after the load waits for hosts that are not there. */
+/* The deadline of a change. A change that takes longer is waiting for hosts that are down. */
 #define CHANGE_TIMEOUT_NS (120 * SECOND)
-/* What a host does that is paused for ever. */
+/* A time limit that excludes only the events of hosts that are paused for ever. */
 #define NEVER_NS (UINT64_MAX - 1)
-/* Whether it is canceled is asked after so many events. */
+/* Cancellation is polled once in this many events. */
 enum { CANCEL_EVENT_COUNT = 4096 };
-/* Operations of a client that replies are assigned to: all that are under way, and as many as end within a round trip.
- */
+/* Slots that match replies to a client's operations: all running ones, plus those that end within a round trip. */
 enum { SLOT_MAX = STUDY_DEPTH_MAX + 16 };
 
-/* What an event of the study is about. */
+/* The kinds of EVENT_STUDY. */
 enum study_step {
     STEP_SUBMIT, /* whom: client; it may begin an operation */
     STEP_ARRIVE, /* an open loop's next operation is due */
-    STEP_END,    /* no operation begins any more */
-    STEP_EVENT,  /* whom: which of the options' events */
+    STEP_END,    /* no more operations start */
+    STEP_EVENT,  /* whom: index into the options' events */
 };
 
-/* An operation under way, or one that has ended: replies to it may still come. */
+/* A running operation, or an ended one that may still get replies. */
 struct study_slot {
     uint32_t op_index; /* UINT32_MAX: none yet */
     bool is_open;
     struct study_op op;
-    struct config_id last_config; /* that it has asked for data */
+    struct config_id last_config; /* the configuration that it last asked for data */
 };
 
 struct study_client {
@@ -53,7 +52,7 @@ struct study_client {
     unsigned open_count;
     unsigned next_slot;
     struct study_slot slots[SLOT_MAX];
-    /* Open loop: when those are due that could not begin yet. */
+    /* Open loop: the due times of operations that are waiting to start. */
     uint64_t *dues_ns;
     size_t due_first;
     size_t due_end;
@@ -63,7 +62,7 @@ struct study_client {
 enum study_phase {
     PHASE_FILLING,
     PHASE_LOAD,
-    PHASE_ENDING, /* no operation begins any more */
+    PHASE_ENDING, /* no more operations start */
     PHASE_OVER,
 };
 
@@ -75,14 +74,14 @@ struct study {
     struct listener listener;
     enum study_phase phase;
     uint64_t begin_ns;
-    uint64_t begun_count; /* operations of the load, or that were due and are waiting */
-    uint64_t due_ns;      /* STEP_ARRIVE: of the next operation, since the load began */
+    uint64_t begun_count; /* operations of the load that have started or are waiting to start */
+    uint64_t due_ns;      /* when the next operation is due, counted from the start of the load */
     struct random_source arrivals;
     uint32_t filled_count;
     struct study_client *clients;
     uint64_t stored_bytes[STUDY_HOST_MAX];
     uint64_t stored_sum_bytes;
-    uint32_t change_of[STUDY_EVENT_MAX]; /* RECONFIGURE: its index; CONFIG_NONE: over, or not begun */
+    uint32_t change_of[STUDY_EVENT_MAX]; /* RECONFIGURE: index of the running change, or CONFIG_NONE */
     unsigned events_left;
 };
 
@@ -91,7 +90,7 @@ static unsigned client_count(const struct study_options *options)
     return options->reader_count + options->writer_count + options->mixed_count;
 }
 
-/* Of one client: so many of its operations may have ended since, and still be replied to. */
+/* The number of slots that one client uses; see SLOT_MAX. */
 static unsigned slot_count(unsigned depth)
 {
     return depth + SLOT_MAX - STUDY_DEPTH_MAX;
@@ -136,7 +135,7 @@ static enum areg_error check_event(const struct study_options *options, const st
     return error;
 }
 
-/* Members that hold no values. */
+/* Whether the code has members that hold no values. */
 static bool has_directories(struct code code)
 {
     return code_is_possible(code) && voters_count(code_holders(code)) < code.n;
@@ -148,22 +147,24 @@ enum areg_error study_check(const struct study_options *options, char why[STUDY_
         bool is_wrong;
         const char *sentence;
     } rules[] = {
-        {!code_is_possible(options->code), "there is no such code"},
+        {!code_is_possible(options->code), "the code is invalid"},
         {options->delta > DELTA_MAX, "delta is too large"},
-        {options->host_count < options->code.n, "the code needs more hosts than there are"},
-        {options->host_count > STUDY_HOST_MAX, "there are too many hosts for the simulator"},
-        {client_count(options) < 1 || client_count(options) > STUDY_CLIENT_MAX, "there are no clients, or too many"},
-        {options->depth < 1 || options->depth > STUDY_DEPTH_MAX, "the depth is zero, or too large"},
-        {options->key_count < 1 || options->key_count > STUDY_KEY_MAX, "there are no registers, or too many"},
+        {options->host_count < options->code.n, "too few hosts for the code"},
+        {options->host_count > STUDY_HOST_MAX, "too many hosts for the simulator"},
+        {client_count(options) < 1 || client_count(options) > STUDY_CLIENT_MAX,
+         "the number of clients is zero or too large"},
+        {options->depth < 1 || options->depth > STUDY_DEPTH_MAX, "the depth is zero or too large"},
+        {options->key_count < 1 || options->key_count > STUDY_KEY_MAX, "the number of registers is zero or too large"},
         {options->value_bytes > AREG_VALUE_BYTES_MAX, "values are too large"},
-        {options->read_percent > 100, "more than all operations are reads"},
-        {options->timeout_ns < 1, "operations have no time"},
-        {options->duration_ns == UINT64_MAX && options->op_count_max == UINT64_MAX, "the load has no end"},
-        {options->delay_min_ns > options->delay_max_ns, "the shortest delay is longer than the longest"},
-        {options->commit_min_ns > options->commit_max_ns, "the shortest commit is longer than the longest"},
+        {options->read_percent > 100, "the share of reads is above 100 percent"},
+        {options->timeout_ns < 1, "the timeout must be above zero"},
+        {options->duration_ns == UINT64_MAX && options->op_count_max == UINT64_MAX,
+         "the load needs a duration or a number of operations"},
+        {options->delay_min_ns > options->delay_max_ns, "the minimum delay is above the maximum"},
+        {options->commit_min_ns > options->commit_max_ns, "the minimum commit time is above the maximum"},
         {options->event_count > STUDY_EVENT_MAX, "there are too many events"},
         {has_directories(options->code) && options->switched_off & LISTS_ALONE,
-         "a code with directories needs confirmations and the second step of a get-data"},
+         "confirm and two-step-get-data can not be switched off for a code with directories"},
     };
     for (unsigned i = 0; i < sizeof rules / sizeof rules[0]; i++) {
         if (rules[i].is_wrong) {
@@ -232,14 +233,14 @@ static void begin_chosen(struct study *study, uint32_t client_index, uint64_t du
     begin_op(study, client_index, kind, (uint32_t)key_index, due_ns);
 }
 
-/* The next register that nobody has written yet. */
+/* Write the next register that is still empty. */
 static void fill_next(struct study *study, uint32_t client_index)
 {
     if (study->filled_count < study->options->key_count)
         begin_op(study, client_index, CLIENT_PUT, study->filled_count++, 0);
 }
 
-/* A client may have room for an operation more. */
+/* Start the client's next operation, if the client is below its depth. */
 static void submit_next(struct study *study, uint32_t client_index)
 {
     const struct study_options *options = study->options;
@@ -283,7 +284,7 @@ static void add_due(struct study_client *client, uint64_t due_ns)
     client->dues_ns[client->due_end++] = due_ns;
 }
 
-/* Clients take turns; what comes at random comes at random to each of them, too. */
+/* Round robin for fixed arrivals. Random for Poisson arrivals, so that each client's arrivals are Poisson, too. */
 static uint32_t choose_client(struct study *study)
 {
     const unsigned count = client_count(study->options);
@@ -305,7 +306,7 @@ static void arrive(struct study *study)
     push_step(study, study->begin_ns + study->due_ns, STEP_ARRIVE, 0);
 }
 
-/* What was due and could not begin has failed. */
+/* Count operations that were due but never started as failed. */
 static void count_missed(struct study *study)
 {
     for (uint32_t i = 0; i < client_count(study->options); i++) {
@@ -325,7 +326,7 @@ static void count_missed(struct study *study)
     }
 }
 
-/* ---------------------------------------------------------------- watching */
+/* ---------------------------------------------------------------- measuring */
 
 static struct study_slot *slot_of(struct study *study, uint32_t client_index, uint64_t engine_id)
 {
@@ -411,7 +412,7 @@ static void note_end(uint32_t op_index, const struct client_done *done, void *ar
         if (study->options->on_op)
             study->options->on_op(&slot->op, study->options->on_op_arg);
     }
-    /* Not from within the engine that has just said so. */
+    /* Start the next operation from an event, to avoid re-entering the engine. */
     push_step(study, study->sim->now_ns, STEP_SUBMIT, client_index);
 }
 
@@ -479,22 +480,22 @@ static void do_event(struct study *study, unsigned event_index)
         if (is_up)
             host_crash(sim, event->host);
         else
-            refuse(outcome, AREG_EINVAL, "it is not running");
-        note_stored(study, event->host); /* What was being committed may just have made it. */
+            refuse(outcome, AREG_EINVAL, "the host is not running");
+        note_stored(study, event->host); /* A commit in progress may have reached the disk. */
         break;
     case STUDY_START:
         if (!is_up)
             host_start(sim, event->host);
         else
-            refuse(outcome, AREG_EINVAL, "it is running");
+            refuse(outcome, AREG_EINVAL, "the host is already running");
         break;
     case STUDY_PAUSE:
         if (is_up && !is_paused)
             sim->hosts[event->host].paused_until_ns = paused_until_ns(study, event);
         else
-            refuse(outcome, AREG_EINVAL, "it is not running");
+            refuse(outcome, AREG_EINVAL, "the host is not running");
         break;
-    default: /* RESUME: it goes on by itself. */
+    default: /* RESUME: the pause already ends at this time. */
         break;
     }
 }
@@ -563,7 +564,7 @@ static void idle(struct study *study, uint64_t for_ns)
         study->sim->now_ns = until_ns;
 }
 
-/* Until hosts have given up all that is superseded, and all that is retired. */
+/* Wait until hosts have deleted superseded entries and retired configurations. */
 static void rest(struct study *study)
 {
     const uint64_t until_ns = study->sim->now_ns + REST_LONGEST_NS;
@@ -599,7 +600,7 @@ static struct sim *create(struct study *study)
         .history = options->history,
     };
     struct sim *sim = sim_create(&sim_options, &study->sim_report);
-    sim->nemesis.is_over = true; /* Reconfigurers do what they are told, and nothing by themselves. */
+    sim->nemesis.is_over = true; /* No random reconfigurations. */
     sim->weather =
         (struct weather){.delay = options->delay_min_ns < options->delay_max_ns ? DELAY_UNIFORM : DELAY_CONSTANT,
                          .delay_min_ns = options->delay_min_ns,
@@ -683,7 +684,7 @@ static void conclude(struct study *study)
     struct sim *sim = study->sim;
     const struct sim_reconfigurations *changes = &study->sim_report.reconfigurations;
     if (!is_stopped(study))
-        sim_judge(sim);
+        sim_check_history(sim);
     if (study->options->history)
         sim_print_history(sim);
     snprintf(report->broken, sizeof report->broken, "%s", study->sim_report.broken);

@@ -1,14 +1,13 @@
 /*
- * A study: one measured run in the simulator, for researchers. The engines are those of aregd and libareg; what they
- * are put into is a model with few numbers: delays, bandwidth, disks, processors. Nothing fails by itself; hosts die,
- * stop and come back, and configurations change, when the options say so. All invariants are checked as in any other
- * run, and the history is checked at the end.
+ * A study is a simulator run that measures performance. It runs the engines of aregd and libareg in a simple model of
+ * delays, bandwidth, disks and processors. There are no random faults: crashes, pauses and changes of configuration are
+ * given in the options. Invariants and the history are checked as in any other run.
  *
- * The same options come to the same figures, bit for bit. Chance has two sources, both of the seed: what clients choose
- * depends on the client alone, so that studies that differ in anything else see the same operations.
+ * The same options give the same figures, bit for bit. Each client has its own random source, derived from the seed, so
+ * studies of different clusters see the same operations.
  *
- * A run: everybody connects, and hosts register; every register is written once; all is quiet; then the load begins,
- * which is what is measured; when it has ended, and all that was to happen has happened, all is quiet again.
+ * The phases are: connect and register; write every register once; wait until idle; run and measure the load; wait for
+ * the remaining events; wait until idle again.
  */
 #ifndef SIM_STUDY_H
 #define SIM_STUDY_H
@@ -31,40 +30,38 @@ enum {
 };
 
 /*
- * What the model takes, unless said otherwise: of the machine and the libraries that areg was measured with. They are
- * orders of magnitude; whoever wants to compare with a machine measures that one.
+ * The model's defaults, taken from the machine that areg was measured on. They are orders of magnitude; to compare with
+ * another machine, measure that machine. Delays are one-way, for a round trip of 0.1 to 0.2 ms within a rack.
  */
-#define STUDY_DELAY_MIN_NS                                                                                             \
-    UINT64_C(50000) /* one way, between two machines of one rack: 0.1 to 0.2 ms there and back                         \
-                     */
+#define STUDY_DELAY_MIN_NS UINT64_C(50000)
 #define STUDY_DELAY_MAX_NS UINT64_C(100000)
 #define STUDY_BANDWIDTH_BYTES_PER_S UINT64_C(1250000000) /* 10 Gbit/s */
 #define STUDY_COMMIT_MIN_NS UINT64_C(220000)             /* two flushes of 110 to 180 us */
 #define STUDY_COMMIT_MAX_NS UINT64_C(360000)
-#define STUDY_DISK_BYTES_PER_S UINT64_C(1000000000) /* what a commit of 340 KiB takes longer than one of 100 bytes */
-#define STUDY_PROCESSING_NS UINT64_C(5000) /* with many messages in a packet 2 us, with one of them 10 us of a core */
+#define STUDY_DISK_BYTES_PER_S UINT64_C(1000000000) /* from the difference between commits of 340 KiB and 100 bytes */
+#define STUDY_PROCESSING_NS UINT64_C(5000)          /* measured CPU time: 2 us per message in a batch, 10 us alone */
 
 /* ---------------------------------------------------------------- events */
 
 enum study_event_kind {
     STUDY_KILL,        /* kill -9 */
-    STUDY_START,       /* a host that was killed */
+    STUDY_START,       /* restart a killed host */
     STUDY_PAUSE,       /* SIGSTOP */
     STUDY_RESUME,      /* SIGCONT */
-    STUDY_RECONFIGURE, /* `words` are those of areg-reconfig apply; hosts need no addresses: "replace s2 s6 delta 4" */
+    STUDY_RECONFIGURE, /* `words` as for areg-reconfig apply, without addresses: "replace s2 s6 delta 4" */
 };
 
 struct study_event {
     uint64_t at_ns; /* since the load began */
     enum study_event_kind kind;
-    unsigned host; /* s1 is 0; but for RECONFIGURE */
+    unsigned host; /* s1 is 0; unused for RECONFIGURE */
     char words[STUDY_WORDS_BYTES];
 };
 
-/** What became of an event. */
+/** The result of an event. */
 struct study_outcome {
     uint64_t begin_ns; /* since the load began */
-    uint64_t end_ns;   /* RECONFIGURE: when all has been moved, and the new configuration is finalized */
+    uint64_t end_ns;   /* RECONFIGURE: when the new configuration was finalized */
     enum areg_error error;
     char why[STUDY_WHY_BYTES];
 };
@@ -72,8 +69,8 @@ struct study_outcome {
 /* ---------------------------------------------------------------- operations */
 
 enum study_arrivals {
-    STUDY_FIXED,   /* one after the other, at equal distances */
-    STUDY_POISSON, /* at exponential ones */
+    STUDY_FIXED,   /* at equal intervals */
+    STUDY_POISSON, /* at exponentially distributed intervals */
 };
 
 /** An operation that has ended, or that was due and could not begin before the end (AREG_EBUSY). */
@@ -81,18 +78,18 @@ struct study_op {
     enum client_op_kind kind; /* CLIENT_GET, CLIENT_PUT */
     unsigned client;
     uint64_t key_index;
-    uint64_t due_ns; /* since the load began, as all times here; closed loop: = start_ns */
+    uint64_t due_ns; /* all times count from the start of the load; equals start_ns in a closed loop */
     uint64_t start_ns;
     uint64_t end_ns;
     enum areg_error error;
     unsigned rounds;
-    unsigned lambda;             /* configurations that it has asked for data, but for the first */
-    bool wrote_back;             /* a read in two rounds */
-    uint64_t payload_bytes_sent; /* by the client, for it: fragments and copies */
+    unsigned lambda;             /* configurations that it asked for data, not counting the first */
+    bool wrote_back;             /* the read wrote its value back */
+    uint64_t payload_bytes_sent; /* fragments and copies that the client sent for it */
     uint64_t payload_bytes_received;
 };
 
-/** A number below `key_count`; `turn` is how many have been chosen before. */
+/** Returns a key index below `key_count`. `turn` counts the client's earlier choices. */
 typedef uint64_t study_key_fn(uint64_t turn, struct random_source *random, void *arg);
 typedef void study_op_fn(const struct study_op *op, void *arg);
 
@@ -109,27 +106,26 @@ struct study_options {
     unsigned writer_count;
     unsigned mixed_count;
     unsigned read_percent; /* of mixed clients */
-    unsigned depth;        /* operations that each may have under way */
+    unsigned depth;        /* concurrent operations of each client */
     unsigned key_count;
     size_t value_bytes;
-    uint64_t timeout_ns; /* of an operation */
+    uint64_t timeout_ns; /* for each operation */
     uint64_t rate_hz;    /* open loop: operations of all clients together; 0: closed loop */
     enum study_arrivals arrivals;
     uint64_t duration_ns;  /* no operation begins later; UINT64_MAX: no limit */
     uint64_t op_count_max; /* UINT64_MAX: no limit */
 
-    /* The network. A packet is header and payloads as on the wire; its first bit takes the delay, and it occupies what
-     * its sender sends with, and what its receiver receives with, for its bytes, in order of arrival. A host and its
-     * worker share theirs. */
+    /* The network. A packet's size includes its header. Its first bit arrives after the delay, and its bytes occupy the
+     * interfaces of sender and receiver, in order of arrival. A host and its worker share an interface. */
     uint64_t delay_min_ns;
-    uint64_t delay_max_ns;                 /* uniform in between; packets of one connection stay in order */
-    uint64_t host_bandwidth_bytes_per_s;   /* each way; 0: without limit */
+    uint64_t delay_max_ns;               /* delays are uniform in [min, max]; packets of one connection stay in order */
+    uint64_t host_bandwidth_bytes_per_s; /* each way; 0: without limit */
     uint64_t client_bandwidth_bytes_per_s; /* each way, of each client; 0: without limit */
-    /* Hosts: one commit at a time, of all that waits; one message at a time. */
-    uint64_t commit_min_ns; /* uniform in between */
+    /* A host processes one message at a time, and commits one batch of waiting requests at a time. */
+    uint64_t commit_min_ns; /* commit times are uniform in [min, max] */
     uint64_t commit_max_ns;
-    uint64_t disk_bytes_per_s; /* and for what is written; 0: without limit */
-    uint64_t processing_ns;    /* of each request, before it is answered or waits for a commit */
+    uint64_t disk_bytes_per_s; /* adds the time to write the payloads; 0: unlimited */
+    uint64_t processing_ns;    /* for each request, before it is answered or queued for a commit */
 
     unsigned switched_off; /* bits of enum ablation */
 
@@ -139,60 +135,60 @@ struct study_options {
     /* All optional. */
     study_key_fn *choose_key; /* NULL: uniform */
     void *choose_key_arg;
-    study_op_fn *on_op; /* in the order in which they end */
+    study_op_fn *on_op; /* called when an operation ends */
     void *on_op_arg;
-    bool (*is_canceled)(void *arg); /* asked now and then, in real time */
+    bool (*is_canceled)(void *arg); /* polled regularly during the run */
     void *is_canceled_arg;
-    FILE *history; /* what the checkers read */
+    FILE *history; /* receives the history */
 };
 
-/** All that is not about the cluster or the load, as above; a timeout of 10 s. */
+/** Set the model's parameters to the defaults above, and the timeout to 10 s. */
 void study_defaults(struct study_options *options);
-/** AREG_EINVAL and a sentence, if it cannot be done as it is described. */
+/** Validate the options. Returns AREG_EINVAL with a message in `why`. */
 enum areg_error study_check(const struct study_options *options, char why[STUDY_WHY_BYTES]) MUST_USE;
 
 /* ---------------------------------------------------------------- results */
 
 struct study_report {
-    /* "" if all is well; else what is broken, by its name in docs/simulator.md. The figures are worthless then. */
+    /* The failed check as named in docs/simulator.md, or "". After a failure the figures are invalid. */
     char broken[40];
     char why[STUDY_WHY_BYTES];
     bool is_canceled;
-    uint64_t digest; /* of the whole run, event by event */
+    uint64_t digest; /* digest of all events */
     uint64_t event_count;
 
-    /* Of the load alone. */
+    /* Measured during the load only. */
     uint64_t load_ns; /* until the last operation has ended */
     uint64_t op_count;
-    uint64_t packet_count;          /* over the network, of whomever */
-    uint64_t header_bytes;          /* of these packets: all but values */
-    uint64_t payload_bytes;         /* and the values */
-    uint64_t late_payload_bytes[2]; /* that came for reads, and for writes, when these had ended */
-    uint64_t stored_bytes_max;      /* fragments, of all hosts together, at any moment */
+    uint64_t packet_count;          /* packets that any process sent over the network */
+    uint64_t header_bytes;          /* their bytes, excluding values */
+    uint64_t payload_bytes;         /* their bytes of values */
+    uint64_t late_payload_bytes[2]; /* received after the operation had ended: [0] reads, [1] writes */
+    uint64_t stored_bytes_max;      /* peak of the fragment bytes on all hosts together */
 
     /* At the end. */
-    uint64_t stored_bytes_rest; /* fragments, of all hosts together */
-    uint64_t moved_bytes;       /* fragments that came or went over the network for changes of configuration */
-    uint64_t moved_count;       /* registers */
-    uint64_t admin_bytes;       /* fragments that went through the machine of who changes configurations */
-    uint32_t configuration;     /* index of the last finalized one */
-    struct study_outcome outcomes[STUDY_EVENT_MAX]; /* of the events */
+    uint64_t stored_bytes_rest; /* fragment bytes on all hosts together */
+    uint64_t moved_bytes;       /* fragment bytes that transfers sent or received over the network */
+    uint64_t moved_count;       /* registers moved */
+    uint64_t admin_bytes;       /* fragment bytes that passed through the admin's machine */
+    uint32_t configuration;     /* index of the last finalized configuration */
+    struct study_outcome outcomes[STUDY_EVENT_MAX]; /* one for each event */
 };
 
 /* ---------------------------------------------------------------- ablations */
 
-/** "confirm". */
+/** For example "confirm". */
 const char *ablation_name(enum ablation ablation);
-/** What is done instead. */
+/** Describes the behaviour without the optimisation. */
 const char *ablation_sentence(enum ablation ablation);
-/** The bits of a name; of "all"; "none" and "": no bits. AREG_EINVAL: there is none of this name. */
+/** Parse a name, "all", "none" or "" into bits of enum ablation. Returns AREG_EINVAL for an unknown name. */
 enum areg_error ablation_parse(const char *text, unsigned *switched_off) MUST_USE;
-/** In all simulations of this process from now on; study_run() does it for its own. */
+/** Switch optimisations off for all simulations in this process. study_run() calls this itself. */
 void ablation_set(unsigned switched_off);
 
 /* ---------------------------------------------------------------- the run */
 
-/** study_check() has passed. Fails a CHECK without memory. */
+/** The options must have passed study_check(). Aborts if out of memory. */
 void study_run(const struct study_options *options, struct study_report *report);
 
 #endif

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Hosts that come and have no address get theirs, which is all that distinguishes these words from an admin's. */
+/* Add the simulated address to each new host, then use the parser of areg-reconfig. */
 enum areg_error study_words_read(const char *text, struct change *change, char why[CHANGE_WHY_BYTES])
 {
     enum { WORD_COUNT_MAX = 64, WORD_BYTES = 64 };
@@ -14,13 +14,13 @@ enum areg_error study_words_read(const char *text, struct change *change, char w
     const char *words[WORD_COUNT_MAX];
     unsigned word_count = 0;
     const char *verb = "";
-    unsigned place = 0; /* after the verb */
+    unsigned place = 0; /* position of the word after the last verb */
     char *rest;
     snprintf(copy, sizeof copy, "%s", text);
     for (char *word = strtok_r(copy, " \t", &rest); word; word = strtok_r(NULL, " \t", &rest)) {
         if (word_count == WORD_COUNT_MAX || strlen(word) >= WORD_BYTES - sizeof "@tcp://10.0.0.64:7600") {
             change->host_count = 0;
-            snprintf(why, CHANGE_WHY_BYTES, "\"%.100s\": too many words, or too long ones", text);
+            snprintf(why, CHANGE_WHY_BYTES, "\"%.100s\": too many words, or a word is too long", text);
             return AREG_EINVAL;
         }
         unsigned host = 0;

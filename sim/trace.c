@@ -1,11 +1,10 @@
 /*
- * What happened, as a digest that tells whether two runs were the same, and as one line of text for each event.
+ * Records the events of a run: as a digest for comparing runs, and optionally as one line of text each.
  */
 #include "sim/inside.h"
 
 #include <inttypes.h>
 
-/* The digest mixes every event into one number: two runs with one digest were the same. */
 static uint64_t mix(uint64_t digest, uint64_t with)
 {
     digest ^= with;
@@ -115,13 +114,13 @@ static void print(const struct sim *sim, enum trace_kind kind, uint64_t a, uint6
         fprintf(log, "decided  c%" PRIu64 " (%s)\n", a, sim->sequence.configs[b]->config.reason);
         break;
     case TRACE_FINALIZED:
-        fprintf(log, "final    c%" PRIu64 " (%s), known to %s\n", a, sim->sequence.configs[b]->config.reason,
+        fprintf(log, "final    c%" PRIu64 " (%s), recorded by %s\n", a, sim->sequence.configs[b]->config.reason,
                 sim->hosts[c].id.text);
         break;
     case TRACE_CHANGE:
         fprintf(log, "begin    %s  change %" PRIu64 "  %s\n", process_name(sim, (uint32_t)a, name), b,
                 c == RECONFIGURE_LOOK     ? "look"
-                : c == RECONFIGURE_FINISH ? "finish what is pending"
+                : c == RECONFIGURE_FINISH ? "finish the pending change"
                                           : sim->changes.items[b]->wanted.reason);
         break;
     case TRACE_CHANGED:

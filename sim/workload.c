@@ -1,6 +1,5 @@
 /*
- * What clients do: random operations on a few hot registers, every written value different from all others; and what
- * became of each.
+ * The clients' workload: random operations on a few registers, with unique values, and the record of their outcomes.
  */
 #include "sim/inside.h"
 
@@ -13,8 +12,8 @@
 
 /* ---------------------------------------------------------------- values */
 
-/* Every value of a register differs from all others. One of fewer than eight bytes counts through them; when there are
- * no more of that size, it gets eight. */
+/* Generate a value that is unique for its register. A value below 8 bytes is a counter; when all values of that size
+ * are used, it gets 8 bytes. */
 static struct slice make_value(struct sim *sim, struct sim_key *key, size_t value_bytes)
 {
     uint64_t id;
@@ -57,7 +56,7 @@ static bool is_write(enum client_op_kind kind)
     return kind == CLIENT_PUT || kind == CLIENT_DEL;
 }
 
-/* As an application's own thread does with a large value. */
+/* Encode the value before submitting it, as an application's thread does with a large value. */
 static void cut_ahead(const struct client *engine, struct slice key, struct slice value, struct client_cut *cut)
 {
     const struct code code = client_code(engine, key);
@@ -142,7 +141,7 @@ static size_t draw_value_bytes(struct sim *sim)
                                          : draw_scale(sim, 1, bytes_max);
 }
 
-/* Of any length, or about as long as the operation takes: it is given up half-way. */
+/* Either any duration, or roughly the operation's latency, so that the deadline expires midway. */
 static uint64_t draw_timeout(struct sim *sim)
 {
     const struct weather *weather = &sim->weather;
@@ -151,7 +150,7 @@ static uint64_t draw_timeout(struct sim *sim)
                : draw_scale(sim, 2 * weather->delay_min_ns, 4 * weather->delay_max_ns + 1 * MS);
 }
 
-/* Mostly the newest that has completed; now and then what another operation had, and may have been overwritten. */
+/* Usually the newest completed tag; sometimes the tag of a random operation, which may be stale. */
 static struct tag draw_base(struct sim *sim, uint32_t key_index)
 {
     if (sim->op_count > 0 && random_below(&sim->random, 4) == 0) {
@@ -224,8 +223,8 @@ static void count_costs(struct sim *sim, const struct sim_op *op, const struct c
         report->latency_min_ns = latency_ns;
 }
 
-/* A listing may miss what is written meanwhile, and nothing that was there before and was never deleted. */
-static void judge_listing(struct sim *sim, const struct sim_op *op, const struct client_done *done)
+/* A listing must contain every key that was written before it began and was never deleted. */
+static void check_listing(struct sim *sim, const struct sim_op *op, const struct client_done *done)
 {
     uint64_t listed[SIM_KEY_MAX / 64] = {0};
     struct bytes_reader reader = bytes_reader_on(done->page.at, done->page.bytes);
@@ -236,7 +235,8 @@ static void judge_listing(struct sim *sim, const struct sim_op *op, const struct
                 listed[i / 64] |= UINT64_C(1) << i % 64;
     for (uint32_t i = 0; i < sim->options.key_count && !done->has_more && !op->has_after; i++)
         if (sim->keys[i].written_ns < op->start_ns && !sim->keys[i].was_deleted && !(listed[i / 64] >> i % 64 & 1))
-            broken(sim, "listing", "%s was written and never deleted, and is not listed", sim->keys[i].text);
+            broken(sim, "listing", "%s is missing from a listing, although it was written and never deleted",
+                   sim->keys[i].text);
 }
 
 void workload_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
@@ -268,7 +268,7 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
         sim->on_done((uint32_t)(uintptr_t)done->context, done, sim->on_done_arg);
     if (op->kind == CLIENT_LIST) {
         if (done->error == AREG_OK)
-            judge_listing(sim, op, done);
+            check_listing(sim, op, done);
     } else {
         count_outcome(is_write(op->kind) ? &sim->report->writes : &sim->report->reads, done->error);
         if (done->error == AREG_OK || done->error == AREG_ENOTFOUND) {
@@ -322,7 +322,7 @@ struct history_op workload_history_op(const struct sim_op *op, bool *is_wanted)
     }
     if (is_write(op->kind) && !is_lost && op->error == AREG_ESTALE)
         out.has_version = false;
-    /* A stat has no value to be judged by; reads that were cut off say nothing. */
+    /* The history omits listings, stats and reads that never ended, because they have no value to check. */
     *is_wanted = op->kind != CLIENT_LIST && op->kind != CLIENT_STAT && !(op->kind == CLIENT_GET && is_lost);
     return out;
 }

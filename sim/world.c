@@ -1,12 +1,12 @@
 /*
- * The world: virtual time, chance, which event is next, and its creation from the options and the seed.
+ * The simulated world: random numbers, virtual time, the event loop, and creation from the options and the seed.
  */
 #include "sim/inside.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* ---------------------------------------------------------------- chance */
+/* ---------------------------------------------------------------- random numbers */
 
 uint64_t draw_between(struct sim *sim, uint64_t low, uint64_t high)
 {
@@ -16,7 +16,7 @@ uint64_t draw_between(struct sim *sim, uint64_t low, uint64_t high)
 uint64_t draw_scale(struct sim *sim, uint64_t low, uint64_t high)
 {
     CHECK(low > 0 && low <= high && high <= UINT64_MAX / 2);
-    /* By doublings, then within one: close enough to log-uniform, and in whole numbers. */
+    /* Choose a power of two, then a uniform value above it: roughly log-uniform, using only integers. */
     unsigned doublings = 1;
     while (low << doublings < high)
         doublings++;
@@ -26,7 +26,7 @@ uint64_t draw_scale(struct sim *sim, uint64_t low, uint64_t high)
 
 uint64_t draw_exponential(struct sim *sim, uint64_t mean)
 {
-    /* Whole means, each time that one of three sides of a die comes up, and a uniform part: memoryless enough. */
+    /* A uniform part plus a geometric number of means: roughly exponential. */
     uint64_t drawn = random_below(&sim->random, mean + 1);
     for (int i = 0; i < 19 && random_below(&sim->random, 3) == 0; i++)
         drawn += mean;
@@ -63,7 +63,7 @@ void sim_push(struct sim *sim, uint64_t due_ns, struct event event)
 
 /* ---------------------------------------------------------------- one event */
 
-/* When the process that the event concerns goes on; 0: it is running. */
+/* The end of the pause of the event's process. A time in the past means that the process is running. */
 static uint64_t paused_until(const struct sim *sim, const struct event *event)
 {
     switch (event->kind) {
@@ -124,7 +124,7 @@ static void handle(struct sim *sim, const struct event *event)
     }
 }
 
-/* What is moved to one moment keeps its order: nothing overtakes anything because a process was paused. */
+/* Reschedule an event. Events moved to the same time keep their order, so a pause reorders nothing. */
 static void move(struct sim *sim, struct event event, uint64_t due_ns)
 {
     event.due_ns = due_ns;
@@ -146,8 +146,7 @@ void sim_hasten(struct sim *sim, uint64_t latest_ns)
     events_fini(&all);
 }
 
-/* Of so many events at one moment, each leads to the next, and time stands still: far more than there are on their way
- * when everything that was held up goes on at once. */
+/* This many events at one instant indicate an endless loop. The end of a pause or of all faults releases far fewer. */
 enum { MOMENT_EVENT_MAX = 1000 * 1000 };
 
 bool sim_step(struct sim *sim, uint64_t until_ns)
@@ -157,7 +156,7 @@ bool sim_step(struct sim *sim, uint64_t until_ns)
         return false;
     sim->moment_event_count = event.due_ns > sim->now_ns ? 0 : sim->moment_event_count + 1;
     if (sim->moment_event_count == MOMENT_EVENT_MAX)
-        broken(sim, "liveness", "%u events, and no time has passed", (unsigned)MOMENT_EVENT_MAX);
+        broken(sim, "liveness", "virtual time did not advance during %u events", (unsigned)MOMENT_EVENT_MAX);
     sim->now_ns = event.due_ns;
     const uint64_t paused_ns = paused_until(sim, &event);
     if (paused_ns > sim->now_ns) {
@@ -239,7 +238,7 @@ static void found_cluster(struct sim *sim)
     CHECK(cluster_settle(cluster, why) == AREG_OK);
 }
 
-/* Configurations take longer to change than registers. */
+/* With reconfigurers, clients pause longer, because changes take longer than reads and writes. */
 static uint64_t draw_think(struct sim *sim)
 {
     if (sim->options.reconfigurer_count > 0)

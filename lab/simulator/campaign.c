@@ -16,20 +16,20 @@
 #include <time.h>
 #include <unistd.h>
 
-/* What a worker tells: that it begins a seed, or what became of it. Written at once, so it is never torn. */
+/* The result of one seed. A worker sends it in a single write(), so it arrives whole. */
 struct news {
     uint64_t seed;
     bool has_ended;
     struct sim_report report;
 };
 
-_Static_assert(sizeof(struct news) <= 4096, "a pipe takes so much at once");
+_Static_assert(sizeof(struct news) <= 4096, "a result must fit into one atomic write to a pipe");
 
 struct campaign_worker {
-    pid_t pid; /* 0: none */
+    pid_t pid; /* 0: not running */
     int news_fd;
-    int order_fd; /* a seed to run; closed: no more */
-    int says_fd;  /* what it has said on stderr: an assertion that failed */
+    int order_fd; /* pipe that sends seeds to the worker; closing it ends the worker */
+    int says_fd;  /* captures the worker's stderr, such as a failed assertion */
     bool is_busy;
     uint64_t seed;
     uint64_t seed_begin_ns;
@@ -43,7 +43,7 @@ struct campaign {
     uint64_t next_seed;
     uint64_t begin_ns;
     uint64_t shown_ns;
-    int signal_fd; /* SIGINT, SIGTERM: what was found so far is told all the same */
+    int signal_fd; /* receives SIGINT and SIGTERM, so that partial results are still reported */
     bool has_given_up;
     char *why;
 };
@@ -70,11 +70,12 @@ static bool read_state(struct campaign *campaign)
     const bool is_number = fscanf(file, "%" SCNu64, &campaign->next_seed) == 1;
     fclose(file);
     if (!is_number)
-        snprintf(campaign->why, SIM_WHY_BYTES, "%s: not the seed to go on with", path);
+        snprintf(campaign->why, SIM_WHY_BYTES, "%s: the file contains no seed; delete it to start again from --seed",
+                 path);
     return is_number;
 }
 
-/* The first seed that nobody has finished. */
+/* The smallest seed that has not finished. */
 static uint64_t unfinished_seed(const struct campaign *campaign)
 {
     uint64_t seed = campaign->next_seed;
@@ -84,7 +85,7 @@ static uint64_t unfinished_seed(const struct campaign *campaign)
     return seed;
 }
 
-/* Written aside and renamed, so that it is whole whenever somebody looks. */
+/* Write a temporary file and rename it, so that the state file is always complete. */
 static bool write_state(struct campaign *campaign)
 {
     const char *path = campaign->options->state_path;
@@ -105,7 +106,7 @@ static bool write_state(struct campaign *campaign)
 
 _Noreturn static void work(const struct sim_options *with, int order_fd, int news_fd, int says_fd)
 {
-    prctl(PR_SET_PDEATHSIG, SIGKILL); /* nobody would ever hear what it finds */
+    prctl(PR_SET_PDEATHSIG, SIGKILL); /* results are useless without the parent */
     dup2(says_fd, STDERR_FILENO);
     static struct news news;
     uint64_t seed;
@@ -137,7 +138,7 @@ static bool start_worker(struct campaign *campaign, struct campaign_worker *work
     fflush(NULL);
     const pid_t pid = fork();
     if (pid == 0) {
-        /* Those of the others would keep them waiting when this process's parent has gone. */
+        /* Close the other workers' pipes, or those workers would never see the end of their input. */
         for (unsigned i = 0; i < campaign->options->jobs; i++)
             if (campaign->workers[i].pid)
                 close(campaign->workers[i].order_fd);
@@ -156,7 +157,7 @@ static bool start_worker(struct campaign *campaign, struct campaign_worker *work
     return true;
 }
 
-/* Let it end, and wait for that. Returns how it ended. */
+/* Close the worker's pipes and wait for it to exit. Returns its wait status. */
 static int stop_worker(struct campaign_worker *worker)
 {
     int status = 0;
@@ -170,7 +171,6 @@ static int stop_worker(struct campaign_worker *worker)
     return status;
 }
 
-/* It does not end by itself, or not soon. */
 static void kill_worker(struct campaign_worker *worker)
 {
     kill(worker->pid, SIGKILL);
@@ -190,19 +190,19 @@ static bool give_order(struct campaign *campaign, struct campaign_worker *worker
     if (is_over(campaign))
         return true;
     if (!worker->pid && !start_worker(campaign, worker)) {
-        snprintf(campaign->why, SIM_WHY_BYTES, "a process could not be started: %s", strerror(errno));
+        snprintf(campaign->why, SIM_WHY_BYTES, "can not start a process: %s", strerror(errno));
         return false;
     }
     worker->seed = campaign->next_seed++;
     worker->seed_begin_ns = now_ns();
     worker->is_busy = true;
-    /* If it has ended meanwhile, its news say so. */
+    /* If the worker has died, reading its result detects that. */
     const ssize_t written = write(worker->order_fd, &worker->seed, sizeof worker->seed);
     (void)written;
     return true;
 }
 
-/* ---------------------------------------------------------------- news */
+/* ---------------------------------------------------------------- results */
 
 static void add_outcomes(struct sim_outcomes *to, const struct sim_outcomes *from)
 {
@@ -257,7 +257,7 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
         keep_broken(result, news->seed, report->broken, report->why);
 }
 
-/* It ended before its seed did: an assertion failed, or it crashed. */
+/* The worker died during a seed: an assertion failed, or it crashed. */
 static void take_death(struct campaign *campaign, struct campaign_worker *worker)
 {
     char why[SIM_WHY_BYTES];
@@ -265,7 +265,7 @@ static void take_death(struct campaign *campaign, struct campaign_worker *worker
     const uint64_t seed = worker->seed;
     const ssize_t says_bytes = pread(worker->says_fd, says, sizeof says - 1, 0);
     says[says_bytes > 0 ? says_bytes : 0] = 0;
-    const char *line = says + strspn(says, "=\n"); /* sanitizers begin with a rule */
+    const char *line = says + strspn(says, "=\n"); /* skip the line of '=' that sanitizers print first */
     says[strcspn(line, "\n") + (size_t)(line - says)] = 0;
     const int status = stop_worker(worker);
     if (WIFSIGNALED(status))
@@ -280,7 +280,7 @@ static void take_hang(struct campaign *campaign, struct campaign_worker *worker)
 {
     char why[SIM_WHY_BYTES];
     char limit[UNITS_TEXT_BYTES];
-    snprintf(why, sizeof why, "has not ended after %s of real time",
+    snprintf(why, sizeof why, "the run did not end within %s of real time",
              units_print_duration(campaign->options->seed_ns_max, limit));
     kill_worker(worker);
     campaign->result->seed_count++;
@@ -304,7 +304,8 @@ static bool gives_up(struct campaign *campaign)
     if (now_ns() - campaign->begin_ns < timeout_ns)
         return false;
     campaign->has_given_up = true;
-    snprintf(campaign->why, SIM_WHY_BYTES, "not done within %s: gave up", units_print_duration(timeout_ns, limit));
+    snprintf(campaign->why, SIM_WHY_BYTES, "timed out after %s; increase --timeout to run longer",
+             units_print_duration(timeout_ns, limit));
     return true;
 }
 
@@ -342,7 +343,7 @@ static void show_progress(struct campaign *campaign)
 
 /* ---------------------------------------------------------------- the campaign */
 
-/* Wait for news of any worker, and give it another seed. False when nobody is busy any more, or on an error. */
+/* Wait for results, and give idle workers new seeds. Returns false when all workers are done, or on an error. */
 static bool turn(struct campaign *campaign)
 {
     struct pollfd fds[CAMPAIGN_JOBS_MAX + 1];
@@ -358,7 +359,7 @@ static bool turn(struct campaign *campaign)
         return false;
     fds[busy_count] = (struct pollfd){.fd = campaign->signal_fd, .events = POLLIN};
     if (poll(fds, busy_count + 1, 500) < 0 && errno != EINTR) {
-        snprintf(campaign->why, SIM_WHY_BYTES, "waiting for the workers: %s", strerror(errno));
+        snprintf(campaign->why, SIM_WHY_BYTES, "can not wait for the child processes: %s", strerror(errno));
         return false;
     }
     for (unsigned i = 0; i < busy_count; i++) {
@@ -384,7 +385,7 @@ enum areg_error campaign_run(const struct campaign_options *options, struct camp
     if (!read_state(&campaign))
         return AREG_EIO;
     campaign.first_seed = campaign.next_seed;
-    signal(SIGPIPE, SIG_IGN); /* to a worker that has just ended */
+    signal(SIGPIPE, SIG_IGN); /* a write to a dead worker must not end the campaign */
     sigset_t signals;
     take_signals(&campaign, &signals);
     bool goes_on = true;

@@ -1,6 +1,6 @@
 /*
- * Simulations of many seeds, on several cores at once. Each worker is a process of its own: one in which an assertion
- * of the engines fails, or a step never ends, has found something, and the others go on.
+ * A campaign runs many seeds in parallel. Each worker is a separate process, so a failed assertion or an endless loop
+ * is reported for its seed while the other workers continue.
  */
 #ifndef LAB_SIMULATOR_CAMPAIGN_H
 #define LAB_SIMULATOR_CAMPAIGN_H
@@ -9,35 +9,35 @@
 
 enum { CAMPAIGN_JOBS_MAX = 64, CAMPAIGN_BROKEN_MAX = 16 };
 
-/* A seed that takes longer hangs: hundreds of times what one takes under a sanitizer. For each operation that is asked
- * for, a millisecond more. */
+/* A seed that runs longer counts as hung. This is hundreds of times the usual time under a sanitizer. The caller adds 1
+ * ms for each requested operation. */
 #define CAMPAIGN_SEED_NS_MAX (UINT64_C(600) * 1000000000)
 
 struct campaign_options {
-    struct sim_options sim; /* but the seed; without log, history and timeline */
+    struct sim_options sim; /* its seed is ignored; log, history and timeline must be NULL */
     uint64_t first_seed;
     uint64_t seed_count; /* UINT64_MAX: no limit */
     uint64_t run_ns;     /* begin no seed after this time; UINT64_MAX: no limit */
-    uint64_t timeout_ns; /* give up after this time, whatever is under way; UINT64_MAX: never */
-    /* What takes longer hangs: its worker is killed. */
+    uint64_t timeout_ns; /* abort after this time, including running seeds; UINT64_MAX: never */
+    /* A seed that runs longer counts as hung, and its worker is killed. */
     uint64_t seed_ns_max;
     unsigned jobs;       /* 1..CAMPAIGN_JOBS_MAX */
-    unsigned broken_max; /* begin no seed after so many were broken, 1..CAMPAIGN_BROKEN_MAX */
-    /* Where the next seed is kept, so that a campaign that was ended goes on there; NULL: nowhere. */
+    unsigned broken_max; /* start no more seeds after this many failures, 1..CAMPAIGN_BROKEN_MAX */
+    /* File that stores the next seed, so that an interrupted campaign can continue; may be NULL. */
     const char *state_path;
     bool shows_progress; /* on stderr */
 };
 
 struct campaign_broken {
     uint64_t seed;
-    char name[SIM_NAME_BYTES]; /* "assertion" if the process ended, "hangs" if it did not end */
+    char name[SIM_NAME_BYTES]; /* the failed check; "assertion" if the worker died, "hangs" if it was killed */
     char why[SIM_WHY_BYTES];
 };
 
 struct campaign_result {
     uint64_t seed_count;
     uint64_t broken_count;
-    unsigned broken_kept; /* of them, in the order of their seeds */
+    unsigned broken_kept; /* number of entries in `broken`, which is sorted by seed */
     struct campaign_broken broken[CAMPAIGN_BROKEN_MAX];
     uint64_t event_count;
     uint64_t op_count;
@@ -49,8 +49,8 @@ struct campaign_result {
     struct sim_reconfigurations reconfigurations;
 };
 
-/** AREG_EIO: no process could be started, or the state not be read or written; AREG_ECANCELED: it has given up. `why`
- * is a sentence then, and `*result` what had been found before. */
+/** Returns AREG_EIO if a process can not be started or the state file can not be accessed, and AREG_ECANCELED after a
+ * timeout or a signal. In both cases `why` holds a message, and `*result` the results so far. */
 enum areg_error campaign_run(const struct campaign_options *options, struct campaign_result *result,
                              char why[SIM_WHY_BYTES]) MUST_USE;
 

@@ -1,6 +1,5 @@
 /*
- * areg-lab sim: the simulator's face. One run with all that there is to say of it; or many; or, for each planted bug,
- * as many as it takes to find it.
+ * areg-lab sim: runs one seed, a campaign of many seeds, a search for each planted bug, or a scenario.
  */
 #include "cli/table.h"
 #include "lab/program.h"
@@ -45,12 +44,12 @@ struct sim_flags {
 
 #define MS UINT64_C(1000000)
 
-/* Seeds that a planted bug is looked for in, unless --seeds says otherwise. */
+/* Default for the maximum number of seeds to try for each planted bug. */
 enum { PLANT_SEED_COUNT = 1000 };
 
 /* ---------------------------------------------------------------- flags to options */
 
-/* Bits of the classes in "crash,loss"; false, and has said why, if there is another word in it. */
+/* Parse a list such as "crash,loss". Prints an error and returns false for an unknown class. */
 static bool parse_nemesis(const char *text, struct sim_options *options)
 {
     const char *names[FAULT_COUNT + 1] = {0};
@@ -72,7 +71,7 @@ static bool parse_nemesis(const char *text, struct sim_options *options)
             i++;
         if (i == FAULT_COUNT) {
             const char *near = text_suggest(word, names);
-            program_fail_usage("--nemesis: there is no class \"%s\"%s%s%s; --help lists all", word,
+            program_fail_usage("--nemesis: unknown class \"%s\"%s%s%s; --help lists the classes", word,
                                near ? " (did you mean " : "", near ? near : "", near ? "?)" : "");
             return false;
         }
@@ -93,8 +92,8 @@ static bool parse_plant(const char *text, enum plant *plant)
     if (!text || *plant != PLANT_NONE)
         return true;
     const char *near = text_suggest(text, names);
-    program_fail_usage("--plant: there is no bug \"%s\"%s%s%s; --plants lists all", text, near ? " (did you mean " : "",
-                       near ? near : "", near ? "?)" : "");
+    program_fail_usage("--plant: unknown bug \"%s\"%s%s%s; --plants lists the bugs", text,
+                       near ? " (did you mean " : "", near ? near : "", near ? "?)" : "");
     return false;
 }
 
@@ -111,21 +110,21 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
                                     .op_count = (uint32_t)flags->op_count,
                                     .value_bytes_max = (uint32_t)flags->value_bytes};
     if (flags->code && code_parse(flags->code, &options->code) != AREG_OK) {
-        program_fail_usage("--code is " CODE_FORMS ", not \"%s\"", flags->code);
+        program_fail_usage("--code must be " CODE_FORMS ", not \"%s\"", flags->code);
         return false;
     }
     if (options->host_count && options->code.n == 0) {
-        program_fail_usage("--hosts needs a --code");
+        program_fail_usage("--hosts requires --code");
         return false;
     }
     if (options->host_count && options->host_count < options->code.n) {
-        program_fail_usage("%s needs %u hosts, and --hosts is %u", flags->code, options->code.n, options->host_count);
+        program_fail_usage("%s needs %u hosts, but --hosts is %u", flags->code, options->code.n, options->host_count);
         return false;
     }
     if (!parse_nemesis(flags->nemesis, options))
         return false;
     if (options->reconfigurer_count && options->has_faults && !(options->faults >> FAULT_RECONFIG & 1)) {
-        program_fail_usage("--reconfigurers needs reconfig among the classes of --nemesis");
+        program_fail_usage("--reconfigurers requires the class reconfig in --nemesis");
         return false;
     }
     return true;
@@ -169,7 +168,7 @@ static double seconds_now(void)
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
-/* The first line in which two logs differ; says so. */
+/* Print the first line in which two logs differ. Returns the exit code. */
 static int compare_logs(FILE *ours, const char *path)
 {
     FILE *theirs = fopen(path, "re");
@@ -189,8 +188,8 @@ static int compare_logs(FILE *ours, const char *path)
         printf("no difference in %" PRIu64 " lines\n", line_number - 1);
         return EXIT_CODE_OK;
     }
-    printf("line %" PRIu64 " differs\n- %s+ %s", line_number, is_there[0] ? line[0] : "(the end)\n",
-           is_there[1] ? line[1] : "(the end)\n");
+    printf("line %" PRIu64 " differs\n- %s+ %s", line_number, is_there[0] ? line[0] : "(end of log)\n",
+           is_there[1] ? line[1] : "(end of log)\n");
     return EXIT_CODE_ERROR;
 }
 
@@ -212,12 +211,12 @@ static int report_one(const struct sim_flags *flags, const struct sim_report *re
 static int run_one(const struct sim_flags *flags, struct sim_options *options)
 {
     struct sim_report report;
-    /* A log is data, and what is said of the run is not. */
+    /* Keep the report out of stdout when stdout carries the log or the difference. */
     FILE *talk = flags->logs || flags->diff ? stderr : stdout;
     if (flags->history && !(options->history = fopen(flags->history, "we")))
         return program_fail(AREG_EIO, "%s: %s", flags->history, strerror(errno));
     if (flags->diff && !(options->log = tmpfile()))
-        return program_fail(AREG_EIO, "a temporary file: %s", strerror(errno));
+        return program_fail(AREG_EIO, "can not create a temporary file: %s", strerror(errno));
     if (flags->logs && !flags->diff)
         options->log = stdout;
     options->timeline = flags->common.json ? NULL : talk;
@@ -233,7 +232,7 @@ static int run_one(const struct sim_flags *flags, struct sim_options *options)
     return exit_code;
 }
 
-/* ---------------------------------------------------------------- many */
+/* ---------------------------------------------------------------- campaigns */
 
 static unsigned job_count(const struct sim_flags *flags)
 {
@@ -274,7 +273,7 @@ static int run_many(const struct sim_flags *flags, const struct sim_options *opt
         printf("again     ");
         print_command(flags, result.broken[i].seed, stdout);
     }
-    if (error != AREG_OK) /* and yet all that was found is said */
+    if (error != AREG_OK) /* the partial results were printed above */
         return program_fail(error, "%s", why);
     return result.broken_count ? EXIT_CODE_ERROR : EXIT_CODE_OK;
 }
@@ -308,7 +307,7 @@ struct plant_row {
 static const struct column plant_columns[] = {{"planted bug", -24, offsetof(struct plant_row, name)},
                                               {"seeds", 5, offsetof(struct plant_row, seeds)},
                                               {"found by", -10, offsetof(struct plant_row, by)},
-                                              {"what is wrong", -13, offsetof(struct plant_row, sentence)},
+                                              {"description", -13, offsetof(struct plant_row, sentence)},
                                               {0}};
 
 static void print_plant(enum plant plant, const char *by, bool has_seeds, uint64_t seed_count)
@@ -375,14 +374,14 @@ static int run_scenario(const struct sim_flags *flags)
 
 static void give_up(int signal)
 {
-    static const char says[] = "areg-lab: not done within --timeout: gave up\n";
+    static const char says[] = "areg-lab: timed out; increase --timeout to run longer\n";
     (void)signal;
     const ssize_t written = write(STDERR_FILENO, says, sizeof says - 1);
     (void)written;
     _exit(EXIT_CODE_ERROR);
 }
 
-/* A step that never ends is left all the same; what was printed before it can be read. */
+/* Use a signal, so that the timeout also ends an endless loop. Line buffering preserves the output so far. */
 static void limit_time(uint64_t timeout_ms)
 {
     const struct itimerval limit = {
@@ -394,7 +393,7 @@ static void limit_time(uint64_t timeout_ms)
     setitimer(ITIMER_REAL, &limit, NULL);
 }
 
-/* Whether there is a flag that says what to draw, or which seeds to run: a scenario leaves nothing to chance. */
+/* Whether any flag for random runs is set. These flags do not apply to a scenario. */
 static bool has_flags_of_runs(const struct sim_flags *flags)
 {
     return flags->seed != UINT64_MAX || flags->op_count || flags->code || flags->host_count ||
@@ -415,8 +414,8 @@ static int settle_and_run(struct sim_flags *flags)
     if (flags->lists_plants && plant != PLANT_NONE)
         return program_fail_usage("give --plants (all planted bugs) or --plant (one), not both");
     if (flags->scenario && has_flags_of_runs(flags))
-        return program_fail_usage("--scenario FILE describes the whole run: only --plant and --log go with it");
-    if (flags->lists_plants || !is_many) /* a campaign says what it has found so far */
+        return program_fail_usage("--scenario describes the whole run; combine it only with --plant and --log");
+    if (flags->lists_plants || !is_many) /* a campaign handles the timeout itself, to report partial results */
         limit_time(flags->common.timeout_ms);
     if (flags->lists_plants)
         return run_plants(flags, &options);
@@ -431,29 +430,33 @@ static enum exit_code run_sim(struct call *call)
     struct sim_flags flags = {.seed = UINT64_MAX, .delta = UINT64_MAX};
     const struct flag table[] = {
         {"seed", 0, FLAG_COUNT, &flags.seed, "N", "the first seed (default: 1)", 0, UINT64_MAX - 1},
-        {"ops", 0, FLAG_COUNT, &flags.op_count, "N", "operations in a run", 1, SIM_OP_MAX},
+        {"ops", 0, FLAG_COUNT, &flags.op_count, "N", "number of operations in each run", 1, SIM_OP_MAX},
         {"code", 0, FLAG_TEXT, &flags.code, "CODE", CODE_FORMS, 0, 0},
-        {"hosts", 0, FLAG_COUNT, &flags.host_count, "N", "hosts (default with --code: its N)", 1, SIM_HOST_MAX},
-        {"delta", 0, FLAG_COUNT, &flags.delta, "N", "superseded entries that hosts keep", 0, DELTA_MAX},
-        {"clients", 0, FLAG_COUNT, &flags.client_count, "N", "client processes", 1, SIM_CLIENT_MAX},
-        {"reconfigurers", 0, FLAG_COUNT, &flags.reconfigurer_count, "N", "processes that change configurations", 1,
-         SIM_RECONFIGURER_MAX},
+        {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",
+         "number of hosts; requires --code (default: as many as the code needs)", 1, SIM_HOST_MAX},
+        {"delta", 0, FLAG_COUNT, &flags.delta, "N", "number of superseded values that a host keeps for each register",
+         0, DELTA_MAX},
+        {"clients", 0, FLAG_COUNT, &flags.client_count, "N", "number of clients", 1, SIM_CLIENT_MAX},
+        {"reconfigurers", 0, FLAG_COUNT, &flags.reconfigurer_count, "N",
+         "number of processes that change the configuration", 1, SIM_RECONFIGURER_MAX},
         {"depth", 0, FLAG_COUNT, &flags.depth, "N", "concurrent operations of each client", 1, SIM_DEPTH_MAX},
         {"keys", 0, FLAG_COUNT, &flags.key_count, "N", "registers", 1, SIM_KEY_MAX},
-        {"value", 0, FLAG_BYTES, &flags.value_bytes, "SIZE", "the largest value", 1, AREG_VALUE_BYTES_MAX},
-        {"nemesis", 0, FLAG_TEXT, &flags.nemesis, "LIST", "classes of faults to use, or all, or none", 0, 0},
-        {"history", 0, FLAG_TEXT, &flags.history, "FILE", "write the history, for areg-lab check", 0, 0},
+        {"value", 0, FLAG_BYTES, &flags.value_bytes, "SIZE", "maximum size of a value", 1, AREG_VALUE_BYTES_MAX},
+        {"nemesis", 0, FLAG_TEXT, &flags.nemesis, "LIST", "comma-separated classes of faults, \"all\" or \"none\"", 0,
+         0},
+        {"history", 0, FLAG_TEXT, &flags.history, "FILE", "write the history to FILE, for areg-lab check", 0, 0},
         {"log", 0, FLAG_SWITCH, &flags.logs, NULL, "print every event", 0, 0},
         {"diff", 0, FLAG_TEXT, &flags.diff, "FILE", "show the first difference from FILE, an earlier output of --log",
          0, 0},
         {"seeds", 0, FLAG_COUNT, &flags.seed_count, "N", "run N seeds", 1, 0},
         {"run", 0, FLAG_DURATION, &flags.run_ns, "TIME", "run seeds for TIME", 1, 0},
-        {"jobs", 0, FLAG_COUNT, &flags.jobs, "N", "runs at once (default: one for each core)", 1, CAMPAIGN_JOBS_MAX},
+        {"jobs", 0, FLAG_COUNT, &flags.jobs, "N", "number of parallel runs (default: one for each core)", 1,
+         CAMPAIGN_JOBS_MAX},
         {"state", 0, FLAG_TEXT, &flags.state, "FILE", "continue with the seed stored in FILE, and update it", 0, 0},
-        {"scenario", 0, FLAG_TEXT, &flags.scenario, "FILE", "play FILE, which gives every message", 0, 0},
-        {"plant", 0, FLAG_TEXT, &flags.plant, "NAME", "switch a planted bug on", 0, 0},
-        {"plants", 0, FLAG_SWITCH, &flags.lists_plants, NULL, "list the planted bugs, and how many seeds find each", 0,
-         0},
+        {"scenario", 0, FLAG_TEXT, &flags.scenario, "FILE", "run the scenario in FILE, message by message", 0, 0},
+        {"plant", 0, FLAG_TEXT, &flags.plant, "NAME", "enable a planted bug", 0, 0},
+        {"plants", 0, FLAG_SWITCH, &flags.lists_plants, NULL, "list the planted bugs and the seeds needed to find each",
+         0, 0},
         {0},
     };
     enum exit_code exit_code;
@@ -467,13 +470,12 @@ const struct command command_sim = {
     .name = "sim",
     .summary = "simulate clusters under faults, reproducible from a seed",
     .synopsis = "sim [FLAG...]",
-    .text = "Run the production code of hosts and clients in a simulated cluster with a virtual network, virtual\n"
-            "disks and clocks. The same seed always gives the same run. Settings that are not given are drawn from\n"
-            "the seed.\n\n"
-            "There is one run, or many with --seeds or --run. The exit code is 1 if an invariant was broken, an\n"
+    .text = "Run the production code of hosts and clients with a virtual network, disks and clocks. The same seed\n"
+            "and flags always give the same run. Settings that you omit are chosen from the seed.\n\n"
+            "Runs one seed, or many with --seeds or --run. The exit code is 1 if an invariant was violated, an\n"
             "operation did not end, or the history is not linearizable.\n\n"
             "Classes of faults: delay loss dup reorder corrupt partition clog crash restart pause client clock disk\n"
-            "full rot lost; and reconfig, which changes configurations during all this.",
+            "full rot lost reconfig. The class reconfig changes the configuration during the run.",
     .examples = "  areg-lab sim --seed 7 --ops 100000 --code rs:5,3 --nemesis all\n"
                 "  areg-lab sim --seeds 1000\n"
                 "  areg-lab sim --seed 7 --log > before; areg-lab sim --seed 7 --diff before\n"

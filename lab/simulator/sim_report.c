@@ -18,7 +18,7 @@ void sim_report_setting(const struct sim_options *drawn, FILE *to)
     char code[CODE_TEXT_BYTES];
     char bytes[UNITS_TEXT_BYTES];
     code_print(drawn->code, code);
-    fprintf(to, "setting   %s on %u hosts, delta %u; %u clients x %u operations, %u keys, values up to %s", code,
+    fprintf(to, "settings  %s on %u hosts, delta %u; %u clients with depth %u, %u keys, values up to %s", code,
             drawn->host_count, drawn->delta, drawn->client_count, drawn->depth, drawn->key_count,
             units_print_bytes(drawn->value_bytes_max, bytes));
     if (drawn->reconfigurer_count)
@@ -39,7 +39,7 @@ static void print_outcomes(const char *name, const struct sim_outcomes *outcomes
 {
     fprintf(to, "%-9s ok %" PRIu64, name, outcomes->ok);
     if (outcomes->not_found)
-        fprintf(to, ", found nothing %" PRIu64, outcomes->not_found);
+        fprintf(to, ", not found %" PRIu64, outcomes->not_found);
     if (outcomes->stale)
         fprintf(to, ", stale base %" PRIu64, outcomes->stale);
     fprintf(to, ", failed %" PRIu64 ", unknown %" PRIu64 "\n", outcomes->failed, outcomes->unknown);
@@ -51,9 +51,9 @@ static void print_reconfigurations(const struct sim_reconfigurations *counts, FI
     if (counts->begun == 0)
         return;
     fprintf(to,
-            "changes   begun %" PRIu64 ": ok %" PRIu64 ", stale plan %" PRIu64 ", failed %" PRIu64 ", unknown %" PRIu64
-            "; configurations decided %" PRIu64 ", finalized %" PRIu64 ", %" PRIu64
-            " of them by others than wanted them; %" PRIu64 " registers moved, %s\n",
+            "changes   started %" PRIu64 ": ok %" PRIu64 ", stale plan %" PRIu64 ", failed %" PRIu64
+            ", unknown %" PRIu64 "; configurations decided %" PRIu64 ", finalized %" PRIu64 " (%" PRIu64
+            " by a process other than the proposer); %" PRIu64 " registers moved, %s\n",
             counts->begun, counts->ok, counts->stale, counts->failed, counts->unknown, counts->decided,
             counts->finalized, counts->taken_over, counts->registers_moved,
             units_print_bytes(counts->bytes_moved, bytes));
@@ -62,7 +62,7 @@ static void print_reconfigurations(const struct sim_reconfigurations *counts, FI
 static void print_speed(uint64_t event_count, double seconds, uint64_t virtual_ns, FILE *to)
 {
     char virtual[UNITS_TEXT_BYTES];
-    fprintf(to, "events    %" PRIu64 " in %.2f s (%.0f a second), %s of virtual time\n", event_count, seconds,
+    fprintf(to, "events    %" PRIu64 " in %.2f s (%.0f per second), %s of virtual time\n", event_count, seconds,
             (double)event_count / seconds, units_print_duration(virtual_ns, virtual));
 }
 
@@ -77,8 +77,8 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     print_outcomes("writes", &report->writes, to);
     print_reconfigurations(&report->reconfigurations, to);
     fprintf(to,
-            "costs     %.2f rounds and %.2f values sent a write; %.2f rounds and %.2f values received a read, "
-            "%" PRIu64 " wrote back; %" PRIu64 " entries trimmed by force\n",
+            "costs     per write: %.2f rounds, %.2f values sent; per read: %.2f rounds, %.2f values received; %" PRIu64
+            " write-backs, %" PRIu64 " entries trimmed by force\n",
             ratio(report->write_rounds, write_count), ratio(report->payload_bytes_sent, report->write_bytes),
             ratio(report->read_rounds, read_count), ratio(report->payload_bytes_answered, report->read_bytes),
             report->write_back_count, report->trims_forced);
@@ -92,7 +92,7 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
 void campaign_report_text(const struct campaign_result *result, FILE *to)
 {
     const double seconds = (double)result->wall_ns / 1e9;
-    fprintf(to, "seeds     %" PRIu64 ", of which broken %" PRIu64 "\n", result->seed_count, result->broken_count);
+    fprintf(to, "seeds     %" PRIu64 " run, %" PRIu64 " broken\n", result->seed_count, result->broken_count);
     print_speed(result->event_count, seconds, result->virtual_ns, to);
     print_faults(result->fault_counts, FAULTS_ALL, to);
     print_outcomes("reads", &result->reads, to);

@@ -1,12 +1,12 @@
 /*
- * What simulations have come to, for people and for programs.
+ * Prints the results of simulations as text or JSON.
  */
 #ifndef LAB_SIMULATOR_SIM_REPORT_H
 #define LAB_SIMULATOR_SIM_REPORT_H
 
 #include "lab/simulator/campaign.h"
 
-/** What a run is of: the code, hosts, clients and so on, and the classes of faults that are on. */
+/** Print the settings of a run: code, hosts, clients and so on. */
 void sim_report_setting(const struct sim_options *drawn, FILE *to);
 /** One run. */
 void sim_report_text(const struct sim_report *report, double seconds, FILE *to);

@@ -1,4 +1,4 @@
-"""areg-lab as people use it: local clusters, load, and what is made of histories."""
+"""areg-lab as people use it: local clusters, load, histories and the simulator."""
 
 import json
 import os
@@ -188,7 +188,7 @@ class Load(unittest.TestCase):
             self.assertIsNotNone(cpu(bench(AREG_LAB_DIR=str(cluster.dir), AREG_SEEDS=cluster.seeds)))
             os.symlink(cluster.dir, cluster.dir / "areg-cluster")
             self.assertIsNotNone(cpu(bench(directory=cluster.dir)))
-            # The CPU of a cluster that is not the one that is loaded is not what was asked for.
+            # CPU time is reported only if the local cluster is the one under load.
             with harness.Cluster(hosts=1, code="rs:1,1", name="other") as other:
                 self.assertIsNone(cpu(bench("--seeds", other.seeds, AREG_LAB_DIR=str(cluster.dir))))
                 self.assertIsNone(cpu(bench(AREG_SEEDS=other.seeds, AREG_LAB_DIR=str(cluster.dir))))
@@ -209,7 +209,7 @@ class Load(unittest.TestCase):
                 self.assertEqual(summary[kind]["max_ns"], latencies[-1])
                 median = latencies[(len(latencies) - 1) // 2]
                 self.assertAlmostEqual(summary[kind]["p50_ns"], median, delta=median / 60)
-            # Every write wrote another value, and the last seconds are not all of time.
+            # All written values differ, and --last excludes older operations.
             hashes = [each["value_hash"] for each in operations if each["op"] == "write"]
             self.assertEqual(len(hashes), len(set(hashes)))
             ends = [each["end_ns"] for each in operations]
@@ -222,7 +222,7 @@ class Load(unittest.TestCase):
             history = workspace.dir / "load.jsonl"
             now_ns = time.monotonic_ns()
             old_ns = now_ns - 60_000_000_000
-            # Lines stand in the order of their ends: the second unknown one was written a moment ago.
+            # Lines are in order of completion, so the second unknown write is recent.
             history.write_text("\n".join([
                 operation(1, "write", "00000000000000a1", None, old_ns - 2, None, "info"),
                 operation(1, "read", None, "0.0", old_ns - 2, old_ns),
@@ -295,6 +295,20 @@ class Check(unittest.TestCase):
             self.assertIn(f"the first because of {history}:1 and {history}:4\n", result.stdout.decode())
             self.assertIs(json.loads(lab("check", "--json", history).stdout)["linearizable"], None)
 
+    def test_a_read_of_a_failed_version_is_a_violation_and_unknown_reads_are_ignored(self):
+        with harness.Workspace("check") as workspace:
+            history = workspace.dir / "load.jsonl"
+            lines = [
+                operation(1, "write", "b", "2.2", 3, 4, "fail"),
+                operation(2, "write", "b", None, 3, None, "info"),
+                operation(3, "read", "c", "9.9", 3, None, "info"),
+            ]
+            for version, exit_code in (("2.2", 1), ("3.3", 0)):
+                history.write_text("\n".join([*lines, operation(4, "read", "b", version, 5, 6)]) + "\n")
+                result = lab("check", "--json", history)
+                self.assertEqual(result.returncode, exit_code, result.stderr)
+                self.assertIs(json.loads(result.stdout)["linearizable"], exit_code == 0)
+
     def test_failures_matter_only_when_none_is_expected(self):
         with harness.Workspace("check") as workspace:
             history = workspace.dir / "load.jsonl"
@@ -319,7 +333,7 @@ class Check(unittest.TestCase):
             self.assertEqual((document["linearizable"], document["file"], document["line"]), (None, str(history), 1))
             line = operation(1, "write", "00000000000000a1", "1.1", 10, 20)
             history.write_text(line.replace('"status"', '"state"') + "\n")
-            self.assertIn(f'{history}:1: there is no "status"', lab("check", history).stderr.decode())
+            self.assertIn(f'{history}:1: missing field "status"', lab("check", history).stderr.decode())
             history.write_text("")
             self.assertEqual(lab("check", history).returncode, 10)
 
@@ -356,7 +370,7 @@ class Simulator(unittest.TestCase):
                     self.assertIn(f"again     areg-lab sim --seed {seed} --plant low-tag".encode(), broken.stdout)
                 if lab("check", history).returncode == 1:
                     return
-            self.fail("no history of thirty shows it")
+            self.fail("no seed produced a history that shows the planted bug")
 
     def test_a_campaign_finds_a_planted_bug_and_goes_on_where_it_was(self):
         with tempfile.TemporaryDirectory() as directory:
@@ -386,7 +400,7 @@ class Simulator(unittest.TestCase):
         for flags, words in (
             (["--nemesis", "crsh"], b"did you mean crash?"),
             (["--plant", "no-flor"], b"did you mean no-floor?"),
-            (["--code", "rs:3,5"], b"--code is"),
+            (["--code", "rs:3,5"], b"--code must be"),
             (["--hosts", 4, "--code", "rs:5,3"], b"needs 5 hosts"),
             (["--seeds", 3, "--log"], b"are for a single run"),
             (["--state", "/dev/null/x", "--seeds", 1], b"/dev/null/x"),

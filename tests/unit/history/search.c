@@ -13,7 +13,7 @@
 struct search {
     const struct history_op *ops;
     unsigned op_count;
-    unsigned placed; /* a bit for each operation that stands in the order */
+    unsigned placed; /* bitmap of the operations already placed in the order */
 };
 
 enum { INITIAL = -1 };
@@ -39,7 +39,7 @@ static bool sees(const struct search *search, const struct history_op *read, int
     return true;
 }
 
-/* Everything that ended before this operation began stands in the order. */
+/* Whether every operation that ended before this one began is already placed. */
 static bool is_due(const struct search *search, unsigned index)
 {
     for (unsigned i = 0; i < search->op_count; i++)
@@ -49,7 +49,7 @@ static bool is_due(const struct search *search, unsigned index)
     return true;
 }
 
-/* Whether the rest can be put behind what is placed, of which `newest` was the last write. */
+/* Whether the remaining operations can follow the placed ones. `newest` is the last placed write. */
 static bool place_rest(struct search *search, int newest)
 {
     bool is_done = true;
@@ -102,7 +102,7 @@ static bool set_interval(const struct visit *visit, unsigned code, struct histor
     return false;
 }
 
-/* The `code`-th write that there may be at a position; false if there are no more. */
+/* The `code`-th possible write at this position; false if there are no more. */
 static bool make_write(const struct visit *visit, unsigned position, unsigned code, struct history_op *op)
 {
     const unsigned interval_count = visit->instant_count * (visit->instant_count + 1) / 2;
@@ -129,12 +129,12 @@ static bool make_write(const struct visit *visit, unsigned position, unsigned co
     return true;
 }
 
-/* The `code`-th read that there may be; false if there are no more. */
+/* The `code`-th possible read; false if there are no more. */
 static bool make_read(const struct visit *visit, unsigned code, struct history_op *op)
 {
     const unsigned interval_count = visit->instant_count * (visit->instant_count + 1) / 2;
     *op = (struct history_op){.kind = HISTORY_READ, .has_value = true, .value_hash = SEARCH_VALUE_UNKNOWN};
-    if (code == 0) { /* nor does it matter when a value is seen that nobody wrote */
+    if (code == 0) { /* the time of a read of an unwritten value does not matter */
         op->start_ns = op->end_ns = 1;
         return true;
     }
@@ -205,7 +205,7 @@ void search_visit_all(unsigned op_count, unsigned instant_count, enum search_als
         visit_rest(&visit, 0, 0);
 }
 
-/* ---------------------------------------------------------------- what tests need */
+/* ---------------------------------------------------------------- test helpers */
 
 struct register_finding search_check(enum areg_error (*checker)(const struct register_history *,
                                                                 struct register_finding *),

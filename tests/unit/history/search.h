@@ -1,6 +1,5 @@
 /*
- * What the checkers of histories are compared with: a search that tries every order of a few operations, and all small
- * histories there are.
+ * The brute-force reference for the checkers: a search over all orders, and a generator of all small histories.
  */
 #ifndef TESTS_SIM_SEARCH_H
 #define TESTS_SIM_SEARCH_H
@@ -14,49 +13,49 @@ enum {
 };
 
 /**
- * Whether there is an order in which the operations may have taken effect one by one, each within its time. Values may
- * be written twice. A read that found nothing has seen the delete of its version, if there is one, the initial state if
- * its version is 0.0, and any of them otherwise.
+ * Whether the operations are linearizable. Values may be written twice. A read that found no value must see the delete
+ * with its version if there is one, or the initial state if its version is 0.0; otherwise it may see any delete or the
+ * initial state.
  */
 bool search_finds_order(const struct history_op *ops, unsigned op_count);
 
-/* What there is beside writes, each of its own value, and reads. */
+/* What to generate in addition to reads and writes of distinct values. */
 enum search_also {
     SEARCH_NOTHING_ELSE = 0,
-    SEARCH_DELETES = 1 << 0, /* each of its own version */
+    SEARCH_DELETES = 1 << 0, /* with distinct versions */
     SEARCH_EQUAL_VALUES = 1 << 1,
 };
 
 typedef void (*search_visit_fn)(void *arg, struct history_op *ops, unsigned op_count);
 
 /**
- * Visit all histories of `op_count` operations on one register with times from 1 to `instant_count`, without those that
- * are the same but for the numbering of operations: completed, unknown and failed writes; what `also` names; reads of
- * any of them, of the initial state, and of a value nobody wrote. With as many instants as operations these are all
- * there are, as only the order of times matters. Reads of a value that two writes wrote come once for each of them.
+ * Visit all histories of `op_count` operations on one register with times from 1 to `instant_count`, up to renumbering.
+ * They contain completed, unknown and failed writes, the extras in `also`, and reads of any write, of the initial
+ * state, or of an unwritten value. Only the order of times matters, so `op_count` instants cover all cases. A read of a
+ * value that was written twice is generated once for each write.
  */
 void search_visit_all(unsigned op_count, unsigned instant_count, enum search_also also, search_visit_fn visit,
                       void *arg);
 
-/** A checker's answer on operations of one register. */
+/** Run a checker on the operations of one register. */
 struct register_finding search_check(enum areg_error (*checker)(const struct register_history *,
                                                                 struct register_finding *),
                                      const struct history_op *ops, unsigned op_count, bool is_partial);
 
-/** A history in short hand, one operation a word. */
+/** A compact notation for an operation. */
 struct short_op {
     char kind;      /* 'r', 'w', 'd' */
     int z;          /* version; -1: none */
     uint64_t value; /* 0: none */
     uint64_t start_ns;
-    uint64_t end_ns; /* 0: never known */
+    uint64_t end_ns; /* 0: unknown */
     char status;     /* 'o', 'f', 'i' */
 };
 
 struct history_op search_to_op(struct short_op brief);
 
 enum { SEARCH_CASE_OPS_MAX = 6 };
-/** A case of a table, which ends with an empty operation if it is shorter. Returns the number of operations. */
+/** Expand a test case, stopping at the first empty operation. Returns the number of operations. */
 unsigned search_to_ops(const struct short_op briefs[SEARCH_CASE_OPS_MAX], struct history_op *ops);
 void search_print(const struct history_op *ops, unsigned op_count);
 
@@ -64,9 +63,8 @@ void search_print(const struct history_op *ops, unsigned op_count);
 uint64_t search_seed(void);
 
 /**
- * A history of a register that really is atomic, as each operation takes effect at an instant of its time: values are
- * unique, versions ascend by 1 or 2, times overlap by up to `spread_ns`. Some writes are of unknown outcome, with or
- * without a version, and some have failed.
+ * Generate a linearizable history. Values are unique, versions increase by 1 or 2, and operations overlap by up to
+ * `spread_ns`. Some writes fail or have an unknown outcome, with or without a version.
  */
 void search_make_history(struct random_source *random, struct history_op *ops, unsigned op_count, unsigned spread_ns);
 

@@ -1,4 +1,4 @@
-/* Histories of many registers: each is checked by itself, by both checkers, and what they say is summed up. */
+/* Histories with many registers: both checkers check each register separately, and their results are combined. */
 #include "history/atomicity.h"
 
 #include "search.h"
@@ -91,7 +91,7 @@ static void writes_of_one_value_are_told_apart_by_what_is_known_of_them(void **s
     (void)state;
     struct atomicity *atomicity = atomicity_create();
     assert_non_null(atomicity);
-    /* No versions, but no deletes either: what found nothing came before both writes. */
+    /* There are no deletes, so a read that found no value must come before both writes. */
     add(atomicity, "checked", (struct short_op){'r', -1, 0, 1, 2, 'o'});
     add(atomicity, "checked", (struct short_op){'w', -1, 10, 3, 4, 'o'});
     add(atomicity, "checked", (struct short_op){'w', -1, 10, 5, 6, 'o'});

@@ -1,4 +1,4 @@
-/* One line of a history: what is written reads back, and what makes no sense is refused. */
+/* One line of a history: printed lines parse back, and invalid lines are refused. */
 #include "history/history.h"
 
 #include <setjmp.h>
@@ -87,26 +87,26 @@ static void lines_that_make_no_sense_are_refused(void **state)
         const char *to;
         const char *why;
     } cases[] = {
-        {"\"client\":3,", "", "there is no \"client\""},
-        {",\"status\":\"ok\"", "", "there is no \"status\""},
-        {"\"client\":3", "\"client\":3,\"client\":3", "bad value of \"client\""},
-        {"\"client\":3", "\"client\":-3", "bad value of \"client\""},
-        {"\"write\"", "\"swap\"", "bad value of \"op\""},
-        {"\"k\"", "\"\"", "bad value of \"key\""},
-        {"\"k\"", "7", "bad value of \"key\""},
-        {"\"1\"", "\"xyz\"", "bad value of \"value_hash\""},
-        {"\"1\"", "\"12345678123456781\"", "bad value of \"value_hash\""},
-        {"\"1.a\"", "\"1\"", "bad value of \"version\""},
-        {"\"1.a\"", "\".a\"", "bad value of \"version\""},
-        {"\"1.a\"", "\"1.\"", "bad value of \"version\""},
-        {"\"1.a\"", "\"1.a.b\"", "bad value of \"version\""},
-        {"\"start_ns\":1", "\"start_ns\":3", "it ended before it began"},
-        {"\"end_ns\":2", "\"end_ns\":null", "an operation that completed has an end"},
-        {"\"ok\"", "\"info\"", "an operation of unknown outcome has no end"},
-        {"\"ok\"", "\"OK\"", "bad value of \"status\""},
-        {"\"1\"", "null", "a write has a value"},
-        {"\"write\"", "\"delete\"", "a delete has no value"},
-        {"}", "", "no JSON object"},
+        {"\"client\":3,", "", "missing field \"client\""},
+        {",\"status\":\"ok\"", "", "missing field \"status\""},
+        {"\"client\":3", "\"client\":3,\"client\":3", "invalid or repeated field \"client\""},
+        {"\"client\":3", "\"client\":-3", "invalid or repeated field \"client\""},
+        {"\"write\"", "\"swap\"", "invalid or repeated field \"op\""},
+        {"\"k\"", "\"\"", "invalid or repeated field \"key\""},
+        {"\"k\"", "7", "invalid or repeated field \"key\""},
+        {"\"1\"", "\"xyz\"", "invalid or repeated field \"value_hash\""},
+        {"\"1\"", "\"12345678123456781\"", "invalid or repeated field \"value_hash\""},
+        {"\"1.a\"", "\"1\"", "invalid or repeated field \"version\""},
+        {"\"1.a\"", "\".a\"", "invalid or repeated field \"version\""},
+        {"\"1.a\"", "\"1.\"", "invalid or repeated field \"version\""},
+        {"\"1.a\"", "\"1.a.b\"", "invalid or repeated field \"version\""},
+        {"\"start_ns\":1", "\"start_ns\":3", "\"end_ns\" is smaller than \"start_ns\""},
+        {"\"end_ns\":2", "\"end_ns\":null", "\"end_ns\" must be a number if \"status\" is \"ok\""},
+        {"\"ok\"", "\"info\"", "\"end_ns\" must be null if \"status\" is \"info\""},
+        {"\"ok\"", "\"OK\"", "invalid or repeated field \"status\""},
+        {"\"1\"", "null", "\"value_hash\" must not be null for a write"},
+        {"\"write\"", "\"delete\"", "\"value_hash\" must be null for a delete"},
+        {"}", "", "the line is not a valid JSON object"},
     };
     struct history_op op;
     char why[HISTORY_WHY_BYTES];

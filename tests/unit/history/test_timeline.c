@@ -1,4 +1,4 @@
-/* Violations as pictures: what is printed, letter by letter. */
+/* The exact text of the timelines that show violations. */
 #include "history/timeline.h"
 
 #include "search.h"

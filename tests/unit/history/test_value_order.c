@@ -1,7 +1,6 @@
 /*
- * The checker that goes by values: planted violations are found and named, what it can't check is left out and counted,
- * it agrees with the search of every order on all small histories there are and on random ones, and whatever breaks a
- * good long history is caught.
+ * The checker by values: it finds planted violations, counts the operations that it leaves out, agrees with the
+ * brute-force search on all small and many random histories, and detects mutations of long valid histories.
  */
 #include "history/value_order.h"
 
@@ -27,7 +26,7 @@ struct planted {
     uint32_t lines[VIOLATION_OPS_MAX]; /* of the operations that contradict; 0: no more */
 };
 
-/* Versions are wrong on purpose wherever values have to do. */
+/* Some versions are wrong on purpose, because this checker must rely on values. */
 static const struct planted planted[] = {
     {"a read returns a value that nobody wrote",
      {{'w', 1, 10, 1, 2, 'o'}, {'r', 1, 11, 3, 4, 'o'}},
@@ -235,17 +234,17 @@ static void a_partial_history_may_read_what_was_there_before(void **state)
 struct tally {
     unsigned history_count;
     unsigned order_count;
-    unsigned left_out_count; /* histories of which something was left out */
+    unsigned left_out_count; /* histories that were not checked in full */
 };
 
-/* What is named as a violation has no order by itself, even if what was read was written from the beginning on. */
+/* The reported operations alone must have no valid order, even if the missing writes are added at any time. */
 static void check_violation(const struct history_op *ops, const struct violation *violation)
 {
     struct history_op part[SEARCH_OPS_MAX];
     unsigned part_count = 0;
     for (unsigned i = 0; i < violation->op_count; i++)
         part[part_count++] = ops[violation->op_indices[i]];
-    /* The second one of a forgotten write is the read that found nothing, which was written by nobody. */
+    /* For VIOLATION_FORGOTTEN, the second operation reads the initial state and needs no write. */
     const unsigned written_count = violation->kind == VIOLATION_VALUE_RETURNED ? violation->op_count
                                    : violation->kind == VIOLATION_FORGOTTEN    ? 1
                                                                                : 0;
@@ -270,7 +269,7 @@ static void check_violation(const struct history_op *ops, const struct violation
     }
 }
 
-/* The checker is never wrong, and right about whatever it checks in full. */
+/* The checker reports no false violation, and misses none in a history that it checks in full. */
 static void compare_with_search(void *arg, struct history_op *ops, unsigned op_count)
 {
     struct tally *tally = arg;
@@ -301,7 +300,7 @@ static void it_agrees_with_the_search_on_all_small_histories(void **state)
     assert_int_equal(tally.left_out_count, 0);
 }
 
-/* Where two writes wrote a value that was read, the checker may say nothing, but is never wrong. */
+/* The checker may leave out a value that was written twice, but its verdict must never be wrong. */
 static void it_agrees_with_the_search_on_all_small_histories_of_equal_values(void **state)
 {
     (void)state;
@@ -313,7 +312,7 @@ static void it_agrees_with_the_search_on_all_small_histories_of_equal_values(voi
     assert_true(tally.left_out_count > 0 && tally.left_out_count < tally.history_count / 20);
 }
 
-/* Something else at random; values and deletes may become ambiguous. */
+/* Change one operation at random. Values and deletes may become ambiguous. */
 static void spoil(struct random_source *random, struct history_op *ops, unsigned op_count)
 {
     struct history_op *op = &ops[random_below(random, op_count)];
@@ -384,7 +383,7 @@ static bool precedes(const struct history_op *a, const struct history_op *b)
     return a->end_ns < b->start_ns;
 }
 
-/* Ways to break a good history, each for sure; false if these operations don't lend themselves to it. */
+/* A mutation that always causes a violation. Returns false if it does not apply to these operations. */
 typedef bool (*mutate_fn)(struct history_op *a, struct history_op *b, struct history_op *c);
 
 static bool is_completed_write(const struct history_op *op)
@@ -468,7 +467,7 @@ static bool make_resurrected(struct history_op *a, struct history_op *b, struct 
     return true;
 }
 
-/* Three operations in the order of the history, close enough to each other to be likely to lend themselves. */
+/* Try random triples of nearby operations until the mutation applies. */
 static bool mutate(struct random_source *random, struct history_op *ops, mutate_fn mutation)
 {
     for (unsigned i = 0; i < 100000; i++) {

@@ -1,7 +1,6 @@
 /*
- * The checker that goes by versions: planted violations of every kind are found and named, histories of registers that
- * really were atomic pass, on small random histories it agrees with a dumb twin that tries every order of versions, and
- * on all small histories there are, with the search that knows nothing of versions.
+ * The checker by versions: it finds planted violations of every kind and accepts valid histories. It agrees with a
+ * brute-force twin on small random histories, and with the search by values on all small histories.
  */
 #include "history/version_order.h"
 
@@ -191,18 +190,18 @@ static void a_register_of_which_a_completed_operation_has_no_version_is_left_out
     assert_int_equal(check(ops, 3).left_out_count, 3);
 }
 
-/* ---------------------------------------------------------------- the dumb twin */
+/* ---------------------------------------------------------------- the brute-force twin */
 
 enum { TWIN_OPS_MAX = 6 };
 
-/* A register while one order is tried. */
+/* The state of the search for an order. */
 struct twin {
     const struct history_op *ops;
     unsigned op_count;
-    unsigned used; /* a bit for each operation that stands in the order */
+    unsigned used; /* bitmap of the operations already placed in the order */
 };
 
-/* What the register holds: the value and its version, which may still be open. */
+/* The register's value and version. After a write without a version, the first read sets the version. */
 struct twin_state {
     bool has_value;
     uint64_t value_hash;
@@ -223,7 +222,7 @@ static bool twin_is_too_early(const struct twin *twin, unsigned index)
     return false;
 }
 
-/* Whether a write names this version as its own, so that it is not that of one without a version. */
+/* Whether any write has this version. A write without a version can not be assigned such a version. */
 static bool twin_is_claimed(const struct twin *twin, struct tag version)
 {
     for (unsigned i = 0; i < twin->op_count; i++)
@@ -278,7 +277,7 @@ static bool twin_try(struct twin *twin, struct twin_state state)
     return false;
 }
 
-/* A version that two writes claim, or 0.0, is wrong even if no order shows it. */
+/* Writing a version twice, or writing 0.0, is a violation even if a valid order exists. */
 static bool twin_sees_bad_versions(const struct history_op *ops, unsigned op_count)
 {
     for (unsigned i = 0; i < op_count; i++) {
@@ -302,7 +301,7 @@ static bool twin_finds_an_order(const struct history_op *ops, unsigned op_count)
     return twin_try(&twin, (struct twin_state){.has_version = true});
 }
 
-/* Whether there is an order; the checker must say the same. */
+/* Assert that checker and twin agree. Returns whether a valid order exists. */
 static bool compare_with_twin(const struct history_op *ops, unsigned op_count)
 {
     const struct violation violation = check(ops, op_count).violation;
@@ -315,7 +314,7 @@ static bool compare_with_twin(const struct history_op *ops, unsigned op_count)
     return has_order;
 }
 
-/* Spoil it a little: mostly it becomes impossible, sometimes not. */
+/* Change one operation at random, which may or may not cause a violation. */
 static void spoil(struct random_source *random, struct history_op *ops, unsigned op_count)
 {
     struct history_op *op = &ops[random_below(random, op_count)];
@@ -384,8 +383,7 @@ static void it_agrees_with_a_twin_that_tries_every_order(void **state)
     assert_true(bad_count > spoiled_count / 10 && bad_count < spoiled_count);
 }
 
-/* Writes of one value, most of which have failed or are of unknown outcome, with few versions or none, and its reads.
- */
+/* Generate writes and reads of a single value. Most writes fail or have an unknown outcome, and some lack a version. */
 static void draw_equal_values(struct random_source *random, struct history_op *ops, unsigned op_count)
 {
     for (unsigned i = 0; i < op_count; i++) {

@@ -46,7 +46,7 @@ void calm_init(struct calm *calm, const struct calm_options *options)
     *calm = (struct calm){.last_end.op_index = UINT32_MAX};
     calm->sim = sim_create(&sim_options, &calm->report);
     if (options->reconfigurer_count)
-        calm->sim->nemesis.is_over = true; /* They do what they are told, and nothing by themselves. */
+        calm->sim->nemesis.is_over = true; /* No random reconfigurations. */
     calm->sim->on_done = note_end;
     calm->sim->on_done_arg = calm;
     struct weather *weather = &calm->sim->weather;
@@ -65,7 +65,7 @@ void calm_init(struct calm *calm, const struct calm_options *options)
 
 void calm_fini(struct calm *calm)
 {
-    sim_judge(calm->sim);
+    sim_check_history(calm->sim);
     assert_string_equal(calm->report.why, "");
     sim_destroy(calm->sim);
 }
@@ -140,7 +140,7 @@ const struct sim_op *calm_do(struct calm *calm, uint32_t client_index, enum clie
     return calm_await(calm, calm_begin(calm, client_index, kind, key_index, value_bytes));
 }
 
-/* ---------------------------------------------------------------- what goes wrong */
+/* ---------------------------------------------------------------- faults */
 
 static bool is_held(const struct transit *transit, void *arg)
 {
@@ -217,7 +217,7 @@ struct calm_stored calm_stored(const struct calm *calm)
     return sum;
 }
 
-/* The tag of the only entry of a register on the first host that was not there before. */
+/* The tag of the one entry that the first host has gained since `before`. */
 static struct tag find_new_tag(struct calm *calm, uint32_t key_index, const struct stored_register *before)
 {
     struct stored_register found;

@@ -20,7 +20,7 @@ void plant_run_seeds(struct plant_finding *finding, const struct sim_options *op
     }
 }
 
-/* In a process of its own, as assertions of the engines may end it. Returns false if nothing was found. */
+/* Runs in a child process, because the bug may trigger an assertion. Returns false if no seed found the bug. */
 static bool find(enum plant plant, const struct sim_options *options, unsigned seeds_needed, uint64_t *seed,
                  char how[SIM_NAME_BYTES])
 {
@@ -60,7 +60,7 @@ unsigned plant_find_all(const struct sim_options *options, const unsigned seeds_
         const bool is_found = find(plant, options, seeds_needed[plant], &seed, how);
         missed_count += !is_found;
         printf("  %-24s %6llu  %s\n", plant_name(plant), (unsigned long long)(seed - options->seed + 1),
-               is_found ? how : "nobody");
+               is_found ? how : "not found");
     }
     return missed_count;
 }

@@ -1,6 +1,5 @@
 /*
- * What operations cost: rounds, packets and bytes, counted in conversations in which nothing goes wrong,
- * and what stays on the disks.
+ * The costs of operations without faults: rounds, packets, bytes and storage.
  */
 #include "calm.h"
 
@@ -12,7 +11,7 @@
 
 #include <cmocka.h>
 
-/* ---------------------------------------------------------------- what was spent since */
+/* ---------------------------------------------------------------- measuring */
 
 struct spent {
     uint64_t rounds;
@@ -32,7 +31,7 @@ static struct spent total_of(const struct calm *calm)
                           .write_back_count = report->write_back_count};
 }
 
-/* One operation, all that it leaves under way, and a second of idleness. */
+/* The cost of one operation, including the messages in the following second. */
 static struct spent cost_of(struct calm *calm, uint32_t client_index, enum client_op_kind kind, size_t value_bytes)
 {
     const struct spent before = total_of(calm);
@@ -61,8 +60,8 @@ static uint64_t fragment_bytes_of(const struct calm *calm, size_t value_bytes)
     return (value_bytes + calm->sim->options.code.k - 1) / calm->sim->options.code.k;
 }
 
-/* How many hosts the next question of a client is for that has asked `question_count`: a quorum, and now and then all,
- * to find out which quorum that is. Puts are questions, too. */
+/* The number of hosts that a client asks after `question_count` rounds, counting put-data. It usually asks a quorum,
+ * and all hosts every 32nd time to find the fastest quorum. */
 static uint64_t asked_count_of(const struct calm *calm, unsigned question_count)
 {
     return question_count % 32 == 0 ? calm->sim->options.code.n : code_quorum(calm->sim->options.code);
@@ -70,7 +69,7 @@ static uint64_t asked_count_of(const struct calm *calm, unsigned question_count)
 
 /* ---------------------------------------------------------------- one operation at a time */
 
-/* When an operation is complete, each host is told so in one more packet. */
+/* A completed write costs one more packet for each host: the confirmation. */
 static void check_operations(struct calm *calm, size_t value_bytes, unsigned question_counts[2])
 {
     const struct code code = calm->sim->options.code;
@@ -181,7 +180,7 @@ static void a_read_that_finishes_an_abandoned_write_takes_two_rounds_and_sends_o
         calm_do(&calm, WRITER, CLIENT_PUT, 0, VALUE_BYTES);
         calm_idle(&calm, SECOND);
         const struct tag abandoned = calm_abandon_put(&calm, WRITER, 0, VALUE_BYTES, holder_count);
-        /* The reader hears of it from all who have it before it hears from the others. */
+        /* The holders' replies reach the reader first. */
         for (uint32_t j = holder_count; j < code.n; j++)
             link_of(calm.sim, READER, j)->slowness = 17;
         assert_spent(cost_of(&calm, READER, CLIENT_GET, 0),
@@ -217,13 +216,13 @@ static void an_abandoned_write_that_nobody_can_read_costs_readers_that_meet_it_o
                 const struct spent spent = cost_of(&calm, READER, CLIENT_GET, 0);
                 const struct sim_op *op = &calm.sim->ops[calm.sim->op_count - 1];
                 assert_true(tag_equal(op->tag, readable));
-                /* What is missing becomes known with one reply after the other, and is asked for as soon as it is. */
+                /* Each reply can reveal a missing fragment, which is requested immediately. */
                 assert_in_range(spent.rounds, 1, 1 + code.k);
                 assert_int_equal(op->end_ns - op->start_ns, (spent.rounds > 1 ? 4 : 2) * DELAY_NS);
                 met_count += spent.rounds > 1;
                 assert_int_equal(spent.bytes_sent, 0);
                 assert_int_equal(spent.write_back_count, 0);
-                /* Fragments of the abandoned value come in vain. */
+                /* Fragments of the abandoned value are received, but not used. */
                 assert_true(spent.bytes_answered <= 2 * code.k * fragment_bytes_of(&calm, VALUE_BYTES));
             }
         }
@@ -257,7 +256,7 @@ static void check_storage_at_rest(const char *code_text, unsigned delta, uint64_
         for (uint32_t j = 0; j < CLIENT_COUNT; j++)
             calm_await(&calm, ops[j]);
     }
-    /* Confirmations leave after some milliseconds, what they supersede goes after the grace time. */
+    /* Confirmations are sent within milliseconds; superseded entries are trimmed after the grace period. */
     calm_idle(&calm, 20 * MS + REPLICA_GRACE_NS);
     uint64_t fragment_bytes = 0;
     for (uint32_t i = 0; i < KEY_COUNT; i++)
@@ -325,7 +324,7 @@ static void storage_under_load_is_delta_and_one_n_kths_or_one_more_than_there_ar
                 const unsigned client_count = client_counts[l];
                 const unsigned entry_count = entry_count_under_load(calm_codes[i], deltas[j], client_count, i + 10 * j);
                 printf(" %u with %u clients", entry_count, client_count);
-                /* A client says that a write is complete before it begins the next one. */
+                /* A client confirms a write before it starts the next one. */
                 const unsigned kept_max = (client_count > deltas[j] ? client_count : deltas[j]) + 1;
                 if (calm_codes[i][1] == 'e')
                     assert_int_equal(entry_count, 1);

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-/* ---------------------------------------------------------------- the dumb twin: a sorted array */
+/* ---------------------------------------------------------------- the reference: a sorted array */
 
 struct twin {
     struct event events[4096];
@@ -54,7 +54,7 @@ static void events_leave_in_the_order_of_a_sorted_list(void **state)
     static struct twin twin;
     for (unsigned round = 0; round < 60; round++) {
         struct events events = {0};
-        /* From all at one instant to hardly any two. */
+        /* Ranges from all events at one instant to almost no ties. */
         const uint64_t instant_count = UINT64_C(1) << random_below(&random, 20);
         const uint64_t push_percent = 30 + random_below(&random, 60);
         twin.count = 0;

@@ -1,6 +1,6 @@
 /*
- * Every invariant is broken on purpose, by hands that change what is on a disk or what an operation has returned, and
- * is reported by its name. And the table of what tags name agrees with a dumb one.
+ * Violates each invariant by tampering with a disk or a result, and expects the right name in the report. Also compares
+ * the hash table of tags with a simple list.
  */
 #include "calm.h"
 
@@ -21,7 +21,7 @@ struct twin {
 
 static struct entry draw_entry(struct random_source *random)
 {
-    /* Few tags, so that they meet again; some differ in one half only. */
+    /* Use few tags, so that they repeat. Some differ in only one field. */
     return (struct entry){.tag = {.z = 1 + random_below(random, 60), .w = 1 + random_below(random, 20)},
                           .value_digest = random_next(random),
                           .value_bytes = (uint32_t)random_below(random, 100),
@@ -51,7 +51,7 @@ static void a_tag_names_what_it_named_when_it_was_first_seen(void **state)
         struct twin *twin = twin_find(twins, count, key_index, entry.tag);
         if (!twin)
             twins[count++] = (struct twin){key_index, entry};
-        else if (random_below(&random, 8)) /* as before; how its fragment is has nothing to do with it */
+        else if (random_below(&random, 8)) /* the same value; damage to its fragment must not matter */
             entry = twin->entry;
         entry.flags |= random_below(&random, 2) ? ENTRY_DAMAGED : 0;
         const struct named *named = watch_name(calm.sim, key_index, &entry);
@@ -86,7 +86,7 @@ static void a_tag_names_one_value_in_each_of_its_properties(void **state)
     }
 }
 
-/* ---------------------------------------------------------------- hands on a disk */
+/* ---------------------------------------------------------------- tampering with disks */
 
 /* Hosts have three values of k0, of which the first two are known to be complete and none is trimmed. */
 static void begin(struct calm *calm, const char *code)
@@ -112,7 +112,7 @@ static uint32_t slot(const struct calm *calm)
 
 typedef void hands_fn(struct stored_register *found);
 
-/* Change what the first host has committed, and look at it. */
+/* Change the first host's committed data, then run the checks. */
 static void change(struct calm *calm, hands_fn *hands)
 {
     static struct stored_register found;
@@ -146,7 +146,7 @@ static void trim_well(struct stored_register *found)
     drop_first(found);
 }
 
-/* One batch takes the list over the limit: nothing that was there before it is left, and nothing is superseded. */
+/* One batch exceeds the list's limit and evicts all earlier entries, without a confirmation. */
 static void trim_at_the_limit(struct stored_register *found)
 {
     struct stored_entry next = found->entries[2];
@@ -281,9 +281,9 @@ static void another_cluster_breaks_I3(void **state)
     end_broken(&calm, "I3");
 }
 
-/* ---------------------------------------------------------------- hands on what an operation returned */
+/* ---------------------------------------------------------------- tampering with results */
 
-/* The last read, as it was. */
+/* Run a read, and return a copy of its valid record. */
 static struct sim_op read_op(struct calm *calm)
 {
     struct sim_op op = *calm_do(calm, 0, CLIENT_GET, 0, 0);
@@ -305,7 +305,7 @@ static void an_operation_that_ends_below_its_floor_breaks_I5(void **state)
     end_broken(&calm, "I5");
     begin(&calm, "rs:5,3");
     op = read_op(&calm);
-    op.kind = CLIENT_PUT; /* a write must end above what had completed, not at it */
+    op.kind = CLIENT_PUT; /* a write's tag must be strictly above the floor */
     watch_end(calm.sim, &op);
     end_broken(&calm, "I5");
 }
@@ -460,7 +460,7 @@ static void a_listing_without_what_was_written_before_is_broken(void **state)
         struct calm calm;
         begin(&calm, "rs:5,3");
         calm_idle(&calm, SECOND);
-        /* What is not listed may have been deleted meanwhile, or be on another page. */
+        /* A key may be missing if it was deleted, or if more pages follow. */
         calm.sim->keys[0].was_deleted = i == 1;
         const uint32_t op_index = calm_begin(&calm, 0, CLIENT_LIST, 0, 0);
         const struct client_done done = {

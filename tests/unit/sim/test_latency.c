@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-/* D is small beside the times after which engines ask again or elsewhere. */
+/* D is small compared with the engines' retry timeouts. */
 static const struct {
     uint64_t min_ns;
     uint64_t max_ns;
@@ -46,7 +46,7 @@ static void for_all(void (*check)(const struct calm_options *options))
     }
 }
 
-/* ---------------------------------------------------------------- nobody else */
+/* ---------------------------------------------------------------- without contention */
 
 static void check_quiescent(const struct calm_options *options)
 {
@@ -84,7 +84,7 @@ static void check_write_back(const struct calm_options *options)
         const uint64_t write_backs_before = calm.report.write_back_count;
         const struct sim_op *op = calm_do(&calm, READER, CLIENT_GET, 0, 0);
         const bool wrote_back = calm.report.write_back_count > write_backs_before;
-        /* It may also have heard of too few that have it, to find it or to have to return it. */
+        /* Without a write-back, the read must have returned an older value. */
         assert_true(wrote_back || tag_compare(op->tag, abandoned) < 0);
         assert_in_range(op->end_ns - op->start_ns, (wrote_back ? 4 : 2) * weather->delay_min_ns,
                         (op->rounds > 2 ? 6 : 4) * weather->delay_max_ns);
@@ -99,7 +99,7 @@ static void a_read_that_writes_back_takes_4d_to_4D_and_2D_more_if_it_had_to_fetc
     for_all(check_write_back);
 }
 
-/* ---------------------------------------------------------------- all at once */
+/* ---------------------------------------------------------------- with contention */
 
 struct tally {
     uint64_t read_count;
@@ -109,10 +109,9 @@ struct tally {
 };
 
 /*
- * A read finds the tags, fetches what has not come with them, and writes back: 6D at most. Nobody ever waits for a
- * timer.
+ * A read gets the tags, fetches missing fragments, and writes back: at most 6D. It never waits for a timer.
  */
-static void judge_read(const struct calm *calm, const struct sim_op *op, struct tally *tally)
+static void check_read(const struct calm *calm, const struct sim_op *op, struct tally *tally)
 {
     const uint64_t latency_ns = op->end_ns - op->start_ns;
     const struct weather *weather = &calm->sim->weather;
@@ -149,7 +148,7 @@ static void crowd(const struct calm_options *options, struct tally *tally)
         if (op->kind == CLIENT_PUT)
             assert_trips(&calm, op, 2);
         else
-            judge_read(&calm, op, tally);
+            check_read(&calm, op, tally);
     }
     calm_fini(&calm);
 }

@@ -1,10 +1,9 @@
 /*
- * How long operations take while configurations change, and how long a change takes, when every message takes between d
- * and D and everything else no time (docs/simulator.md, "How long things take"). What an operation has met is counted
- * from its requests, as they leave: the configurations that it has asked for data, but for the first, are lambda.
+ * The latency of operations during changes, and of the changes themselves, when messages take between d and D and
+ * everything else takes no time (docs/simulator.md, "How long things take"). lambda is counted from the requests sent:
+ * the configurations that an operation asked for data, not counting the first.
  *
- * Bounds are in rounds, of 2d to 2D each. For each new configuration, an operation spends a phase in the old one that
- * leads on, and a round in which it passes on the successor, if few members have shown it.
+ * Bounds are in rounds of 2d to 2D. They are derived in docs/simulator-internals.md, "Latency bounds".
  */
 #include "calm.h"
 #include "reconfig/config_ask.h"
@@ -22,8 +21,8 @@
 enum pattern {
     PATTERN_ALL_D,        /* d = D */
     PATTERN_UNIFORM,      /* anything in between */
-    PATTERN_EITHER,       /* d or D, each message by itself */
-    PATTERN_SLOW_CLIENTS, /* D for clients, d for all others: they are chased */
+    PATTERN_EITHER,       /* d or D, chosen for each message */
+    PATTERN_SLOW_CLIENTS, /* D for clients and d for all others, so clients fall behind */
 };
 
 struct delays {
@@ -52,12 +51,12 @@ struct run {
     struct calm calm;
     struct random_source random;
     struct delays delays;
-    const char *const *codes; /* of all configurations; NULL ends them */
+    const char *const *codes; /* the codes to choose from; NULL-terminated */
     struct walk *walks;       /* by operation */
     uint64_t rest_until_ns[CLIENT_COUNT];
     uint32_t ops[CLIENT_COUNT];
     bool writes_only;
-    /* What has become visible, and when. */
+    /* The time at which each configuration was first stored as a successor. */
     uint32_t visible_count;
     uint64_t visible_ns[CONFIG_COUNT_MAX];
 };
@@ -148,7 +147,7 @@ static void run_fini(struct run *run)
     free(run->walks);
 }
 
-/* Any hosts, in any order. */
+/* Start a change to random hosts in random order. */
 static uint32_t change(struct run *run, uint32_t reconfigurer_index)
 {
     uint32_t hosts[HOST_COUNT];
@@ -175,7 +174,7 @@ static uint32_t begin_op(struct run *run, uint32_t client_index)
                       (uint32_t)random_below(&run->random, KEY_COUNT), 100);
 }
 
-/* Clients begin operations one after the other; now and then one rests, and finds that much has changed. */
+/* Each client runs one operation at a time. Occasional long pauses make it miss several changes. */
 static void keep_clients_busy(struct run *run)
 {
     struct sim *sim = run->calm.sim;
@@ -197,7 +196,7 @@ static void step(struct run *run)
     note_visible(run);
 }
 
-/* Reconfigurers that never rest, until so many configurations have been. */
+/* Run changes back to back until the sequence has `config_count` configurations. */
 static void change_all_the_time(struct run *run, uint32_t config_count)
 {
     struct sim *sim = run->calm.sim;
@@ -223,8 +222,8 @@ static unsigned rounds_min(const struct sim_op *op, unsigned lambda)
     return lambda + (op->kind == CLIENT_PUT || op->kind == CLIENT_DEL ? 2 : 1);
 }
 
-/* A get-data takes two rounds: what it needs is fetched while directories are told. But a stat needs no value until it
- * hears of a successor, and that may be when it tells them: then it takes three. */
+/* A get-data takes two rounds, because the fetch overlaps with updating the directories. A stat fetches the value only
+ * after it finds a successor; if that happens during the update, it takes three rounds. */
 static unsigned rounds_max(const struct sim_op *op, const struct walk *walk)
 {
     const unsigned lambda = walk->config_count - 1;
@@ -236,7 +235,7 @@ static unsigned rounds_max(const struct sim_op *op, const struct walk *walk)
     case CLIENT_LIST:
         return 2 + 2 * lambda;
     default:
-        /* One more, once, if the quorum that is asked first does not suffice; so it is with listings. */
+        /* One extra round if the first quorum's replies are not enough, as for listings. */
         if (!has_directories)
             return 3 * (lambda + 1) + 1;
         return 1 + (lambda == 0 ? 2 : (op->kind == CLIENT_STAT ? 4 : 3) * lambda + 4);
@@ -244,11 +243,11 @@ static unsigned rounds_max(const struct sim_op *op, const struct walk *walk)
 }
 
 struct tally {
-    uint64_t counts[LAMBDA_MAX + 1];  /* operations by lambda; the last: and more */
-    double share_max[LAMBDA_MAX + 1]; /* of the bound */
+    uint64_t counts[LAMBDA_MAX + 1];  /* operations by lambda; the last entry includes larger values */
+    double share_max[LAMBDA_MAX + 1]; /* the largest latency as a fraction of the bound */
 };
 
-static void judge_op(const struct run *run, uint32_t op_index, struct tally *tally)
+static void check_op(const struct run *run, uint32_t op_index, struct tally *tally)
 {
     const struct sim_op *op = &run->calm.sim->ops[op_index];
     const struct walk *walk = &run->walks[op_index];
@@ -268,10 +267,10 @@ static void judge_op(const struct run *run, uint32_t op_index, struct tally *tal
     tally->share_max[row] = share > tally->share_max[row] ? share : tally->share_max[row];
 }
 
-static void judge_ops(const struct run *run, struct tally *tally)
+static void check_ops(const struct run *run, struct tally *tally)
 {
     for (uint32_t i = KEY_COUNT; i < run->calm.sim->op_count; i++)
-        judge_op(run, i, tally);
+        check_op(run, i, tally);
 }
 
 static void print_tally(const char *what, const struct tally *tally)
@@ -311,7 +310,7 @@ static void an_operation_takes_no_longer_than_the_configurations_that_it_meets_a
             const unsigned reconfigurer_count = 1 + (unsigned)random_below(&random, 3);
             run_init(&run, random_next(&random), families[i].codes, &delays_of[j], reconfigurer_count);
             change_all_the_time(&run, CHANGE_COUNT);
-            judge_ops(&run, &tally);
+            check_ops(&run, &tally);
             run_fini(&run);
         }
         print_tally(families[i].name, &tally);
@@ -319,8 +318,8 @@ static void an_operation_takes_no_longer_than_the_configurations_that_it_meets_a
     }
 }
 
-/* Of two directories one has never heard of a write; it hears of the successor after it has answered, and before it is
- * told. D in which the operation ends. */
+/* One of two directories has missed a write, and receives the successor between the reader's query and its update.
+ * Returns the operation's latency in units of D. */
 static uint64_t time_of_a_late_successor(enum client_op_kind kind)
 {
     enum { WRITER, READER, RECONFIGURER };
@@ -335,7 +334,7 @@ static uint64_t time_of_a_late_successor(enum client_op_kind kind)
     process_crash(calm.sim, WRITER);
     calm_pass(&calm);
     calm_idle(&calm, SECOND);
-    /* Five rounds until it is decided; then it is on its way. */
+    /* The change is decided after five rounds, and installed in the sixth. */
     reconfigurer_want(calm.sim, RECONFIGURER, calm.sim->options.code, hosts);
     calm_idle(&calm, 9 * delay_ns);
     const struct sim_op *op = calm_do(&calm, READER, kind, 0, 0);
@@ -350,18 +349,18 @@ static uint64_t time_of_a_late_successor(enum client_op_kind kind)
 static void a_stat_that_hears_of_the_successor_when_it_tells_directories_takes_a_round_more_than_a_read(void **state)
 {
     (void)state;
-    /* Tags, and directories are told; the successor is passed on; nothing is found there; it is put there. */
+    /* The terms: get-data with the directory update, put-config, get-data in the successor, put-data there. */
     assert_int_equal(time_of_a_late_successor(CLIENT_GET), 4 + 2 + 2 + 4);
     assert_int_equal(time_of_a_late_successor(CLIENT_STAT), 6 + 2 + 2 + 4);
 }
 
 /* ---------------------------------------------------------------- changes */
 
-/* Look, greet, join, prepare, accept, install; for the transfer two rounds, and one more after the pause, by when all
- * has been moved; and both sides are told. */
+/* Look, greet, join, prepare, accept, install; two rounds to start the transfer; one poll after the pause; finalize on
+ * the old and the new members. */
 enum { CHANGE_ROUNDS = 6 + 2 + 1 + 2 };
 
-/* When all registers had been moved into the configuration that is visible last. */
+/* Run until all registers are moved into the next configuration, and return that time. */
 static uint64_t await_moved(struct run *run)
 {
     const struct sequence *sequence = &run->calm.sim->sequence;
@@ -380,8 +379,8 @@ static void check_change(struct run *run)
     const uint32_t change_index = change(run, 0);
     const uint64_t moved_ns = await_moved(run);
     const struct sim_change *done = sim->changes.items[change_index];
-    /* The rest of the install, a poll, the parts on their way; then a page of keys, of members of whom some have yet
-     * to hear of the successor, a get-data with a fetch, a put-data: two rounds where there are directories. */
+    /* The terms: the rest of the install, a poll and assigning the parts; listing keys, including a put-config; a
+     * get-data with a fetch; a put-data, which takes two rounds with directories. */
     const uint64_t visible_ns = run->visible_ns[run->visible_count - 1];
     const struct code code = sim->sequence.configs[sim->sequence.numbers[run->visible_count - 1]]->config.code;
     assert_in_range(moved_ns - visible_ns, 0, (5 + 6 + 4 + (code.shape ? 4 : 2)) * max_ns);
@@ -409,10 +408,10 @@ static void a_change_alone_takes_eleven_rounds_and_the_pause_between_two_polls(v
 
 /* ---------------------------------------------------------------- catching up */
 
-/* What a configuration more costs: a write and a read without directories, a stat with them. */
+/* The cost of one more configuration in units of D: a write and a read without directories, a stat with them. */
 enum { WRITE_DELAYS = 4, READ_DELAYS = 6, STAT_DELAYS = 8 };
 
-/* The shortest time between two configurations' becoming visible. */
+/* The shortest interval between two new configurations. */
 static uint64_t shortest_period_ns(const struct run *run)
 {
     uint64_t shortest_ns = UINT64_MAX;
@@ -430,8 +429,8 @@ static uint32_t visible_at(const struct run *run, uint64_t at_ns)
     return count;
 }
 
-/* The largest lambda that is possible if new configurations become visible no sooner than `period_ns` one after the
- * other, and `behind_count` of those that the client has yet to meet were there when it began. */
+/* The largest possible lambda if configurations appear at least `period_ns` apart, and the client starts `behind_count`
+ * configurations behind. */
 static unsigned lambda_max(const struct run *run, const struct sim_op *op, struct walk walk, unsigned behind_count,
                            uint64_t period_ns)
 {
@@ -446,7 +445,7 @@ static unsigned lambda_max(const struct run *run, const struct sim_op *op, struc
     }
 }
 
-static void judge_chase(const struct run *run, uint64_t period_ns)
+static void check_chase(const struct run *run, uint64_t period_ns)
 {
     const struct sim *sim = run->calm.sim;
     uint32_t known[CLIENT_COUNT] = {0}; /* index of the last configuration that a client has asked */
@@ -454,7 +453,7 @@ static void judge_chase(const struct run *run, uint64_t period_ns)
         const struct sim_op *op = &sim->ops[i];
         const struct walk *walk = &run->walks[i];
         const uint32_t last = visible_at(run, op->start_ns) - 1;
-        /* It begins with the last one that it knows to be finalized. */
+        /* The client starts from the last configuration that it has seen finalized. */
         const uint32_t first = known[op->client_index] > 0 ? known[op->client_index] - 1 : 0;
         const unsigned behind_count = last > first ? last - first : 0;
         assert_in_range(walk->config_count - 1, 0, lambda_max(run, op, *walk, behind_count, period_ns));
@@ -462,7 +461,7 @@ static void judge_chase(const struct run *run, uint64_t period_ns)
     }
 }
 
-/* The rule: a new configuration becomes visible later than an operation, which takes so many D, gets past one. */
+/* Operations catch up if configurations appear more than `delay_count` times D apart. */
 static void chase(unsigned family_index, const struct delays *delays, unsigned delay_count, uint64_t seed)
 {
     struct run run;
@@ -470,11 +469,11 @@ static void chase(unsigned family_index, const struct delays *delays, unsigned d
     run_init(&run, seed, families[family_index].codes, delays, 1);
     run.writes_only = delay_count == WRITE_DELAYS;
     change_all_the_time(&run, 60);
-    judge_ops(&run, &tally);
+    check_ops(&run, &tally);
     const uint64_t period_ns = shortest_period_ns(&run);
     assert_true(period_ns >= 2 * CHANGE_ROUNDS * delays->min_ns + TRANSFER_POLL_NS);
     assert_true(period_ns > delay_count * delay_max_ns(delays));
-    judge_chase(&run, period_ns);
+    check_chase(&run, period_ns);
     print_tally(families[family_index].name, &tally);
     run_fini(&run);
 }
@@ -501,8 +500,8 @@ static void operations_catch_up_if_changes_are_more_than_6D_apart_or_8D_with_dir
     }
 }
 
-/* The next configuration is visible before a put-data has arrived in this one, every time: nothing ends before
- * reconfigurers rest. Then all does, as long after as ever. */
+/* Each put-data arrives after the next configuration has appeared, so no write ends until the changes stop. All writes
+ * then end within their usual bounds. */
 static void operations_may_be_chased_for_ever_if_changes_are_less_than_D_apart(void **state)
 {
     (void)state;
@@ -514,7 +513,7 @@ static void operations_may_be_chased_for_ever_if_changes_are_less_than_D_apart(v
                  1);
         run.writes_only = true;
         change_all_the_time(&run, 60);
-        judge_ops(&run, &tally);
+        check_ops(&run, &tally);
         assert_int_equal(run.calm.sim->op_count, KEY_COUNT + CLIENT_COUNT);
         for (uint32_t j = KEY_COUNT; j < run.calm.sim->op_count; j++)
             assert_true(run.calm.sim->ops[j].end_ns > run.visible_ns[run.visible_count - 1]);

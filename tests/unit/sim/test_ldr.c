@@ -1,6 +1,6 @@
 /*
- * What operations cost, how long they take and what stays on the disks where members are not alike (docs/simulator.md,
- * "How long things take"): directories know where values are, replicas have them.
+ * Costs, latency and storage with LDR, where replicas hold the values and directories their locations
+ * (docs/simulator.md, "How long things take").
  */
 #include "calm.h"
 
@@ -17,7 +17,7 @@ struct spent {
     uint64_t packet_count;
     uint64_t bytes_sent;
     uint64_t bytes_answered;
-    uint64_t delays; /* that the operation took */
+    uint64_t delays; /* latency in message delays */
     uint32_t rounds;
 };
 
@@ -62,8 +62,8 @@ static void an_uncontended_write_takes_three_rounds_and_r_values_a_read_one_roun
         const unsigned majority = quorum_majority(d);
         assert_spent(cost_of(&calm, 0, CLIENT_STAT), (struct spent){.rounds = 1, .packet_count = 2 * d});
         for (unsigned run = 0; run < 5; run++) {
-            /* A majority of the directories is asked, and all replicas; then, in two rounds, all members are told; and
-             * who has it, that it is complete. */
+            /* get-tag goes to a majority of the directories and all replicas. Then put-data goes to all members in two
+             * rounds, followed by the confirmations. */
             assert_spent(cost_of(&calm, 0, CLIENT_PUT),
                          (struct spent){.rounds = 3,
                                         .packet_count = 2 * (majority + r) + 2 * code.n + code.n,
@@ -95,7 +95,7 @@ static void hosts_that_are_known_to_be_down_cost_nothing(void **state)
         const unsigned tolerance = code_tolerance(code);
         calm_do(&calm, 0, CLIENT_PUT, 0, VALUE_BYTES);
         for (unsigned down_count = 1; down_count <= tolerance; down_count++) {
-            /* One of each kind. */
+            /* One directory and one replica. */
             host_crash(calm.sim, down_count - 1);
             host_crash(calm.sim, code.shape + down_count - 1);
             calm_idle(&calm, SECOND);
@@ -136,7 +136,7 @@ static void storage_at_rest_is_r_values_of_what_lives_whatever_delta(void **stat
                 for (uint32_t l = 0; l < CLIENT_COUNT; l++)
                     calm_await(&calm, ops[l]);
             }
-            /* The first confirmation waits for its grace time, and those that came meanwhile for another one. */
+            /* The first confirmation waits one grace period, and later ones wait for a second period. */
             calm_idle(&calm, 20 * MS + 2 * REPLICA_GRACE_NS);
             const struct calm_stored live = calm_stored(&calm);
             const unsigned d = code.shape;
@@ -159,7 +159,7 @@ static void a_write_left_half_done_costs_a_reader_no_value_to_finish(void **stat
     calm_init(&calm, &(struct calm_options){.code = "ldr:3,3", .client_count = 2});
     calm_do(&calm, WRITER, CLIENT_PUT, 0, VALUE_BYTES);
     calm_idle(&calm, SECOND);
-    /* Directories s1 and s2 never hear of it. */
+    /* The write never reaches the directories s1 and s2. */
     calm_begin(&calm, WRITER, CLIENT_PUT, 0, VALUE_BYTES);
     calm_hold(&calm, MESSAGE_PUT_DATA, 1 << 0 | 1 << 1);
     calm_idle(&calm, 10 * MS);

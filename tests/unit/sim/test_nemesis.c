@@ -1,4 +1,4 @@
-/* Faults: each class strikes when it is on, shows in what happens, breaks nothing, and is over when all heals. */
+/* Each class of faults occurs when enabled, has a visible effect, violates no invariant, and ends on healing. */
 #include "calm.h"
 
 #include <setjmp.h>
@@ -18,7 +18,7 @@ static struct sim_report run(const struct sim_options *options)
     return report;
 }
 
-/* What is off has not struck. */
+/* Assert that disabled classes caused no faults. */
 static void assert_only(const struct sim_report *report, uint32_t faults)
 {
     for (unsigned i = 0; i < FAULT_COUNT; i++)
@@ -61,12 +61,12 @@ static void without_faults_nothing_strikes_and_nothing_fails(void **state)
         const struct sim_options options = {.seed = seed, .has_faults = true, .op_count = 400};
         const struct sim_report report = run(&options);
         assert_only(&report, 0);
-        /* But for deadlines, of which some are shorter than the operation. */
+        /* Some operations still fail, because their deadlines are too short. */
         assert_true(report.reads.failed + report.writes.failed + report.writes.unknown <= report.op_count / 4);
     }
 }
 
-/* All hosts are needed, and nothing may rot or be lost for good. */
+/* The code needs all hosts, so there must be no bit rot and no lost disk. */
 static void a_code_that_tolerates_nothing_survives_all_that_ends(void **state)
 {
     (void)state;
@@ -126,7 +126,7 @@ static void all_classes_strike_in_one_long_run(void **state)
     assert_int_equal(most_count, FAULT_COUNT);
 }
 
-/* ---------------------------------------------------------------- what they do */
+/* ---------------------------------------------------------------- effects */
 
 /* The logs of some runs under these classes; to be freed. */
 static char *logs_under(uint32_t faults)
@@ -159,7 +159,7 @@ static void faults_show_in_what_happens(void **state)
     (void)state;
     static const struct {
         enum fault fault;
-        const char *words[2]; /* of the log, where they do not occur without the fault */
+        const char *words[2]; /* appear in the log only with this fault */
     } signs[] = {
         {FAULT_LOSS, {"  drop  "}},
         {FAULT_PARTITION, {"  drop  "}},
@@ -196,7 +196,7 @@ static void rot_is_met_by_readers(void **state)
     const struct sim_op *op = calm_do(&calm, 0, CLIENT_GET, 0, 0);
     assert_int_equal(op->error, AREG_OK);
     assert_true(tag_equal(op->tag, tag));
-    /* It does without the first host's fragment, and has to ask somebody else. */
+    /* The first host's fragment is damaged, so the read asks another host. */
     assert_int_equal(op->rounds, 2);
     assert_int_equal(calm.report.payload_bytes_answered - answered_before, 3000);
     calm_fini(&calm);

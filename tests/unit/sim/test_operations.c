@@ -1,6 +1,6 @@
 /*
- * Single operations, held up where it hurts: their order, their ends in every state, what they cost then, and the
- * schedules that are known to break simpler protocols (S3, S7).
+ * Single operations with messages held at critical points: their order, timeouts and cancellation in every state,
+ * costs, and the schedules S3 and S7.
  */
 #include "calm.h"
 
@@ -10,11 +10,11 @@
 
 #include <cmocka.h>
 
-/* Client 0's messages can be held back; the other one looks on. */
+/* Client 0's messages can be held; the other client observes the result. */
 enum { SUBJECT = 0, OTHER = 1, CLIENT_COUNT = 2, KEY_COUNT = 4 };
 enum { ALL = 31 };
 
-/* The cluster is known, and so are hosts to be fast. A message takes a millisecond. */
+/* Create a cluster whose clients have already measured the hosts' latency. A message takes 1 ms. */
 static void begin(struct calm *calm, const char *code, unsigned delta)
 {
     calm_init(calm, &(struct calm_options){.code = code,
@@ -39,7 +39,7 @@ static enum areg_error put(struct calm *calm, uint32_t client_index, uint32_t ke
     return calm_do(calm, client_index, CLIENT_PUT, key_index, value_bytes)->error;
 }
 
-/* From now on clients hear from these hosts last. */
+/* Make the replies of these hosts arrive last. */
 static void hear_last(struct calm *calm, uint32_t hosts)
 {
     for (uint32_t i = 0; i < CLIENT_COUNT; i++)
@@ -47,7 +47,7 @@ static void hear_last(struct calm *calm, uint32_t hosts)
             link_of(calm->sim, i, j)->slowness = hosts >> j & 1 ? 17 : 16;
 }
 
-/* A put of the subject, whose process dies when it has reached all hosts but these. */
+/* Start a put, and crash its client after it has reached all hosts except `missed_hosts`. */
 static void abandon(struct calm *calm, uint32_t missed_hosts)
 {
     calm_hold(calm, MESSAGE_PUT_DATA, missed_hosts);
@@ -93,7 +93,7 @@ static void writes_to_different_keys_do_not_wait_for_each_other(void **state)
     calm_fini(&calm);
 }
 
-/* Held up at its get-tag or at its put-data; by its deadline or by a cancellation. */
+/* The first write is held in get-tag or put-data, and ends by timeout or cancellation. */
 static void check_next_write(bool at_put, bool cancels)
 {
     struct calm calm;
@@ -105,7 +105,7 @@ static void check_next_write(bool at_put, bool cancels)
     calm_idle(&calm, 20 * MS);
     assert_false(op_of(&calm, first)->has_ended);
     assert_false(op_of(&calm, second)->has_ended);
-    /* What the others send is not held any more. */
+    /* Let the messages of the later writes pass. */
     calm_pass(&calm);
     if (cancels)
         assert_true(calm_cancel(&calm, first));
@@ -146,7 +146,7 @@ static void a_queued_write_can_be_given_up_wherever_it_stands(void **state)
         calm_release(&calm);
         for (unsigned i = 0; i < WRITE_COUNT; i++)
             assert_int_equal(calm_await(&calm, ops[i])->error, i == which ? AREG_ECANCELED : AREG_OK);
-        /* And the queue takes more. */
+        /* The queue still accepts writes. */
         const struct sim_op *more = calm_do(&calm, SUBJECT, CLIENT_PUT, 0, 100);
         assert_int_equal(more->error, AREG_OK);
         assert_int_equal(more->tag.z, WRITE_COUNT);
@@ -184,9 +184,9 @@ static void a_write_behind_one_of_unknown_outcome_gets_a_larger_tag(void **state
 
 struct halt {
     enum client_op_kind kind;
-    enum message_kind held; /* what it waits for */
+    enum message_kind held; /* the operation waits for replies of this kind */
     bool is_prepared;       /* an abandoned value is there, which a read must write back */
-    bool is_unknown;        /* its outcome then */
+    bool is_unknown;        /* the expected outcome is AREG_EMAYBE */
 };
 
 static void check_halt(const struct halt *halt, bool cancels)
@@ -197,7 +197,7 @@ static void check_halt(const struct halt *halt, bool cancels)
         abandon(&calm, 1 << 3 | 1 << 4);
         hear_last(&calm, 1 << 3 | 1 << 4);
     }
-    /* The replies: it has reached the hosts. */
+    /* Hold only the replies, so the requests take effect. */
     calm_hold_replies(&calm, halt->held, ALL);
     if (halt->held == MESSAGE_HELLO)
         process_crash(calm.sim, SUBJECT);
@@ -264,12 +264,12 @@ static void a_conditional_write_succeeds_only_on_its_base(void **state)
     const struct sim_op *stale = calm_await(&calm, stale_index);
     assert_int_equal(stale->error, AREG_ESTALE);
     assert_true(tag_equal(stale->tag, newest));
-    /* What it says is not about silence. */
+    /* The result reports no silent hosts. */
     assert_int_equal(calm_end_of(&calm, stale_index)->detail[0], 0);
     calm_fini(&calm);
 }
 
-/* A value, and above it an abandoned write on one host, which is in every quorum. The value's tag. */
+/* Write a value, then abandon a newer write on one host that is in every quorum. Returns the value's tag. */
 static struct tag begin_below_abandoned(struct calm *calm)
 {
     begin(calm, "rs:5,3", 0);
@@ -350,7 +350,7 @@ static void a_listing_shows_every_key_that_was_written_and_not_deleted(void **st
     (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 0);
-    /* Each time another host is down, so that none knows all. */
+    /* A different host is down for each write, so the hosts' lists differ. */
     for (uint32_t i = 0; i < KEY_COUNT; i++) {
         calm_crash_host(&calm, i);
         assert_int_equal(put(&calm, SUBJECT, i, 100), AREG_OK);
@@ -400,7 +400,7 @@ static void crashed_writers_on_different_hosts_never_block_a_reader(void **state
 static void a_tag_of_a_write_that_timed_out_is_never_used_again(void **state)
 {
     (void)state;
-    /* S7: the first write reaches host 0 alone; the second does not hear of it, and would choose the same tag. */
+    /* S7: the first write reaches only host 0. The second write does not see it, and could choose the same tag. */
     static const char *const codes[] = {"rs:5,3", "repl:3", "rs:6,4"};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++) {
         struct calm calm;

@@ -1,6 +1,6 @@
 /*
- * Operations while something is not as it should be: hosts that are down, silent, busy, full or damaged, and writers
- * that crash. What can go on goes on, and what cannot says so.
+ * Operations with hosts that are down, silent, busy, full or damaged, and with writers that crash. Each operation
+ * completes if it can, and returns the right error otherwise.
  */
 #include "calm.h"
 
@@ -12,7 +12,7 @@
 
 enum { WRITER = 0, READER = 1, KEY_COUNT = 4 };
 
-/* A message takes a millisecond; both clients have heard of the cluster. */
+/* A message takes 1 ms, and both clients are connected. */
 static void begin(struct calm *calm, const char *code, unsigned delta, uint64_t quota_bytes)
 {
     calm_init(calm, &(struct calm_options){.code = code,
@@ -25,7 +25,7 @@ static void begin(struct calm *calm, const char *code, unsigned delta, uint64_t 
                                            .quota_bytes = quota_bytes});
 }
 
-/* The outcome of an operation that has three seconds. */
+/* Run an operation with a timeout of 3 s. */
 static enum areg_error outcome(struct calm *calm, uint32_t client_index, enum client_op_kind kind, uint32_t key_index,
                                size_t value_bytes)
 {
@@ -58,11 +58,11 @@ static void check_down(const char *code_text, uint32_t first)
         calm_crash_host(&calm, (first + i) % code.n);
     assert_int_equal(digest_read(&calm), old);
     const uint64_t new = digest_written(&calm, READER, 5000);
-    /* One more than that: nothing works, and nothing lies. */
+    /* With one more host down, operations fail instead of returning wrong results. */
     calm_crash_host(&calm, last);
     assert_int_equal(outcome(&calm, READER, CLIENT_GET, 0, 0), AREG_EUNAVAIL);
     assert_int_equal(outcome(&calm, WRITER, CLIENT_PUT, 0, 500), AREG_EUNAVAIL);
-    /* When it is back, what was waiting goes on. */
+    /* A waiting operation continues when the host returns. */
     const uint32_t waiting = calm_begin_within(&calm, READER, CLIENT_GET, 0, 0, 5 * SECOND);
     calm_idle(&calm, 100 * MS);
     calm_start_host(&calm, last);
@@ -131,7 +131,7 @@ static void a_silent_host_delays_one_read_by_a_hedge_and_is_not_preferred_again(
             assert_int_equal(read_ns(&calm), 2 * MS);
         calm_fini(&calm);
     }
-    assert_int_equal(slow_count, 4); /* the quorum that it asks */
+    assert_int_equal(slow_count, 4); /* the size of the quorum that a read asks */
 }
 
 static void a_host_that_falls_silent_after_many_reads_delays_one_by_a_hedge_only(void **state)
@@ -172,7 +172,7 @@ static void check_crashed_writer(const char *code_text, bool has_first, unsigned
     for (unsigned i = 0; i < 3; i++) {
         const enum areg_error error = outcome(&calm, READER, CLIENT_GET, 0, 0);
         assert_true(error == AREG_OK || (error == AREG_ENOTFOUND && !has_first));
-        /* What they have sent arrives after the first read, and during the others. */
+        /* The crashed writers' requests arrive after the first read. */
         calm_release(&calm);
     }
     calm_fini(&calm);
@@ -238,7 +238,7 @@ static void what_is_damaged_is_told_with_its_hosts(void **state)
     assert_null(strstr(detail, "s2"));
     assert_non_null(strstr(detail, "s3"));
     assert_non_null(strstr(detail, "damaged"));
-    /* On more hosts than may be damaged, the simulator would have it. */
+    /* The damage exceeds the code's tolerance, so the simulator reports the error as unexpected. */
     assert_string_equal(calm.report.broken, "outcome");
     sim_destroy(calm.sim);
 }
@@ -266,14 +266,14 @@ static void a_put_that_found_no_room_is_never_seen(void **state)
     struct calm calm;
     begin(&calm, "rs:5,3", 0, 6600);
     assert_int_equal(outcome(&calm, READER, CLIENT_PUT, 0, 3000), AREG_OK);
-    /* All have room when they are asked for tags; not any more when the value comes. */
+    /* The hosts have space during get-tag, but are full when put-data arrives. */
     calm_hold(&calm, MESSAGE_PUT_DATA, UINT32_MAX);
     const uint32_t late = calm_begin(&calm, WRITER, CLIENT_PUT, 1, 3000);
     calm_idle(&calm, 20 * MS);
     for (uint32_t i = 0; i < 4; i++)
         calm_await(&calm, calm_begin_within(&calm, READER, CLIENT_PUT, 2 + i % 2, 6000, 500 * MS));
     calm_release(&calm);
-    /* It may have been doubled on its way, and the other copy stored. */
+    /* The outcome is unknown, because a duplicate of the request might have been stored. */
     assert_int_equal(calm_await(&calm, late)->error, AREG_EMAYBE);
     assert_int_equal(outcome(&calm, READER, CLIENT_GET, 1, 0), AREG_ENOTFOUND);
     assert_int_equal(outcome(&calm, READER, CLIENT_GET, 0, 0), AREG_OK);

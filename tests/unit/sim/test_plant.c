@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-/* About how many seeds it takes, measured on seeds 1 to 200: one in so many finds it. */
+/* The average number of seeds needed to find each bug, measured on seeds 1 to 200. */
 static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_QUORUM_SHORT] = 2,
     [PLANT_VOTES_PER_MESSAGE] = 4,

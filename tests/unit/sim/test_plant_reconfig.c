@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-/* About how many seeds it takes, measured on seeds 1 to 300: one in so many finds it. */
+/* The average number of seeds needed to find each bug, measured on seeds 1 to 300. */
 static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_SKIP_PUT_CONFIG] = 38, [PLANT_FINALIZE_EARLY] = 2,       [PLANT_SECOND_NEWEST] = 5,
     [PLANT_TWO_DECIDERS] = 7,     [PLANT_LIST_SHORT] = 60,          [PLANT_PROPOSE_ON_PENDING] = 2,

@@ -1,4 +1,4 @@
-/* Reconfigurers: what they want happens, breaks nothing, and is over in the end; and all of it comes from the seed. */
+/* Random changes of configuration take effect, violate no invariant, finish, and are determined by the seed. */
 #include "sim/inside.h"
 
 #include <setjmp.h>
@@ -67,7 +67,7 @@ static void the_same_seed_gives_the_same_changes(void **state)
     }
 }
 
-/* With a majority of disks lost over time, as long as others have taken their places before. */
+/* Over time a majority of the disks may be lost, if each host is replaced in time. */
 static void hosts_lose_their_disks_one_after_the_other(void **state)
 {
     (void)state;

@@ -57,7 +57,7 @@ static void print_report(FILE *to, const struct sim_report *report)
     fprintf(to, "\n");
 }
 
-/* Everything that a run says: its history, and its report. To be freed. */
+/* The history and the report of a run as text. The caller frees it. */
 static char *tell(uint64_t seed)
 {
     char *text;
@@ -138,7 +138,7 @@ static void a_run_is_the_same_whether_somebody_looks_or_not(void **state)
     }
 }
 
-/* What a run has drawn, when it is given, changes what is drawn afterwards, but not from one time to the next. */
+/* Setting an option changes the later random choices, but the run stays deterministic. */
 static void a_run_with_given_options_is_the_same_every_time(void **state)
 {
     (void)state;
@@ -163,7 +163,7 @@ static void simulations_side_by_side_do_not_notice_each_other(void **state)
     (void)state;
     enum { SIM_COUNT = 3, STEP_COUNT = 20000 };
     for (uint64_t seed = 0; seed < 5; seed++) {
-        /* Two of the same seed, and a stranger. */
+        /* Two simulations with the same seed, and one with another seed. */
         const uint64_t seeds[SIM_COUNT] = {seed, seed + 1000, seed};
         struct sim_report reports[SIM_COUNT];
         struct sim *sims[SIM_COUNT];
@@ -187,7 +187,7 @@ static void simulations_side_by_side_do_not_notice_each_other(void **state)
 
 /* ---------------------------------------------------------------- another process */
 
-/* Leaves the heap fragmented and full of something else than zeroes. */
+/* Fragment the heap and fill it with nonzero bytes. */
 static void disturb_heap(uint64_t seed)
 {
     enum { BLOCK_COUNT = 5000 };
@@ -216,7 +216,7 @@ static void tell_all(FILE *to)
     }
 }
 
-/* This program again, which does nothing but tell. */
+/* Run this program again with the argument "tell", and return its output. */
 static char *tell_in_another_process(const char *program)
 {
     int ends[2];

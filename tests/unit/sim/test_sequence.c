@@ -1,6 +1,6 @@
 /*
- * Every invariant about configurations is broken on purpose, by hands that change what is on disks, and is reported by
- * its name; and what a correct reconfiguration leaves on disks, step by step, breaks none.
+ * Violates each invariant of configurations by tampering with disks, and expects the right name in the report. The disk
+ * states of a correct reconfiguration violate none.
  */
 #include "calm.h"
 
@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-/* ---------------------------------------------------------------- hands on disks */
+/* ---------------------------------------------------------------- tampering with disks */
 
 struct hands {
     struct calm calm;
@@ -166,7 +166,7 @@ static void join_all(struct hands *hands, unsigned which)
         join(hands, i, which);
 }
 
-/* By `count` members of c0. */
+/* Let `count` members of c0 accept the configuration. */
 static void decide(struct hands *hands, unsigned which, unsigned count)
 {
     for (uint32_t i = 0; i < count; i++) {
@@ -217,7 +217,7 @@ static void what_a_reconfiguration_leaves_on_disks_breaks_nothing(void **state)
     assert_true(sequence_is_live(hands.calm.sim, 0));
     finalize(&hands, 2);
     assert_int_equal(sequence->base, 1);
-    assert_true(sequence_is_live(hands.calm.sim, 0)); /* as long as a majority does not know */
+    assert_true(sequence_is_live(hands.calm.sim, 0)); /* until a majority has recorded the finalization */
     finalize(&hands, 1);
     assert_false(sequence_is_live(hands.calm.sim, 0));
     assert_true(sequence_is_live(hands.calm.sim, sequence->numbers[1]));
@@ -293,7 +293,7 @@ static void a_configuration_that_is_finalized_too_early_breaks_I4(void **state)
     hands.calm.sim->sequence.configs[hands.calm.sim->sequence.numbers[1]]->parts_moved &= ~UINT32_C(1);
     finalize(&hands, 0);
     end(&hands, "I4");
-    /* Few know that it is the successor. */
+    /* Only one host stores the successor. */
     begin(&hands);
     join_all(&hands, 0);
     decide(&hands, 0, MAJORITY);
@@ -313,13 +313,13 @@ static void what_was_not_decided_breaks_I9(void **state)
     decide(&hands, 0, 1);
     install(&hands, 0, 1);
     end(&hands, "I9");
-    /* Two values are. */
+    /* Two values are decided. */
     begin(&hands);
     decide(&hands, 0, MAJORITY);
     accept_as(&hands, 1, genesis_id(&hands), second, second, 1);
     accept_as(&hands, 2, genesis_id(&hands), second, second, 1);
     end(&hands, "I9");
-    /* One ballot stands for two. */
+    /* One ballot has two values. */
     begin(&hands);
     accept_as(&hands, 0, genesis_id(&hands), first, first, 0);
     accept_as(&hands, 1, genesis_id(&hands), first, first, 1);
@@ -384,7 +384,7 @@ static void who_is_no_member_breaks_member(void **state)
     end(&hands, "member");
 }
 
-/* ---------------------------------------------------------------- what hosts say */
+/* ---------------------------------------------------------------- replies */
 
 static struct host_job_item said(const struct hands *hands, enum message_kind kind)
 {
@@ -467,7 +467,7 @@ static void who_has_lost_its_disk_and_answers_breaks_amnesia(void **state)
         sim->hosts[0].is_lost = true;
         assert_true(sequence_has_forgotten(sim, 0, 0));
         host_renew(sim, 0);
-        assert_true(sequence_has_forgotten(sim, 0, 0)); /* it is a member again, as another one */
+        assert_true(sequence_has_forgotten(sim, 0, 0)); /* the host is back with a new incarnation */
         assert_false(sequence_has_forgotten(sim, 0, 1));
         assert_int_equal(voters_count(watch_holders(sim, 0, 0, sim->keys[0].completed)), HOST_COUNT);
         struct store_txn *txn;

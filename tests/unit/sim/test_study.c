@@ -1,6 +1,5 @@
 /*
- * Studies: that they come to the same every time, that their model is the one that is described, and that what they
- * measure is what the protocol promises.
+ * Studies are deterministic, follow the documented model, and measure the costs that the protocol promises.
  */
 #include "sim/study.h"
 #include "tests/unit/seed.h"
@@ -33,7 +32,7 @@ static void note_op(const struct study_op *op, void *arg)
     run->ops[run->op_count++] = *op;
 }
 
-/* Two readers and two writers of one register of 30,000 bytes; a message takes 100 us, and all else nothing. */
+/* Two readers and two writers on four registers of 30,000 bytes. Only messages take time: 100 us. */
 static struct run make_run(const char *code)
 {
     struct run run = {.options = {.seed = 7,
@@ -68,7 +67,7 @@ static void do_run(struct run *run)
     assert_string_equal(run->report.broken, "");
 }
 
-/* One client at a time, which does both. */
+/* A single client that reads and writes. */
 static struct run make_quiet_run(const char *code)
 {
     struct run run = make_run(code);
@@ -118,7 +117,7 @@ static struct costs costs_of(const struct run *run, enum client_op_kind kind)
     return costs;
 }
 
-/* Bytes in units of all values. */
+/* Bytes as a multiple of the total size of all values. */
 static double in_values(const struct run *run, uint64_t bytes)
 {
     return (double)bytes / (double)run->options.value_bytes / run->options.key_count;
@@ -211,7 +210,7 @@ static void messages_and_commits_wait_for_their_turn(void **state)
     (void)state;
     struct run run = make_quiet_run("repl:3");
     run.options.processing_ns = 7 * US;
-    run.options.switched_off = 1u << ABLATION_CONFIRM; /* or a write waits for what rides with it, too */
+    run.options.switched_off = 1u << ABLATION_CONFIRM; /* confirmations would add to the processing time */
     run.options.commit_min_ns = run.options.commit_max_ns = 300 * US;
     run.options.disk_bytes_per_s = 100 * 1000 * 1000; /* 300 us more */
     do_run(&run);
@@ -246,8 +245,8 @@ static void bytes_take_their_time_on_every_link(void **state)
     assert_true(read_us >= 200 + fragment_us && read_us < 210 + fragment_us);
     assert_true(write_us >= 400 + fragment_us && write_us < 420 + fragment_us);
     free(run.ops);
-    /* The client sends one after the other, and receives them so, too; the last one of a write, for which nobody waits,
-     * keeps the next operation waiting. */
+    /* The client's link carries one fragment at a time. A write does not wait for its last fragment, but that fragment
+     * delays the next operation. */
     run.options.client_bandwidth_bytes_per_s = BANDWIDTH;
     do_run(&run);
     const double client_read_us = costs_of(&run, CLIENT_GET).latency_us;
@@ -275,7 +274,7 @@ static void what_is_sent_on_one_connection_arrives_in_order_however_long_it_is(v
     free(run.ops);
 }
 
-/* With so many clients, what the hosts can send is what is read. */
+/* With this many clients, the hosts' bandwidth limits the read throughput. */
 static void bandwidth_is_shared_and_used_up(void **state)
 {
     (void)state;
@@ -348,7 +347,7 @@ static void hosts_die_and_come_back(void **state)
     add_event(&run, 20 * MS, STUDY_START, 0, "");
     add_event(&run, 40 * MS, STUDY_PAUSE, 3, "");
     add_event(&run, 90 * MS, STUDY_RESUME, 3, "");
-    add_event(&run, 95 * MS, STUDY_START, 2, ""); /* which runs */
+    add_event(&run, 95 * MS, STUDY_START, 2, ""); /* this host is already running */
     do_run(&run);
     for (unsigned i = 0; i < 5; i++) {
         assert_int_equal(run.report.outcomes[i].begin_ns, run.options.events[i].at_ns);
@@ -359,7 +358,7 @@ static void hosts_die_and_come_back(void **state)
         assert_int_equal(run.ops[i].error, AREG_OK);
         slow_count += run.ops[i].end_ns - run.ops[i].start_ns > 2 * MS;
     }
-    assert_true(slow_count < 20); /* one host may be silent, and nobody waits for it for long */
+    assert_true(slow_count < 20); /* one silent host delays only a few operations */
     assert_about(in_values(&run, run.report.stored_bytes_rest), 5.0 / 3);
     free(run.ops);
 }
@@ -396,8 +395,7 @@ static void configurations_change_under_load(void **state)
         assert_int_equal(run.report.configuration, cases[i].is_possible);
         assert_int_equal(lambda_max, cases[i].is_possible);
         assert_about(in_values(&run, run.report.stored_bytes_rest), cases[i].stored);
-        /* Eleven rounds and a pause between two polls (docs/simulator.md), and whoever comes has to be connected first.
-         */
+        /* Eleven rounds and one poll interval (docs/simulator.md), plus the time to connect to new hosts. */
         if (cases[i].is_possible)
             assert_in_range(outcome->end_ns - outcome->begin_ns, 22 * 100 * US + 50 * MS,
                             22 * 100 * US + 51 * MS + 100 * US);
@@ -409,7 +407,7 @@ static void configurations_change_under_load(void **state)
 
 /* ---------------------------------------------------------------- ablations */
 
-/* What a run with a change of one host comes to. */
+/* The costs of a run. */
 struct figures {
     struct costs reads;
     struct costs writes;
@@ -420,7 +418,7 @@ struct figures {
 
 enum { DELTA = 3 };
 
-/* 200 operations of one client, and then s6 takes the place of s2 if it is to. */
+/* Run 200 operations of one client. If `changes`, s6 then replaces s2. */
 static struct figures figures_of(unsigned switched_off, bool changes)
 {
     struct run run = make_quiet_run("rs:5,3");
@@ -478,7 +476,7 @@ static void each_ablation_costs_more_in_its_own_figure_and_in_no_other(void **st
         case ABLATION_CONFIRM:
             wanted.stored_rest = (DELTA + 1) * 5.0 / 3;
             break;
-        case ABLATION_TWO_STEP_GET_DATA: { /* lists of what has been superseded within the last half a second */
+        case ABLATION_TWO_STEP_GET_DATA: { /* lists still hold the entries superseded in the last 0.5 s */
             const double received = figures_of(1u << i, false).reads.received;
             assert_true(received > 5.0 / 3 && received <= (DELTA + 1) * 5.0 / 3);
             wanted.reads.received = received;
@@ -510,7 +508,7 @@ static void a_transfer_costs_more_when_fragments_are_sent_or_take_the_way_round(
     const struct figures best = figures_of(0, true);
     assert_about(best.moved, 1); /* the newcomer fetches k fragments, and keeps its own */
     assert_true(best.admin < 0.05);
-    /* One of five who do it fetches k fragments, the others k - 1; and they send four. */
+    /* Of the five workers, one fetches k fragments and the others k - 1. Each sends four. */
     const struct figures sent = figures_of(1u << ABLATION_ADOPT, true);
     assert_true(sent.moved >= 2.0 / 3 + 4.0 / 3 && sent.moved <= 3.0 / 3 + 4.0 / 3);
     assert_true(sent.admin < 0.05);

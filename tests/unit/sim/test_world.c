@@ -1,4 +1,4 @@
-/* Chance, clocks, and what becomes of events while a process is paused. */
+/* Random numbers, clocks, and the events of paused processes. */
 #include "calm.h"
 
 #include "tests/unit/seed.h"
@@ -25,7 +25,7 @@ static void a_clock_shows_a_time_first_when_its_inverse_says(void **state)
     for (unsigned i = 0; i < 200000; i++) {
         const uint64_t now_ns = random_next(&random) >> (8 + random_below(&random, 50));
         struct sim_clock clock = {.rate = CLOCK_RATE_ONE / 2 + random_below(&random, CLOCK_RATE_ONE + 1)};
-        /* As jumps make it: ahead, or behind what the present rate would have made it by now, never below zero. */
+        /* Jumps can leave a positive or a negative offset, but the local time is never negative. */
         const uint64_t shown_ns = clock_local(&clock, now_ns);
         const uint64_t shift_ns = random_next(&random) >> (8 + random_below(&random, 50));
         clock.offset_ns =
@@ -36,7 +36,7 @@ static void a_clock_shows_a_time_first_when_its_inverse_says(void **state)
             assert_first_moment(&clock, local_ns);
             assert_first_moment(&clock, (uint64_t)clock.offset_ns + random_below(&random, shown_ns + 1));
         }
-        /* With a negative offset, from when on it shows anything. */
+        /* These checks also hold for a negative offset. */
         assert_true(clock_global(&clock, local_ns) <= now_ns);
         assert_int_equal(clock_local(&clock, clock_global(&clock, local_ns)), local_ns);
         const uint64_t later_ns = local_ns + 1 + random_below(&random, 10 * SECOND);
@@ -68,7 +68,7 @@ static void a_time_that_a_clock_never_shows_is_never_due(void **state)
     assert_int_equal(clock_global(&behind, 0), SECOND);
 }
 
-/* ---------------------------------------------------------------- chance */
+/* ---------------------------------------------------------------- random numbers */
 
 enum { DRAW_COUNT = 200000 };
 
@@ -153,7 +153,7 @@ static void what_never_happens_draws_nothing_and_the_rest_as_often_as_it_should(
 
 /* ---------------------------------------------------------------- pauses */
 
-/* Send a packet to the host, and another one, and so on; they must arrive in this order. */
+/* Send `count` numbered packets to the first host. */
 static void send_some(struct calm *calm, unsigned count, uint64_t every_ns)
 {
     const struct transit like = {.client_life = calm->sim->clients[0].life, .to_host = true};
@@ -190,7 +190,7 @@ static void packets_of_one_link_arrive_in_their_order_also_after_a_pause(void **
     await_in_order(&calm, COUNT);
     calm.sim->hosts[0].paused_until_ns = calm.sim->now_ns + SECOND;
     send_some(&calm, COUNT / 2, MS / 10);
-    /* It is paused again, for longer, while it is. */
+    /* Extend the pause before it ends. */
     calm_idle(&calm, SECOND / 2);
     calm.sim->hosts[0].paused_until_ns += SECOND;
     calm_idle(&calm, SECOND);
@@ -213,7 +213,7 @@ static void a_paused_process_does_nothing_until_it_goes_on(void **state)
     assert_int_equal(calm.report.payload_bytes_sent, 0);
     calm_await(&calm, op_index);
     assert_in_range(calm.sim->ops[op_index].end_ns, until_ns, until_ns + MS);
-    /* And a client, which hears of its answers when it goes on. */
+    /* A paused client receives its replies when it continues. */
     calm_idle(&calm, SECOND);
     const uint32_t read_index = calm_begin(&calm, 0, CLIENT_GET, 0, 0);
     calm.sim->clients[0].paused_until_ns = calm.sim->now_ns + SECOND;
@@ -227,7 +227,7 @@ static void time_that_stands_still_is_found(void **state)
     (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3"});
-    /* Somebody who is waiting for nobody, and is never done. */
+    /* An endless chain of events at one instant. */
     for (uint64_t i = 0; i < 2000 * 1000 && !calm.sim->is_broken; i++) {
         sim_push(calm.sim, calm.sim->now_ns, (struct event){.kind = EVENT_SUBMIT, .a = 0, .b = UINT32_MAX});
         sim_step(calm.sim, UINT64_MAX);
