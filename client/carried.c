@@ -1,6 +1,6 @@
 /*
- * A value on its way from one configuration to another: the newest one that an operation has met, or the one that it
- * writes, cut by the code of the configuration that it was met in [ARES, read, write].
+ * The value that an operation carries from one configuration to the next: the newest it has found, or the one it
+ * writes. The value is kept as fragments, and is re-encoded when the code changes [ARES, read, write].
  */
 #include "client/engine.h"
 
@@ -25,7 +25,7 @@ void carried_take(struct carried *carried, struct view *view, struct coded_value
     carried->is_complete = false;
 }
 
-/* The pieces of a value as one: a copy, unless it is one piece. */
+/* Concatenate the pieces of a value. A single piece is referenced instead of copied. */
 static enum areg_error join(struct slice *pieces, unsigned piece_count, size_t value_bytes, struct slice *value)
 {
     *value = (struct slice){0};
@@ -47,7 +47,7 @@ static enum areg_error join(struct slice *pieces, unsigned piece_count, size_t v
     return AREG_OK;
 }
 
-/* From one code to another: put the value together, and cut it by the new code. */
+/* Decode the value, and encode it with the code of `view`. */
 static enum areg_error recode(const struct carried *carried, const struct view *view, struct coded_value *value)
 {
     const struct coded_value *from = &carried->value;

@@ -47,7 +47,7 @@ struct client *client_create(const struct client_options *options, uint64_t now_
     return client;
 }
 
-/* Drop all that an operation holds, except the ask's memory. */
+/* Release the operation's resources, except the ask's memory. */
 static void release(struct operation *operation)
 {
     reconfigure_release(operation);
@@ -59,7 +59,7 @@ void client_destroy(struct client *client)
     if (!client)
         return;
     for (uint32_t i = 0; i < client->slot_count; i++) {
-        ask_destroy(&client->operations[i]->ask); /* First: it looks into a configuration that the operation holds. */
+        ask_destroy(&client->operations[i]->ask); /* First: the ask points into the operation's configuration. */
         release(client->operations[i]);
         free(client->operations[i]);
     }
@@ -113,8 +113,10 @@ static uint64_t new_id(struct client *client, uint32_t slot)
            (client->generation & generation_mask) << SLOT_BITS | slot;
 }
 
-/* Free the operation's slot. It may still be on the list of those with requests to send, which does no harm: its turn
- * there finds no request, or one of the slot's next operation. */
+/*
+ * Free the operation's slot. The slot may stay on the ready list. That is harmless: on its turn it has either no
+ * request, or a request of its next operation.
+ */
 static void give_slot(struct client *client, struct operation *operation)
 {
     release(operation);
@@ -299,7 +301,7 @@ void client_flush(struct client *client, uint64_t now_ns)
     confirm_ride(&client->confirmations);
 }
 
-/* ---------------------------------------------------------------- the world */
+/* ---------------------------------------------------------------- network and time */
 
 static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
 {
@@ -323,7 +325,7 @@ static void receive_hint(struct client *client, uint64_t now_ns, const struct re
     view_unref(view);
 }
 
-/* Take a reply to a question that the engine has asked for itself, not for an operation. */
+/* Handle a reply to one of the engine's own requests, which belong to no operation. */
 static void receive_news(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
 {
     if (reply->kind == MESSAGE_HELLO)

@@ -21,33 +21,33 @@
 
 struct client;
 
-/* Clients may share connections: the operation that a reply names tells which client it is for. */
+/* Clients may share connections. The operation id in a reply contains the number of the client it is for. */
 enum { CLIENT_NUMBER_MAX = (1 << 15) - 1 };
 
 struct client_options {
-    uint64_t random_seed;     /* from the kernel, or from the simulator's seed: tags are unique because this is */
+    uint64_t random_seed;     /* from the kernel, or from the simulator's seed; must be unique, so that tags are */
     uint32_t number;          /* of this client among those that share its connections, 0..CLIENT_NUMBER_MAX */
-    uint64_t generation;      /* client_generation() of the last client with this number; 0: it is new */
+    uint64_t generation;      /* client_generation() of the previous client with this number; 0: there was none */
     uint32_t inflight_max;    /* operations under way, 1..INFLIGHT_MAX */
     const char *const *seeds; /* addresses; copied */
     unsigned seed_count;      /* 1..HOST_COUNT_MAX */
 };
 
-/** The number of the client that a reply is for. `op` is the reply's, and not 0. */
+/** The number of the client that a reply is for. `op` comes from the reply and must not be 0. */
 static inline uint32_t client_number_of(uint64_t op)
 {
     return (uint32_t)(op >> 48) & CLIENT_NUMBER_MAX;
 }
 
-/** The `op` of a client's questions that are not about an operation. */
+/** The `op` of a client's pings. No operation has this id. */
 static inline uint64_t client_ping_op(uint32_t number)
 {
     return (uint64_t)number << 48 | 1; /* the generations of operations begin with 1 */
 }
 
-/** NULL without memory. */
+/** NULL if out of memory. */
 struct client *client_create(const struct client_options *options, uint64_t now_ns);
-/** Drops all operations without completing them: the driver has completed them with client_cancel_all() before. */
+/** Drops all operations without completing them. To complete them, call client_cancel_all() first. */
 void client_destroy(struct client *client);
 
 /* ---------------------------------------------------------------- events: operations */
@@ -59,50 +59,52 @@ enum client_op_kind {
     CLIENT_DEL,
     CLIENT_LIST,        /* one page of keys of one shard */
     CLIENT_REGISTER,    /* tell the other members of `source` a host's incarnation (a host's worker) */
-    CLIENT_MOVE,        /* a register from one configuration to its successor (a host's worker) */
-    CLIENT_RECONFIGURE, /* look at the configurations of a shard, finish what is pending, or change them (an admin) */
+    CLIENT_MOVE,        /* copy a register from a configuration to its successor (a host's worker) */
+    CLIENT_RECONFIGURE, /* read a shard's configurations, finish a pending change, or make a new one (an admin) */
 };
 
 enum reconfigure_goal {
     RECONFIGURE_LOOK,   /* find the end of the shard's sequence; changes nothing */
-    RECONFIGURE_FINISH, /* and finish what is pending there; afterwards, no earlier proposal can take effect any more */
-    RECONFIGURE_CHANGE, /* and then make `wanted` its successor */
+    RECONFIGURE_FINISH, /* also finish a pending change; afterwards, no earlier proposal can take effect */
+    RECONFIGURE_CHANGE, /* also make `wanted` the next configuration */
 };
 
 /**
- * A large value that the application's thread has cut into fragments. If the engine did this, all other threads would
- * wait for it. It is still the caller's after client_submit().
+ * A large value that the application's thread has encoded into fragments. Encoding it in the engine would block all
+ * other threads. The caller still owns the struct after client_submit().
  */
 struct client_cut {
-    struct code code; /* n is 0: nothing is cut, and only the digest is known */
+    struct code code; /* n is 0: there are no fragments, only the digest */
     uint64_t value_digest;
     struct slice fragments[MEMBER_COUNT_MAX]; /* counted */
     uint32_t checksums[MEMBER_COUNT_MAX];     /* of the fragments */
 };
 struct codec;
-/** Cut a value with a codec of the caller's. Without one (NULL), or without memory, the engine does it later. */
+/** Encode a value with the caller's codec. If `codec` is NULL or memory runs out, the engine encodes it later. */
 void client_cut_init(struct client_cut *cut, struct codec *codec, struct code code, struct slice value);
 void client_cut_fini(struct client_cut *cut);
-/** How values of this key are cut at present; n is 0: that is not known yet. */
+/** The code now in use for this key; n is 0 if it is not known yet. */
 struct code client_code(const struct client *client, struct slice key);
 
 struct client_op {
     enum client_op_kind kind;
     struct slice key;             /* copied; LIST: the prefix */
     struct slice value;           /* PUT: counted; one more reference is held while needed */
-    const struct client_cut *cut; /* PUT: of this value; more references are held while needed; NULL: there is none */
+    const struct client_cut *cut; /* PUT: the encoded value, or NULL; its fragments are referenced while needed */
     bool is_conditional;          /* PUT, DEL */
-    struct tag expected_tag;      /* if it is: with another one, AREG_ESTALE */
+    struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
     uint64_t deadline_ns;         /* UINT64_MAX: none */
     uint32_t shard;               /* LIST, RECONFIGURE */
     struct slice after;           /* LIST: copied */
     uint32_t key_count_max;       /* LIST: 1..KEY_PAGE_COUNT_MAX */
     void *context;                /* the driver's own; comes back with the outcome */
-    /* Canonical encodings. MOVE: a configuration and its pending successor. LIST: the same by a worker, whose listings
-     * show deleted registers, too; empty for those of applications. REGISTER: the configuration alone. */
+    /*
+     * Encoded configurations. MOVE: a configuration and its pending successor. LIST by a worker: the same, and the
+     * listing includes deleted registers. LIST by an application: both empty. REGISTER: only `source`.
+     */
     struct slice source;
     struct slice target;
-    struct registration registration; /* REGISTER; MOVE: this host, whose own bytes cross no network */
+    struct registration registration; /* REGISTER, MOVE: this host; a MOVE does not count its bytes as traffic */
     /* RECONFIGURE. */
     enum reconfigure_goal goal;
     const struct config *wanted; /* CHANGE: copied. Members (without incarnations), code, delta, author, reason, time;
@@ -110,7 +112,7 @@ struct client_op {
     struct config_id expected;   /* CHANGE: the configuration that it was planned for; AREG_ESTALE if another one is
                                     current by now */
     bool is_held;                /* CHANGE: when all members have joined, wait for client_reconfigure_propose() */
-    uint64_t bytes_per_s;        /* CHANGE, FINISH: pace of each worker; 0: no limit */
+    uint64_t bytes_per_s;        /* CHANGE, FINISH: rate limit of each worker; 0: no limit */
 };
 
 /**
@@ -121,27 +123,33 @@ enum areg_error client_submit(struct client *client, uint64_t now_ns, const stru
                               uint64_t *id) MUST_USE;
 /** Operations that may still be submitted before AREG_EBUSY. */
 unsigned client_room(const struct client *client);
-/** Give one operation up; AREG_EINVAL if there is none. Its outcome is AREG_ECANCELED, or AREG_EMAYBE. */
+/** Cancel one operation; AREG_EINVAL if it is not running. Its outcome is AREG_ECANCELED or AREG_EMAYBE. */
 enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t id) MUST_USE;
 void client_cancel_all(struct client *client, uint64_t now_ns);
-/** Send the confirmations that wait for other requests to travel with. For a handle that is about to close. */
+/** Send all queued confirmations now. For a handle that is about to close. */
 void client_flush(struct client *client, uint64_t now_ns);
 
-/* ---------------------------------------------------------------- events: the world */
+/* ---------------------------------------------------------------- events: network and time */
 
-/** A reply from a peer. Its slices are borrowed, its payload is referenced if it is kept. A reply that makes no sense
- * is dropped and counted. */
+/**
+ * Handle a reply from a peer. Its slices are borrowed; its payload is referenced if it is kept. An invalid reply is
+ * dropped and counted.
+ */
 void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply);
-/** Another protocol version greeted us: operations that need this peer fail with AREG_EVERSION. */
+/** The peer uses an incompatible protocol version: operations that need it fail with AREG_EVERSION. */
 void client_peer_speaks_other_version(struct client *client, uint64_t now_ns, unsigned peer_index);
-/** The transport (re)connected to a peer, or lost it: what was unanswered is sent again at once, or elsewhere. */
+/** The connection to a peer came up or went down. Unanswered requests are resent at once, or go to other peers. */
 void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index);
 void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_index);
-/** Requests to this peer that were taken (client_next_send) before `before_ns`, and have no reply yet, will never have
- * one: they are sent again. The engine does not find out by itself: time alone repeats no request. */
+/**
+ * Resend the unanswered requests to this peer that client_next_send() returned before `before_ns`: they are lost. The
+ * driver must detect the loss, because the engine has no retransmission timer.
+ */
 void client_peer_lost(struct client *client, uint64_t now_ns, unsigned peer_index, uint64_t before_ns);
-/** When the oldest request was taken that still waits for this peer's reply; 0: none does. Its operation may have ended
- * without the reply: the next operations, too, need to know whether the peer is alive. */
+/**
+ * The send time of the oldest unanswered request to this peer; 0: none. Requests of operations that have ended count
+ * too, because later operations need to know whether the peer is alive.
+ */
 uint64_t client_awaited_since(const struct client *client, unsigned peer_index);
 /** The same, for requests of operations that have not ended. */
 uint64_t client_needed_since(const struct client *client, unsigned peer_index);
@@ -178,16 +186,18 @@ struct client_done {
     struct slice page; /* of core/key_page.h; the driver takes over the reference */
     bool has_more;
     struct slice more_after; /* ask for the next page after this key; the driver takes over the reference */
-    /* Canonical encodings, whose references the driver takes over; empty: not known. RECONFIGURE: the end of the
-     * sequence as it is now, also after most errors. MOVE, REGISTER and LIST by a worker, if they come too late
-     * (AREG_ESTALE): the finalized configuration that has replaced the source. */
+    /*
+     * Encoded configurations; the driver takes the references; empty: unknown. RECONFIGURE: the present end of the
+     * sequence, also after most errors. MOVE, REGISTER and LIST by a worker, with AREG_ESTALE: the finalized
+     * configuration that has replaced the source.
+     */
     struct slice current; /* the configuration that was finalized last */
     struct slice pending; /* its successor, if that is not finalized yet */
-    uint64_t moved_count; /* registers that workers have moved for it */
-    uint64_t moved_bytes; /* over the network, for them */
+    uint64_t moved_count; /* registers that workers have moved for this change */
+    uint64_t moved_bytes; /* network traffic of these moves */
 };
 bool client_next_done(struct client *client, struct client_done *done);
-/** Whether client_next_done() would give one. */
+/** Whether client_next_done() would return true. */
 bool client_has_done(const struct client *client);
 /** How many operations were begun, by this client and by earlier ones with its number. */
 uint64_t client_generation(const struct client *client);
@@ -196,13 +206,13 @@ uint64_t client_generation(const struct client *client);
 unsigned client_peer_count(const struct client *client);
 const char *client_peer_address(const struct client *client, unsigned peer_index);
 
-/** Who has answered at a peer's address. */
+/** The id of the host that answered at a peer's address. */
 struct client_peer_name {
     struct host_id host;
-    uint64_t told_ns; /* when it said so last; 0: never */
+    uint64_t told_ns; /* time of its last answer to a HELLO; 0: never */
 };
 struct client_peer_name client_peer_name(const struct client *client, unsigned peer_index);
-/** Ask the members of a configuration and of the one before it who they are, and all other peers, too. */
+/** Ask all peers for their host ids, including the members of this configuration and of its predecessor. */
 void client_greet(struct client *client, struct slice descriptor, uint64_t now_ns);
 
 /** The cluster's map, once a seed has answered; NULL before. Lent for the life of the client. */
@@ -211,29 +221,29 @@ const struct cluster *client_cluster(const struct client *client);
 /** The steps of an operation RECONFIGURE, in their order. A change that is already pending when it begins goes through
  * the last three steps first. */
 enum reconfigure_step {
-    RECONFIGURE_LOOKING,      /* for the end of the sequence */
-    RECONFIGURE_GREETING,     /* the members of the new configuration: who are they? */
-    RECONFIGURE_JOINING,      /* all of them have to record that they are members */
-    RECONFIGURE_PROPOSING,    /* consensus among the members of the current one */
+    RECONFIGURE_LOOKING,      /* find the end of the sequence */
+    RECONFIGURE_GREETING,     /* ask the new members for their ids and incarnations */
+    RECONFIGURE_JOINING,      /* all new members record their membership */
+    RECONFIGURE_PROPOSING,    /* consensus among the members of the current configuration */
     RECONFIGURE_INSTALLING,   /* a majority of them stores the decision: from here on clients use it */
-    RECONFIGURE_TRANSFERRING, /* registers */
+    RECONFIGURE_TRANSFERRING, /* move the registers */
     RECONFIGURE_FINALIZING,
 };
 
 struct reconfigure_progress {
     enum reconfigure_step step;
     struct config target;    /* GREETING and later: the new configuration */
-    bool is_own;             /* it is the one that was wanted, not one that was already pending */
+    bool is_own;             /* `target` is the requested configuration, not one that was already pending */
     bool is_held;            /* all members have joined; it waits for client_reconfigure_propose() */
-    uint32_t parts_moved;    /* TRANSFERRING: a bit for each */
+    uint32_t parts_moved;    /* TRANSFERRING: one bit for each part */
     uint64_t register_count; /* moved so far */
-    uint64_t bytes;          /* over the network, for them */
-    uint32_t stuck_count;    /* registers that could not be moved when they were tried last */
+    uint64_t bytes;          /* network traffic so far */
+    uint32_t stuck_count;    /* registers whose last move failed */
     struct voters missing;   /* members (of the target, or of the current configuration) that are waited for */
 };
 /** False if there is no such operation under way. */
 bool client_reconfigure_progress(const struct client *client, uint64_t id, struct reconfigure_progress *progress);
-/** Go on with an operation that is held. */
+/** Continue an operation that was submitted with `is_held`. */
 void client_reconfigure_propose(struct client *client, uint64_t now_ns, uint64_t id);
 
 struct client_counters {
@@ -247,7 +257,7 @@ struct client_counters {
     uint64_t bytes_received; /* payloads */
     uint64_t retransmits;
     uint64_t hedges;
-    uint64_t dropped; /* replies that no operation awaited, or that made no sense */
+    uint64_t dropped; /* unexpected or invalid replies */
 };
 const struct client_counters *client_counters(const struct client *client);
 

@@ -1,6 +1,6 @@
 /*
- * Confirmations: "an operation of this tag has completed" (docs/protocol.md, "Confirmation"). They only save storage
- * and rounds, so they wait for a request to travel with, and are dropped when there are too many.
+ * Confirmations tell hosts that an operation with some tag has completed (docs/protocol.md, "Confirmation"). They only
+ * save storage and rounds, so they wait to be sent along with a request, and are dropped when the queue is full.
  */
 #include "client/engine.h"
 #include "core/ablation.h"

@@ -1,6 +1,6 @@
 /*
- * What happens to one operation, from its beginning on: each event goes to the file that carries on with operations of
- * its kind (phases.c, move.c or reconfigure.c). A write that ends lets the next one to its key begin at once.
+ * Routes each event of an operation to the file that handles its kind: phases.c, move.c or reconfigure.c. When a write
+ * ends, the next write to its key begins at once.
  */
 #include "client/engine.h"
 
@@ -19,7 +19,7 @@ static enum areg_error find_view(struct client *client, struct operation *operat
     const int64_t shard = has_key ? cluster_shard_of_key(client->cluster, operation->key) : operation->shard;
     if (shard < 0 || shard >= client->cluster->shard_count) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "%s",
-                 has_key ? "no pool takes this key" : "there is no such shard");
+                 has_key ? "no pool matches this key" : "there is no such shard");
         return AREG_EINVAL;
     }
     operation->shard = (uint32_t)shard;
@@ -61,7 +61,7 @@ void dispatch_begin(struct client *client, struct operation *operation, uint64_t
     begin_next_write(client, now_ns);
 }
 
-/* ---------------------------------------------------------------- going on */
+/* ---------------------------------------------------------------- continuing */
 
 void dispatch_give_up(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns)
 {
@@ -72,7 +72,7 @@ void dispatch_give_up(struct client *client, struct operation *operation, enum a
     begin_next_write(client, now_ns);
 }
 
-/* Its ask has taken a reply, or the time, and may have ended: take the next step. */
+/* Take the next step after the ask has handled a reply or a tick. */
 static void proceed(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns)
 {
     if (error != AREG_OK) {

@@ -1,20 +1,20 @@
 /*
- * The inside of the client engine, shared by its own files only.
+ * Internals of the client engine, shared only by its own files.
  *
  * A file calls only those below it:
  *
- *   client.c       what the driver calls: events in, effects out
- *   dispatch.c     events of one operation, to the file that carries on with it:
- *     phases.c       reads, writes and listings, from one configuration to the next
- *     reconfigure.c  another configuration for a shard, from the proposal to the end
- *     move.c         what a worker does: a register from a configuration to its successor
- *   operation.c    what all operations have in common: states, asking, ending
- *   carried.c      a value on its way from one configuration to another
- *   chain.c        writes to one key, one after the other
- *   confirm.c      confirmations that wait for a ride
- *   listing.c      merging the pages of a key listing
+ *   client.c       the driver's interface: events in, effects out
+ *   dispatch.c     routes each event of an operation to one of:
+ *     phases.c       reads, writes and listings, across configurations
+ *     reconfigure.c  a change of a shard's configuration, from proposal to finalization
+ *     move.c         a worker's move of one register from a configuration to its successor
+ *   operation.c    common parts of all operations: states, timers, completion
+ *   carried.c      the value that an operation carries from one configuration to the next
+ *   chain.c        runs writes to one key in order
+ *   confirm.c      queues confirmations, to send them along with other requests
+ *   listing.c      merges the pages of a key listing
  *   sequence.c     the configurations of a shard, as far as this client knows them
- *   peers.c        the hosts that we talk to, and how fast they are; the first question, what the cluster is
+ *   peers.c        the hosts and their latency; fetches the cluster map
  *   timers.c       which operation is due next
  *
  * Comments name invariants (I1 to I12) and schedules (S1 to S18): docs/protocol.md, "What is cited".
@@ -31,42 +31,42 @@
 
 struct peer {
     char address[ADDRESS_BYTES_MAX + 1];
-    bool is_up; /* as the transport says */
+    bool is_up; /* as reported by the transport */
     bool speaks_other_version;
-    uint64_t silent_since_ns;  /* the first request after the last reply; 0: none */
+    uint64_t silent_since_ns;  /* time of the first request after the last reply; 0: none */
     uint64_t awaited_since_ns; /* the same, greetings included, and without requests that are known to be lost */
-    uint64_t absent_since_ns;  /* since when operations have needed it while it was not up; 0: none has */
-    uint64_t hello_ns;         /* seeds: when to greet it (again) */
-    uint64_t greeted_ns;       /* when client_greet() had it asked who it is; 0: not on this connection */
+    uint64_t absent_since_ns;  /* when an operation first needed it while it was down; 0: not yet */
+    uint64_t hello_ns;         /* seeds: when to send the next HELLO */
+    uint64_t greeted_ns;       /* time of the last HELLO for client_greet(); 0: none on this connection */
     struct client_peer_name name;
 };
 
-/* A greeting that is not answered is repeated after this. */
+/* Interval between retries of an unanswered HELLO. */
 #define HELLO_RETRY_NS UINT64_C(250000000)
 
 /* ---------------------------------------------------------------- configurations */
 
-/** A configuration as this client uses it. Counted: operations and confirmations hold on to those that they use. */
+/** A configuration as this client uses it. Operations and confirmations hold references to it. */
 struct view {
     unsigned reference_count;
     struct config config;
     struct slice descriptor; /* canonical encoding, counted */
     struct codec *codec;
-    uint16_t peers[MEMBER_COUNT_MAX]; /* of the members */
+    uint16_t peers[MEMBER_COUNT_MAX]; /* peer index of each member */
     struct view *successor;           /* pending, one reference; NULL: none is known */
     struct voters slow;               /* members that were not in the first quorum to answer the last question */
     uint32_t question_count;
 };
 
-/* An operation that waits so long for an answer asks whether its configuration is still in use, and then again. */
+/* A waiting operation asks whether its configuration is still in use (HINT): first delay, and repeat interval. */
 #define HINT_NS_FIRST UINT64_C(100000000)
 #define HINT_NS_AGAIN UINT64_C(250000000)
-/* Shards whose latest configuration is asked for at a time. */
+/* How many shards can have HINT requests queued at once. */
 enum { HINT_COUNT_MAX = 64 };
 
 struct hint {
     uint32_t shard;
-    unsigned peer_index; /* the next one to be asked */
+    unsigned peer_index; /* the next peer to ask */
 };
 
 /* ---------------------------------------------------------------- operations */
@@ -99,7 +99,7 @@ enum operation_state {
     OP_ENDED, /* until the driver takes the outcome */
 };
 
-/** The newest value that an operation has met, or its own, as the code of some configuration cuts it. */
+/** The newest value that an operation has found, or the value it writes, encoded for one configuration. */
 struct carried {
     struct view *view; /* NULL: there is none; one reference */
     struct coded_value value;
@@ -130,12 +130,12 @@ struct operation {
     uint64_t hint_ns;  /* when to ask whether the configuration is still in use */
     uint64_t again_ns; /* RECONFIGURE, while nothing is asked: when to try again; UINT64_MAX: never */
 
-    /* What it has found so far, and where it goes from here. */
+    /* Results so far, and the next step. */
     struct carried carried;
-    struct tag lost_floor;            /* the value with this tag is lost in an earlier configuration: find one as new */
-    enum operation_state resumed;     /* LINKING: the phase that goes on afterwards; READING_NEXT: that comes then */
-    struct slice next;                /* LINKING: the configuration to go on to, counted */
-    struct config_question *question; /* LINKING, REGISTERING; kept for the next time */
+    struct tag lost_floor;        /* tag of a value lost in an earlier configuration; the result must not be older */
+    enum operation_state resumed; /* LINKING, READING_NEXT: the phase to continue with */
+    struct slice next;            /* LINKING: the encoded successor, counted */
+    struct config_question *question; /* LINKING, REGISTERING; reused between phases */
 
     /* MOVE, REGISTER, LIST by a worker: the configuration that it is about, and its successor; one reference each. */
     struct view *source;
@@ -145,29 +145,29 @@ struct operation {
         /* PUT, DEL. */
         struct {
             struct slice value;    /* counted, until it has been encoded */
-            struct client_cut cut; /* the value's digest, and its fragments if they were made ahead */
+            struct client_cut cut; /* the value's digest, and its fragments if the caller encoded it */
             bool is_conditional;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
-            struct tag tag_floor;    /* the newest that some member has, so far; ours is above */
+            struct tag tag_floor;    /* the largest tag seen so far; the new tag will be larger */
             bool is_full;            /* too many members of the last configuration have no room */
-            bool is_stale;           /* its expected tag is not the newest, and it only writes that back */
-            bool may_have_effect;    /* a put-data of it has left */
+            bool is_stale;           /* the condition failed; the operation only writes back the value it found */
+            bool may_have_effect;    /* a PUT_DATA with the new value has been sent */
             /* Its place in the chain of its key. */
-            struct operation *chain_next; /* heads of writes with the same hash */
-            struct operation *chain_last; /* of a head: the last one behind it, or itself */
+            struct operation *chain_next; /* head of the next chain in the same hash bucket */
+            struct operation *chain_last; /* in a chain's head: the last write of the chain */
             struct operation *behind;     /* the next write to the same key */
         } write;
         /* LIST. */
         struct {
             struct list_keys keys; /* its prefix is the operation's key; `after` is counted */
-            unsigned page_count;   /* of the configurations before this one */
+            unsigned page_count;   /* pages collected from earlier configurations */
             struct listing_page *pages;
         } list;
         /* MOVE. */
         struct {
-            bool needs_value;           /* not all members of the target can take their fragment over */
-            struct registration worker; /* this host; nobody: not known */
-            uint32_t bytes;             /* payloads that other hosts sent and were sent for it */
+            bool needs_value;           /* some member of the target cannot reuse a fragment that it has */
+            struct registration worker; /* this host; empty id: unknown */
+            uint32_t bytes;             /* payload bytes exchanged with other hosts */
         } move;
         struct reconfiguration *reconfiguration; /* RECONFIGURE */
     };
@@ -175,7 +175,7 @@ struct operation {
     struct client_done outcome;
 
     /* Places in the engine's structures. */
-    bool is_queued; /* a write behind another */
+    bool is_queued; /* waits for an earlier write to the same key */
     bool is_ready;  /* on the list of those with requests to send */
     struct operation *ready_next;
     struct operation *done_next;
@@ -200,13 +200,13 @@ struct confirmation {
     uint64_t due_ns;
 };
 
-/* How long a confirmation waits for a request to travel with: a few operations of one client in a row. */
+/* How long a confirmation waits to be sent along with a request: the time of a few consecutive operations. */
 #define CONFIRM_DELAY_NS UINT64_C(5000000)
 
 struct confirmations {
     struct confirmation *items; /* a ring of CONFIRM_PENDING_MAX */
     uint32_t first;
-    uint32_t ready; /* those before it are to be sent now */
+    uint32_t ready; /* items before this index are due now */
     uint32_t end;
 };
 
@@ -221,14 +221,16 @@ struct timers {
 
 enum { CHAIN_BUCKET_COUNT = 4096 };
 
-/* A read asks the quorum that was the first to answer the last question; one in so many asks all members, to
- * find out which quorum that is now. */
+/*
+ * A read normally asks only the quorum that answered fastest last time. One read in this many asks all members, to find
+ * out which are the fastest now.
+ */
 enum { ALL_ASKED_INTERVAL = 32 };
 
-/* Other replies are late as core/hedge.h says. */
+/* When a reply to a move counts as late. For other operations see core/hedge.h. */
 #define HEDGE_NS_MOVE UINT64_C(2000000000)
 #define ROUND_TRIP_NS_FIRST UINT64_C(2500000)
-/* Of a payload, 100 MB/s at first. Smaller ones tell nothing about that. */
+/* Initial transfer time per KiB of payload (100 MB/s), and the smallest payload that updates the estimate. */
 #define KIB_NS_FIRST UINT64_C(10000)
 enum { KIB_SAMPLE_BYTES_MIN = 16 << 10 };
 
@@ -244,11 +246,11 @@ struct client {
     struct peer *peers;     /* room for HOST_COUNT_MAX seeds and as many hosts */
     uint64_t greet_ns;      /* the last client_greet(); 0: there was none */
     uint64_t round_trip_ns; /* moving average of get replies without a large payload */
-    uint64_t kib_ns;        /* and of what each KiB of a large one takes */
+    uint64_t kib_ns;        /* moving average of the time per KiB of a large payload */
 
     struct cluster *cluster; /* NULL: not known yet */
     struct view **current;   /* by shard: the last configuration that is known to be finalized; NULL: not used yet */
-    uint64_t *hinted_ns;     /* by shard: when it was last asked for */
+    uint64_t *hinted_ns;     /* by shard: time of the last HINT request */
     unsigned hint_count;
     struct hint hints[HINT_COUNT_MAX];
     unsigned codec_count;
@@ -264,7 +266,7 @@ struct client {
     struct operation *chains[CHAIN_BUCKET_COUNT];
     struct operation_list ready;
     struct operation_list done;
-    struct operation *next_write; /* may begin, since the one before it to the same key has ended; NULL: none */
+    struct operation *next_write; /* a write that may begin, because its predecessor has ended; NULL: none */
     struct timers timers;
     struct confirmations confirmations;
     struct client_counters counters;
@@ -278,14 +280,14 @@ void timers_check(const struct timers *timers);
 
 /* chain.c */
 void chain_join(struct client *client, struct operation *write);
-/** The next write to the same key, if this one was all that it waited for; else NULL. */
+/** Remove a write from its chain. Returns the next write to the same key if that may begin now, else NULL. */
 struct operation *chain_leave(struct client *client, struct operation *write);
 
 /* confirm.c */
 /** Remember that an operation of this tag has completed; `key` and `view` are referenced. */
 void confirm_later(struct client *client, struct view *view, struct slice key, struct tag tag, struct voters members,
                    uint64_t now_ns);
-/** Send all confirmations that wait together with the next requests. */
+/** Send all queued confirmations along with the next requests. */
 void confirm_ride(struct confirmations *confirmations);
 void confirm_tick(struct confirmations *confirmations, uint64_t now_ns);
 uint64_t confirm_wake_ns(const struct confirmations *confirmations);
@@ -293,10 +295,10 @@ bool confirm_next_send(struct client *client, struct client_send *send);
 void confirm_fini(struct client *client);
 
 /* peers.c */
-/** -1: there are too many. */
+/** The index of the peer with this address, added if it is new; -1: too many peers. */
 int peer_add(struct client *client, const char *address);
 bool peer_is_slow(const struct client *client, unsigned peer_index, uint64_t now_ns);
-/** Whether it has been silent for long. Then an operation waits for it only if it needs its answer. */
+/** Whether the peer has long been silent. Operations then wait for it only if they need its answer. */
 bool peer_is_absent(struct client *client, unsigned peer_index, uint64_t now_ns);
 uint64_t peer_hedge_ns(const struct client *client);
 void peer_note_sent(struct client *client, unsigned peer_index, uint64_t now_ns);
@@ -304,38 +306,38 @@ void peer_note_sent(struct client *client, unsigned peer_index, uint64_t now_ns)
 void peer_note_heard(struct client *client, unsigned peer_index);
 void peer_note_reply(struct client *client, unsigned peer_index, const struct ask *ask, unsigned member_index,
                      size_t payload_bytes, uint64_t now_ns);
-/** A host said what the cluster is; false if it made no sense. */
+/** Store the cluster map that a host sent. False if it is invalid, or if out of memory. */
 bool peer_learn_cluster(struct client *client, struct slice encoded);
 bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send *send);
-/** The next peer that client_greet() wants to hear from. */
+/** The next HELLO to send for client_greet(). */
 bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_send *send);
 uint64_t peer_wake_ns(const struct client *client);
 
 /* sequence.c */
 struct view *view_ref(struct view *view); /* NULL is allowed, also below */
 void view_unref(struct view *view);
-/** `view` takes the place of what was there, reference and all. */
+/** Store `view` in `place`, taking its reference, and release the previous view. */
 void view_set(struct view **place, struct view *view);
-/** The last configuration that is known to be finalized, lent; NULL without memory, or with too many hosts. */
+/** The last configuration known to be finalized, lent; NULL if out of memory or there are too many hosts. */
 struct view *sequence_current(struct client *client, uint32_t shard);
 /** The view of a descriptor, one reference; NULL: it does not decode, or there is no memory. */
 struct view *sequence_view(struct client *client, struct slice descriptor);
 /** `view` is known to have this pending successor, so it is finalized itself. Returns the successor, one reference;
  * NULL as above. */
 struct view *sequence_successor(struct client *client, struct view *view, struct slice descriptor);
-/** This configuration is known to be finalized. */
+/** Record that this configuration is finalized. */
 void sequence_advance(struct client *client, struct view *view);
 /** Ask all hosts for the shard's latest finalized configuration, unless that was done a moment ago. */
 void sequence_want_hint(struct client *client, uint32_t shard, uint64_t now_ns);
 bool sequence_next_hint(struct client *client, struct client_send *send);
-/** A host's answer. Returns the view if that is news, one reference; else NULL. */
+/** Handle the reply to a HINT. Returns its view, one reference; NULL if it is older than the current view. */
 struct view *sequence_receive_hint(struct client *client, const struct reply *reply);
 
 /* carried.c */
 void carried_fini(struct carried *carried);
-/** Take over the value of a put-data or a get-data's choice that is about to be closed; `view` is referenced. */
+/** Take the value of a put-data or get-data before its ask is closed; `view` is referenced. */
 void carried_take(struct carried *carried, struct view *view, struct coded_value *value);
-/** The carried value as the code of `view` cuts it, moved out if it is the same code. AREG_ENOMEM: as it was. */
+/** The carried value encoded for `view`; moved out if the code is the same. AREG_ENOMEM changes nothing. */
 enum areg_error carried_give(struct carried *carried, const struct view *view, struct coded_value *value) MUST_USE;
 
 /* listing.c */
@@ -348,7 +350,7 @@ static inline bool operation_is_write(const struct operation *operation)
 {
     return operation->kind == CLIENT_PUT || operation->kind == CLIENT_DEL;
 }
-/** Whether the value that it puts is its own, not one that it has found. */
+/** Whether the operation puts a new value, rather than writing back one that it found. */
 static inline bool operation_has_new_value(const struct operation *operation)
 {
     return operation_is_write(operation) && !operation->write.is_stale;
@@ -357,31 +359,31 @@ static inline bool operation_is_asking(const struct operation *operation)
 {
     return operation->state >= OP_GETTING_TAG && operation->state <= OP_REGISTERING;
 }
-/** What an ask in operation->view needs; a new phase. */
+/** Start a new phase, and return the options for its ask in operation->view. */
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns);
-/** An ask of this state has been begun. */
+/** Enter `state`, after its ask has begun. */
 void operation_enter(struct client *client, struct operation *operation, enum operation_state state, uint64_t now_ns);
-/** After any change: set its timer, and put it on the list of those with requests to send if it has any. */
+/** Call after any change: sets the operation's timer, and queues the operation if it has requests to send. */
 void operation_settle(struct client *client, struct operation *operation);
 /** Add the costs of the ask to the operation and the counters, and empty the ask. */
 void operation_close_ask(struct client *client, struct operation *operation);
-/** The member that a peer is to this operation; -1: none. */
+/** The peer's member index in the configuration being asked; -1: not a member. */
 int operation_member_of_peer(const struct operation *operation, unsigned peer_index);
-/** The value that its get-data wanted is lost: what it finds elsewhere must be as new. */
+/** Record that get-data could not decode the newest value. A value found elsewhere must be at least as new. */
 void operation_note_lost(struct operation *operation);
-/** End the operation. All ends come through here. */
+/** End the operation. Every operation ends through this function. */
 void operation_end(struct client *client, struct operation *operation, enum areg_error error);
 /** End it without a result: AREG_EMAYBE if it may have an effect, else `error`. */
 void operation_give_up(struct client *client, struct operation *operation, enum areg_error error);
-/** Drop all that it holds, except the ask's memory and a reconfiguration. */
+/** Release the operation's resources, except the ask's memory and a reconfiguration. */
 void operation_release(struct operation *operation);
 
 /*
- * phases.c, move.c, reconfigure.c: each carries on with operations of some kinds.
- *   ..._submit()   takes over what only these kinds have; the driver is told of errors, and nothing begins
- *   ..._begin()    the cluster is known, and operation->view is the configuration to begin with
- *   ..._proceed()  the ask was told a reply or the time, and may have come to an end: take the next step
- *   ..._jump()     `view` is known to be finalized, and later than the configuration that is asked
+ * phases.c, move.c and reconfigure.c each run some kinds of operations, with the same set of functions:
+ *   ..._submit()   copies the arguments specific to these kinds; an error goes to the driver, and nothing begins
+ *   ..._begin()    starts in the configuration operation->view, once the cluster map is known
+ *   ..._proceed()  takes the next step after the ask has handled a reply or a tick
+ *   ..._jump()     continues in `view`, a finalized configuration later than the one being asked
  */
 void phase_begin(struct client *client, struct operation *operation, uint64_t now_ns);
 void phase_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
@@ -404,16 +406,16 @@ void reconfigure_progress(const struct operation *operation, struct reconfigure_
 void reconfigure_propose(struct client *client, struct operation *operation, uint64_t now_ns);
 
 /* dispatch.c */
-/** Begin to ask, if the cluster is known and no earlier write to the same key is under way. */
+/** Start the operation, if the cluster map is known and no earlier write to the same key is running. */
 void dispatch_begin(struct client *client, struct operation *operation, uint64_t now_ns);
 void dispatch_reply(struct client *client, struct operation *operation, unsigned peer_index, const struct reply *reply,
                     uint64_t now_ns);
 void dispatch_tick(struct client *client, struct operation *operation, uint64_t now_ns);
-/** A configuration is known to be finalized: if it is a later one of the same shard, the operation goes on there. */
+/** `view` is finalized. If it is a later configuration of the operation's shard, the operation continues there. */
 void dispatch_finalized(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns);
-/** End it without a result, with this error or one that says that it may have an effect. */
+/** End the operation without a result: with AREG_EMAYBE if it may have an effect, else with `error`. */
 void dispatch_give_up(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns);
-/** Its next request; false: there is none now. */
+/** The operation's next request; false: none is due. */
 bool dispatch_next_send(struct client *client, struct operation *operation, uint64_t now_ns, struct client_send *send);
 
 #endif

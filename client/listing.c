@@ -1,6 +1,6 @@
 /*
- * Merging the pages that a quorum of members gave of their keys. Each page is sorted and complete up to its last key,
- * so the merged list is complete up to the smallest last key of those members that have more.
+ * Merges the pages of keys from a quorum of members. Each page is sorted and complete up to its last key. So the merged
+ * list is complete up to the smallest last key among the members that have more keys.
  */
 #include "client/engine.h"
 #include "core/check.h"
@@ -18,7 +18,7 @@ struct page_cursor {
 
 static void advance(struct page_cursor *cursor)
 {
-    /* Pages were validated when they came. */
+    /* Pages were validated on arrival. */
     cursor->has_current = key_page_get(&cursor->reader, &cursor->current) == AREG_OK;
     if (cursor->has_current)
         key_sort_form(cursor->current.key, &cursor->form);

@@ -1,5 +1,5 @@
 /*
- * What all kinds of operations have in common: their states, the options of their questions, their timers and ends.
+ * Common parts of all operations: states, options of their asks, timers, error details and completion.
  */
 #include "client/engine.h"
 
@@ -27,7 +27,7 @@ static void change_state(struct operation *operation, enum operation_state to)
         [OP_ENDED] = 1 << OP_FREE,
     };
     const bool is_active = operation->state != OP_FREE && operation->state != OP_ENDED;
-    /* The same phase again is that phase in the next configuration; any that is under way may end. */
+    /* An active operation may also repeat its phase (in the next configuration), or end. */
     CHECK(allowed[operation->state] & 1 << to || (is_active && (to == operation->state || to == OP_ENDED)));
     operation->state = to;
 }
@@ -116,7 +116,7 @@ void operation_enter(struct client *client, struct operation *operation, enum op
 {
     change_state(operation, state);
     operation->hint_ns = now_ns + HINT_NS_FIRST;
-    /* When requests go to every member, the confirmations that wait may ride along. */
+    /* When requests go to every member, send the queued confirmations along. */
     if (operation->ask.spared.bits == 0)
         confirm_ride(&client->confirmations);
     operation_settle(client, operation);
@@ -132,7 +132,7 @@ int operation_member_of_peer(const struct operation *operation, unsigned peer_in
     return -1;
 }
 
-/* ---------------------------------------------------------------- for people */
+/* ---------------------------------------------------------------- error details */
 
 static const char *silence_of(enum reply_status status)
 {
@@ -148,7 +148,7 @@ static const char *silence_of(enum reply_status status)
     case REPLY_DENIED:
         return "denies access";
     case REPLY_INVALID:
-        return "calls the request invalid, or answers nonsense";
+        return "rejected the request as invalid, or sent an invalid reply";
     case REPLY_VERSION:
         return "speaks another protocol version";
     case REPLY_OK:
@@ -157,7 +157,7 @@ static const char *silence_of(enum reply_status status)
     return "no answer";
 }
 
-/* "s2 tcp://...: its fragment is damaged; s3 ...", for people. */
+/* Write the error detail: "s2 tcp://...: its fragment is damaged; s3 ...". */
 static void describe_damaged(struct operation *operation)
 {
     const struct ask *ask = &operation->ask;
@@ -176,7 +176,7 @@ static void describe_damaged(struct operation *operation)
     }
 }
 
-/* "s2 tcp://...: no answer; s3 ...", for people. */
+/* Write the error detail: "s2 tcp://...: no answer; s3 ...". */
 static void describe_missing(struct client *client, struct operation *operation)
 {
     char *text = operation->outcome.detail;
@@ -216,7 +216,7 @@ static bool is_about_hosts(enum areg_error error)
 void operation_note_lost(struct operation *operation)
 {
     CHECK(operation->ask.error == AREG_ECORRUPT);
-    describe_damaged(operation); /* in case it is found nowhere */
+    describe_damaged(operation); /* in case no other configuration has the value */
     operation->lost_floor = tag_max(operation->lost_floor, operation->ask.floor);
 }
 

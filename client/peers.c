@@ -1,5 +1,5 @@
 /*
- * The hosts that we talk to: who they are, which of them are slow, and the first question, what the cluster is.
+ * The client's peers: their ids and latency, and the HELLO that fetches the cluster map from a seed.
  */
 #include "client/engine.h"
 
@@ -129,7 +129,7 @@ bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send 
     return false;
 }
 
-/* ---------------------------------------------------------------- who is there */
+/* ---------------------------------------------------------------- host ids */
 
 bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_send *send)
 {

@@ -1,6 +1,6 @@
 /*
- * How reads, writes and listings go from phase to phase and from configuration to configuration [ARES, read, write]:
- * what is asked, what is kept of the answers, and when the operation is complete.
+ * Runs reads, writes and listings through their phases and across configurations [ARES, read, write]: begins each ask,
+ * keeps its results, and decides when the operation is complete.
  */
 #include "client/engine.h"
 
@@ -51,9 +51,9 @@ static enum areg_error begin_question(struct client *client, struct operation *o
 }
 
 /*
- * [ABLATION_PIGGYBACKED_NEXT] The paper's read-config, before and after the phases of an operation. Since replies tell
- * of the successor anyway, nothing depends on what it finds: what it costs is the round. `then` is OP_ENDED after the
- * last phase.
+ * [ABLATION_PIGGYBACKED_NEXT] The paper's read-config, before and after the phases of an operation. Every reply already
+ * carries the successor, so the result is unused: the round only adds its cost. `then` is OP_ENDED after the last
+ * phase.
  */
 static enum areg_error read_next(struct client *client, struct operation *operation, enum operation_state then,
                                  uint64_t now_ns)
@@ -78,14 +78,14 @@ static void put_carried(struct client *client, struct operation *operation, uint
     if (error == AREG_OK)
         error = ask_begin_put_data(&operation->ask, &options, &value, holders, now_ns);
     operation->ask.is_new_value = operation_has_new_value(operation);
-    coded_value_fini(&value); /* Empty, unless it was not taken. */
+    coded_value_fini(&value); /* Already empty if the ask took it. */
     if (error == AREG_OK)
         operation_enter(client, operation, OP_PUTTING, now_ns);
     else
         operation_give_up(client, operation, error);
 }
 
-/* Put what a get-data has found, only to those that lack it, before anyone may see it [ARES, read]. */
+/* Before returning a value, write it back to the members that lack it [ARES, read]. */
 static void write_back(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     operation->outcome.wrote_back = true;
@@ -94,7 +94,7 @@ static void write_back(struct client *client, struct operation *operation, uint6
     put_carried(client, operation, now_ns);
 }
 
-/* The value's fragments. Those that were made ahead are used only if the code has not changed since. */
+/* Encode the value. Fragments from the caller are used only if the code has not changed since. */
 static enum areg_error cut_value(struct operation *operation, struct coded_value *value)
 {
     const struct view *view = operation->view;
@@ -109,7 +109,7 @@ static enum areg_error cut_value(struct operation *operation, struct coded_value
     return AREG_OK;
 }
 
-/* Choose the tag of a write, once and for all, above all that was seen, and put. */
+/* Choose the write's final tag, larger than all tags seen, and begin put-data. */
 static void put_new_value(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct view *view = operation->view;
@@ -176,7 +176,7 @@ static void begin_in(struct client *client, struct operation *operation, enum op
 
 /* ---------------------------------------------------------------- after a phase */
 
-/* A read has its tag, and the next operation on any client will see it: it may return. */
+/* End an operation whose tag is complete: every later operation, on any client, will see it. */
 static void complete(struct client *client, struct operation *operation, struct voters unconfirmed, uint64_t now_ns)
 {
     if (SWITCHED_OFF(ABLATION_PIGGYBACKED_NEXT) && operation->state != OP_READING_NEXT) {
@@ -193,7 +193,7 @@ static void complete(struct client *client, struct operation *operation, struct 
     operation_end(client, operation, has_value ? AREG_OK : AREG_ENOTFOUND);
 }
 
-/* The tag that a read would return is in operation->carried: is it the one that a conditional write expects? */
+/* Check a conditional write's expected tag against the tag that a read would return (operation->carried). */
 static void compare_with_expected(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct carried *carried = &operation->carried;
@@ -252,8 +252,10 @@ static void after_get_tag(struct client *client, struct operation *operation, ui
         put_new_value(client, operation, now_ns);
         return;
     }
-    /* Some member has a newer tag than the expected one. That may be all there is of an abandoned write, which no read
-     * returns, and then it is no reason to refuse: find out what a read would return. */
+    /*
+     * Some member has a newer tag than the expected one. It may be left over from an abandoned write that no read
+     * returns, which is no reason to refuse. So find out what a read would return.
+     */
     begin_in(client, operation, OP_GETTING_DATA, view_ref(sequence_current(client, operation->shard)), now_ns);
 }
 
@@ -264,7 +266,7 @@ static void after_listing(struct client *client, struct operation *operation)
     operation_end(client, operation, error);
 }
 
-/* ---------------------------------------------------------------- what a phase leaves */
+/* ---------------------------------------------------------------- results of a phase */
 
 static void take_pieces(struct operation *operation)
 {
@@ -289,7 +291,7 @@ static void keep_found(struct operation *operation)
     const int order = carried->view ? tag_compare(ask->tag, carried->value.entry.tag) : 1;
     if (order < 0)
         return;
-    /* Of the same tag, the later configuration's copy counts: it may be that nothing is left to do there. */
+    /* For equal tags, prefer the later configuration's copy: it may need no write-back. */
     const bool was_complete = order == 0 && carried->is_complete;
     take_pieces(operation);
     carried_take(carried, operation->view, &ask->candidates[ask->chosen].value);
@@ -314,7 +316,7 @@ static enum areg_error keep_pages(struct operation *operation)
     return AREG_OK;
 }
 
-/* Before an ask is closed: keep what it has found, or was to put. */
+/* Before an ask is closed, save its results or the value that it was putting. */
 static enum areg_error keep(struct operation *operation)
 {
     struct ask *ask = &operation->ask;
@@ -341,8 +343,10 @@ static enum areg_error keep(struct operation *operation)
 
 /* ---------------------------------------------------------------- from one configuration to another */
 
-/* A reply has named a later configuration, which is finalized: all registers are in it, and what was there before is
- * no longer looked at. What has been found so far, or was to be put, stays. */
+/*
+ * A reply has named a later, finalized configuration. It holds all registers, so earlier configurations are no longer
+ * asked. The operation keeps its results so far, and the value to be put.
+ */
 void phase_jump(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns)
 {
     const bool is_between = operation->state == OP_LINKING || operation->state == OP_READING_NEXT;
@@ -362,7 +366,7 @@ void phase_jump(struct client *client, struct operation *operation, struct view 
     begin_in(client, operation, phase, view_ref(view), now_ns);
 }
 
-/* Go through the phase in the successor, whose descriptor is in operation->next. */
+/* Repeat the phase in the successor, whose descriptor is in operation->next. */
 static void begin_in_next(struct client *client, struct operation *operation, enum operation_state phase,
                           uint64_t now_ns)
 {

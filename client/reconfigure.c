@@ -26,21 +26,23 @@ enum step {
     STEP_ACCEPT,
     STEP_INSTALL,
     STEP_TRANSFER,
-    STEP_FINALIZE_CURRENT, /* first tell the members of the current configuration, who send its clients on; */
-    STEP_FINALIZE_TARGET,  /* then those of the new one, whom newcomers ask */
+    STEP_FINALIZE_CURRENT, /* first tell the current members, which redirect clients; */
+    STEP_FINALIZE_TARGET,  /* then the new members, which new clients ask */
 };
 
 typedef void step_fn(struct client *client, struct operation *operation, uint64_t now_ns);
 static step_fn after_look, join, after_join, propose, install_accepted;
 static step_fn transfer, finalize_current, finalize_target, finish;
 
-/* Each step puts one question to the members of one configuration: the current one, or its successor to be, the
- * target. When enough of them have answered, `then` begins the next step or ends the operation. */
+/*
+ * Each step sends one question to the members of one configuration: the current one, or the target (its future
+ * successor). When enough members have answered, `then` begins the next step or ends the operation.
+ */
 static const struct {
     enum ask_kind question;
     enum { CURRENT, TARGET } asked;
     step_fn *then;
-    enum reconfigure_step shown; /* to those who watch */
+    enum reconfigure_step shown; /* as reported by reconfigure_progress() */
 } steps[] = {
     [STEP_LOOK] = {ASK_READ_CONFIG, CURRENT, after_look, RECONFIGURE_LOOKING},
     [STEP_LOOK_BEYOND] = {ASK_READ_CONFIG, TARGET, after_look, RECONFIGURE_LOOKING},
@@ -60,20 +62,19 @@ struct reconfiguration {
     struct config wanted;
     struct config_id expected;
     uint64_t bytes_per_s;
-    uint64_t patience_ns; /* without progress; UINT64_MAX: for ever */
+    uint64_t patience_ns; /* timeout without progress; UINT64_MAX: none */
     struct view *current; /* the last configuration that is known to be finalized; one reference */
-    struct view *target;  /* its successor to be; one reference; NULL: none yet */
-    struct view *own;     /* the target that was wanted; one reference; NULL: not made yet */
+    struct view *target;  /* its future successor; one reference; NULL: none yet */
+    struct view *own;     /* the configuration that the caller asked for; one reference; NULL: not made yet */
     struct ballot ballot;
     bool is_held;     /* when all have joined, wait for reconfigure_propose() */
     bool is_proposed; /* `own` was sent to acceptors: it may be chosen */
-    bool is_chosen;   /* `own` is */
+    bool is_chosen;   /* consensus has chosen `own` */
     unsigned refusal_count;
     struct config_question question;
 };
 
-/* Between two attempts at consensus: a few round trips, doubling, with jitter, so that one of two proposers gets
- * through. */
+/* Backoff between attempts at consensus: a few round trips, doubling, with jitter so that one proposer wins. */
 #define PROPOSE_AGAIN_NS_MIN UINT64_C(5000000)
 enum { PROPOSE_DOUBLINGS_MAX = 7 };
 
@@ -141,8 +142,10 @@ static void end_stale(struct client *client, struct operation *operation)
     end(client, operation, AREG_ESTALE);
 }
 
-/* AREG_OK: our change has taken effect, though others may have brought it to its end, and may have changed more since.
- * AREG_ESTALE: it has not. AREG_EMAYBE: nobody can tell any more. */
+/*
+ * AREG_OK: our change has taken effect, though another admin may have finished it, and more changes may have followed.
+ * AREG_ESTALE: it has not taken effect. AREG_EMAYBE: the outcome can no longer be determined.
+ */
 static enum areg_error outcome_of_own(const struct reconfiguration *reconfiguration)
 {
     const struct view *own = reconfiguration->own;
@@ -159,9 +162,9 @@ void reconfigure_give_up(struct client *client, struct operation *operation, enu
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     const struct view *own = reconfiguration->own;
-    const bool is_shown = is_own(reconfiguration) && reconfiguration->step >= STEP_INSTALL; /* as pending */
+    const bool is_shown = is_own(reconfiguration) && reconfiguration->step >= STEP_INSTALL; /* in outcome.pending */
     if (reconfiguration->step == STEP_LOOK_BEYOND && error == AREG_EUNAVAIL) {
-        error = AREG_OK; /* It has found what is pending, and only does not know what comes after it. */
+        error = AREG_OK; /* The pending configuration was found; only its successor is unknown. */
     } else if (own && !is_shown) {
         const enum areg_error effect = outcome_of_own(reconfiguration);
         if (effect != AREG_ESTALE)
@@ -174,7 +177,7 @@ void reconfigure_give_up(struct client *client, struct operation *operation, enu
 
 /* ---------------------------------------------------------------- a step */
 
-/* There is progress: the deadline starts anew. */
+/* Restart the timeout after progress. */
 static void extend(struct operation *operation, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -184,7 +187,7 @@ static void extend(struct operation *operation, uint64_t now_ns)
     operation->deadline_ns = patience_ns < UINT64_MAX - now_ns ? now_ns + patience_ns : UINT64_MAX;
 }
 
-/* A transfer may take any time: it counts as progress that some worker answers. */
+/* A transfer may take arbitrarily long, so any reply from a worker counts as progress. */
 static void extend_while_heard(struct operation *operation)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -208,7 +211,7 @@ static void begin(struct client *client, struct operation *operation, enum step 
     }
     view_set(&operation->view, view_ref(asked));
     const struct ask_options options = operation_ask_options(client, operation, now_ns);
-    /* A proposal that is repeated because others propose, too, is no progress. */
+    /* A retry after a conflict with another proposer is not progress. */
     if (steps[step].shown != RECONFIGURE_PROPOSING || reconfiguration->refusal_count == 0)
         extend(operation, now_ns);
     const enum areg_error error =
@@ -264,7 +267,7 @@ void reconfigure_begin(struct client *client, struct operation *operation, uint6
 
 /* ---------------------------------------------------------------- a new configuration */
 
-/* The configuration that is wanted, after the current one, with the incarnations that its members have told. */
+/* Build the requested configuration as successor of the current one, with the incarnations that its members sent. */
 static struct view *make_target(struct client *client, struct operation *operation, const uint64_t *incarnations)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -289,7 +292,7 @@ static void greet(struct client *client, struct operation *operation, uint64_t n
     begin(client, operation, STEP_GREET, now_ns);
 }
 
-/* Have all of them record that they are members. */
+/* Ask all new members to record their membership. */
 static void join(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -324,9 +327,9 @@ static void after_join(struct client *client, struct operation *operation, uint6
 }
 
 /*
- * A majority has promised to refuse smaller ballots. Propose the configuration that one of them has accepted under the
- * largest ballot, or else our own. RECONFIGURE_FINISH has no own one: if nothing was accepted either, it is done. No
- * earlier proposal can take effect any more, since its ballot is smaller.
+ * A majority has promised to refuse smaller ballots. Propose the configuration that was accepted under the largest
+ * ballot, or else our own. RECONFIGURE_FINISH has no configuration of its own, so it is done if nothing was accepted:
+ * earlier proposals have smaller ballots and can no longer take effect.
  */
 static void propose(struct client *client, struct operation *operation, uint64_t now_ns)
 {
@@ -356,7 +359,7 @@ static void propose_again(struct client *client, struct operation *operation, ui
 
 /* ---------------------------------------------------------------- from the decision to the end */
 
-/* `descriptor` is the successor of the current configuration now, and stays it. From here on clients use it. */
+/* Store the decided successor, `descriptor`, at the current members. From here on clients use it. */
 static void install(struct client *client, struct operation *operation, struct slice descriptor, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -410,7 +413,7 @@ static void finish(struct client *client, struct operation *operation, uint64_t 
         look(client, operation, now_ns);
 }
 
-/* ---------------------------------------------------------------- what a look has brought */
+/* ---------------------------------------------------------------- results of looking */
 
 /* There is no successor of the current configuration. */
 static void after_look(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -420,7 +423,8 @@ static void after_look(struct client *client, struct operation *operation, uint6
     const enum areg_error effect = outcome_of_own(reconfiguration);
     if (effect == AREG_EMAYBE)
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-                 "others have changed more since (the last configuration is c%u): look at the history", current->index);
+                 "more changes have followed (the last configuration is c%u); see areg-reconfig history",
+                 current->index);
     if (reconfiguration->goal == RECONFIGURE_LOOK)
         end(client, operation, AREG_OK);
     else if (effect != AREG_ESTALE)
@@ -464,7 +468,7 @@ static bool follow_next(struct client *client, struct operation *operation, uint
     if (step == STEP_LOOK) {
         after_finding_pending(client, operation, next, now_ns);
     } else if (step == STEP_LOOK_BEYOND) {
-        sequence_advance(client, reconfiguration->target); /* Only what is finalized has a successor. */
+        sequence_advance(client, reconfiguration->target); /* Only a finalized configuration has a successor. */
         look(client, operation, now_ns);
     } else {
         install(client, operation, next, now_ns);
@@ -487,13 +491,16 @@ static void after_failure(struct client *client, struct operation *operation, ui
         snprintf(
             operation->outcome.detail, sizeof operation->outcome.detail,
             step == STEP_GREET
-                ? "a host is not who it should be: another id answers at its address, or one of another cluster"
-                : "a host refuses to join: another id, another incarnation, or a release that does not know this code");
+                ? "the host at a member's address has another id or belongs to another cluster; check the addresses"
+                : "a host refuses to join: its id or incarnation has changed, or its release does not support this "
+                  "code");
     end(client, operation, step == STEP_LOOK_BEYOND ? AREG_OK : error);
 }
 
-/* A later configuration is finalized: what was being done is done, or too late. False if we are only announcing this
- * finalization ourselves. */
+/*
+ * A later configuration is finalized, so the running step is obsolete: start again by looking. False if we are only
+ * announcing this finalization ourselves.
+ */
 static bool look_again(struct client *client, struct operation *operation, const struct config *final, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -548,7 +555,7 @@ void reconfigure_proceed(struct client *client, struct operation *operation, uin
     }
 }
 
-/* ---------------------------------------------------------------- for those who watch */
+/* ---------------------------------------------------------------- progress reports */
 
 static bool is_waiting_to_propose(const struct operation *operation)
 {

@@ -102,7 +102,7 @@ struct view *sequence_view(struct client *client, struct slice descriptor)
     return create_view(client, descriptor);
 }
 
-/* ---------------------------------------------------------------- what is known of a shard */
+/* ---------------------------------------------------------------- a shard's known configurations */
 
 struct view *sequence_current(struct client *client, uint32_t shard)
 {

@@ -20,7 +20,7 @@ enum { BIND_CALL = R_X86_64_JUMP_SLOT, BIND_ADDRESS = R_X86_64_GLOB_DAT, BIND_WO
 #elif defined(__aarch64__)
 enum { BIND_CALL = R_AARCH64_JUMP_SLOT, BIND_ADDRESS = R_AARCH64_GLOB_DAT, BIND_WORD = R_AARCH64_ABS64 };
 #else
-#error "say how this processor's relocations are called"
+#error "define the relocation types for this processor"
 #endif
 
 enum { OWN_COUNT_MAX = 16 };
@@ -35,7 +35,7 @@ static const void *table_of(const struct link_map *map, ElfW(Sxword) tag)
 {
     for (const ElfW(Dyn) *entry = map->l_ld; entry->d_tag != DT_NULL; entry++)
         if (entry->d_tag == tag)
-            return (const void *)entry->d_un.d_ptr; /* the loader has made an address of it */
+            return (const void *)entry->d_un.d_ptr; /* already relocated by the loader */
     return NULL;
 }
 
@@ -63,7 +63,7 @@ static bool has(const struct own *own, const struct link_map *map)
     return false;
 }
 
-/** All of them stay loaded for as long as libareg does. */
+/** Collect libareg's dependencies. They stay loaded as long as libareg does. */
 static void find_own(struct own *own)
 {
     for (unsigned i = 0; i < own->count; i++) {
@@ -101,7 +101,7 @@ static uintptr_t find_function(const struct own *own, void *library, const char 
 struct word_place {
     uintptr_t library; /* where it was loaded */
     uintptr_t at;
-    bool is_read_only; /* the loader has made it so */
+    bool is_read_only; /* in a RELRO segment */
 };
 
 static int find_place(struct dl_phdr_info *library, size_t info_bytes, void *arg)

@@ -28,7 +28,7 @@ static void blame_limits(const struct areg_client *client, struct client_done *d
     snprintf(done->detail, sizeof done->detail, "%s", handle_limit_sentence(limit));
 }
 
-/* Tell the outcomes of all operations that have ended. The hub's lock is held, except during callbacks. */
+/* Deliver the outcomes of all operations that have ended. The hub's lock is held, except during callbacks. */
 static size_t end_operations(struct areg_client *client)
 {
     size_t done_count = 0;

@@ -12,7 +12,7 @@
 #include <sys/random.h>
 
 enum { TIMEOUT_MS_DEFAULT = 5000 };
-enum { REQUEST_BYTES = 4096 }; /* with all that is allocated for it */
+enum { REQUEST_BYTES = 4096 }; /* the memory that one request needs in all */
 
 /* ---------------------------------------------------------------- open */
 
@@ -90,7 +90,7 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
     struct where *parsed = malloc(sizeof *parsed);
     enum areg_error error = parsed ? where_parse(where, parsed, why) : AREG_ENOMEM;
     if (!error && options->inflight_max > INFLIGHT_MAX) {
-        snprintf(why, sizeof why, "inflight_max is 1..%d", INFLIGHT_MAX);
+        snprintf(why, sizeof why, "inflight_max must be 1..%d", INFLIGHT_MAX);
         error = AREG_EINVAL;
     }
     if (!error)
@@ -212,7 +212,7 @@ enum areg_error handle_step(struct areg_client *client)
     return hub_take_interrupt(client) ? handle_interrupted(client) : AREG_OK;
 }
 
-/* Whether there is memory for a request, and for a piece of a value. Messages without memory seem to be lost. */
+/* Whether there is memory for a request and for a piece of a value. Without it, messages appear to be lost. */
 static bool has_memory(void)
 {
     struct buffer *request = buffer_create(REQUEST_BYTES);
@@ -301,7 +301,7 @@ int areg_fd(struct areg_client *client)
     const bool is_new = client->seat.watched_fd < 0;
     const int fd = hub_watch(client);
     if (is_new)
-        hub_rest(client, true); /* nobody has kept count so far: one run sets it right */
+        hub_rest(client, true); /* pending work was not tracked so far, so ask for one run */
     hub_unlock(client);
     return fd;
 }

@@ -15,19 +15,19 @@
 
 #include <areg.h>
 
-/** An operation's outcome as the engine tells it; `done` owns what the callee does not take out of it. */
+/** Receives an operation's outcome from the engine. Whatever the callee leaves in `done` is released afterwards. */
 typedef void outcome_fn(struct areg_client *client, struct client_done *done, void *arg);
 
-/** An operation under way, and whom to tell its outcome. Its number and a generation make the operation's public id. */
+/** A running operation and its callback. The ticket's number and generation form the operation's public id. */
 struct ticket {
     uint64_t id; /* public; 0: the ticket is free */
     uint64_t engine_id;
-    outcome_fn *outcome; /* our own function; NULL: the application's `done` */
+    outcome_fn *outcome; /* an internal callback; NULL: call the application's `done` */
     areg_done_fn *done;
     void *arg;
     bool is_kept; /* the operation has ended, and its outcome waits for areg_next() */
     uint32_t generation;
-    uint32_t next; /* free or kept ticket, by number */
+    uint32_t next; /* number of the next ticket in the free list or the kept list */
 };
 
 /** An outcome that waits for areg_next(). */
@@ -38,8 +38,10 @@ struct kept_outcome {
 
 enum { TICKET_NONE = UINT32_MAX };
 
-/* How long areg_close() goes on sending to slow hosts. A write that was acknowledged is safe without them, but it has
- * all of its fragments only when they have theirs. */
+/*
+ * How long areg_close() keeps sending to slow hosts. An acknowledged write is safe without them, but has its full
+ * redundancy only once they have their fragments.
+ */
 enum { LINGER_MS = 1000 };
 
 struct ping;
@@ -47,8 +49,8 @@ struct ping;
 struct areg_client {
     struct client *engine;
     struct hub_seat seat;
-    struct ping *ping;   /* areg_ping() runs; else NULL */
-    struct codec *codec; /* the application's threads cut large values themselves; NULL: there was none yet */
+    struct ping *ping;   /* the running areg_ping(), or NULL */
+    struct codec *codec; /* encodes large values outside the lock; NULL: not needed yet */
     struct code code;    /* of `codec` */
     uint32_t timeout_ms;
 
@@ -56,7 +58,7 @@ struct areg_client {
     uint32_t ticket_count; /* in use */
     uint32_t first_free;
     struct ticket *tickets; /* ticket_max of them */
-    uint32_t kept_count;    /* tickets whose operations have ended, for areg_next(), the first one first */
+    uint32_t kept_count;    /* length of the queue of outcomes for areg_next() */
     uint32_t first_kept;
     uint32_t last_kept;
     struct kept_outcome *kept; /* by ticket; NULL: areg_next() is not used */
@@ -77,12 +79,13 @@ struct areg_client {
 enum areg_error handle_open(struct areg_client **client, const char *const *seeds, unsigned seed_count) MUST_USE;
 /** CLOCK_MONOTONIC in nanoseconds; never 0. */
 uint64_t handle_now_ns(void);
-/** The moment that an operation with this timeout must be over. */
+/** The deadline of an operation that begins now with this timeout. */
 uint64_t handle_deadline_ns(const struct areg_client *client, uint32_t timeout_ms);
-/** Keep a sentence for areg_detail(); returns `error`. */
+/** Store the text for areg_detail(); returns `error`. */
 enum areg_error handle_detail(struct areg_client *client, enum areg_error error, const char *detail);
-/** Whether a call may block. AREG_EINVAL with a detail: not in a callback, not while the handle is being closed, and
- * not in a forked child. */
+/**
+ * AREG_OK if a call may block. AREG_EINVAL, with a detail, in a callback, during areg_close(), or in a forked child.
+ */
 enum areg_error handle_may_block(struct areg_client *client) MUST_USE;
 /** AREG_ECANCELED with a detail, after areg_interrupt(). */
 enum areg_error handle_interrupted(struct areg_client *client);
@@ -92,48 +95,50 @@ enum areg_error handle_step(struct areg_client *client) MUST_USE;
 /* ---------------------------------------------------------------- submit.c */
 
 /**
- * Hand an operation to the engine; `how` says who is told the outcome (its ids are filled in here). Errors of
- * client_submit(): nothing has changed.
+ * Submit an operation to the engine; `how` gives its callback (the ids are filled in here). Errors are those of
+ * client_submit(), and change nothing.
  */
 enum areg_error ticket_begin(struct areg_client *client, const struct client_op *op, const struct ticket *how,
                              uint64_t *id) MUST_USE;
 /** The operation under way with this public id, or NULL. */
 struct ticket *ticket_find(struct areg_client *client, uint64_t id);
-/** Cancel it. It ends, and its outcome is told. */
+/** Cancel an operation. Its outcome is delivered as usual. */
 void ticket_cancel(struct areg_client *client, uint64_t id);
-/** Cancel it without telling its outcome: the call that waited for it has ended. */
+/** Cancel an operation and discard its outcome, because the call that waited for it has ended. */
 void ticket_abandon(struct areg_client *client, uint64_t id);
-/** Drop the outcomes that nobody has taken. */
+/** Drop the outcomes that areg_next() has not returned. */
 void ticket_drop_kept(struct areg_client *client);
 /** Operations that have not ended. */
 static inline uint32_t ticket_under_way(const struct areg_client *client)
 {
     return client->ticket_count - client->kept_count;
 }
-/** Tell the outcome of an operation to its callback. The ticket is freed before that. */
+/** Free the operation's ticket, then pass its outcome to the callback. */
 void ticket_end(struct areg_client *client, struct client_done *done);
 /** Free what is left of an outcome. */
 void outcome_drop(struct client_done *done);
 
 /* ---------------------------------------------------------------- drive.c */
 
-/** One turn: outcomes to their callbacks, and all requests out. Returns the number of completions that ran. */
+/**
+ * One turn of the loop: run the callbacks of ended operations, and send all requests. Returns the number of callbacks.
+ */
 size_t handle_turn(struct areg_client *client);
 /**
- * Turns, until a completion has run, `until_ns` is past, or areg_interrupt() was called (see hub_take_interrupt()). If
- * `until_ns` is UINT64_MAX, also until no operation is under way.
+ * Run turns until a callback has run, `until_ns` has passed, or areg_interrupt() was called (see hub_take_interrupt()).
+ * If `until_ns` is UINT64_MAX, also stop when no operation is running.
  */
 size_t handle_run(struct areg_client *client, uint64_t until_ns);
-/** Turns, until a host has sent the cluster's map; NULL if none has by `until_ns`. */
+/** Wait until a host has sent the cluster map; NULL if none has by `until_ns`. */
 const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t until_ns);
 /**
- * Why hosts may seem to be silent, though they are not: AREG_ENOMEM if there is no memory for what they send, AREG_EIO
- * if there is no descriptor or thread for a connection, else AREG_OK. With the hub's lock.
+ * Check for a local limit that makes healthy hosts seem silent: AREG_ENOMEM if there is no memory for their replies,
+ * AREG_EIO if there is no descriptor or thread for a connection, else AREG_OK. Needs the hub's lock.
  */
 enum areg_error handle_limit(const struct areg_client *client);
-/** A sentence about it. */
+/** The message for an error of handle_limit(). */
 const char *handle_limit_sentence(enum areg_error limit);
-/** AREG_EUNAVAIL, with a detail that names the hosts, none of which has answered; or this process's own limit. */
+/** The error when no seed has answered: that of handle_limit(), or AREG_EUNAVAIL with the seeds in the detail. */
 enum areg_error handle_no_cluster(struct areg_client *client);
 /** Before returning to the application: if areg_fd() is in use, make its descriptor readable if there is something to
  * do. */

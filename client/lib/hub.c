@@ -12,24 +12,24 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* Memory for values that is kept while there are handles: about what a program has under way. */
+/* Freed value buffers kept for reuse while handles exist: about what a program has in flight. */
 #define KEPT_BYTES_MAX (UINT32_C(64) << 20)
 
-/* A handle that is being closed looks so often whether others have sent its values. */
+/* How often a closing handle checks whether the driver has sent its values. */
 #define DRAIN_LOOK_NS UINT64_C(5000000)
 
 /* Threads that are woken together have this long to make their next requests, which then leave in one packet. */
 #define TOGETHER_NS UINT64_C(2000000)
 
-/* What has no memory for a large payload is repeated every second or so. It explains a failure as long as it is so
- * young.
- */
+/* A payload dropped for lack of memory is retried about once a second. It is blamed for failures for this long. */
 #define LACKED_NS UINT64_C(5000000000)
 
 /* ---------------------------------------------------------------- one for each process */
 
-/* It checks for errors: if a signal handler forks while its thread holds the lock, taking it again fails at once
- * instead of blocking for ever. */
+/*
+ * An error-checking mutex: if a signal handler forks while its thread holds the lock, locking again fails instead of
+ * deadlocking.
+ */
 static pthread_mutex_t process_lock = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP;
 static struct hub *process_hub;
 
@@ -337,7 +337,7 @@ static bool is_alone(const struct areg_client *client)
     return client->seat.hub->client_count == 1 && client->seat.has_news;
 }
 
-/* Send requests, take in replies, tell engines the time. True: more packets may have come. */
+/* Send requests, handle replies, and run due timers. True: more packets may be waiting. */
 static bool work(struct areg_client *client)
 {
     struct hub *hub = client->seat.hub;
@@ -402,8 +402,10 @@ static void arm(struct hub *hub)
 
 static void resign(struct hub *hub);
 
-/* A sleep in which the thread may be cancelled. If it is, the cleanup function of this struct runs before the thread
- * ends, finds that the sleep is not over, and hands on the thread's duties. The lock is held when the sleep begins. */
+/*
+ * A sleep during which the thread may be cancelled. The struct's cleanup function then finds `is_over` false, and hands
+ * the thread's duties to another. The lock is held when the sleep begins.
+ */
 struct sleep {
     struct areg_client *client;
     bool is_over;
@@ -491,7 +493,7 @@ static void sleep_on_sockets(struct areg_client *client, struct dealers_news *ne
     pthread_mutex_lock(&hub->lock);
 }
 
-/* One sleep on the sockets, and the work that it brings. */
+/* Sleep once on the sockets, then handle the events. */
 static void drive(struct areg_client *client, uint64_t until_ns)
 {
     struct hub *hub = client->seat.hub;

@@ -24,11 +24,11 @@ struct hub;
 
 enum { LINE_NONE = UINT16_MAX };
 
-/** What the hub keeps of one handle; its fields are the hub's. */
+/** The hub's state for one handle. */
 struct hub_seat {
     struct hub *hub;
     uint32_t number;   /* of the handle among those of the process */
-    uint64_t wake_ns;  /* when its engine wants to be told the time */
+    uint64_t wake_ns;  /* when its engine's next tick is due */
     bool is_curious;   /* wake its thread for any event of the engine, not only for outcomes; the handle sets it */
     bool is_held_back; /* its thread submits several operations: send none before all are admitted */
     bool has_news;     /* since its thread went to sleep */
@@ -41,19 +41,19 @@ struct hub_seat {
     int event_fd;   /* readable: areg_run() has something to do, though no socket says so; -1: areg_fd() is not used */
     int watched_fd; /* what areg_fd() gives out: readable with event_fd, or with any socket; -1: none yet */
     bool is_event_set;
-    int cancel_state;                 /* of its thread, before it took the lock */
-    atomic_bool is_interrupted;       /* its present wait is to end, or its next one */
+    int cancel_state;                 /* its thread's pthread cancel state before it took the lock */
+    atomic_bool is_interrupted;       /* end its current wait, or else its next one */
     unsigned line_count;              /* how many of the engine's peers have a connection; these are the first ones */
-    uint16_t lines[DEALER_COUNT_MAX]; /* of these peers */
-    uint16_t peers[DEALER_COUNT_MAX]; /* by line; LINE_NONE: not this handle's */
+    uint16_t lines[DEALER_COUNT_MAX]; /* line of each of these peers */
+    uint16_t peers[DEALER_COUNT_MAX]; /* peer of each line; LINE_NONE: this handle does not use the line */
     uint64_t packets_sent;
     uint64_t overhead_sent; /* bytes of headers, counted for the handle with the first message in the packet */
     uint64_t overhead_received;
 };
 
-/** Take part in the process's hub, which is made for the first handle. AREG_ENOMEM, AREG_EIO. */
+/** Join the process's hub, creating it for the first handle. AREG_ENOMEM, AREG_EIO. */
 enum areg_error hub_join(struct areg_client *client) MUST_USE;
-/** Where the operations' numbers of the next engine begin. */
+/** The first generation for a new engine's operation ids (struct client_options). */
 uint64_t hub_generation(const struct areg_client *client);
 /**
  * Leave the hub. The last handle closes all connections, after waiting for up to `linger_ms` until all that is queued
@@ -65,20 +65,20 @@ void hub_leave(struct areg_client *client, uint32_t linger_ms);
 void hub_lock(struct areg_client *client);
 void hub_unlock(struct areg_client *client);
 
-/** This is a forked child, and the handle is its parent's: only hub_leave() may be called. */
+/** Whether this is a forked child and the handle belongs to the parent. Then only hub_leave() may be called. */
 bool hub_is_inherited(const struct areg_client *client);
-/** Not even hub_leave() may be called: the process was forked in a signal handler during a call, and the handle's
- * memory may be half changed. */
+/**
+ * Whether a signal handler forked in the middle of a call, so that the handle's memory may be inconsistent. Then not
+ * even hub_leave() may be called.
+ */
 bool hub_is_torn(const struct areg_client *client);
 /** End the handle's present hub_sleep(), or its next one. On any thread without the lock, and in a signal handler. */
 void hub_interrupt(struct areg_client *client);
 bool hub_is_interrupted(const struct areg_client *client);
-/** Whether it was interrupted. Clears that. */
+/** Return and clear the interrupt flag. */
 bool hub_take_interrupt(struct areg_client *client);
 
-/*
- * All of these with the lock held.
- */
+/* The following functions need the lock. */
 
 /** Queue the engine's requests for their hosts. */
 void hub_post(struct areg_client *client);
@@ -100,10 +100,10 @@ bool hub_ask(struct areg_client *client, uint16_t line, const struct request *re
 
 /** Whether connections are missing because the process is at a limit. */
 bool hub_is_starved(const struct areg_client *client);
-/** Whether a host that is up has sent a large payload in the last seconds for which there was no memory. */
+/** Whether a large payload from a connected host was dropped for lack of memory in the last few seconds. */
 bool hub_lacked_memory(const struct areg_client *client);
 
-/** For areg_fd(); -1 without descriptors. */
+/** The descriptor for areg_fd(); -1 if descriptors are exhausted. */
 int hub_watch(struct areg_client *client);
 /** Before returning to the application: if areg_fd() is in use, make its descriptor readable if there is something to
  * do. */

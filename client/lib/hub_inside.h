@@ -19,34 +19,34 @@
 struct line {
     unsigned user_count; /* handles; 0: the line is free */
     struct peer_link *link;
-    struct areg_client *opener; /* whose request is the first in the next packet */
+    struct areg_client *opener; /* the handle whose request comes first in the next packet */
     bool is_due;                /* there are requests to send */
-    uint64_t left_bytes;        /* that the socket had sent when it was looked at last */
+    uint64_t left_bytes;        /* dealers_left_bytes() at the last tick */
     char address[ADDRESS_BYTES_MAX + 1];
 };
 
 struct hub {
     pthread_mutex_t lock;
     bool is_inherited; /* it belongs to the parent process */
-    bool is_torn;      /* also, the fork came in the middle of a call: memory may be half changed, and is never freed */
+    bool is_torn;      /* forked in the middle of a call: memory may be inconsistent, and is never freed */
     struct dealers *dealers;
     unsigned client_count;
     unsigned watcher_count;                             /* handles whose descriptor was asked for */
     struct areg_client *clients[CLIENT_NUMBER_MAX + 1]; /* by number */
     unsigned number_end;                                /* one more than the highest in use */
-    uint64_t generation;                                /* the largest of all engines that are gone */
+    uint64_t generation;                                /* the largest generation of all destroyed engines */
 
     struct areg_client *driver; /* its thread does the work for all; NULL: no thread waits at present */
-    bool is_asleep;             /* it sleeps on the sockets */
+    bool is_asleep;             /* the driver is sleeping on the sockets */
     uint64_t relief_ns;         /* until then, a thread that finds no driver leaves the work to the next one */
     uint64_t sleep_until_ns;
     uint64_t timer_ns; /* when the timer of `dealers` will go off */
-    uint64_t wake_ns;  /* no engine or link has a timer before */
+    uint64_t wake_ns;  /* no engine or link has an earlier timer */
 
-    struct areg_client *touched; /* chains */
+    struct areg_client *touched; /* these three are linked lists of handles */
     struct areg_client *waiting;
     struct areg_client *woken;  /* to be signalled when the lock is released */
-    atomic_bool has_interrupts; /* of handles that may wait */
+    atomic_bool has_interrupts; /* some handle was interrupted, and may need waking */
     atomic_uint waking_count;   /* threads that were woken, and have not got the lock yet */
     bool has_gathered;          /* a driver has already waited for these threads */
 
@@ -57,9 +57,9 @@ struct hub {
 
 /** Send the requests that are due. */
 void hub_flush(struct hub *hub);
-/** Take in what has come. Returns whether there may be more. */
+/** Handle connection changes and received packets. Returns whether there may be more. */
 bool hub_take_events(struct hub *hub);
-/** Tell the time to those engines and links that want to know it. */
+/** Tick the engines and links whose timers are due. */
 void hub_tick(struct hub *hub);
 
 #endif

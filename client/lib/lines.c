@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Packets that are read before the time is looked at again. */
+/* Packets to read before checking the timers again. */
 enum { TURN_PACKET_COUNT_MAX = 256 };
 
 /* Note that its engine may have requests to send, or outcomes for the application. */
@@ -41,7 +41,7 @@ uint16_t hub_take_line(struct areg_client *client, const char *address)
         link_destroy(link);
         return LINE_NONE;
     }
-    struct line *line = &hub->lines[free_line]; /* the lowest free number is that of the new dealer */
+    struct line *line = &hub->lines[free_line]; /* dealers_add() also takes the lowest free number */
     *line = (struct line){.user_count = 1, .link = link};
     snprintf(line->address, sizeof line->address, "%s", address);
     return free_line;
@@ -85,7 +85,7 @@ static void connect_peers(struct areg_client *client)
 
 /* ---------------------------------------------------------------- requests out */
 
-/* Send all that may leave now. */
+/* Send all parcels that the link allows now. */
 static void send_parcels(struct hub *hub, uint16_t line_index)
 {
     struct line *line = &hub->lines[line_index];
@@ -223,7 +223,7 @@ static void take_packet(struct hub *hub, uint16_t line_index, struct packet *pac
     } else if (error == AREG_EVERSION) {
         read_reply(hub, line_index, &(struct reply){.status = REPLY_VERSION});
     }
-    send_parcels(hub, line_index); /* the host may have room now for what waits */
+    send_parcels(hub, line_index); /* the packet may have granted room for queued payloads */
 }
 
 static void take_change(struct hub *hub, unsigned line_index, bool is_up)

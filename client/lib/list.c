@@ -1,8 +1,9 @@
 /*
- * Listing: pages of keys of every shard that may hold the prefix, merged in the order of core/key.h.
+ * areg_list(): fetches pages of keys from every shard that may hold the prefix, and merges them in the order of
+ * core/key.h.
  *
- * The keys of a shard are a sorted stream, which arrives page by page. The smallest head of all streams goes first, so
- * nothing can be told while a stream waits for its next page.
+ * The keys of a shard form a sorted stream that arrives page by page. The smallest head of all streams goes first, so
+ * no key can be delivered while any stream waits for its next page.
  */
 #include "client/lib/handle.h"
 
@@ -12,8 +13,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Keys on all pages together, to limit the memory of a listing over many shards. Still, a page has at least the
- * minimum. */
+/*
+ * The limit of keys on all pages together bounds the memory of a listing over many shards. The minimum per page takes
+ * precedence.
+ */
 enum { LIST_KEY_COUNT_MAX = 32 * KEY_PAGE_COUNT_MAX, LIST_PAGE_KEY_COUNT_MIN = 64 };
 /* Pages on their way at once: each is one more packet of up to KEY_PAGE_BYTES_MAX from each host. */
 enum { LIST_ASKED_COUNT_MAX = 32 };
@@ -62,7 +65,7 @@ static void stream_advance(struct key_stream *stream)
 {
     const enum areg_error error = key_page_get(&stream->reader, &stream->head);
     stream->has_head = error == AREG_OK;
-    /* The engine merged the page itself, so these bytes are ours. */
+    /* The engine built this page, so it must be well-formed. */
     CHECK(error == AREG_OK || error == AREG_ENOTFOUND);
 }
 
@@ -232,7 +235,7 @@ enum areg_error areg_list(struct areg_client *client, const void *prefix, size_t
         return error;
     handle_detail(client, AREG_OK, "");
     if (prefix_bytes > AREG_KEY_BYTES_MAX || (!prefix && prefix_bytes > 0))
-        return handle_detail(client, AREG_EINVAL, "a prefix has 0..1024 bytes");
+        return handle_detail(client, AREG_EINVAL, "a prefix must have 0..1024 bytes");
     const uint32_t timeout_ms = options ? options->timeout_ms : 0;
     const struct cluster *cluster = handle_await_cluster(client, handle_deadline_ns(client, timeout_ms));
     if (!cluster) {

@@ -98,7 +98,7 @@ static uint64_t counted(const struct areg_client *client, enum areg_counter coun
 
 uint64_t areg_counter(const struct areg_client *client, enum areg_counter counter)
 {
-    struct areg_client *locked = (struct areg_client *)(uintptr_t)client; /* other threads count, too */
+    struct areg_client *locked = (struct areg_client *)(uintptr_t)client; /* other threads update the counters, too */
     hub_lock(locked);
     const uint64_t count = counted(client, counter);
     hub_unlock(locked);

@@ -176,7 +176,7 @@ bool areg_next(struct areg_client *client, uint32_t wait_ms, struct areg_result 
 
 /* ---------------------------------------------------------------- submit */
 
-/* For smaller values, the engine does the work: taking the lock once more would cost more. */
+/* The engine encodes smaller values: that is cheaper than taking the lock once more. */
 enum { CUT_BYTES_MIN = 64 << 10 };
 
 static enum areg_error validate(struct areg_client *client, const struct areg_request *request)
@@ -185,11 +185,11 @@ static enum areg_error validate(struct areg_client *client, const struct areg_re
     if (request->op < AREG_GET || request->op > AREG_STAT)
         return handle_detail(client, AREG_EINVAL, "no such operation");
     if (!request->key || request->key_bytes < 1 || request->key_bytes > AREG_KEY_BYTES_MAX)
-        return handle_detail(client, AREG_EINVAL, "a key has 1..1024 bytes");
+        return handle_detail(client, AREG_EINVAL, "a key must have 1..1024 bytes");
     if (request->op != AREG_PUT)
         return AREG_OK;
     if (value_bytes > AREG_VALUE_BYTES_MAX)
-        return handle_detail(client, AREG_ETOOBIG, "a value has up to 16 MiB");
+        return handle_detail(client, AREG_ETOOBIG, "a value can have at most 16 MiB");
     if (!request->value && !request->data && value_bytes > 0)
         return handle_detail(client, AREG_EINVAL, "the value is missing");
     return AREG_OK;
@@ -209,7 +209,7 @@ static enum areg_error take_value(const struct areg_request *request, struct sli
     return copy->owner || request->data_bytes == 0 ? AREG_OK : AREG_ENOMEM;
 }
 
-/* Cut the value here, without the lock, so that other threads need not wait. Without memory, the engine does it. */
+/* Encode the value without the lock, so that other threads need not wait. If out of memory, the engine does it. */
 static void cut_value(struct areg_client *client, const struct client_op *op, struct client_cut *cut)
 {
     hub_lock(client);
@@ -287,15 +287,17 @@ void ticket_abandon(struct areg_client *client, uint64_t id)
     (void)cancel(client, ticket); /* fails if it has just ended */
 }
 
-/* Cancel the operations that this call has begun. Nothing of them was sent yet, so they have no effect, and no outcome
- * is told. */
+/*
+ * Cancel the operations that this call has begun. None has sent a request yet, so they have no effect. Their callbacks
+ * do not run.
+ */
 static void withdraw(struct areg_client *client, uint32_t begun)
 {
     for (; begun != TICKET_NONE; begun = client->tickets[begun].next)
         ticket_abandon(client, client->tickets[begun].id);
 }
 
-/* All of them, or none. */
+/* Submit all requests, or none. */
 static enum areg_error submit_all(struct areg_client *client, const struct areg_request *requests, size_t count,
                                   unsigned room, uint64_t *ids)
 {
@@ -308,7 +310,7 @@ static enum areg_error submit_all(struct areg_client *client, const struct areg_
         if (error)
             return error;
     }
-    uint32_t begun = TICKET_NONE; /* the last one, and each leads to the one before it */
+    uint32_t begun = TICKET_NONE; /* list of the tickets begun, newest first */
     for (size_t i = 0; i < count; i++) {
         uint64_t id;
         const enum areg_error error = submit_one(client, &requests[i], &id);

@@ -11,7 +11,7 @@ struct areg_value {
     atomic_uint reference_count;
     atomic_bool is_mutable; /* made by areg_value_create(), and not submitted yet */
     size_t value_bytes;
-    _Atomic(struct buffer *) gathered; /* all pieces in one, once somebody wanted that */
+    _Atomic(struct buffer *) gathered; /* the concatenated pieces, made on first use */
     unsigned piece_count;
     struct slice pieces[]; /* counted; none is empty, except the only piece of an empty value */
 };
@@ -46,7 +46,7 @@ struct areg_value *areg_value_create(size_t value_bytes)
     return value_of_buffer(value, buffer_create(value_bytes), value_bytes);
 }
 
-/* ---------------------------------------------------------------- memory of the user's */
+/* ---------------------------------------------------------------- the application's memory */
 
 struct lent {
     struct lent *next;
@@ -57,7 +57,7 @@ struct lent {
 
 static _Thread_local struct {
     unsigned hold_count;
-    unsigned depth; /* of functions of the user's that run */
+    unsigned depth; /* nesting depth of the application's free functions */
     struct lent *first;
 } held;
 
@@ -122,7 +122,7 @@ struct areg_value *areg_value_wrap(const void *data, size_t value_bytes, areg_fr
         return NULL;
     struct areg_value *value = value_allocate(1);
     struct lent *lent = malloc(sizeof *lent);
-    void *memory = (void *)(uintptr_t)data; /* buffers do not know const memory; a slice does */
+    void *memory = (void *)(uintptr_t)data; /* buffer_wrap() takes no const; the memory is only read */
     struct buffer *buffer = value && lent ? buffer_wrap(memory, value_bytes, take_back, lent) : NULL;
     if (!buffer) {
         free(value);

@@ -12,8 +12,8 @@
 #include <stdbool.h>
 
 /**
- * A value of the pieces that a read brought, of which empty ones are left out. Their references are taken over, also
- * without memory, when NULL is returned.
+ * Make a value from the pieces of a read, leaving out empty ones. Returns NULL if out of memory. Takes the pieces'
+ * references either way.
  */
 struct areg_value *value_of_pieces(struct slice *pieces, unsigned piece_count);
 
@@ -29,13 +29,13 @@ enum areg_error value_to_write(struct areg_value *value, struct slice *bytes);
  */
 void value_hold(void);
 void value_release(void);
-/** Whether this thread is between them, */
+/** Whether this thread is between value_hold() and value_release(). */
 bool value_is_held(void);
-/** whether there is memory to give back, */
+/** Whether this thread has memory waiting to be given back. */
 bool value_has_held(void);
-/** and give it back now, without the lock. */
+/** Give that memory back now. The lock must not be held. */
 void value_give_back(void);
-/** Whether this thread is in a function of the application that takes such memory back. */
+/** Whether this thread is inside the application's free function for such memory. */
 bool value_is_giving_back(void);
 
 #endif

@@ -15,7 +15,7 @@
 /* A client settings file has two settings, one of which may list 256 addresses. */
 enum { SETTINGS_BYTES_MAX = 64 << 10 };
 
-/* Append one seed; what is wrong with it is a sentence without a place. */
+/* Append one seed. The error text has no file and line. */
 static enum areg_error add_seed(struct where *where, const char *text, size_t text_bytes, char why[WHERE_WHY_BYTES])
 {
     const int shown_bytes = text_bytes < ADDRESS_BYTES_MAX ? (int)text_bytes : ADDRESS_BYTES_MAX;
@@ -26,12 +26,12 @@ static enum areg_error add_seed(struct where *where, const char *text, size_t te
     char *seed = where->seeds[where->seed_count];
     snprintf(seed, sizeof where->seeds[0], "%.*s", shown_bytes, text);
     if (text_bytes > ADDRESS_BYTES_MAX || !address_is_valid(seed)) {
-        snprintf(why, WHERE_WHY_BYTES, "a seed has the form tcp://HOST:PORT, not \"%s\"", seed);
+        snprintf(why, WHERE_WHY_BYTES, "a seed must have the form tcp://HOST:PORT, not \"%s\"", seed);
         return AREG_EINVAL;
     }
     for (unsigned i = 0; i < where->seed_count; i++)
         if (strcmp(where->seeds[i], seed) == 0)
-            return AREG_OK; /* said twice, meant once */
+            return AREG_OK; /* ignore a duplicate */
     where->seed_count++;
     return AREG_OK;
 }
@@ -52,7 +52,7 @@ static enum areg_error parse_seeds(const char *text, struct where *where, char w
     return AREG_OK;
 }
 
-/* A sentence about one setting, with the place where it stands. */
+/* Write an error about one setting, with its file and line. */
 static enum areg_error bad_setting(const char *path, const config_setting_t *setting, const char *problem,
                                    char why[WHERE_WHY_BYTES])
 {
@@ -120,13 +120,13 @@ static enum areg_error read_settings(const char *path, const config_t *config, s
     return AREG_EINVAL;
 }
 
-/* After a file could not be opened or read: is it the file, or this process that is at its limits? */
+/* Classify errno after a failed open or read: a problem with the file, or a limit of this process. */
 static enum areg_error judge_errno(void)
 {
     return errno == EMFILE || errno == ENFILE ? AREG_EIO : errno == ENOMEM ? AREG_ENOMEM : AREG_EINVAL;
 }
 
-/* All of a file as text. libconfig's scanner ends the process when it cannot read, so it gets to read memory only. */
+/* Read a whole file as text. libconfig's scanner exits the process on a read error, so it only parses from memory. */
 static enum areg_error read_file(const char *path, char *text, char why[WHERE_WHY_BYTES])
 {
     FILE *file = fopen(path, "re");
@@ -134,9 +134,10 @@ static enum areg_error read_file(const char *path, char *text, char why[WHERE_WH
     enum areg_error error = AREG_EINVAL;
     if (!file || ferror(file)) {
         error = judge_errno();
-        snprintf(why, WHERE_WHY_BYTES, "%s: %s (seeds would have the form tcp://HOST:PORT)", path, strerror(errno));
+        snprintf(why, WHERE_WHY_BYTES, "%s: %s (expected a settings file, or seeds of the form tcp://HOST:PORT)", path,
+                 strerror(errno));
     } else if (bytes > SETTINGS_BYTES_MAX || memchr(text, 0, bytes)) {
-        snprintf(why, WHERE_WHY_BYTES, "%s: this is no settings file", path);
+        snprintf(why, WHERE_WHY_BYTES, "%s: this is not a settings file", path);
     } else {
         text[bytes] = 0;
         error = AREG_OK;
@@ -163,7 +164,7 @@ static enum areg_error try_include(const char *name, size_t name_bytes, unsigned
 /* libconfig reads included files by itself, and ends the process if that fails. So we read them first. */
 static enum areg_error try_includes(const char *text, unsigned depth, char why[WHERE_WHY_BYTES])
 {
-    enum { DEPTH_MAX = 10 }; /* libconfig's own limit: it refuses what is deeper */
+    enum { DEPTH_MAX = 10 }; /* libconfig's own limit on nested includes */
     static const char include[] = "@include";
     enum areg_error error = AREG_OK;
     for (const char *line = text; line && !error && depth < DEPTH_MAX; line = strchr(line, '\n')) {
@@ -184,13 +185,13 @@ static enum areg_error parse_text(const char *path, const char *text, struct whe
     if (error)
         return error;
     config_t config;
-    const locale_t locale = uselocale((locale_t)0); /* libconfig puts the process's in its place */
+    const locale_t locale = uselocale((locale_t)0); /* libconfig resets the thread's locale */
     config_init(&config);
     errno = 0;
     if (config_read_string(&config, text) == CONFIG_TRUE) {
         error = read_settings(path, &config, where, why);
     } else {
-        error = judge_errno(); /* it keeps a file open while it reads the files that this one includes */
+        error = judge_errno(); /* nested includes may have exhausted the descriptors */
         snprintf(why, WHERE_WHY_BYTES, "%s:%d: %s", path, config_error_line(&config), config_error_text(&config));
     }
     config_destroy(&config);

@@ -17,7 +17,7 @@ enum areg_error put(const char *key, struct slice value);
 /** "abc" if the page's keys are "a", "b" and "c". */
 const char *listed_keys(void);
 
-/** Genesis on 012, its successor on 345; these of 012 show it. */
+/** Genesis on hosts 012, its successor on 345; the hosts in `who` show the successor. */
 unsigned open_pending(const char *code, const char *code_after, const char *who);
 
 #endif

@@ -352,7 +352,7 @@ static void answer_register(struct seat_in *seat, unsigned config_index, const s
         reply->status = REPLY_DENIED;
 }
 
-/* What needs no seat. False: it does. */
+/* Answer a request that needs no membership. False: this request needs one. */
 static bool answer_host(unsigned host_index, const struct request *request, struct reply *reply)
 {
     struct stand_in *host = &world.hosts[host_index];

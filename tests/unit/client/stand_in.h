@@ -1,10 +1,8 @@
 /*
- * Hosts made by hand, around a real client engine: each answers at once, as the protocol says and as simply as
- * possible, unless the case has it be silent. What they hold and know is set and read by the case; time passes only
- * when nothing else is to be done.
+ * Fake hosts around a real client engine. Each answers at once, with the simplest correct reply, unless the test
+ * silences it. The test sets and inspects their state. Time passes only when there is nothing else to do.
  *
- * Hosts are numbered from 0, and so are the configurations of the one shard, in the order in which they were made;
- * configuration 0 is genesis.
+ * Hosts are numbered from 0, and so are the configurations of the one shard, in order of creation; 0 is genesis.
  */
 #ifndef TESTS_UNIT_CLIENT_STAND_IN_H
 #define TESTS_UNIT_CLIENT_STAND_IN_H
@@ -38,7 +36,7 @@ struct seat_in {
     uint64_t registered[MEMBER_COUNT_MAX]; /* incarnations */
     struct tag confirmed;                  /* of every register */
     struct transfer_progress progress;
-    unsigned polls_until_moved; /* how often it says that it is still at work */
+    unsigned polls_until_moved; /* polls until it reports its parts as moved */
 };
 
 struct stand_in {
@@ -52,11 +50,11 @@ struct stand_in {
 struct logged {
     unsigned host_index;
     enum message_kind kind;
-    int config_index; /* -1: of none that was made */
+    int config_index; /* -1: an unknown configuration */
     struct tag tag;   /* put, adopted, confirmed */
     bool has_payload;
     uint32_t parts;   /* TRANSFER */
-    struct slice key; /* the request's, counted; LIST_KEYS: the one after which */
+    struct slice key; /* the request's, counted; LIST_KEYS: its `after` */
 };
 
 struct queued {
@@ -93,7 +91,7 @@ extern struct stand_ins world;
 void world_open(const char *code, const char *hosts);
 void world_close(void);
 
-/** One more configuration, after `parent`. It is only described: nobody knows of it yet. */
+/** Define a successor of `parent`. No host knows it yet. */
 unsigned world_describe(unsigned parent, const char *code, const char *hosts);
 /** Its members join; then the hosts named know it as the pending successor of its parent. */
 void world_install(unsigned config_index, const char *hosts);
@@ -102,7 +100,7 @@ void world_finalize(unsigned config_index, const char *hosts);
 /** Those named hold a value under this tag. */
 void world_hold(unsigned config_index, const char *hosts, const char *key, struct tag tag, struct slice value);
 void world_hold_tombstone(unsigned config_index, const char *hosts, const char *key, struct tag tag);
-/** Whether what the hosts of a configuration have of a register so far has rotted. */
+/** Mark the fragments of a register that a configuration's hosts now hold as damaged, or as intact. */
 void world_damage(unsigned config_index, const char *key, bool is_damaged);
 /** The largest tag that a host has of a register; NULL: none. */
 const struct kept *world_kept(unsigned config_index, unsigned host_index, const char *key);
@@ -111,8 +109,7 @@ bool world_holds(unsigned config_index, const char *hosts, const char *key, stru
 
 /** Begin an operation on `key`. */
 uint64_t world_submit(struct client_op op, const char *key);
-/** Let all answer and time pass until it has ended, or until `until_ns`. Its outcome is in world.done; false: not yet.
- */
+/** Run until the operation ends (its outcome is in world.done), or until `until_ns` (returns false). */
 bool world_run(uint64_t id, uint64_t until_ns);
 /** Tell the engine the time, and which requests are lost. */
 void world_tick(void);
@@ -127,14 +124,14 @@ void drop_done(struct client_done *done);
 /** Drop what world.done holds. */
 void world_drop(void);
 
-/** The value that was read is this one. */
+/** Whether the last read returned this value. */
 bool world_has_read(struct slice value);
 /** Hosts that were sent requests of this kind in that configuration (-1: in any) since `from` in the log. */
 struct voters world_sent(unsigned from, enum message_kind kind, int config_index);
-/** How many. */
+/** The number of such requests. */
 unsigned world_count(unsigned from, enum message_kind kind, int config_index);
 
-/** Some bytes, counted; each number has its own. */
+/** A counted value whose bytes depend on `number`. */
 struct slice value_of(unsigned number, size_t value_bytes);
 
 #endif

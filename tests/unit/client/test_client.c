@@ -136,7 +136,7 @@ static void a_map_of_nonsense_is_dropped_and_the_next_one_taken(void **state)
         greet(START_NS, 1, copy);
         buffer_at(copy.owner)[i] ^= 0x80;
         if (client_cluster(client))
-            break; /* another name, perhaps: a map all the same */
+            break; /* the flip gave another valid map, perhaps with another name */
     }
     assert_true(client_counters(client)->dropped > map.bytes);
     close_client();
@@ -355,7 +355,7 @@ static void an_id_is_never_used_again(void **state)
         assert_int_equal(client_cancel(client, START_NS, id), AREG_EINVAL);
         assert_true(client_next_done(client, &done));
         assert_int_equal(client_cancel(client, START_NS, id), AREG_EINVAL);
-        /* A reply to one that is gone. */
+        /* A reply to an operation that has ended. */
         static struct reply reply;
         reply = (struct reply){.kind = MESSAGE_GET_DATA, .op = id, .phase = 1};
         client_receive(client, START_NS, 0, &reply);

@@ -1,5 +1,5 @@
 /*
- * Confirmations that wait for a ride.
+ * The queue of confirmations that wait to be sent along with other requests.
  */
 #include "client/engine.h"
 
@@ -36,7 +36,7 @@ static int tear_down(void **state)
 {
     (void)state;
     client_destroy(client);
-    assert_int_equal(view.reference_count, 1); /* all that held on to it have let go */
+    assert_int_equal(view.reference_count, 1); /* all other references are released */
     return 0;
 }
 
@@ -103,7 +103,7 @@ static void many_do_not_wait_and_too_many_are_dropped(void **state)
     for (uint64_t z = CONFIRM_PENDING_MAX / 2 + 2; z <= CONFIRM_PENDING_MAX + 100; z++)
         add(z, START_NS);
     assert_int_equal(take(1, 3), 3 * CONFIRM_PENDING_MAX);
-    /* Round and round. */
+    /* Wrap around the ring several times. */
     uint64_t next = 1;
     for (unsigned turn = 0; turn < 20; turn++) {
         const uint64_t first = next;

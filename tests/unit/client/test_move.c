@@ -1,6 +1,5 @@
 /*
- * A register on its way from a configuration to its successor, by a worker: what is asked, what is sent, what is left
- * out; and listings by workers.
+ * A worker's moves and listings: which requests and fragments are sent, and which are avoided.
  */
 #include "stand_in.h"
 
@@ -192,9 +191,9 @@ static void what_never_completed_need_not_be_moved(void **state)
     slice_unref(&abandoned);
 }
 
-/* ---------------------------------------------------------------- the trap */
+/* ---------------------------------------------------------------- members that lack the successor */
 
-/* Only members that know the successor may count: this one says so to all that do not. */
+/* Only replies that show the successor count, so the worker first sends it to the members that lack it. */
 static void nobody_is_believed_before_it_knows_the_successor(void **state)
 {
     (void)state;
@@ -288,7 +287,7 @@ static void a_lost_value_needs_no_move_once_the_target_has_one_as_new(void **sta
         else if (has == 2)
             world_hold(1, "345", "k", newer, other);
         else if (has == 3)
-            world_hold(1, "34", "k", newer, other); /* it may not be complete: who is last must find it, too */
+            world_hold(1, "34", "k", newer, other); /* possibly incomplete: later readers must find it, too */
         else if (has == 4)
             world_hold_tombstone(1, "345", "k", newer);
         assert_int_equal(move("k"), has < 2 ? AREG_ECORRUPT : AREG_OK);

@@ -1,6 +1,6 @@
 /*
- * Registers on their way to and from configurations whose members are not alike: directories are always told anew where
- * a value is, replicas keep the copies that they had; and only directories are asked about successors.
+ * Moves to and from LDR configurations. Directories always get new locations, replicas keep their copies, and only
+ * directories are asked about successors.
  */
 #include "stand_in.h"
 
@@ -43,7 +43,7 @@ struct expected {
     const char *hosts_after;
     const char *adopting; /* hosts */
     const char *sent;
-    unsigned value_count; /* that come and go, fragments added up */
+    unsigned value_count; /* traffic in whole values, received and sent */
 };
 
 /* Hosts that keep the successor; lent until the next call. */
@@ -79,7 +79,7 @@ static void directories_are_told_anew_and_replicas_keep_their_copies(void **stat
 {
     (void)state;
     static const struct expected cases[] = {
-        /* Nobody changes: directories tell where it is, directories are told. */
+        /* The same members: only locations are read and written. */
         {"ldr:3,3", "012345", "ldr:3,3", "012345", "345", "012", 0},
         {"ldr:3,3", "012345", "ldr:3,3", "201534", "345", "012", 0},
         /* A directory is replaced: no value is moved. A replica: one comes, one goes. */
@@ -101,7 +101,7 @@ static void directories_are_told_anew_and_replicas_keep_their_copies(void **stat
     slice_unref(&value);
 }
 
-/* Four bytes of a value look like four bytes that tell where one is. */
+/* A value of four bytes can look like a location. */
 static void a_copy_is_never_taken_for_a_location(void **state)
 {
     (void)state;

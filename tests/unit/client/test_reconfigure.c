@@ -1,6 +1,5 @@
 /*
- * Reconfigurations step by step: what is asked of whom in which order, what becomes of those that died half-way, and
- * of two at once.
+ * Reconfigurations step by step: the order of requests, changes whose admin died half way, and concurrent changes.
  */
 #include "stand_in.h"
 
@@ -47,7 +46,7 @@ static const char *outcome_is(int current, int pending)
 
 #define assert_outcome(current, pending) assert_string_equal(outcome_is(current, pending), "as expected")
 
-/* The kinds of questions in order, each once for a run of it. */
+/* The kinds of requests in order, one letter for each run of the same kind. */
 static const char *conversation(unsigned from)
 {
     static const char letters[] = {
@@ -206,7 +205,7 @@ static void with_nothing_pending_there_is_nothing_to_finish(void **state)
     (void)state;
     world_open("repl:3", "012");
     assert_int_equal(world_do(finish, ""), AREG_OK);
-    /* A promise, so that nothing that an admin had begun who died can come any more. */
+    /* The PREPARE ensures that no proposal of a dead admin can still take effect. */
     assert_string_equal(conversation(0), "RP");
     assert_outcome(0, -1);
     world_close();
@@ -228,7 +227,7 @@ static void what_was_accepted_and_never_installed_is_finished_too(void **state)
     world_close();
 }
 
-/* ---------------------------------------------------------------- somebody else was here */
+/* ---------------------------------------------------------------- competing changes */
 
 static void what_is_pending_is_finished_first_and_then_the_change_is_stale(void **state)
 {
@@ -346,7 +345,7 @@ static void a_decision_that_a_member_shows_is_finished_without_another_vote(void
     world_close();
 }
 
-/* At some point somebody else brings whatever is pending to its end. */
+/* At this message, another admin finishes the pending change. */
 static enum message_kind overtaken_at;
 static unsigned theirs;     /* 0: the last one that was made, which is ours */
 static unsigned more_count; /* others come after it */
@@ -439,7 +438,7 @@ static void members_that_are_gone_are_no_obstacle_to_finding_the_end(void **stat
     world_close();
 }
 
-/* ---------------------------------------------------------------- who does not answer, and who refuses */
+/* ---------------------------------------------------------------- silent and refusing hosts */
 
 static bool s4_does_not_join(unsigned host_index, const struct request *request)
 {
@@ -510,7 +509,7 @@ static void one_that_is_not_who_it_should_be_or_refuses_is_told_at_once(void **s
         assert_int_equal(world_do(change("repl:3", "345"), ""), AREG_EINVAL);
         assert_int_equal(world.now_ns, begun_ns);
         assert_string_equal(conversation(0), is_at_join ? "RHJ" : "RH");
-        assert_non_null(strstr(world.done.detail, is_at_join ? "refuses" : "not who"));
+        assert_non_null(strstr(world.done.detail, is_at_join ? "refuses" : "has another id"));
         assert_outcome(0, -1);
         world_close();
     }
@@ -525,7 +524,7 @@ static void a_minority_of_the_old_and_of_the_new_may_be_down(void **state)
     assert_int_equal(world_do(change("repl:3", "345"), ""), AREG_OK);
     assert_outcome(1, -1);
     assert_true(is_finalized_at(1, "2345"));
-    /* It waits a while for the silent to hear of the end, not for ever. */
+    /* FINALIZE waits for the silent members, but only for a limited time. */
     assert_true(world.now_ns - begun_ns < 3000 * MS);
     world_close();
 }

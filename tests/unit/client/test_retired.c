@@ -70,7 +70,7 @@ static void retired_members_send_every_phase_on(void **state)
     slice_unref(&value);
 }
 
-/* Only host 0 hears what is listed. */
+/* Only host 0 receives LIST_KEYS. */
 static bool only_one_lists(unsigned host_index, const struct request *request)
 {
     return request->kind != MESSAGE_LIST_KEYS || host_index == 0;
@@ -238,9 +238,9 @@ static void a_hint_of_nonsense_of_the_past_or_of_another_cluster_changes_nothing
     world_close();
 }
 
-/* ---------------------------------------------------------------- who is there */
+/* ---------------------------------------------------------------- host ids */
 
-/* "s2" if s2 has said so since then at its address. */
+/* The id ("s2") that the host has reported since `since_ns`, or "". */
 static const char *name_of(unsigned host_index, uint64_t since_ns)
 {
     static struct client_peer_name name;

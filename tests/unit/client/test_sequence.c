@@ -1,6 +1,5 @@
 /*
- * Operations across configurations: where each phase goes, what is told to whom before it may go on, and what is
- * returned.
+ * Operations across configurations: where each phase runs, when the successor must be written first, and the results.
  */
 #include "pending.h"
 
@@ -204,7 +203,7 @@ static void what_one_has_read_the_next_one_knows(void **state)
     slice_unref(&value);
 }
 
-/* ---------------------------------------------------------------- a successor that comes while we are at it */
+/* ---------------------------------------------------------------- a successor appears during an operation */
 
 static unsigned arriving;
 static const char *arriving_at;
@@ -239,7 +238,7 @@ static void a_put_that_meets_a_successor_goes_on_there_with_the_same_tag(void **
             assert_true(tag_is_zero(tag) || tag_equal(tag, world.log[at].tag));
             tag = world.log[at].tag;
         }
-        /* One that shows it is as good as told: but a majority must be. */
+        /* One member shows the successor, but a majority must store it. */
         assert_int_equal(world_count(0, MESSAGE_WRITE_CONFIG, 0), 3);
         /* A new client reads it, wherever it asks. */
         world_drop();

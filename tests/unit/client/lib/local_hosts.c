@@ -38,7 +38,7 @@ static uint64_t now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
-/* A host's reply, or what it says instead. False: it says nothing. */
+/* A host's reply, altered by its faults. False: no reply. */
 static bool answer(struct local_host *host, struct store_txn *txn, const struct request *request, struct reply *reply)
 {
     const unsigned faults = atomic_load(&host->faults);

@@ -11,13 +11,13 @@ struct local_hosts;
 
 enum { LOCAL_HOST_MAX = 8, LOCAL_SEEDS_BYTES = 512 };
 
-/** What a host does instead of what it should; bits. */
+/** Faults that a host can be given; a bit mask. */
 enum local_fault {
     LOCAL_SILENT = 1 << 0,     /* takes everything in and answers nothing, like one that is frozen */
     LOCAL_DROPS_PUTS = 1 << 1, /* ignores put-data only */
     LOCAL_BUSY = 1 << 2,       /* answers put-data with BUSY */
     LOCAL_FULL = 1 << 3,       /* answers put-data with FULL */
-    LOCAL_GARBAGE = 1 << 4,    /* answers with bytes that are no packet */
+    LOCAL_GARBAGE = 1 << 4,    /* answers with malformed packets */
     LOCAL_FUTURE = 1 << 5,     /* answers as a host of another protocol version */
 };
 

@@ -117,7 +117,7 @@ static void *run_rounds(void *arg)
     return NULL;
 }
 
-/* In the end of each round nobody is there any more to make up for a wake-up that was lost. */
+/* At the end of each round no thread is active that could hide a lost wake-up. */
 static void threads_that_end_their_wait_leave_none_asleep(void **state)
 {
     struct round_worker workers[ROUND_THREAD_COUNT] = {0};
@@ -252,7 +252,7 @@ static void a_handle_that_nobody_runs_holds_up_no_other(void **state)
     test_free(large);
 }
 
-/* The thread sanitizer gives up a child that starts threads. */
+/* The thread sanitizer does not support threads in a forked child. */
 #ifndef __SANITIZE_THREAD__
 static void a_forked_child_opens_a_handle_of_its_own(void **state)
 {

@@ -151,7 +151,7 @@ static void submissions_are_admitted_all_or_none(void **state)
         areg_run(client, AREG_FOREVER);
         while (areg_run(client, AREG_FOREVER) > 0)
             continue;
-        assert_int_equal(done_count, error ? 0 : COUNT); /* each is heard of, or none */
+        assert_int_equal(done_count, error ? 0 : COUNT); /* all callbacks run, or none */
         assert_true(error ? ids[0] == 0 : areg_cancel(client, ids[0]) == AREG_EINVAL);
         failures += failed;
         if (!failed)
@@ -260,7 +260,7 @@ static enum areg_error make_call(struct areg_client *client, enum call call)
     return error;
 }
 
-/* Whether the `nth` allocation of the call came to pass. */
+/* Whether the call reached its `nth` allocation. */
 static bool fail_a_call(const struct local_hosts *hosts, enum call call, unsigned nth)
 {
     struct areg_client *client;

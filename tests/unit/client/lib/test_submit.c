@@ -235,7 +235,7 @@ static void a_handle_at_rest_does_not_wake_its_loop(void **state)
     assert_int_equal(areg_submit(setting->client, &request, 1, &id), AREG_OK);
     areg_run(setting->client, AREG_NO_WAIT);
     assert_int_equal(areg_cancel(setting->client, id), AREG_OK);
-    assert_int_equal(poll(&pollfd, 1, 0), 1); /* there is something to tell */
+    assert_int_equal(poll(&pollfd, 1, 0), 1); /* there is an outcome to deliver */
     assert_int_equal(areg_run(setting->client, AREG_NO_WAIT), 1);
 }
 

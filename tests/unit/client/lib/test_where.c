@@ -115,7 +115,7 @@ static void mistakes_in_a_file_are_told_with_file_and_line(void **state)
     } cases[] = {
         {"seeds = [ \"tcp://h1:1\" ];\nseedz = 1;", ":2: seedz: unknown setting (did you mean seeds?)"},
         {"seeds = [ \"tcp://h1:1\" ];\nqqqqqq = 1;", ":2: qqqqqq: unknown setting"},
-        {"\n\nseeds = [ \"h1:1\" ];", ":3: seeds: a seed has the form"},
+        {"\n\nseeds = [ \"h1:1\" ];", ":3: seeds: a seed must have the form"},
         {"seeds = \"tcp://h1:1\";", ":1: seeds: must be an array"},
         {"seeds = [ 1, 2 ];", ":1: seeds: must be an array"},
         {"seeds = ( \"tcp://h1:1\" );", ":1: seeds: must be an array"},
