@@ -8,27 +8,27 @@
 #include "core/message.h"
 #include "store/store.h"
 
-/** Where a member stands: one configuration in one transaction. */
+/** A member's context for one message: its configuration and position, and the store transaction. */
 struct seat {
     struct store_txn *txn;
     uint32_t slot;
     const struct config *config;
     unsigned member_index;
-    struct tag confirmed; /* of the register at hand, as far as it is known and not yet stored; zero: nothing is */
+    struct tag confirmed; /* the register's confirmed tag that is not yet stored; zero: none */
 };
 
 /** What a mutation did, for the counters and for the sweep. */
 struct answer_effect {
-    bool is_stale;         /* nothing was stored: the tag was there, or had been dropped */
+    bool is_stale;         /* nothing was stored: the tag is already listed or trimmed */
     bool is_refused;       /* nothing was stored: there is no room */
     unsigned trim_count;   /* entries dropped */
     unsigned forced_count; /* of these, at or above `confirmed` */
-    struct tag superseded; /* put_data: the entry is below this one, which is confirmed: for the sweep; else zero */
+    struct tag superseded; /* put_data: the confirmed tag, if the new entry is below it (for the sweep); else zero */
 };
 
 /**
- * Every function returns errors of the store only. A damaged fragment is no error: the reply lists its tag without
- * fragment.
+ * The functions fail only with errors of the store. A damaged fragment is not an error: the reply lists its tag without
+ * the fragment.
  */
 struct dap_answer {
     /** The largest tag that this member has or had. */
@@ -36,13 +36,12 @@ struct dap_answer {
     /** The list, and the fragment that was asked for; `payload` is counted, for the caller to drop. */
     enum areg_error (*get_data)(const struct seat *seat, struct slice key, const struct get_data *asked,
                                 struct data_reply *reply, struct slice *payload);
-    /** Whether this fragment is one that the configuration's code makes; asked before put_data. */
+    /** Whether the entry and fragment are valid for the configuration's code. Call it before put_data. */
     bool (*fragment_fits)(const struct seat *seat, const struct entry *entry, struct slice fragment);
-    /** Store a fragment, or not, if it is old; the put is acknowledged unless it is refused. */
+    /** Store a fragment, unless its tag is stale. The put is acknowledged unless `is_refused` is set. */
     enum areg_error (*put_data)(const struct seat *seat, struct slice key, const struct entry *entry,
                                 struct slice fragment, struct answer_effect *effect);
-    /** Store what the seat knows to be confirmed, and drop the entries below `tag`: they are below a confirmed one, and
-     * have been for the grace time. */
+    /** Store seat->confirmed, and drop the entries below `tag`, whose grace time has expired. */
     enum areg_error (*sweep)(const struct seat *seat, struct slice key, struct tag tag, struct answer_effect *effect);
 };
 

@@ -136,8 +136,10 @@ static enum areg_error begin_with_quorum(struct ask *ask, uint64_t now_ns)
     return AREG_OK;
 }
 
-/* Whether a member has been asked for a fragment that will not come, or that is almost late. How long it may take
- * depends on its size, as far as that is known. */
+/*
+ * Whether a fragment requested from this member will not come, or is almost late. The time allowed depends on the
+ * fragment's size, if that is known.
+ */
 static bool fails_to_bring(const struct ask *ask, unsigned member_index, uint64_t now_ns)
 {
     const struct ask_member *member = &ask->members[member_index];
@@ -321,7 +323,7 @@ bool ask_expects(const struct ask *ask, enum message_kind kind)
            (kind == MESSAGE_ADOPT && ask->kind == ASK_PUT_DATA) || (kind == MESSAGE_PUT_DATA && ask->writes_back);
 }
 
-/* The body: most often that of the ask's kind. */
+/* Fill in the request's body. Some members get a WRITE_CONFIG or ADOPT instead of the ask's own message. */
 static enum areg_error fill_in(struct ask *ask, unsigned member_index, struct request *request)
 {
     if (ask->members[member_index].lacks_link) {
@@ -386,7 +388,7 @@ uint64_t ask_awaited_since(const struct ask *ask, unsigned member_index)
 void ask_lost(struct ask *ask, unsigned member_index)
 {
     voters_add(&ask->slow, member_index);
-    /* Sent at the beginning of time: late by any measure. */
+    /* A send time of 0 makes the reply count as late. */
     ask->members[member_index].sent_ns = 0;
     ask_spared(ask, 0);
     if (ask->has_floor && ask->members[member_index].wanted.want != WANT_TAGS)
@@ -395,7 +397,7 @@ void ask_lost(struct ask *ask, unsigned member_index)
 
 /* ---------------------------------------------------------------- events */
 
-/* The next time at which some member that has refused is to be asked again; DAPs lower it further when they decide. */
+/* Reset `wake_ns` to the next retry of a refused request. The DAP may lower it when it decides. */
 static void settle_wake(struct ask *ask)
 {
     ask->wake_ns = UINT64_MAX;
@@ -403,7 +405,7 @@ static void settle_wake(struct ask *ask)
         ask_wake_at(ask, ask->members[i].retry_ns);
 }
 
-/* Fail now, instead of at the deadline, if so many members refuse us for good that no quorum is left. */
+/* Fail now, instead of at the deadline, if permanent refusals leave no quorum. */
 static void fail_if_shut_out(struct ask *ask)
 {
     struct voters left = voters_all(ask->config->member_count);
@@ -419,7 +421,7 @@ static void fail_if_shut_out(struct ask *ask)
         ask_fail(ask, speaks_other_version ? AREG_EVERSION : AREG_EACCES);
 }
 
-/* So many members have refused what is to be moved that no quorum is left. */
+/* Whether so many members have refused a worker's put that no quorum is left. */
 static bool has_no_room(const struct ask *ask)
 {
     const struct voters refused = voters_minus(ask->refused, ask->replied);
@@ -471,13 +473,13 @@ static bool is_news(const struct ask *ask, uint32_t final_index)
 }
 
 /*
- * Validate what a reply says of later configurations: false if no correct member can have sent it. A pending one must
- * be the only successor of this very configuration (I1); a finalized one may be any later one.
+ * Validate the later configuration that a reply names. A pending one must be the only successor of the configuration
+ * being asked (I1); a finalized one may be any later one.
  */
 static bool next_is_sound(const struct ask *ask, const struct reply *reply)
 {
     struct config next;
-    /* FINALIZE is about the configuration after the one whose members are asked, and so is what they show. */
+    /* FINALIZE may be about the successor of the configuration being asked, so a pending `next` is ignored. */
     if (reply->next.status == LINK_NONE || (ask->kind == ASK_FINALIZE && reply->next.status == LINK_PENDING))
         return true;
     const struct slice known = reply->next.status == LINK_PENDING ? ask->next : ask->later;
@@ -565,7 +567,7 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     if (PLANTED(PLANT_VOTES_PER_MESSAGE) && voters_has(ask->replied, member_index) && ask_missing(ask).bits)
         voters_add(&ask->replied, (unsigned)__builtin_ctz(ask_missing(ask).bits));
     if (member->sent_count == 0)
-        return AREG_OK; /* this member was asked nothing */
+        return AREG_OK; /* no request was sent to this member */
     const bool is_sound = next_is_sound(ask, reply);
     const enum reply_status status = is_sound ? reply->status : REPLY_INVALID;
     member->status = status;
@@ -624,10 +626,10 @@ struct voters ask_chosen_holders(const struct ask *ask)
 }
 
 /*
- * Which members to tell that the chosen tag is complete. If another operation has completed it, that one tells them.
- * Then only remind members that still list an older tag, which they can drop; and, if there are any, also those that
- * were not asked. Where reads ask fewer members than writes (code_counts() is false), remind all that do not know it:
- * otherwise each read would have to ask the others, too.
+ * If another operation completed the tag, that operation sends the confirmations. Then remind only the members that
+ * still list an older tag, which they can drop, and in that case also the members that were not asked. Where reads ask
+ * fewer members than writes (code_counts() is false), remind all that lack the confirmation: otherwise each read would
+ * have to ask the other members, too.
  */
 struct voters ask_unconfirmed(const struct ask *ask)
 {

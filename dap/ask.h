@@ -1,13 +1,13 @@
 /*
- * The asking half of the data-access primitives: one primitive (get-tag, get-data, put-data) under way in one
- * configuration, as a pure state machine. The client engine drives it: it sends what is due, tells it replies and the
- * time, and looks at its state.
+ * The asking half of the data-access primitives (DAPs). An "ask" is one primitive (get-tag, get-data, put-data) running
+ * in one configuration, as a pure state machine. The client engine sends its requests, passes it replies and the time,
+ * and checks its state.
  *
- * An ask is begun by one of ask_begin_*(), then
+ * Start an ask with one of ask_begin_*(). Then, while `state` is ASK_WAITING:
  *   - for each member in `due`, ask_request() fills in the request to send;
- *   - ask_receive() takes a reply, ask_tick() the time, at `wake_ns` or later;
- *   - until `state` is no longer ASK_WAITING.
- * Only replies with REPLY_OK, of this phase, count as votes, once per member (S11).
+ *   - ask_receive() handles a reply;
+ *   - ask_tick() handles the time, at `wake_ns` or later.
+ * Only REPLY_OK replies of this phase count as votes, once per member (S11).
  */
 #ifndef DAP_ASK_H
 #define DAP_ASK_H
@@ -22,7 +22,7 @@ enum ask_kind {
     ASK_GET_DATA,
     ASK_PUT_DATA,
     ASK_LIST_KEYS,
-    /* About configurations: the table is reconfig/config_ask.h's. */
+    /* Questions about configurations, implemented in reconfig/config_ask.c. */
     ASK_READ_CONFIG,
     ASK_WRITE_CONFIG,
     ASK_PREPARE,
@@ -37,7 +37,7 @@ enum ask_kind {
 /*
  *            q replies, and the result is certain
  *   WAITING ------------------------------------------> DONE
- *      |     the result cannot be had any more
+ *      |     a result is no longer possible
  *      +---------------------------------------------> FAILED
  */
 enum ask_state {
@@ -46,65 +46,71 @@ enum ask_state {
     ASK_FAILED,
 };
 
-/* An ask does not repeat a request because time has passed: the caller has to find out that it was lost (ask_resend).
- * But a member that has refused is asked again after a while. */
+/*
+ * An ask has no retransmission timer: the caller detects lost requests and calls ask_resend(). Only refused requests
+ * are retried after a delay.
+ */
 
-/* A BUSY host is asked again after this, with jitter: a few batches of its writer. A host that is full, or does not
- * know the configuration, is asked again after twice this, doubling: a new host will register in a moment. */
+/*
+ * Retry delay after BUSY, plus jitter: a few batches of the host's writer. After FULL or UNKNOWN_CONFIG the delay
+ * starts at twice this and doubles, because a new host usually registers within moments.
+ */
 #define ASK_BUSY_NS UINT64_C(20000000)
-/* A host that refuses for another reason, or answers nonsense, is asked again after this. */
+/* Retry delay after any other refusal, or an invalid reply. */
 #define ASK_REFUSED_NS UINT64_C(4000000000)
-/* A worker waits so long for the members beyond the quorum, so that they get their fragments, too. */
+/* How long a worker waits for members beyond the quorum, so that they get their fragments, too. */
 #define ASK_PATIENCE_NS UINT64_C(1000000000)
-/* An undecided get-data asks again after this, doubling, with jitter: about one write's duration. */
+/* Backoff of an undecided get-data, doubling, with jitter. It starts at about the duration of one write. */
 #define ASK_AGAIN_NS_MIN UINT64_C(1000000)
 #define ASK_AGAIN_NS_MAX UINT64_C(100000000)
 
-/** A value as the code cuts it, with as many of its fragments as are at hand. */
+/** An encoded value, with some or all of its fragments. */
 struct coded_value {
     struct entry entry;                       /* fragment_checksum is not used */
-    struct voters present;                    /* fragments at hand */
+    struct voters present;                    /* the fragments that are available */
     struct slice fragments[MEMBER_COUNT_MAX]; /* counted; of those in `present` only */
     struct voters summed;                     /* fragments whose checksums are known */
     uint32_t checksums[MEMBER_COUNT_MAX];     /* of those in `summed` only */
 };
 
-/** `to` holds nothing before, and `from` nothing afterwards. */
+/** `to` must be empty; `from` is empty afterwards. */
 void coded_value_move(struct coded_value *to, struct coded_value *from);
 void coded_value_fini(struct coded_value *value);
 
-/** One tag that a get-data has heard of. */
+/** One tag that some member has listed in reply to a get-data. */
 struct candidate {
     struct coded_value value;
-    uint32_t checksums[MEMBER_COUNT_MAX]; /* of those in `listed` */
+    uint32_t checksums[MEMBER_COUNT_MAX]; /* of the fragments of the members in `listed` */
     struct voters listed;                 /* members that have listed it since all were asked */
     struct voters gone;                   /* of these, members that have dropped it since */
-    struct voters damaged;                /* members whose fragment is not intact */
-    struct voters bent;                   /* members whose fragment did not arrive as it was sent, in this round */
-    unsigned needed_count;                /* fragments that it takes: k, or one more to tell which of them is wrong */
+    struct voters damaged;                /* members whose stored fragment is damaged */
+    struct voters bent;                   /* members whose fragment was damaged in transit, in this round */
+    unsigned needed_count;                /* fragments needed: k, or k + 1 to identify a wrong one */
 };
 
-/* The needed_count of a candidate whose fragments are all intact, and yet do not give the value. */
+/* The needed_count of a candidate whose fragments all match their checksums, but do not decode to the value. */
 enum { CANDIDATE_IS_HOPELESS = MEMBER_COUNT_MAX + 1 };
 
 /** What is known of one member in this ask. */
 struct ask_member {
-    uint64_t sent_ns;         /* of the last request, before it was repeated; 0: none yet, or no answer will come */
-    uint64_t posted_ns;       /* of the last request, or its repetition */
+    uint64_t sent_ns;         /* when the last request was first sent; 0: not yet, or no reply will come */
+    uint64_t posted_ns;       /* when the last request was sent or resent */
     uint64_t retry_ns;        /* after a refusal: when to ask again; else UINT64_MAX */
     uint32_t sent_count;      /* requests so far */
     enum reply_status status; /* of the last reply */
     bool is_awaited;          /* a request is unanswered */
-    bool lacks_link;          /* it does not know the successor that it must know (`link`): tell it first */
+    bool lacks_link;          /* the member lacks the successor in ask->link: send that first */
     struct get_data wanted;   /* GET_DATA: of the last request */
     struct tag trimmed;
     struct tag confirmed;
 };
 
-/* Distinct tags that one get-data keeps track of: more than eight members can list. Beyond that, the smallest are
- * forgotten, and at worst it has to ask again. */
+/*
+ * Distinct tags that one get-data tracks: the full lists of eight members. Beyond that the smallest are dropped, and at
+ * worst the members are asked again.
+ */
 enum { CANDIDATE_COUNT_MAX = 8 * ENTRY_COUNT_MAX };
-/* Room for candidates that an ask keeps for the next one. */
+/* An ask keeps its array of candidates for reuse if the array is no larger than this. */
 enum { CANDIDATE_KEPT_MAX = 16 };
 
 struct dap_ask;
@@ -120,29 +126,29 @@ struct ask {
     const struct config *config;  /* borrowed */
     struct codec *codec;          /* borrowed */
     struct random_source *random; /* borrowed */
-    uint64_t hedge_ns;            /* a reply that takes longer is slow, */
-    uint64_t hedge_kib_ns;        /* and so much more for each KiB of a payload, */
-    uint64_t hedge_ns_max;        /* up to this: there must be time left to ask another member */
-    struct voters slow;           /* members that have been slow of late: not preferred */
+    uint64_t hedge_ns;            /* a reply is late after this time, */
+    uint64_t hedge_kib_ns;        /* plus this for each KiB of payload, */
+    uint64_t hedge_ns_max;        /* but at most this, to leave time for asking another member */
+    struct voters slow;           /* members that were slow recently: not preferred */
     struct voters absent;         /* members that have been silent for too long to be waited for */
     struct voters near;           /* members whose bytes cross no network: preferred */
-    bool asks_all;                /* at once, also slow members that the quorum does not need; in random order */
+    bool asks_all;                /* ask all members at once, slow ones too, in random order */
 
     struct voters due;        /* members to send a request to */
-    struct voters spared;     /* members to ask only if the answers of the others do not suffice, */
-    uint64_t spared_until_ns; /* or are not there by then */
+    struct voters spared;     /* members to ask only if the other replies do not suffice, */
+    uint64_t spared_until_ns; /* or have not arrived by this time */
     struct voters replied;    /* members that answered OK */
-    struct voters first;      /* those who were the first quorum; empty: not yet */
+    struct voters first;      /* the first quorum that replied; empty: none yet */
     struct voters full;       /* GET_TAG: members that would refuse a put */
     struct voters refused;    /* PUT_DATA: members that were asked once and refused, so they have not stored it */
     struct voters shown;      /* members that have shown a successor in a reply that was OK */
     struct slice next;        /* that successor, pending: canonical encoding, counted; empty: none was shown */
     struct slice later;       /* a later, finalized configuration that a member named: counted; empty: none */
-    struct slice link;        /* borrowed; if not empty: the successor, without which no reply counts as a vote */
+    struct slice link;        /* borrowed; if not empty, only replies that show this successor are votes */
     uint64_t patience_ns;     /* PUT_DATA, FINALIZE: once the quorum has answered, how long to wait for all others */
     struct ask_member members[MEMBER_COUNT_MAX];
     uint32_t round_count;
-    uint32_t bent_round_count; /* GET_DATA: of these, with something that did not arrive as it was sent */
+    uint32_t bent_round_count; /* GET_DATA: rounds in which a fragment was damaged in transit */
     uint32_t hedge_count;
     uint32_t retransmit_count;
 
@@ -156,30 +162,30 @@ struct ask {
     bool has_floor;      /* q members have answered since all were asked */
     struct tag floor;    /* T0, so far: any tag >= it that decodes may be returned */
     uint64_t quorum_ns;  /* when the first q had answered; also PUT_DATA; 0: not yet */
-    uint64_t decoded_ns; /* when the value was at hand; 0: not yet */
+    uint64_t decoded_ns; /* when the value was decoded; 0: not yet */
     uint64_t again_ns;   /* when to ask all again; UINT64_MAX: not planned */
     unsigned candidate_count;
     unsigned candidate_room;
     struct candidate *candidates; /* ascending by tag; kept for reuse */
-    struct tag forgotten;         /* the largest tag that there was no room for: it may have completed */
+    struct tag forgotten;         /* the largest tag dropped from `candidates`; it may have completed */
     int chosen;                   /* the result's candidate; -1: none, the register was never written */
     struct entry decoded;         /* of `pieces` */
-    struct voters decoded_from;   /* the fragments that gave them, which are thereby known to be right */
+    struct voters decoded_from;   /* the fragments that `pieces` was decoded from, and so are verified */
     unsigned piece_count;         /* the result's value, if it was fetched; the engine takes the pieces over */
     struct slice pieces[MEMBER_COUNT_MAX];
     bool is_complete; /* an operation with this tag has completed: no write-back is needed */
-    bool writes_back; /* the DAP itself puts what it has found to members that lack it */
+    bool writes_back; /* the DAP does the write-back itself (LDR) */
 
-    /* PUT_DATA: the value (moved in), and members that take their fragment over from the configuration before. */
+    /* PUT_DATA: the value (moved in), and the members that copy their fragment from the previous configuration. */
     struct coded_value value;
     struct voters adopters;
-    /* It is a worker's put. If so many members are full that no quorum is left, the ask fails with AREG_EFULL. */
+    /* A worker's put. It fails with AREG_EFULL if so many members are full that no quorum is left. */
     bool is_move;
     /* No member has the value yet. If so many refuse it that it can never be read, the ask fails with AREG_EFULL;
      * otherwise, members that are full are asked again. Set after ask_begin_put_data(). */
     bool is_new_value;
 
-    struct slice location; /* PUT_DATA, GET_DATA: where the value is, for members that keep this of it; counted */
+    struct slice location; /* LDR: the encoded set of replicas that have the value; counted */
 
     struct config_question *question; /* borrowed; about configurations only */
 
@@ -197,9 +203,9 @@ struct dap_ask {
     enum areg_error (*request)(struct ask *ask, unsigned member_index, struct request *request);
     /** Take a reply. A valid one adds the member to `replied`. AREG_ENOMEM only. */
     enum areg_error (*reply)(struct ask *ask, uint64_t now_ns, unsigned member_index, const struct reply *reply);
-    /** Time has passed, or a reply or a silence changed something: decide what can be decided. */
+    /** Decide how to continue, after a reply, a tick or a lost connection. */
     enum areg_error (*decide)(struct ask *ask, uint64_t now_ns);
-    /** Whether the ask can be done if these members have answered it, and no others (I11). */
+    /** Whether replies from exactly these members are enough to finish the ask (I11). */
     bool (*is_quorum)(const struct ask *ask, struct voters members);
 };
 
@@ -219,14 +225,14 @@ struct ask_options {
     struct slice link; /* a worker's question: members must show this successor; else empty */
 };
 
-/** Before the first use: nothing is held. Once begun, ask_fini() before the next begin. */
+/** Call once before the first use. Between two uses, call ask_fini(). */
 void ask_init(struct ask *ask);
 /** Drop the value, fragments and pages; the memory of candidates is kept for the next begin. */
 void ask_fini(struct ask *ask);
 /** Free what ask_fini() keeps. */
 void ask_destroy(struct ask *ask);
 
-/** `value_bytes`: of the value that is to be put; members say whether they have room for its fragments. */
+/** `value_bytes` is the size of the value to be put; members reply whether they have room for its fragments. */
 enum areg_error ask_begin_get_tag(struct ask *ask, const struct ask_options *options, size_t value_bytes,
                                   uint64_t now_ns) MUST_USE;
 /** `wants_value` false: tag and size suffice, and the value is fetched only if it must be written back. */
@@ -235,9 +241,11 @@ enum areg_error ask_begin_get_data(struct ask *ask, const struct ask_options *op
 /** `value` is moved into the ask; members in `holders` count as having acknowledged. */
 enum areg_error ask_begin_put_data(struct ask *ask, const struct ask_options *options, struct coded_value *value,
                                    struct voters holders, uint64_t now_ns) MUST_USE;
-/** The same by a worker. Members in `adopters` have their fragment from the configuration before. If one of them says
- * that it does not, it is sent the fragment; if `value` has none, the ask fails with AREG_EBUSY. All members are waited
- * for, up to ASK_PATIENCE_NS. */
+/**
+ * A worker's put-data. Members in `adopters` are asked to copy their fragment from the previous configuration. A member
+ * that cannot is sent the fragment; if `value` has no fragments, the ask fails with AREG_EBUSY. The ask waits for all
+ * members, up to ASK_PATIENCE_NS.
+ */
 enum areg_error ask_begin_move(struct ask *ask, const struct ask_options *options, struct coded_value *value,
                                struct voters adopters, uint64_t now_ns) MUST_USE;
 enum areg_error ask_begin_list_keys(struct ask *ask, const struct ask_options *options,
@@ -246,24 +254,24 @@ enum areg_error ask_begin_list_keys(struct ask *ask, const struct ask_options *o
 enum areg_error ask_begin_question(struct ask *ask, const struct ask_options *options, const struct dap_ask *table,
                                    enum ask_kind kind, struct config_question *question, uint64_t now_ns) MUST_USE;
 
-/** One of these members, each as likely; there must be one. */
+/** A uniformly random member of this set, which must not be empty. */
 unsigned ask_draw(const struct ask *ask, struct voters members);
 /** Fill in kind, phase, configuration and body of the request that is due for a member, and mark it sent. */
 enum areg_error ask_request(struct ask *ask, unsigned member_index, uint64_t now_ns, struct request *request) MUST_USE;
-/** A reply of this phase. Returns AREG_ENOMEM only; a reply that makes no sense is ignored. */
+/** Handle a reply of this phase; an invalid one is ignored. Fails only with AREG_ENOMEM. */
 enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_index,
                             const struct reply *reply) MUST_USE;
 enum areg_error ask_tick(struct ask *ask, uint64_t now_ns) MUST_USE;
 /** Requests sent to a member before `before_ns` are lost. If it has not answered, its request is due again. */
 void ask_resend(struct ask *ask, unsigned member_index, uint64_t before_ns);
-/** When the request was sent that the member has not answered; 0: there is none, or it is due again. */
+/** The send time of the member's unanswered request; 0: there is none, or it is due to be resent. */
 uint64_t ask_awaited_since(const struct ask *ask, unsigned member_index);
 /** A member is not connected any more: do not wait for its reply until its request is due again. Sets `wake_ns` to the
  * past if there is something to do now. */
 void ask_lost(struct ask *ask, unsigned member_index);
 /** The message that such an ask sends. */
 enum message_kind ask_message_kind(enum ask_kind kind);
-/** Whether a reply is to something that such an ask may have sent. */
+/** Whether this ask may have sent a request of this kind. */
 bool ask_expects(const struct ask *ask, enum message_kind kind);
 /** Whether some reply showed a successor of the configuration, or a later one. */
 bool ask_sees_next(const struct ask *ask);
@@ -271,7 +279,7 @@ bool ask_sees_next(const struct ask *ask);
 struct voters ask_missing(const struct ask *ask);
 /** For the holders to skip in a write-back: members that listed the chosen tag. */
 struct voters ask_chosen_holders(const struct ask *ask);
-/** For the confirmation: members that should hear that the chosen tag is complete. */
+/** The members that should be sent a confirmation of the chosen tag. */
 struct voters ask_unconfirmed(const struct ask *ask);
 
 /* For the DAPs' own files. */
@@ -279,7 +287,7 @@ void ask_finish(struct ask *ask);
 /** Whether to wait for more of these members although the quorum has answered. A member that is not connected may
  * connect soon, and is waited for, too, unless it has been absent for long. */
 bool ask_is_patient(struct ask *ask, struct voters members, uint64_t now_ns);
-/** The same as ask_finish(), once the ask is not patient any more. */
+/** Call ask_finish(), unless ask_is_patient() still waits for members. */
 void ask_finish_patiently(struct ask *ask, uint64_t now_ns);
 void ask_fail(struct ask *ask, enum areg_error error);
 /** Whether a member has yet to answer, or to be asked. */

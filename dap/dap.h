@@ -1,7 +1,7 @@
 /*
- * The table of data-access primitives: how members are asked, and how they answer. Most new codes speak as an old one
- * does, with quorums of their own [core/code.h]; one with halves of its own adds their files, and a line in dap.c.
- * Nothing outside this folder asks which one it is talking to.
+ * The table of data-access primitives (DAPs), each with an asking and an answering half. Most new codes reuse a DAP
+ * with their own quorums [core/code.h]. A new DAP adds its two files and a line in dap.c. No code outside this folder
+ * depends on which DAP is in use.
  */
 #ifndef DAP_DAP_H
 #define DAP_DAP_H

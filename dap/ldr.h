@@ -1,4 +1,4 @@
-/* The two tables of LDR, for dap.c, and what its halves share: where a value is, as directories keep it. */
+/* The two tables of LDR, for dap.c, and the encoding of a location: the set of replicas that have a value. */
 #ifndef DAP_LDR_H
 #define DAP_LDR_H
 
@@ -13,7 +13,7 @@ enum { LOCATION_BYTES = 4 };
 
 /** A counted slice. AREG_ENOMEM only. */
 enum areg_error location_encode(struct voters replicas, struct slice *location) MUST_USE;
-/** False unless a majority of the code's replicas is named, and nobody else. */
+/** False unless the location names a majority of the code's replicas, and only replicas. */
 bool location_decode(struct slice location, struct code code, struct voters *replicas) MUST_USE;
 
 #endif

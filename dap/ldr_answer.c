@@ -12,7 +12,7 @@
 #include "core/bytes.h"
 #include "dap/list.h"
 
-/* ---------------------------------------------------------------- where a value is */
+/* ---------------------------------------------------------------- locations */
 
 enum areg_error location_encode(struct voters replicas, struct slice *location)
 {
@@ -48,7 +48,7 @@ static bool ldr_fragment_fits(const struct seat *seat, const struct entry *entry
            checksum_fragment(fragment) == entry->fragment_checksum;
 }
 
-/* The newest entry above `tag` that is confirmed, and so may be returned instead of it; NULL: none is here. */
+/* The newest confirmed entry above `tag`, to be returned in its place. NULL if there is none, or `tag` is listed. */
 static const struct entry *newest_confirmed(const struct data_reply *reply, struct tag tag)
 {
     const struct entry *newest = NULL;

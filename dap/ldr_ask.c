@@ -1,22 +1,21 @@
 /*
- * LDR, asking half [ARES, LDR]. Directories know tags, and where the values are; replicas have the values.
+ * LDR, asking half [ARES, LDR]. Replicas store values. Directories store tags, each with its location: the set of
+ * replicas that have the value.
  *
- *   get-tag    the largest tag of a majority of the directories
- *   put-data   the value to the replicas; once a majority of them has it, where it is to the directories, until a
- *              majority of those has acknowledged
- *   get-data   the largest tag of a majority of the directories; its value from a replica; and what was found back to
- *              the directories that lack it, unless a majority of them has shown just this tag, or an operation with it
- *              is known to have completed
+ *   get-tag    take the largest tag from a majority of the directories
+ *   put-data   store the value at a majority of the replicas, then its location at a majority of the directories
+ *   get-data   take the largest tag from a majority of the directories, and fetch its value from a replica; write the
+ *              location back to the directories that lack it, unless a majority lists the tag or it is confirmed
  *
- * A directory only hears of values that a majority of the replicas has. So a get-data never finds a tag whose value is
- * nowhere, even if its writer died half way. And because a get-data leaves its tag with a majority of the directories,
- * no later get-tag or get-data returns an older one (C3'): the operation has nothing to write back.
+ * A directory only lists values that a majority of the replicas has. So a get-data can fetch every tag that it finds,
+ * even if the writer died half way. And because a get-data leaves its tag with a majority of the directories, no later
+ * get-tag or get-data returns an older one (C3'): the operation has nothing to write back.
  *
- * The value is fetched while the write-back is under way. Most often neither takes a round of its own: one replica is
- * asked for its newest value together with the directories, and a majority of them then names this very tag.
+ * The fetch and the write-back run in parallel. Usually neither takes an extra round: one replica is asked for its
+ * newest value together with the directories, and a majority of them lists that same tag.
  *
- * Only directories know the configuration's successor: it is the last phase of put-data, and the first of get-data,
- * whose replies tell that there is none (docs/protocol.md, "LDR").
+ * Only directories store the configuration's successor. So the check for a successor uses the replies of the last phase
+ * of put-data, and of the first phase of get-data (docs/protocol.md, "LDR").
  */
 #include "dap/ldr.h"
 
@@ -71,7 +70,7 @@ static bool ldr_is_quorum(const struct ask *ask, struct voters members)
 
 /* ---------------------------------------------------------------- beginning and requests */
 
-/* A random replica, so that all have as much to do. A worker's own host is preferred, slow ones are avoided. */
+/* Choose a random replica, to spread the load. Prefer a worker's own host, and avoid slow ones. */
 static unsigned draw_replica(const struct ask *ask)
 {
     const struct voters fast = voters_minus(replicas(ask), ask->slow);
@@ -101,7 +100,7 @@ static void ask_for_data(struct ask *ask)
         want_data(ask, draw_replica(ask), (struct get_data){.want = WANT_NEWEST});
 }
 
-/* PUT_DATA: a majority of the replicas has the value. Tell the directories which. */
+/* PUT_DATA: a majority of the replicas has the value. Send its location to the directories. */
 static enum areg_error tell_directories(struct ask *ask)
 {
     const enum areg_error error = location_encode(voters_common(ask->replied, replicas(ask)), &ask->location);
@@ -139,7 +138,7 @@ static void request_location(const struct ask *ask, struct request *request)
     request->put_data.entry.fragment_checksum = checksum_fragment(ask->location);
 }
 
-/* ---------------------------------------------------------------- get-data: what is looked for */
+/* ---------------------------------------------------------------- get-data: the target */
 
 /* The candidate to write back if no complete one is found: the largest tag that the first quorum of directories has
  * listed. Its entry is kept in ask->value. -1: there is none, or a directory has trimmed a larger tag. */
@@ -157,8 +156,10 @@ static bool lacks_target(const struct ask *ask, unsigned member_index)
     return target >= 0 && !voters_has(ask->candidates[target].listed, member_index);
 }
 
-/* Whether an operation with this tag has completed, or what is known amounts to a put-data of it that completes now: a
- * majority of the directories has this tag, and none shows a successor; or a member knows that it is confirmed. */
+/*
+ * Whether this tag is complete: either a member shows it as confirmed, or a majority of the directories lists it and
+ * none shows a successor, which equals a completed put-data.
+ */
 static bool is_complete(const struct ask *ask, const struct candidate *candidate)
 {
     if (PLANTED(PLANT_UNSECURED) && candidate->value.present.bits)
@@ -196,7 +197,7 @@ static enum areg_error ldr_request(struct ask *ask, unsigned member_index, struc
     }
 }
 
-/* ---------------------------------------------------------------- get-data: what was heard */
+/* ---------------------------------------------------------------- get-data: replies */
 
 static bool brings(const struct reply *reply, const struct entry *entry)
 {
@@ -205,13 +206,15 @@ static bool brings(const struct reply *reply, const struct entry *entry)
 
 static void note_nothing(struct candidate *candidate, unsigned member_index)
 {
-    /* An empty value, and a delete: there is nothing to fetch. */
+    /* An empty value or a delete has nothing to fetch. */
     candidate->value.fragments[member_index] = (struct slice){0};
     voters_add(&candidate->value.present, member_index);
 }
 
-/* Replicas send whole values, so each is checked when it arrives. If the bytes are what the replica has stored, and
- * still not the value, it is lost on that replica. Otherwise it was damaged on its way. */
+/*
+ * Replicas send whole values, so each is checked on arrival. A wrong value that matches the replica's checksum is
+ * damaged on that replica. Any other wrong value was damaged in transit.
+ */
 static void note_value(struct candidate *candidate, unsigned member_index, struct slice value, uint32_t checksum)
 {
     const struct entry *entry = &candidate->value.entry;
@@ -227,8 +230,7 @@ static void note_value(struct candidate *candidate, unsigned member_index, struc
     }
 }
 
-/* Keep where the value of the largest tag is that was listed before the quorum. Any directory that lists the tag tells
- * it. */
+/* Keep the location of the largest tag listed by the first quorum. Any directory that lists the tag may supply it. */
 static void note_location(struct ask *ask, const struct entry *newest, const struct reply *reply)
 {
     struct voters named;
@@ -250,7 +252,7 @@ static enum areg_error hear_directory(struct ask *ask, unsigned member_index, co
         const enum areg_error error = list_candidate_of(ask, &data->entries[i], &candidate);
         if (error != AREG_OK)
             return error;
-        /* Once and for all: from now on it has this tag or a newer one. */
+        /* This is never undone: from now on the directory has this tag or a newer one. */
         voters_add(&candidate->listed, member_index);
         if (candidate->value.entry.value_bytes == 0)
             note_nothing(candidate, member_index);
@@ -263,7 +265,7 @@ static enum areg_error hear_directory(struct ask *ask, unsigned member_index, co
 static enum areg_error hear_replica(struct ask *ask, unsigned member_index, const struct reply *reply)
 {
     const struct data_reply *data = &reply->data;
-    /* What it had, it may have dropped. */
+    /* The replica may have dropped entries since its last reply. */
     for (unsigned i = 0; i < ask->candidate_count; i++)
         voters_remove(&ask->candidates[i].listed, member_index);
     for (unsigned i = 0; i < data->entry_count; i++) {
@@ -301,7 +303,7 @@ static enum areg_error hear_data(struct ask *ask, unsigned member_index, const s
     return AREG_OK;
 }
 
-/* A directory has stored where the target is. */
+/* A directory has stored the target's location. */
 static void hear_written_back(struct ask *ask, unsigned member_index)
 {
     const int target = target_of(ask);
@@ -349,8 +351,10 @@ static enum areg_error ldr_reply(struct ask *ask, uint64_t now_ns, unsigned memb
 
 /* ---------------------------------------------------------------- get-data: the floor */
 
-/* The first quorum of directories has answered: nothing that had completed before is above the largest tag that one of
- * them lists or has trimmed. */
+/*
+ * The first quorum of directories has answered. The largest tag that they list or have trimmed is at least as large as
+ * every tag that completed before.
+ */
 static void settle_floor(struct ask *ask, uint64_t now_ns)
 {
     ask->floor = tag_max(ask->tag, ask->forgotten);
@@ -367,7 +371,7 @@ static void settle_floor(struct ask *ask, uint64_t now_ns)
     }
 }
 
-/* Ask all again. All that was found stays valid. Members that had no intact value may have one now. */
+/* Start another round, keeping the results so far. Members that had no intact value may have one now. */
 static void begin_again(struct ask *ask, uint64_t now_ns)
 {
     list_count_bent(ask);
@@ -420,7 +424,7 @@ static int ready_candidate(const struct ask *ask)
     return -1;
 }
 
-/* Whether a replica has been asked for something that may do, and may still bring it in time. */
+/* Whether a replica has been asked for a value, and may still deliver it in time. */
 static bool promises(struct ask *ask, unsigned member_index, uint64_t now_ns)
 {
     const struct ask_member *member = &ask->members[member_index];
@@ -437,7 +441,7 @@ static bool promises(struct ask *ask, unsigned member_index, uint64_t now_ns)
     return true;
 }
 
-/* What to ask a replica for: what it lists and is known to have completed, or else the target. */
+/* The tag to fetch from a replica: the newest complete tag that it lists, or else the target. */
 static struct tag tag_to_fetch(const struct ask *ask, unsigned member_index)
 {
     for (int i = (int)ask->candidate_count - 1; i >= 0; i--) {
@@ -470,7 +474,7 @@ static int next_replica(const struct ask *ask)
     return best;
 }
 
-/* Have one replica asked for the value, or wait for the one that is; ask all again if there is none left. */
+/* Ask one replica for the value, or wait for the one already asked. If none is left, start another round. */
 static void fetch(struct ask *ask, uint64_t now_ns)
 {
     bool is_hedge = false;
@@ -493,7 +497,10 @@ static void fetch(struct ask *ask, uint64_t now_ns)
     ask->hedge_count += is_hedge;
 }
 
-/* Every replica has been asked, more than once by and large; enough list the target, and none has it intact. */
+/*
+ * Whether the value is lost: after three rounds or more all replicas have answered, a majority lists the target, and
+ * none has it intact.
+ */
 static bool is_corrupt(const struct ask *ask)
 {
     const int target = target_of(ask);
@@ -591,7 +598,7 @@ static enum areg_error decide_put_data(struct ask *ask, uint64_t now_ns)
 {
     if (ask->location.bytes == 0) {
         if (!has_replica_quorum(ask, ask->replied)) {
-            /* All replicas had no room for it, and are not asked again: none will ever store it. */
+            /* Every replica has refused the value for lack of room, and no retry was sent: it can never be stored. */
             if (ask->is_new_value && voters_minus(replicas(ask), ask->refused).bits == 0)
                 ask_fail(ask, AREG_EFULL);
             return AREG_OK;

@@ -1,5 +1,5 @@
 /*
- * Questions about a member's list of entries, for the DAPs whose members keep one [ARES, TREAS].
+ * Answers requests about a register's list of entries, for all DAPs that keep one [ARES, TREAS].
  */
 #include "codec/checksum.h"
 #include "codec/codec.h"
@@ -41,7 +41,7 @@ static enum areg_error attach(const struct seat *seat, struct slice key, const s
     return AREG_OK;
 }
 
-/* Attach the fragments of all entries, one after the other, those of the newest first, as many as a message holds. */
+/* Attach the fragments of all entries, concatenated, newest first, as many as fit a message. */
 static enum areg_error attach_all(const struct seat *seat, struct slice key, const struct stored_register *found,
                                   struct data_reply *reply, struct slice *payload)
 {

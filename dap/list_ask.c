@@ -1,5 +1,5 @@
 /*
- * Questions about members' lists of entries. The asking halves of all DAPs whose members keep such a list share this.
+ * Requests and replies about a register's list of entries, shared by the asking halves of all DAPs.
  */
 #include "codec/checksum.h"
 #include "core/key.h"
@@ -124,7 +124,7 @@ enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, st
     return AREG_OK;
 }
 
-/* ---------------------------------------------------------------- what is missing */
+/* ---------------------------------------------------------------- late and damaged fragments */
 
 bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag tag)
 {
@@ -132,7 +132,7 @@ bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag
     return member->wanted.want == WANT_TAG && tag_equal(member->wanted.tag, tag);
 }
 
-/* A GET_DATA gives up after so many rounds with fragments that were damaged on their way: about a second. */
+/* A GET_DATA gives up after this many rounds with fragments damaged in transit: about a second. */
 enum { BENT_ROUND_COUNT_MAX = 16 };
 
 void list_count_bent(struct ask *ask)
@@ -179,7 +179,7 @@ void list_plan_again(struct ask *ask, uint64_t now_ns)
     ask_wake_at(ask, ask->again_ns);
 }
 
-/* Those of the newest entries come first. */
+/* The payload holds the fragments of the newest entries first. */
 struct slice list_fragment_of(struct code code, const struct reply *reply, const struct entry *entry)
 {
     size_t offset_bytes = 0;

@@ -117,8 +117,10 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
     if (PLANTED(PLANT_FIFO_TRIM) && list.entry_count > seat->config->delta + 1u && position + 1 < list.entry_count)
         list.entry_count--;
     trim(seat, &list, effect);
-    /* An old tag that arrived late may have been dropped at once. If not, tell the sweep of it; it knows of all other
-     * superseded entries. */
+    /*
+     * An old tag that arrived late may have been trimmed at once. Otherwise report it to the sweep, which already
+     * tracks all other superseded entries.
+     */
     effect->is_stale = tag_compare(entry->tag, list.trimmed) <= 0;
     if (!effect->is_stale && tag_compare(entry->tag, list.confirmed) < 0)
         effect->superseded = list.confirmed;

@@ -7,17 +7,15 @@
  *   maybe(t) = repliers that list t, intact or not, or have trimmed a tag >= t
  *   T0       = the largest t with |maybe(t)| >= |repliers| - (n - q), for any set of at least q repliers
  *
- * A put-data that completed before the question reached q members, so at most n - q of the repliers missed it, and
- * each of the others still lists the tag or has trimmed it: no completed tag is above T0, and any tag >= T0 that k
- * intact fragments give is a correct answer. With q repliers the bound is k, or one more; with each further reply it
- * rises, and what an abandoned write left on too few members drops out of the question. If nothing decodes yet, we
- * wait for more replies, then ask again: never do we answer with the best that happens to decode, nor with the initial
- * value.
+ * A put-data that completed before the get-data began has reached q members. So at most n - q of the repliers missed
+ * it, and each of the others still lists the tag or has trimmed it. Hence no completed tag is above T0, and any tag >=
+ * T0 with k intact fragments is a correct answer. With q repliers the bound is k or k + 1. It rises with each further
+ * reply, which rules out tags that an abandoned write left on too few members. If no tag >= T0 decodes yet, we wait for
+ * more replies, then ask again. We never fall back to an older value, or to the initial one.
  *
- * With k = 1 all of this is ABD, whose members have in effect trimmed all below the one tag that they hold, and say
- * so: the quorum is a majority, one intact copy decodes. So ABD uses this half too. Where quorums are no numbers, the
- * same is said of sets: a tag may have completed if those that may have it, and those that have not replied, are a
- * quorum for writes.
+ * ABD uses this half too, with k = 1: the quorum is a majority, one intact copy decodes, and each member reports all
+ * tags below its own as trimmed. For quorums that are not defined by a count, the rule is stated with sets: a tag may
+ * have completed if maybe(t) and the members that have not replied together form a write quorum.
  */
 #include "dap/treas.h"
 
@@ -54,7 +52,7 @@ static void ask_all(struct ask *ask)
     }
 }
 
-/* The planted bug is to take a quorum for one that lacks a member. */
+/* With `is_planted`, a set that is one member short counts as a quorum: a planted bug. */
 static bool is_quorum(const struct ask *ask, enum quorum quorum, struct voters members, bool is_planted)
 {
     const struct voters others = voters_minus(voters_all(ask->config->member_count), members);
@@ -102,7 +100,7 @@ static enum areg_error treas_request(struct ask *ask, unsigned member_index, str
     }
 }
 
-/* ---------------------------------------------------------------- get-data: what was heard */
+/* ---------------------------------------------------------------- get-data: replies */
 
 static size_t candidate_fragment_bytes(const struct ask *ask, const struct candidate *candidate)
 {
@@ -234,7 +232,7 @@ static struct tag floor_of(const struct ask *ask)
     return floor;
 }
 
-/* Each set of replies bounds what had completed when the question was first asked, so the smallest T0 counts. */
+/* Each T0 is an upper bound on the tags that completed before the get-data began, so keep the smallest. */
 static void lower_floor(struct ask *ask, uint64_t now_ns)
 {
     const struct tag floor = PLANTED(PLANT_NO_FLOOR) ? TAG_ZERO : floor_of(ask);
@@ -250,7 +248,7 @@ static struct voters intact_holders(const struct candidate *candidate)
     return voters_minus(voters_minus(candidate->listed, candidate->gone), candidate->damaged);
 }
 
-/* Members that can still give a fragment in this round, and those that have. */
+/* Members that have delivered a fragment, or still can in this round. */
 static struct voters sources_of(const struct candidate *candidate)
 {
     return voters_union(voters_minus(intact_holders(candidate), candidate->bent), candidate->value.present);
@@ -274,8 +272,8 @@ static int target_of(const struct ask *ask)
 }
 
 /*
- * Whether an operation with this tag has completed, or the replies amount to a put-data of it that completes now: a
- * quorum for writes lists exactly this tag and nobody shows a successor, or one member knows that it is confirmed.
+ * Whether this tag is complete: either a member shows it as confirmed, or a write quorum lists it and no member shows a
+ * successor, which equals a completed put-data.
  */
 static bool is_complete(const struct ask *ask, const struct candidate *candidate)
 {
@@ -304,8 +302,8 @@ static bool promises(struct ask *ask, unsigned member_index, const struct candid
 }
 
 /*
- * Begin anew, as a get-data that starts now would, but keep the fragments at hand, and T0 as an upper bound: new
- * replies may lower it, since it may be of a tag that an abandoned write left on too few members that are still up.
+ * Restart the get-data, but keep the fragments received, and T0 as an upper bound. New replies may lower T0, since it
+ * may stem from an abandoned write that reached too few of the members that are still up.
  */
 static void begin_again(struct ask *ask)
 {
@@ -314,7 +312,7 @@ static void begin_again(struct ask *ask)
     for (unsigned i = 0; i < ask->candidate_count; i++) {
         struct candidate *candidate = &ask->candidates[i];
         if (candidate->value.present.bits == 0 && candidate->damaged.bits == 0)
-            continue; /* nothing of it is worth keeping */
+            continue; /* no fragment and no damage to remember */
         candidate->listed = candidate->gone = candidate->bent = (struct voters){0};
         if (kept_count < i)
             ask->candidates[kept_count] = *candidate;
@@ -431,10 +429,10 @@ static void discard_fragment(struct candidate *candidate, unsigned member_index)
 }
 
 /*
- * Throw out fragments that do not match their checksum. Members never send such a fragment, so it was damaged on its
- * way, and another round may bring it intact. The value's digest is not enough to find them, because it does not cover
- * the padding of the last data fragments: an error there would get into the fragments that are computed from these for
- * other members, with good checksums.
+ * Discard fragments that do not match their checksum. Members never send such a fragment, so it was damaged in transit,
+ * and another round may bring it intact. The value's digest alone is not enough, because it does not cover the padding
+ * of the last data fragments. An error there would spread, with valid checksums, to the fragments computed for other
+ * members.
  */
 static bool discard_bent(struct ask *ask, struct candidate *candidate)
 {
@@ -450,8 +448,10 @@ static bool discard_bent(struct ask *ask, struct candidate *candidate)
     return has_discarded;
 }
 
-/* Every fragment is what its member stored, and yet the value is wrong: with one fragment more than k, leaving each one
- * out in turn names the one that was stored wrong. */
+/*
+ * All fragments match their checksums, but the decoded value is wrong. With k + 1 fragments, decoding without each in
+ * turn identifies the one that was stored wrong.
+ */
 static enum areg_error leave_one_out(struct ask *ask, struct candidate *candidate, bool *matches)
 {
     *matches = false;
@@ -479,7 +479,7 @@ static enum areg_error leave_one_out(struct ask *ask, struct candidate *candidat
     return AREG_OK;
 }
 
-/* Put the value together, unless that is done. `*matches` is false if fragments were thrown out or more are needed. */
+/* Decode the value, unless that is done. `*matches` is false if fragments were discarded or more are needed. */
 static enum areg_error settle_value(struct ask *ask, struct candidate *candidate, bool *matches)
 {
     *matches = true;
@@ -522,8 +522,8 @@ static void finish_get_data(struct ask *ask, int chosen, bool complete)
 }
 
 /*
- * One turn: get the target's value if it is wanted, and finish when the tag is known to be complete or no more is to be
- * learned of it. False in `*is_settled`: what was known of the target, or wanted of it, has changed; choose again.
+ * One step for the target: fetch and decode its value if wanted, then finish once the tag is known to be complete or
+ * waiting cannot show that. If `*is_settled` is false, the state has changed and the caller must choose a target again.
  */
 static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool *is_settled)
 {
@@ -562,7 +562,7 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
     return AREG_OK;
 }
 
-/* No tag at or above T0 can be had at present. */
+/* No tag at or above T0 has enough fragments at present. */
 static void finish_without_target(struct ask *ask, uint64_t now_ns)
 {
     if (PLANTED(PLANT_INITIAL_VALUE))
@@ -584,7 +584,7 @@ static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
         begin_again(ask);
         return AREG_OK;
     }
-    /* Each turn throws out a fragment or a candidate, wants one more of it, or ends. */
+    /* Each turn discards a fragment or a candidate, raises the number of fragments needed, or returns. */
     for (unsigned turn = 0; turn <= 2 * MEMBER_COUNT_MAX * CANDIDATE_COUNT_MAX; turn++) {
         const int target = target_of(ask);
         if (target < 0) {
@@ -611,8 +611,10 @@ static enum areg_error treas_decide(struct ask *ask, uint64_t now_ns)
         return AREG_OK;
     }
     if (ask->kind == ASK_PUT_DATA && ask->is_new_value) {
-        /* So many members had no room for their fragment, and are not asked again, that fewer than k can store theirs:
-         * the value could never be read. */
+        /*
+         * If so many members have refused for lack of room (and no retry was sent) that fewer than k can store their
+         * fragments, the value can never be read.
+         */
         const unsigned possible = ask->config->member_count - voters_count(ask->refused);
         if (possible < ask->config->code.k)
             ask_fail(ask, AREG_EFULL);

@@ -15,7 +15,7 @@ static bool is_none(struct ballot ballot)
 
 /* ---------------------------------------------------------------- links */
 
-/* Whether a descriptor is one of a direct successor. Whether it is the one that was decided cannot be seen. */
+/* Whether the descriptor encodes a direct successor. This cannot check that consensus chose it. */
 static bool is_successor(const struct config *of, struct slice descriptor)
 {
     struct config next;
@@ -81,7 +81,7 @@ enum areg_error config_answer_prepare(const struct seat *seat, const struct requ
         return AREG_OK;
     }
     reply->consensus.promised = acceptor.promised;
-    /* The same ballot again is the same question again, of the one proposer who has it. */
+    /* An equal ballot is granted: it can only be a retry by the same proposer. */
     if (reply->next.status != LINK_NONE || ballot_compare(ballot, acceptor.promised) < 0)
         return AREG_OK;
     acceptor.promised = ballot;
@@ -94,7 +94,7 @@ enum areg_error config_answer_prepare(const struct seat *seat, const struct requ
     return error;
 }
 
-/* Under one ballot there is one proposal: another one under the same is no correct proposer's. */
+/* A ballot has only one proposal, so a different proposal under the same ballot is invalid. */
 static bool is_acceptable(const struct seat *seat, const struct acceptor *acceptor, const struct request *request)
 {
     if (is_none(request->accept.ballot) || !is_successor(seat->config, request->descriptor))
@@ -153,7 +153,7 @@ enum areg_error config_answer_register(const struct seat *seat, uint64_t own_inc
     return put_error ? put_error : store_link_get(seat->txn, seat->slot, &reply->next);
 }
 
-/* ---------------------------------------------------------------- what is finalized */
+/* ---------------------------------------------------------------- finalized configurations */
 
 static const char *final_name(uint32_t shard, char name[32])
 {
@@ -201,7 +201,7 @@ enum areg_error config_answer_unknown(struct store_txn *txn, uint32_t shard, str
     return config_final_get(txn, shard, &reply->next);
 }
 
-/* The descriptor is the one of the configuration that the request is about. */
+/* Whether the request's descriptor matches its configuration id and shard, and this cluster. */
 static bool is_described(const struct request *request, struct config_id cluster, struct config *config)
 {
     return config_decode(request->descriptor, config) == AREG_OK && config_id_equal(config->id, request->config) &&
@@ -240,8 +240,10 @@ enum areg_error config_validate_join(struct store_txn *txn, const struct joiner 
     return AREG_OK;
 }
 
-/* Whether another configuration is known to be in the place of this one: as the finalized one (I3), or as the successor
- * of its parent (I1). */
+/*
+ * Whether a different configuration is stored for the same index: as finalized (I3), or as successor of the same parent
+ * (I1).
+ */
 static enum areg_error check_contradiction(struct store_txn *txn, const struct config *final, struct slice descriptor,
                                            const struct config *known, bool *contradicts)
 {
@@ -277,7 +279,7 @@ enum areg_error config_answer_finalize(struct store_txn *txn, struct config_id c
         return AREG_OK;
     }
     if (is_known && known.index >= final->index)
-        return AREG_OK; /* True, and known. */
+        return AREG_OK; /* Already recorded. */
     effect->is_news = true;
     return config_final_put(txn, final->shard, request->descriptor);
 }

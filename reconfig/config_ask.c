@@ -26,7 +26,7 @@ static unsigned own_index(const struct ask *ask)
     return (unsigned)index;
 }
 
-/* Whose answers count towards the quorum. */
+/* The members whose replies count towards the quorum. */
 static struct voters voters_of(const struct ask *ask)
 {
     struct voters voters = voters_all(ask->config->member_count);
@@ -44,9 +44,10 @@ static struct voters voters_of(const struct ask *ask)
 }
 
 /*
- * Others that must have recorded an incarnation: so many, m of n - 1, that no later one finds m that do not know it. It
- * finds the n - 1 - m who were down then, and those who have forgotten it with their disks, besides the member itself:
- * as many as the code tolerates are lost, all together. m > n - 1 - m + lost - 1.
+ * How many of the n - 1 other members, m, must record an incarnation, so that a later incarnation cannot find m members
+ * without the record. The record is missing on the n - 1 - m members that were down, and on those that have lost their
+ * disks. At most `lost` disks are lost (the code's tolerance), including that of the member itself. So m > n - 1 - m +
+ * lost - 1.
  */
 static unsigned register_quorum(struct code code)
 {
@@ -71,7 +72,7 @@ static bool question_is_quorum(const struct ask *ask, struct voters members)
 
 static enum areg_error question_begin(struct ask *ask, uint64_t now_ns)
 {
-    /* That a configuration is finalized, all its members are to hear. */
+    /* FINALIZE goes to all members, not only to those that vote. */
     ask->due = ask->kind == ASK_FINALIZE ? voters_all(ask->config->member_count) : voters_of(ask);
     ask->question->begun_ns = now_ns;
     return AREG_OK;
@@ -86,7 +87,7 @@ static enum areg_error question_request(struct ask *ask, unsigned member_index, 
         request->descriptor = question->descriptor;
         break;
     case ASK_FINALIZE:
-        request->config = question->config; /* Also where the members of the one before are told. */
+        request->config = question->config; /* The target's id, even when the old members are asked. */
         request->descriptor = question->descriptor;
         break;
     case ASK_PREPARE:
@@ -127,7 +128,7 @@ static void note_consensus(struct ask *ask, unsigned member_index, const struct 
         question->promised = consensus->promised;
     if (!consensus->is_granted) {
         if (!ask_sees_next(ask))
-            ask_fail(ask, AREG_EBUSY); /* Another proposer has been here. */
+            ask_fail(ask, AREG_EBUSY); /* Another proposer has a larger ballot. */
         return;
     }
     if (ask->kind == ASK_PREPARE && consensus->descriptor.bytes > 0 &&
@@ -148,12 +149,14 @@ static void note_progress(struct ask *ask, uint64_t now_ns, unsigned member_inde
     question->heard_ns[member_index] = now_ns;
     question->parts_moved |= progress->parts_moved;
     voters_add(&ask->replied, member_index);
-    ask->members[member_index].sent_count = 1; /* Each poll is a question of its own: no growing pauses. */
+    ask->members[member_index].sent_count = 1; /* A poll is not a retry: no backoff. */
     ask->members[member_index].retry_ns = now_ns + TRANSFER_POLL_NS;
 }
 
-/* Whether the member is who it should be, and in this cluster. In another one it would take the end of our
- * configurations for that of its own, and delete what it has. */
+/*
+ * Whether the member has the expected id and belongs to this cluster. A host of another cluster would take our
+ * finalization for its own, and delete its data.
+ */
 static bool is_expected(const struct ask *ask, unsigned member_index, const struct reply *reply)
 {
     struct config_id cluster;
@@ -169,7 +172,7 @@ static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned
     case ASK_PREPARE:
     case ASK_ACCEPT:
         note_consensus(ask, member_index, &reply->consensus);
-        /* One that shows a decision answers, too, though it does not vote. */
+        /* A reply that shows a decided successor is valid, but is not a vote. */
         return AREG_OK;
     case ASK_GREET:
         if (!is_expected(ask, member_index, reply))
@@ -194,7 +197,7 @@ static bool is_heard(const struct config_question *question, unsigned member_ind
     return heard_ns != 0 && now_ns < heard_ns + TRANSFER_SILENCE_NS;
 }
 
-/* The member with the fewest parts left among those that can be heard; -1: nobody. */
+/* The responsive member with the fewest parts left; -1: none. */
 static int least_busy(const struct ask *ask, struct voters among, uint64_t now_ns)
 {
     const struct config_question *question = ask->question;
@@ -213,8 +216,10 @@ static int least_busy(const struct ask *ask, struct voters among, uint64_t now_n
     return least;
 }
 
-/* Every part that is not moved belongs to somebody who can be heard. A worker that is silent may go on with its own:
- * moving a register twice does no harm. */
+/*
+ * Assign every unfinished part to a responsive worker. A silent worker may still be moving its parts; moving a register
+ * twice does no harm.
+ */
 static void hand_out(struct ask *ask, uint64_t now_ns)
 {
     struct config_question *question = ask->question;
@@ -235,7 +240,7 @@ static void hand_out(struct ask *ask, uint64_t now_ns)
     }
 }
 
-/* First all are asked what they have, so that what an earlier reconfigurer gave out is known. */
+/* Poll all workers before assigning parts, to learn what an earlier reconfigurer has assigned. */
 static void decide_transfer(struct ask *ask, uint64_t now_ns)
 {
     struct config_question *question = ask->question;
@@ -255,7 +260,7 @@ static void decide_transfer(struct ask *ask, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- deciding */
 
-/* So many others know of another incarnation that not enough are left. */
+/* Fail if so many members have recorded another incarnation that no quorum is left. */
 static void fail_if_denied(struct ask *ask)
 {
     unsigned denied_count = 0;

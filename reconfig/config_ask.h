@@ -8,21 +8,21 @@
 
 #include "dap/ask.h"
 
-/** What is asked, and what has come out; kept by the caller for as long as the ask lasts. */
+/** The arguments and results of a question. The caller keeps it for the life of the ask. */
 struct config_question {
-    struct slice descriptor; /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE: that is written, proposed...; TRANSFER: of the
-                                configuration before; borrowed */
+    /* Borrowed. WRITE_CONFIG, ACCEPT, JOIN, FINALIZE: the configuration to send. TRANSFER: the source. */
+    struct slice descriptor;
     struct config_id config; /* FINALIZE: its id */
     struct ballot ballot;    /* PREPARE, ACCEPT */
 
-    /* PREPARE, ACCEPT: what came out. */
+    /* PREPARE, ACCEPT: results. */
     struct ballot promised;                                /* the largest that some member has promised */
-    struct ballot accepted;                                /* the largest under which one has accepted */
+    struct ballot accepted;                                /* the largest under which a member has accepted */
     uint8_t accepted_descriptor[CONFIG_ENCODED_BYTES_MAX]; /* under that ballot */
     size_t accepted_bytes;
 
-    struct config_id cluster;                /* GREET: the digest of the map that members must have, too */
-    uint64_t incarnations[MEMBER_COUNT_MAX]; /* GREET: of each member, as it says */
+    struct config_id cluster;                /* GREET: the digest that each member's cluster map must have */
+    uint64_t incarnations[MEMBER_COUNT_MAX]; /* GREET: as reported by each member */
     struct registration registration;        /* REGISTER */
 
     /* TRANSFER. */
@@ -35,22 +35,25 @@ struct config_question {
     uint64_t heard_ns[MEMBER_COUNT_MAX]; /* the last reply; 0: none yet */
     uint64_t begun_ns;
     bool has_given;       /* parts have been handed out */
-    uint32_t parts_moved; /* by all together */
+    uint32_t parts_moved; /* by all workers together */
 };
 
-/** How often a worker is asked how far it is. */
+/** The interval at which workers are polled for their progress. */
 #define TRANSFER_POLL_NS UINT64_C(50000000)
-/** A worker that has been silent for so long loses its parts to others. */
+/** The parts of a worker that is silent for this long are reassigned. */
 #define TRANSFER_SILENCE_NS UINT64_C(3000000000)
 
-/** `kind` is one of ASK_READ_CONFIG and the following. JOIN and GREET need all members, REGISTER so many of the others
- * that enough remember it when some have lost their disks (with AREG_EACCES if too many know of another incarnation),
- * all else a quorum that decides. Fails with AREG_EBUSY if consensus is refused (another proposer is at work), with
- * AREG_EINVAL if a member refuses to join or is not who it should be. */
+/**
+ * `kind` is ASK_READ_CONFIG or a later kind. JOIN and GREET need all members. REGISTER needs enough other members that
+ * the record survives the tolerated loss of disks. The other kinds need a QUORUM_DECIDE. The ask fails with
+ *   AREG_EACCES  if too many members have recorded another incarnation (REGISTER);
+ *   AREG_EBUSY   if another proposer has a larger ballot;
+ *   AREG_EINVAL  if a member refuses to join, or has the wrong id or cluster.
+ */
 enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *options, enum ask_kind kind,
                                  struct config_question *question, uint64_t now_ns) MUST_USE;
 
-/** What all workers together have done. */
+/** The combined progress of all workers. */
 struct transfer_progress config_ask_progress(const struct config_question *question, unsigned member_count);
 
 int ballot_compare(struct ballot a, struct ballot b);

@@ -93,7 +93,7 @@ static const struct entry *entry_of(const struct data_reply *data, struct tag ta
     return NULL;
 }
 
-/* What a seat has under this tag, as it would tell a client; `*fragment` is for the caller to drop. */
+/* Read the list and this tag's fragment, as for a client's get-data. The caller releases `*fragment`. */
 static enum areg_error look(const struct seat *seat, struct slice key, struct tag tag, struct data_reply *data,
                             struct slice *fragment, struct adopt_effect *effect)
 {
@@ -118,8 +118,10 @@ static bool is_same_value(const struct entry *a, const struct entry *b)
            (a->flags & ENTRY_TOMBSTONE) == (b->flags & ENTRY_TOMBSTONE);
 }
 
-/* The entry and its fragment from the configuration before; NULL in `*from`: not this one. A fragment that is lost or
- * damaged is not there, and will not fit. */
+/*
+ * Find the entry and its fragment in the previous configuration; `*from` is NULL if the entry is missing. A lost or
+ * damaged fragment is left empty, and then fails fragment_fits().
+ */
 static enum areg_error find_in_parent(const struct seat *parent, const struct request *request, struct data_reply *data,
                                       struct slice *fragment, const struct entry **from, struct adopt_effect *effect)
 {
@@ -127,7 +129,7 @@ static enum areg_error find_in_parent(const struct seat *parent, const struct re
     *from = NULL;
     const enum areg_error error = look(parent, request->key, asked->tag, data, fragment, effect);
     if (error == AREG_ECORRUPT)
-        return AREG_OK; /* That register is lost there; here it may come from others. */
+        return AREG_OK; /* The register is corrupt there; the worker can still send the fragment. */
     if (error != AREG_OK)
         return error;
     const struct entry *found = entry_of(data, asked->tag);
@@ -169,7 +171,7 @@ enum areg_error transfer_adopt(const struct seat *seat, const struct seat *paren
         return error;
     const struct entry *held = entry_of(&data, request->adopt.entry.tag);
     if (held) {
-        /* A damaged one stays so: a put of a tag that is listed changes nothing. */
+        /* A damaged entry stays damaged: a put of a listed tag changes nothing. */
         reply->adopt.is_adopted = !(held->flags & ENTRY_DAMAGED);
         return AREG_OK;
     }

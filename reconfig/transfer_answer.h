@@ -1,9 +1,9 @@
 /*
- * The answering half of a transfer of registers: what a member of the new configuration does with messages about it
- * inside a transaction of its store [ARES, update-config]. Who moves the registers is its worker (worker/worker.h),
- * whose job and progress are kept here.
+ * The answering half of a transfer: how a member of the new configuration handles transfer messages inside a store
+ * transaction [ARES, update-config]. The host's worker (worker/worker.h) moves the registers; this file stores its job
+ * and progress.
  *
- * Errors are those of the store; then there is no reply. The rules of config_answer.h apply.
+ * Errors come from the store, and produce no reply. The rules of config_answer.h apply.
  */
 #ifndef RECONFIG_TRANSFER_ANSWER_H
 #define RECONFIG_TRANSFER_ANSWER_H
@@ -12,25 +12,25 @@
 
 #define TRANSFER_PARTS_ALL UINT32_MAX
 
-/** TRANSFER: give parts to the worker, set its pace, say how far it is. `*is_news`: the worker is to look at its job.
- */
+/** TRANSFER: assign parts to the worker, set its rate limit, and report its progress. `*is_news`: the job changed. */
 enum areg_error transfer_answer(const struct seat *seat, const struct request *request, struct reply *reply,
                                 bool *is_news) MUST_USE;
-/** TRANSFERRED: the worker has moved something. False in `*is_news`: nothing was recorded, since the job is not (any
- * more) what the worker takes it for. */
+/**
+ * TRANSFERRED: record the worker's progress. `*is_news` is false if the report does not match the job and is ignored.
+ */
 enum areg_error transfer_note(const struct seat *seat, const struct transferred *note, bool *is_news) MUST_USE;
-/** The configuration, or a later one, is finalized: all parts have been moved, by any worker. */
+/** Mark all parts as moved, because this configuration or a later one is finalized. */
 enum areg_error transfer_end(const struct seat *seat, bool *is_news) MUST_USE;
 
-/** What an adoption did besides the reply. */
+/** The side effects of an adoption. */
 struct adopt_effect {
     struct answer_effect put;
     unsigned damaged_count; /* fragments found with a wrong checksum */
 };
 /**
- * ADOPT: take the fragment of exactly this entry over from the configuration before, if it is intact there and is the
- * same in both: with one code's k, at one position, or a whole copy. `parent` is the seat there; NULL: the host has
- * none. What the configuration has already, intact, counts as adopted.
+ * ADOPT: copy this entry's fragment from the previous configuration, if it is intact there and identical in both: the
+ * same k and position, or a whole copy. `parent` is the seat there; NULL: the host was not a member. A fragment that is
+ * already here and intact counts as adopted.
  */
 enum areg_error transfer_adopt(const struct seat *seat, const struct seat *parent, const struct request *request,
                                struct reply *reply, struct adopt_effect *effect) MUST_USE;

@@ -356,7 +356,7 @@ void crew_pass(struct crew *crew, uint64_t ns)
         if (ask->state != ASK_WAITING || ask->wake_ns > crew->now_ns)
             continue;
         CHECK(ask_tick(ask, crew->now_ns) == AREG_OK);
-        /* Whoever sleeps until `wake_ns` must not be woken at once, again and again. */
+        /* The ask must not make its driver spin. */
         CHECK(ask->state != ASK_WAITING || ask->due.bits || ask->wake_ns > crew->now_ns);
     }
 }

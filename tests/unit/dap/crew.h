@@ -64,7 +64,7 @@ void crew_begin_get_tag(struct crew *crew, unsigned asker);
 /** `is_moving`: members must show the successor. */
 void crew_begin_get(struct crew *crew, unsigned asker, bool wants_value, bool is_moving);
 void crew_begin_put(struct crew *crew, unsigned asker, struct tag tag);
-/** The asker is heard of no more, and hears nothing. What it has sent is still on its way. */
+/** The asker crashes. Its requests in flight may still arrive. */
 void crew_abandon(struct crew *crew, unsigned asker);
 struct ask *crew_ask(struct crew *crew, unsigned asker);
 bool crew_is_waiting(const struct crew *crew, unsigned asker);
@@ -74,11 +74,11 @@ void crew_send(struct crew *crew, unsigned asker);
 /** Let a message arrive; a request leaves its reply on the way. `stays`: and another copy of it arrives later. */
 void crew_arrive(struct crew *crew, unsigned flight_index, bool stays);
 void crew_lose(struct crew *crew, unsigned flight_index);
-/** All to and from these members arrives, and what follows from it, until nothing more is due at this time. */
+/** Deliver all messages to and from these members, until nothing more is due at this time. */
 void crew_talk(struct crew *crew, unsigned asker, struct voters members);
 /** The same; and time passes, up to `ns_max`, until the ask is done. */
 void crew_settle(struct crew *crew, unsigned asker, struct voters members, uint64_t ns_max);
-/** Time passes, and those asks are told that wait for it. */
+/** Advance the time, and tick the asks that are due. */
 void crew_pass(struct crew *crew, uint64_t ns);
 
 /** A member hears that an operation with this tag has completed, and drops what it supersedes. */
@@ -86,7 +86,7 @@ void crew_confirm(struct crew *crew, unsigned member, struct tag tag);
 /** What a member has of the register. */
 struct data_reply crew_list(struct crew *crew, unsigned member);
 bool crew_lists(struct crew *crew, unsigned member, struct tag tag);
-/** A bit of what a member keeps of this tag rots. */
+/** Flip a bit of a member's fragment of this tag. */
 void crew_rot(struct crew *crew, unsigned member, struct tag tag);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * What the world outside does for an ask: it finds out which requests are lost. Here, those that have waited for long.
+ * Loss detection for tests of asks: a request counts as lost after LOST_NS without a reply.
  */
 #ifndef TESTS_UNIT_DAP_LOST_H
 #define TESTS_UNIT_DAP_LOST_H

@@ -319,7 +319,7 @@ void members_pass(struct members *members, uint64_t ns)
 {
     members->now_ns += ns;
     CHECK(ask_tick(&members->ask, members->now_ns) == AREG_OK);
-    /* Whoever sleeps until `wake_ns` must not be woken at once, again and again. */
+    /* The ask must not make its driver spin. */
     CHECK(members->ask.state != ASK_WAITING || members->ask.due.bits || members->ask.wake_ns > members->now_ns);
 }
 

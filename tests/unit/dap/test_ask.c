@@ -1,5 +1,5 @@
 /*
- * What all asks have in common: votes, refusals, retransmissions; and the asks that are no get-data.
+ * The common parts of all asks (votes, refusals, retransmissions), and all asks except get-data.
  */
 #include "core/key_page.h"
 #include "members.h"
@@ -382,7 +382,7 @@ static void a_reply_without_sense_is_no_vote_and_asked_for_again(void **state)
             reply->tag.newest.z = TAG_Z_MAX;
         members_give(&members, 1, reply);
         assert_int_equal(members.ask.state, ASK_WAITING);
-        /* Member 2 stays silent; member 1 comes to its senses. */
+        /* Member 2 stays silent; member 1 now answers correctly. */
         const unsigned from = members.sent_count;
         for (unsigned i = 0; i < 20 && members_asked(&members, from, 1) == 0; i++) {
             members_pass(&members, ASK_REFUSED_NS / 4);
@@ -498,7 +498,7 @@ static void a_put_fails_as_full_only_if_too_few_can_have_stored_it(void **state)
     members_take(&members);
     members_refuse(&members, 2, REPLY_FULL);
     assert_int_equal(members.ask.state, ASK_WAITING);
-    /* One that was asked twice has refused one of two: the other may have been stored. */
+    /* A member that was asked twice and refused once may have stored the other request. */
     members_reset(&members);
     begin_new_put(&members);
     members_take(&members);

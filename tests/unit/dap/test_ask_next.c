@@ -1,6 +1,6 @@
 /*
- * What asks make of successors that members show: which of them are believed, how a worker's question makes sure that
- * every member that answers knows the one that it works for, and how a worker puts.
+ * Successors in replies: their validation, how a worker makes sure that every replier knows the target, and a worker's
+ * puts.
  */
 #include "members.h"
 
@@ -104,7 +104,7 @@ static void a_second_successor_is_not_believed(void **state)
     assert_int_equal(members.ask.replied.bits, 1);
     assert_int_equal(members.ask.shown.bits, 1);
     assert_int_equal(members.ask.state, ASK_WAITING);
-    /* It is asked again, like any that talks nonsense. */
+    /* It is asked again, as after any invalid reply. */
     members_pass(&members, ASK_REFUSED_NS);
     members_take(&members);
     answer_showing(1, REPLY_OK, LINK_PENDING, members.successor);
@@ -127,13 +127,13 @@ static void the_retired_name_a_later_configuration(void **state)
         answer_showing(2, REPLY_RETIRED, LINK_FINALIZED, descriptor);
         assert_int_equal(members.ask.replied.bits, 0);
         assert_int_equal(members.ask.state, ASK_WAITING);
-        /* Any later one, of whatever parent; this one, or an earlier one, is no news. */
+        /* Any later configuration counts, whatever its parent; this one or an earlier one is ignored. */
         assert_int_equal(ask_sees_next(&members.ask), steps > 0);
         assert_true(slice_equal(members.ask.later, steps > 0 ? descriptor : (struct slice){0}));
         assert_int_equal(members.ask.shown.bits, 0);
         slice_unref(&descriptor);
     }
-    /* Nonsense, and that of another shard or another cluster, is no news at all. */
+    /* Malformed descriptors, and those of another shard or cluster, are ignored. */
     struct config config = members_later_config(&members, 2);
     config.shard++;
     struct slice elsewhere = members_describe(&config);
@@ -166,7 +166,7 @@ static void whoever_does_not_know_the_configuration_may_know_a_later_one(void **
     struct slice descriptor = members_describe(&earlier);
     members_begin_get_tag(&members);
     members_take(&members);
-    /* It is behind: that is no news, and no nonsense either. */
+    /* The member is behind: its reply is valid, but names nothing new. */
     answer_showing(0, REPLY_UNKNOWN_CONFIG, LINK_FINALIZED, descriptor);
     answer_showing(1, REPLY_UNKNOWN_CONFIG, LINK_NONE, (struct slice){0});
     assert_false(ask_sees_next(&members.ask));
@@ -207,7 +207,7 @@ static void without_the_link_a_reply_is_no_vote_and_the_link_is_written_first(vo
     for (unsigned i = 0; i < 4; i++) {
         assert_int_equal(members_sent(&members, from, i, MESSAGE_WRITE_CONFIG), 1);
         members.made[i].knows_successor = true;
-        /* That it has recorded it is not the answer: the question is put again. */
+        /* Acknowledging the successor is not a vote: the question is repeated. */
         members_answer(&members, i);
         assert_int_equal(members.ask.replied.bits, 1 << 4);
     }
@@ -454,7 +454,7 @@ static void a_move_waits_for_all_but_not_for_ever(void **state)
         assert_int_equal(members.ask.state, ASK_WAITING);
         assert_true(answer_count < 4 || members.ask.wake_ns == members.now_ns + 1);
         members_pass(&members, 1);
-        /* Without the quorum there is no patience that ends. */
+        /* Without a quorum the ask keeps waiting, even after ASK_PATIENCE_NS. */
         assert_int_equal(members.ask.state, answer_count == 4 ? ASK_DONE : ASK_WAITING);
         members_pass(&members, 10 * ASK_PATIENCE_NS);
         assert_int_equal(members.ask.state, answer_count == 4 ? ASK_DONE : ASK_WAITING);

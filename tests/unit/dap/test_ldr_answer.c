@@ -1,6 +1,6 @@
 /*
- * LDR, answering half: what a directory and a replica accept, and what is given for a value that has been dropped. How
- * both keep their lists is TREAS's business.
+ * LDR, answering half: what directories and replicas accept, and what replaces a dropped value. The tests of TREAS
+ * cover their lists.
  */
 #include "bench.h"
 #include "dap/ldr.h"
@@ -84,13 +84,13 @@ static void each_kind_takes_only_what_is_its_own(void **state)
         assert_int_equal(fits(member, five, value, 5), !is_directory);
         assert_int_equal(fits(member, five, location, 4), is_directory);
         assert_int_equal(fits(member, five, nobody, 4), false);
-        /* A value can look like a location, and the other way round: who holds what is not told by its looks. */
+        /* A value can look like a location, and vice versa: the member's role decides, not the bytes. */
         assert_int_equal(fits(member, four, nobody, 4), !is_directory);
         assert_int_equal(fits(member, four, location, 4), true);
         assert_int_equal(fits(member, deleted, location, 4), is_directory);
         assert_int_equal(fits(member, deleted, location, 0), !is_directory);
     }
-    /* What is no entry of a client fits nobody. */
+    /* Neither role accepts an invalid entry. */
     const struct entry zero = {.value_bytes = 5};
     const struct entry damaged = {.tag = {1, 1}, .value_bytes = 5, .flags = ENTRY_DAMAGED};
     assert_false(fits(DIRECTORY, zero, location, 4));
@@ -151,11 +151,11 @@ static void for_a_dropped_value_a_replica_gives_the_newest_that_is_confirmed(voi
     assert_gives(2, 6);
     assert_gives(4, 6);
     assert_gives(6, 6);
-    /* What is newer than what is confirmed may be the value of a write that nobody will ever hear of again (C3'). */
+    /* A value above the confirmed tag may belong to an abandoned write, so it is never a substitute (C3'). */
     assert_gives(7, 0);
     assert_gives(8, 8);
     assert_gives(9, 0);
-    /* Confirmed is a newer one than any that is here. */
+    /* The confirmed tag is newer than all stored ones. */
     bench_confirm(&bench, "k", tag_of(11));
     assert_gives(7, 8);
     bench_sweep(&bench, "k", tag_of(11));

@@ -29,7 +29,7 @@ static void directories_hear_of_a_value_when_a_majority_of_the_replicas_has_it(v
     crew_talk(&crew, WRITER, these(C, C, C));
     assert_false(crew_is_waiting(&crew, WRITER));
     assert_int_equal(listed_by(tag_of(1)).bits, 1 << B | 1 << C | 1 << Y | 1 << Z);
-    /* Where it is, is what they were told. */
+    /* The directories were sent the value's location. */
     struct voters located;
     assert_true(location_decode(crew_ask(&crew, WRITER)->location, crew.config.code, &located));
     assert_int_equal(located.bits, 1 << Y | 1 << Z);
@@ -71,7 +71,7 @@ static void a_write_does_without_as_many_of_each_kind_as_may_be_down(void **stat
             assert_int_equal(crew_ask(&crew, WRITER)->state, ASK_DONE);
             put(tag_of(number++), up);
         }
-    /* Neither kind can do the other's work. A get-tag says so, before anything has had an effect. */
+    /* Neither role can replace the other. get-tag detects that before the write has any effect. */
     static const unsigned down[][2] = {{A, B}, {Y, Z}};
     for (unsigned i = 0; i < 2; i++) {
         crew_begin_get_tag(&crew, WRITER);
@@ -122,7 +122,7 @@ static void a_write_is_refused_at_once_by_too_many_of_one_kind(void **state)
                  {{1 << A | 1 << B}, true}};
     crew_open(&crew, "ldr:3,3", 8);
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        /* Shut out: it fails. */
+        /* Access is denied: the ask fails. */
         crew_begin_get_tag(&crew, WRITER);
         crew_send(&crew, WRITER);
         for (unsigned member = 0; member < 6; member++)
@@ -132,7 +132,7 @@ static void a_write_is_refused_at_once_by_too_many_of_one_kind(void **state)
         assert_int_equal(ask->state, cases[i].is_fatal ? ASK_FAILED : ASK_WAITING);
         assert_true(!cases[i].is_fatal || ask->error == AREG_EACCES);
         crew_abandon(&crew, WRITER);
-        /* Full: it is told. */
+        /* The members are full: the ask reports that. */
         crew_begin_get_tag(&crew, WRITER);
         crew_send(&crew, WRITER);
         for (unsigned member = 0; member < 6; member++)

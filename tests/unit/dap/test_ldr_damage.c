@@ -137,7 +137,7 @@ static void where_a_value_is_can_be_damaged_too(void **state)
     crew_begin_get(&crew, READER, true, false);
     crew_settle(&crew, READER, ALL, crew.hedge_ns);
     assert_read(tag_of(2));
-    /* Any of the replicas may have it, is what the others are told. */
+    /* The location that is written back names all replicas. */
     struct voters located;
     assert_true(location_decode(crew_ask(&crew, READER)->location, crew.config.code, &located));
     assert_int_equal(located.bits, 1 << X | 1 << Y | 1 << Z);
@@ -170,7 +170,7 @@ static void a_value_that_is_damaged_on_its_way_is_asked_for_again(void **state)
     crew_close(&crew);
 }
 
-/* What the replica answers to the reader is lost or bent, until it has sent the value so often. */
+/* Lose or damage the first `times` values that replicas send to the reader. */
 static void spoil_values(bool is_bent, unsigned times)
 {
     for (unsigned count = 0; count < times && crew_is_waiting(&crew, READER);) {
@@ -275,7 +275,7 @@ static void a_read_that_sees_a_successor_leaves_the_rest_to_the_operation(void *
         assert_int_equal(ask->state, ASK_DONE);
         assert_false(ask->is_complete);
         assert_true(tag_equal(ask->tag, tag_of(2)));
-        /* Put into the next one it must be, so the value is there, wanted or not. */
+        /* The value must be put into the successor, so it is fetched even if it was not wanted. */
         assert_true(ask->candidates[ask->chosen].value.present.bits != 0);
     }
     assert_int_equal(voters_common(listed_by(tag_of(2)), these(A, B, C)).bits, 1 << B);

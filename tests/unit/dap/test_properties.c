@@ -131,7 +131,7 @@ static void step(struct random_source *random, bool may_move)
 {
     const unsigned asker = (unsigned)random_below(random, ASKER_MAX);
     const unsigned chance = (unsigned)random_below(random, 1000);
-    /* Mostly one of the oldest: otherwise the messages of what is over keep all others waiting. */
+    /* Usually one of the oldest: otherwise messages of finished operations delay all others. */
     const unsigned among = random_below(random, 4) && crew.flight_count > 16 ? 16 : crew.flight_count;
     const unsigned flight = among ? (unsigned)random_below(random, among) : 0;
     if (chance < 100 && ops[asker].kind == OP_NONE) {

@@ -291,7 +291,7 @@ static void past_the_limit_of_entries_the_smallest_goes_and_is_counted(void **st
     assert_int_equal(reply.entry_count, ENTRY_COUNT_MAX);
     assert_true(tag_equal(reply.entries[0].tag, tag_of(15)));
     assert_true(tag_equal(reply.trimmed, tag_of(10)));
-    /* The smallest of all goes itself, and says so. */
+    /* If the new entry is the oldest, it is dropped itself, and reported as stale. */
     effect = bench_put(&bench, "k", tag_of(12), 3);
     assert_true(effect.is_stale);
     assert_int_equal(effect.trim_count, 1);
@@ -318,7 +318,7 @@ static void past_the_limit_of_bytes_the_smallest_goes_and_is_counted(void **stat
     bench_get_data(&bench, "k", TAGS, &reply);
     assert_int_equal(reply.entry_count, fitting_count);
     assert_true(tag_equal(reply.trimmed, tag_of(10)));
-    /* A late old one goes itself. */
+    /* An old entry that arrives late is dropped itself. */
     effect = bench_put(&bench, "k", tag_of(11), AREG_VALUE_BYTES_MAX);
     assert_int_equal(effect.trim_count, 1);
     bench_get_data(&bench, "k", NEWEST, &reply);
@@ -414,11 +414,11 @@ static void a_late_put_that_leaves_a_superseded_entry_says_below_what(void **sta
     bench_open(&bench, "rs:5,3", 2);
     assert_true(tag_is_zero(bench_put(&bench, "k", tag_of(5), 30).superseded));
     bench_confirm(&bench, "k", tag_of(5));
-    /* A late one: nobody else will ever come across it. */
+    /* A late entry must be reported, or no sweep would find it. */
     assert_true(tag_equal(bench_put(&bench, "k", tag_of(3), 30).superseded, tag_of(5)));
-    /* A newer one leaves what was there to whoever left it. */
+    /* A newer entry reports nothing: the sweep already tracks the older ones. */
     assert_true(tag_is_zero(bench_put(&bench, "k", tag_of(7), 30).superseded));
-    /* Known to be superseded is as good as stored. */
+    /* A confirmation that is not stored yet counts, too. */
     bench.known = tag_of(7);
     assert_true(tag_equal(bench_put(&bench, "k", tag_of(6), 30).superseded, tag_of(7)));
     bench_close(&bench);
@@ -437,7 +437,7 @@ static void puts_trim_by_what_is_known_to_be_confirmed(void **state)
     bench_get_data(&bench, "k", TAGS, &reply);
     assert_int_equal(reply.entry_count, 3);
     assert_true(tag_equal(reply.confirmed, tag_of(4)));
-    /* One that is stale stores nothing, not even this. */
+    /* A stale put stores nothing, not even the confirmation. */
     bench.known = tag_of(6);
     assert_true(bench_put(&bench, "k", tag_of(6), 30).is_stale);
     bench_get_data(&bench, "k", TAGS, &reply);
@@ -557,7 +557,7 @@ static void each_kind_of_misfit_is_refused(void **state)
     bad.fragment_checksum = checksum_fragment(shorter);
     assert_false(bench_fits(&bench, &bad, shorter));
 
-    /* Nothing is nothing, deleted or empty, and has the checksum of nothing. */
+    /* A delete and an empty value both have an empty fragment, with its checksum. */
     struct entry empty = bench_entry(&bench, tag, 0);
     assert_true(bench_fits(&bench, &empty, (struct slice){0}));
     assert_false(bench_fits(&bench, &empty, fragment));
@@ -566,7 +566,7 @@ static void each_kind_of_misfit_is_refused(void **state)
     empty.fragment_checksum = 1;
     assert_false(bench_fits(&bench, &empty, (struct slice){0}));
 
-    /* A value above any, although its fragment would do. */
+    /* The value is too large, although its fragment is not. */
     struct entry large = bench_entry(&bench, tag, AREG_VALUE_BYTES_MAX);
     assert_true(bench_fits(&bench, &large, bench_fragment(&bench, tag, AREG_VALUE_BYTES_MAX)));
     large = bench_entry(&bench, tag, AREG_VALUE_BYTES_MAX + 1);

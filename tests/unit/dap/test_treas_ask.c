@@ -211,7 +211,7 @@ static void fewer_than_q_holders_must_be_written_back(void **state)
     members_take(&members);
     for (unsigned i = 0; i < 4; i++)
         members_answer(&members, i);
-    /* The fifth may have it: a little patience. */
+    /* Wait briefly for the fifth member, which may have it. */
     assert_int_equal(members.ask.state, ASK_WAITING);
     members_pass(&members, members.hedge_ns);
     assert_true(members_has_read(&members, 3));
@@ -259,7 +259,7 @@ static void confirmations_go_to_members_that_have_something_to_drop(void **state
 {
     (void)state;
     members_open(&members, "rs:5,3");
-    /* Completed by someone else, who tells all. */
+    /* Completed by another operation, which sends the confirmations. */
     members_hold_all(&members, 3);
     members_begin_get(&members, true);
     members_take(&members);
@@ -281,7 +281,7 @@ static void confirmations_go_to_members_that_have_something_to_drop(void **state
     members_settle(&members, (struct voters){0}, 100 * MS);
     assert_true(members_has_read(&members, 3));
     assert_int_equal(ask_unconfirmed(&members.ask).bits, 1 << 0);
-    /* Completed by this read: nobody else will tell. */
+    /* Completed by this read, which must send the confirmations. */
     members_reset(&members);
     for (unsigned i = 0; i < 3; i++)
         members_hold(&members, i, 3);
@@ -575,7 +575,7 @@ static void absurd_lists_are_no_vote(void **state)
         members_answer(&members, 2);
         members_settle(&members, (struct voters){1}, 100 * MS);
         assert_true(members_has_read(&members, 3));
-        /* What the absurd one said about completion does not count either. */
+        /* The confirmed tag in the invalid reply does not count either. */
         assert_int_equal(voters_count(members.ask.replied), 2);
     }
     members_close(&members);

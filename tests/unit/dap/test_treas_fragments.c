@@ -149,7 +149,7 @@ static void what_comes_after_the_value_was_put_together_is_not_written_back(void
     members_answer(&members, 0);
     assert_true(members_has_read(&members, 3));
     assert_false(members.ask.is_complete);
-    /* Nobody has looked at what member 0 sent: the fragments that are rebuilt must not come of it. */
+    /* Member 0's fragment was not verified, so it must not be used to rebuild others. */
     const struct coded_value *found = &members.ask.candidates[members.ask.chosen].value;
     assert_true(voters_count(found->present) >= 2);
     for (unsigned i = 0; i < 6; i++)
@@ -187,7 +187,7 @@ static void what_was_left_over_when_the_value_was_put_together_is_not_written_ba
     members_close(&members);
 }
 
-/* Value 3 is so short from now on. */
+/* Shorten value 3 to this size. */
 static void shorten_value(size_t value_bytes)
 {
     struct slice *fragments = members.fragments[3];

@@ -54,7 +54,7 @@ static void close_world(struct world *world)
     store_close(world->store);
 }
 
-/* What comes is durable, and the process dies. */
+/* Commit, then simulate a crash. */
 static void commit_and_crash(struct world *world)
 {
     assert_int_equal(store_commit(world->txn), AREG_OK);
@@ -460,7 +460,7 @@ static void nobody_joins_what_is_over(void **state)
         assert_int_equal(world.reply.next.status, LINK_FINALIZED);
         assert_true(slice_equal(world.reply.next.descriptor, descriptor_of(final)));
     }
-    /* The memberships that there are say what their links say. */
+    /* For an existing membership, the reply follows from its link. */
     assert_int_equal(join(&world, &world.c, "s2", 102), REPLY_OK);
     assert_int_equal(config_retire(&world.seat, descriptor_of(&later)), AREG_OK);
     assert_int_equal(join(&world, &world.c, "s2", 102), REPLY_RETIRED);
@@ -532,7 +532,10 @@ static void one_place_has_one_finalized_configuration(void **state)
     assert_int_equal(finalize(&world, &world.d[1]), REPLY_INVALID);
     assert_true(world.effect.is_refused);
     expect_final(&world, &world.d[0]);
-    /* That of another cluster is none here, however late, and what does not describe itself is nothing. */
+    /*
+     * A configuration of another cluster is rejected whatever its index, and so is a descriptor that does not match its
+     * id.
+     */
     static struct described other;
     describe_next(&other, &world.d[0].config, "rs:3,1", HOSTS, 0);
     other.config.cluster.bytes[15] ^= 1;

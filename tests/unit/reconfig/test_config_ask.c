@@ -1,5 +1,5 @@
 /*
- * Questions about configurations, to hand-made members: time passes when a case says so, and nobody answers by himself.
+ * Questions about configurations, sent to fake members. The test controls the time and every reply.
  */
 #include "asked_members.h"
 
@@ -271,7 +271,7 @@ static void a_greeting_learns_incarnations_and_who_is_not_who_it_should_be(void 
     close_members();
 }
 
-/* It would take the end of our configurations for that of its own, and delete what it has. */
+/* Such a host would take our finalization for its own, and delete its data. */
 static void a_host_of_another_cluster_is_not_taken_for_one_of_ours(void **state)
 {
     (void)state;

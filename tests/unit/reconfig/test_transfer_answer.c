@@ -173,7 +173,7 @@ static void progress_is_kept_up_to_a_key_and_slice_by_slice(void **state)
     assert_int_equal(job_of(&world).after.bytes, 0);
     assert_int_equal(world.reply.transfer.register_count, 6);
     assert_int_equal(world.reply.transfer.bytes, 2000);
-    /* What was not given, or is done, is no news. */
+    /* Reports about unassigned or finished parts are ignored. */
     note(&world, 0x1, "late", false);
     note(&world, 0x16, "a", false);
     assert_int_equal(progress_of(&world)->parts_moved, 0x3);

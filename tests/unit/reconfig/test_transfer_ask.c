@@ -89,7 +89,7 @@ static void the_dead_are_not_waited_for_and_get_nothing(void **state)
     pass(HEDGE_NS - 1);
     assert_int_equal(question.parts_given[1], 0);
     pass(1);
-    /* Who should do it is silent, so another does. */
+    /* The preferred worker is silent, so another gets the parts. */
     assert_all_given(1 << 1);
     close_members();
 }
@@ -102,7 +102,7 @@ static void what_an_earlier_reconfigurer_gave_out_stays_there(void **state)
     report(0, (struct transfer_progress){.parts_given = 0x0000ffff, .parts_moved = 0x000000ff});
     report(1, (struct transfer_progress){0});
     report(2, (struct transfer_progress){.parts_given = 0xff000000});
-    /* The eight that nobody has. */
+    /* The eight unassigned parts. */
     uint32_t given = 0;
     for (unsigned i = 0; i < 3; i++)
         given |= question.parts_given[i];
@@ -176,7 +176,7 @@ static void one_that_was_found_done_needs_no_worker(void **state)
     close_members();
 }
 
-/* Once: somebody else may change it, or pause it, later. */
+/* The rate limit is sent only once, because another admin may change it or pause the transfer later. */
 static void workers_are_polled_and_told_the_pace_once(void **state)
 {
     (void)state;
@@ -196,7 +196,7 @@ static void workers_are_polled_and_told_the_pace_once(void **state)
             report(i, (struct transfer_progress){.parts_given = question.parts_given[i]});
         assert_true(ask.wake_ns <= now_ns + TRANSFER_POLL_NS);
         pass(TRANSFER_POLL_NS);
-        assert_int_equal(take().bits, 7); /* ever again, and not ever more rarely */
+        assert_int_equal(take().bits, 7); /* polled again, without backoff */
         assert_false(sent[2].transfer.sets_pace);
     }
     close_members();
@@ -222,8 +222,10 @@ static void progress_is_that_of_all_workers(void **state)
 
 /* ---------------------------------------------------------------- incarnations */
 
-/* The last member asks the others; those in `knowing` know it under another incarnation. Answers of the others that it
- * took, or 0: it is refused. */
+/*
+ * Register the last member; those in `knowing` have recorded another incarnation. Returns the number of replies needed,
+ * or 0 if it is refused.
+ */
 static unsigned register_last(struct voters knowing)
 {
     const unsigned own = config.member_count - 1u;
@@ -243,8 +245,10 @@ static unsigned register_last(struct voters knowing)
     return ask.state == ASK_DONE ? count : 0;
 }
 
-/* A member without memory is found out even if others have lost theirs, as many as operations can do without: those
- * record whatever comes, and so do those who were down when it came the first time. */
+/*
+ * A member that lost its disk is detected even if others lost theirs, up to the code's tolerance. Those others accept
+ * any incarnation, as do members that were down at the first registration.
+ */
 static void an_incarnation_is_remembered_by_enough(void **state)
 {
     (void)state;
