@@ -1,6 +1,6 @@
 /*
- * How configurations come and go on a host: from its store when it starts, from genesis the first time, by JOIN and by
- * FINALIZE (docs/protocol.md, "Changing the configuration"). A configuration that has gone must never come back empty.
+ * A host's memberships: loaded from the store at each start, created from genesis or by JOIN, and retired by FINALIZE
+ * (docs/protocol.md, "Changing the configuration"). A retired configuration must never be recreated empty.
  */
 #include "core/check.h"
 #include "dap/dap.h"
@@ -10,7 +10,7 @@
 
 /* ---------------------------------------------------------------- starting */
 
-/* c0 of a shard, if it is the first time: once it has been retired it must not come back, with nothing in it. */
+/* Create c0 of a shard, but only at the first start: a retired c0 must not be recreated empty. */
 static enum areg_error join_genesis(struct replica *replica, struct store_txn *txn, uint32_t shard)
 {
     struct config config;
@@ -36,13 +36,15 @@ static bool note_register(struct slice key, const struct stored_register *found,
     return false;
 }
 
-/* A configuration that does not name the host's incarnation: the host may be one that has lost its disk, and what it
- * had promised there. It is silent until enough others have said that they know of no other one. */
+/*
+ * If the configuration does not name the host's incarnation, the host may have lost its disk, and with it data that it
+ * acknowledged. So it does not serve until enough other members confirm that they have recorded no other incarnation.
+ */
 static enum areg_error must_register(const struct replica *replica, struct store_txn *txn,
                                      const struct membership *membership, atomic_bool *is_silent)
 {
     uint64_t incarnations[MEMBER_COUNT_MAX];
-    /* Where there is nobody else, nobody could know better. */
+    /* A sole member has no others to register with. */
     if (!replica->must_register || membership->config.member_count == 1 ||
         membership->config.members[membership->member_index].incarnation != 0)
         return AREG_OK;
@@ -52,8 +54,10 @@ static enum areg_error must_register(const struct replica *replica, struct store
     return error;
 }
 
-/* One stored configuration. Of a retired one without data only the pointer is left: by now whoever knew that
- * configuration has had time to learn it, and the shard's latest finalized one tells it, too. */
+/*
+ * Load one stored configuration. A retired one without data is deleted. Its clients have had time to follow its link,
+ * and late ones are still sent the shard's latest finalized configuration.
+ */
 static enum areg_error load_membership(struct replica *replica, struct store_txn *txn, uint32_t slot,
                                        struct slice descriptor)
 {
@@ -102,7 +106,7 @@ enum areg_error configurations_load(struct replica *replica, struct store_txn *t
     return error == AREG_ENOTFOUND ? AREG_OK : error;
 }
 
-/* ---------------------------------------------------------------- coming and going */
+/* ---------------------------------------------------------------- joining and retiring */
 
 static enum areg_error join(struct replica *replica, struct store_txn *txn, const struct request *request,
                             struct reply *reply)
@@ -127,7 +131,7 @@ static enum areg_error join(struct replica *replica, struct store_txn *txn, cons
     return memberships_join(memberships, &joined, slot, member_index) ? AREG_OK : AREG_ENOMEM;
 }
 
-/* A membership of the shard of which `final` is finalized. */
+/* `final` is finalized: end this membership's transfer unless it is later, and retire it if it is older. */
 static enum areg_error supersede(struct replica *replica, struct membership *membership, struct store_txn *txn,
                                  const struct config *final, struct slice descriptor)
 {
@@ -181,7 +185,7 @@ enum areg_error configurations_answer_host(struct replica *replica, struct store
     return error;
 }
 
-/* MESSAGE_REGISTERED, of the host's own worker. */
+/* Handle MESSAGE_REGISTERED from the host's own worker. */
 static enum areg_error note_registered(struct replica *replica, const struct seat *seat)
 {
     uint64_t incarnations[MEMBER_COUNT_MAX];

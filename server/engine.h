@@ -1,6 +1,6 @@
 /*
- * The inside of the replica, for its own files: replica.c answers, configurations.c lets configurations come and go,
- * upkeep.c tidies up in the background.
+ * Internals of the replica, shared only by its own files: replica.c answers requests, configurations.c joins and
+ * retires configurations, and upkeep.c deletes old data in the background.
  */
 #ifndef SERVER_ENGINE_H
 #define SERVER_ENGINE_H
@@ -11,18 +11,20 @@
 
 #include <stdatomic.h>
 
-/* After a start, every register is looked at once: entries that were superseded before a crash have nobody else who
- * remembers them. And again after something could not be remembered. */
+/*
+ * A scan of all registers for superseded entries. It runs after each start, because the sweep queue is only in memory,
+ * and again whenever an item could not be added to that queue.
+ */
 struct recovery_scan {
     unsigned membership_index;
-    struct slice after; /* borrowed from `last`: where the next tick goes on */
+    struct slice after; /* the next tick continues after this key; points into `last` */
     uint8_t last[AREG_KEY_BYTES_MAX];
     bool is_done;
-    bool is_wanted_again; /* while it is under way: from the start */
+    bool is_wanted_again; /* start over when the running scan ends */
     uint64_t due_ns;
 };
 
-/* What figures show. Those of the transaction under way are added when it is committed. */
+/* Counters for status. Those of the open transaction are added when it commits. */
 struct counters {
     struct replica_counters uncommitted;
     atomic_uint_least64_t puts, put_bytes, puts_stale, confirms, trims, trims_forced, damaged, full, invalid;
@@ -39,32 +41,32 @@ struct replica {
     struct memberships memberships;
     struct counters *counters; /* the only part that a reading thread changes */
 
-    /* The writer's own. */
+    /* Used only by the writer thread. */
     struct sweep_queue sweep;
     uint64_t tick_ns; /* of the last tick */
     struct recovery_scan recovery;
-    uint64_t delete_ns; /* when more of what is retired may be deleted */
+    uint64_t delete_ns; /* when to delete more data of retired configurations */
     bool worker_has_news;
-    bool worker_gets_news; /* when the transaction under way is committed */
+    bool worker_gets_news; /* becomes `worker_has_news` when the open transaction commits */
 };
 
-/** Where the host stands in one of its configurations. */
+/** The context for answering a message in this membership. */
 struct seat seat_of(const struct membership *membership, struct store_txn *txn);
 
 /* configurations.c */
 
-/** What is in the store, and the first time what genesis says. */
+/** Load the memberships from the store. At the first start, create them from genesis. */
 enum areg_error configurations_load(struct replica *replica, struct store_txn *txn) MUST_USE;
 /** JOIN and FINALIZE: the host need not be a member of the configuration. */
 enum areg_error configurations_answer_host(struct replica *replica, struct store_txn *txn,
                                            const struct request *request, struct reply *reply) MUST_USE;
-/** The other mutating messages about a configuration itself; the seat's one is not retired. */
+/** The other mutating messages about a configuration. The seat's configuration must not be retired. */
 enum areg_error configurations_answer_member(struct replica *replica, const struct seat *seat,
                                              const struct request *request, struct reply *reply) MUST_USE;
 
 /* upkeep.c */
 
-/** Remember that a tag of this register is confirmed, and by and by drop what it supersedes. */
+/** Queue a confirmed tag of this register, so that older entries are dropped after the grace time. */
 void upkeep_plan_sweep(struct replica *replica, const struct membership *membership, struct slice key,
                        struct tag confirmed, uint64_t now_ns);
 void upkeep_count_trims(struct replica *replica, const struct answer_effect *effect);

@@ -1,7 +1,6 @@
 /*
- * The figures of a host that other programs look up in its status, by their paths in that JSON object. Hosts and
- * programs of other releases read and write them, too: none is ever renamed. docs/figures.md tells what all figures
- * count.
+ * JSON paths of the figures in a host's status that other programs read. Other releases use them, too, so never rename
+ * one. docs/figures.md describes all figures.
  */
 #ifndef SERVER_FIGURES_H
 #define SERVER_FIGURES_H

@@ -71,7 +71,7 @@ enum areg_error replica_create(struct replica **replica, const struct replica_op
         return error;
     }
     count_memberships(created);
-    created->worker_has_news = true; /* of what it was at before */
+    created->worker_has_news = true; /* the worker resumes its stored jobs */
     *replica = created;
     return AREG_OK;
 }
@@ -99,8 +99,10 @@ struct seat seat_of(const struct membership *membership, struct store_txn *txn)
     };
 }
 
-/* The parts of a reply that every kind has. The union is filled in by the kind's own function: clearing it all would
- * cost more than many a reply. */
+/*
+ * Fill in the fields that all replies have. The union is left to the handler: clearing it would cost more than many
+ * replies do.
+ */
 static void begin_reply(const struct request *request, struct reply *reply)
 {
     reply->kind = request->kind;
@@ -111,7 +113,7 @@ static void begin_reply(const struct request *request, struct reply *reply)
     reply->payload = (struct slice){0};
 }
 
-/* What comes before all else: a retired configuration is never answered from, since its data may be gone. */
+/* Always check `next` first: a retired configuration must not be served, since its data may be deleted. */
 static enum areg_error answer_next(const struct membership *membership, const struct seat *seat, struct reply *reply)
 {
     const enum areg_error error = config_answer_next(seat, reply);
@@ -149,11 +151,11 @@ struct key_listing {
 static bool list_one_key(struct slice key, const struct stored_register *found, void *arg)
 {
     struct key_listing *listing = arg;
-    /* A record that does not decode may be of the only member of the quorum that has the key: it must be listed. */
+    /* List a corrupt record, too: this host may be the only member of the quorum that has the key. */
     struct listed_key listed = {.key = key};
     if (found) {
         if (found->entry_count == 0)
-            return true; /* Only old puts came here: nothing to list. */
+            return true; /* All its entries were trimmed: nothing to list. */
         const struct entry *newest = &found->entries[found->entry_count - 1].entry;
         listed.tag = newest->tag;
         listed.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
@@ -212,7 +214,7 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
     switch (request->kind) {
     case MESSAGE_GET_TAG:
         reply->tag.is_full = !store_has_room(txn, request->get_tag.fragment_bytes);
-        /* A write that is told so by too many hosts sends no value. A delete does, and is taken. */
+        /* Count it here, since a put that finds too many hosts full sends no value. Deletes are always accepted. */
         count(&replica->counters->full, reply->tag.is_full && request->get_tag.fragment_bytes > 0);
         return membership->answer->get_tag(&seat, request->key, &reply->tag.newest);
     case MESSAGE_GET_DATA:
@@ -333,7 +335,7 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
     default:
         error = configurations_answer_member(replica, &seat, request, reply);
     }
-    /* What was lent was lent until the next change. */
+    /* The write may have invalidated the lent descriptor, so read it again. */
     if (error == AREG_OK && reply->next.status == LINK_PENDING)
         error = store_link_get(txn, membership->slot, &reply->next);
     return error;

@@ -2,18 +2,18 @@
  * The replica: a host's half of the protocol as a pure state machine (docs/architecture.md, "One protocol, several
  * drivers").
  *
- * It works inside store transactions that its driver opened, and keeps next to nothing in memory: whatever a reply
- * reveals or promises is in the transaction. The driver answers read-only messages (message_is_read_only) with
- * replica_read() in a read transaction, and may send the reply at once, since a read transaction only ever shows
- * committed state. It hands mutating ones to replica_write() in a write transaction, many in one, and sends the replies
- * after the commit. If the commit fails they are dropped or answered FULL, and replica_settle(false) is called.
+ * It works inside store transactions that its driver opens, and keeps almost no state in memory: everything that a
+ * reply reveals or promises is in the transaction. The driver passes read-only messages (message_is_read_only) to
+ * replica_read() in a read transaction. It may send those replies at once, since a read transaction shows only
+ * committed state. It passes batches of mutating messages to replica_write() in a write transaction, and sends the
+ * replies after the commit. If the commit fails, it calls replica_settle(false), and drops the messages or answers
+ * FULL.
  *
- * The configurations of which the host is a member come and go while it runs: JOIN adds one, FINALIZE
- * retires the older ones, whose data replica_tick() deletes. What is left of a retired one, its pointer, goes with the
- * first start that finds no data.
+ * Memberships change at run time: JOIN adds one, and FINALIZE retires the older ones, whose data replica_tick() then
+ * deletes. The record of a retired configuration is deleted at the first start after its data is gone.
  *
- * replica_read() may run on one thread while another, the writer's, runs the functions that change the replica
- * (memberships.h says why); replica_create() and replica_destroy() run alone.
+ * replica_read() may run on one thread while the writer thread changes the replica (see memberships.h).
+ * replica_create() and replica_destroy() must run alone.
  */
 #ifndef SERVER_REPLICA_H
 #define SERVER_REPLICA_H
@@ -27,9 +27,11 @@ struct replica;
 struct replica_options {
     struct host_id host;
     uint64_t incarnation; /* random, drawn at the first start of the data directory */
-    bool must_register; /* it answers nothing in a configuration that does not name its incarnation (genesis) until its
-                           worker has registered it there (docs/protocol.md, "Who may answer"); false: for tests without
-                           a worker */
+    /*
+     * Do not serve a genesis configuration, which names no incarnations, until the worker has registered this host
+     * there (docs/protocol.md, "Who may answer"). False only in tests without a worker.
+     */
+    bool must_register;
     const struct cluster *cluster; /* borrowed for the life of the replica */
     uint64_t grace_ns;             /* how long superseded entries stay for slow readers; 0: REPLICA_GRACE_NS */
 };
@@ -37,21 +39,20 @@ struct replica_options {
 #define REPLICA_GRACE_NS UINT64_C(500000000)
 
 /**
- * Make the replica of what is in the store (a write transaction, which the caller commits before the replica is used).
- * The first time, c0 of every shard of which genesis makes the host a member is recorded there. A host that is in no
- * configuration is fine: it may join one. Errors: AREG_ENOMEM, and those of the store; AREG_ECORRUPT also if a
- * configuration in it is none of this host's or this cluster's, AREG_EVERSION if this program cannot serve one.
+ * Create the replica from the store, in a write transaction that the caller commits before using the replica. The first
+ * start records c0 of every shard that genesis assigns to this host. A host in no configuration is fine: it may join
+ * one later. Errors: AREG_ENOMEM and those of the store; AREG_ECORRUPT if a stored configuration belongs to another
+ * host or cluster; AREG_EVERSION if this release does not support its code.
  */
 enum areg_error replica_create(struct replica **replica, const struct replica_options *options,
                                struct store_txn *txn) MUST_USE;
 void replica_destroy(struct replica *replica);
 
 /**
- * Answer a read-only message (but STATUS, which is the driver's). A request that makes no sense is answered, with
- * REPLY_INVALID. `reply->payload` is a counted slice, for the caller to drop; the slices of `reply->next` are lent
- * until the transaction ends.
+ * Answer a read-only message, except STATUS, which the driver answers. An invalid request gets REPLY_INVALID. The
+ * caller releases the counted `reply->payload`; the slices of `reply->next` are lent until the transaction ends.
  *
- * Returns errors of the store only; then there is no reply, and AREG_EIO and AREG_ENOMEM concern the whole host.
+ * Fails only with errors of the store, and then there is no reply. AREG_EIO and AREG_ENOMEM affect the whole host.
  */
 enum areg_error replica_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
                              struct reply *reply) MUST_USE;
@@ -63,22 +64,28 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
  * errors as replica_read(). May be repeated in a new transaction after an abort.
  * The reply's slices are lent until the transaction is used again.
  *
- * MESSAGE_TRANSFERRED, of the host's own worker, comes by here as well; it has no reply.
+ * MESSAGE_TRANSFERRED, from the host's own worker, is also handled here; it has no reply.
  */
 enum areg_error replica_write(struct replica *replica, struct store_txn *txn, uint64_t now_ns,
                               const struct request *request, struct reply *reply, bool *has_reply) MUST_USE;
 
-/** Drop superseded entries whose grace time is over, and data of retired configurations; a bounded amount. Errors as
- * replica_write(). */
+/**
+ * Delete a bounded amount of superseded entries whose grace time is over, and of data of retired configurations. Errors
+ * as for replica_write().
+ */
 enum areg_error replica_tick(struct replica *replica, struct store_txn *txn, uint64_t now_ns) MUST_USE;
 /** When replica_tick() has something to do; UINT64_MAX: not before another message. */
 uint64_t replica_wake_ns(const struct replica *replica);
 
-/** What became of the transaction in which replica_write() and replica_tick() ran; after each, exactly once, and before
- * its replies are sent. */
+/**
+ * Report whether the transaction of replica_write() and replica_tick() was committed. Call it exactly once for each
+ * transaction, before sending the replies.
+ */
 void replica_settle(struct replica *replica, bool is_committed);
-/** Whether the worker is to look at its jobs (store_transfer_next(), in a read transaction of its own), because of the
- * last replica_settle(), or since the host has just started. */
+/**
+ * Whether the worker should reload its jobs (store_transfer_next(), in its own read transaction): the last transaction
+ * changed them, or the host has just started.
+ */
 bool replica_has_news_for_worker(const struct replica *replica);
 
 /** Counters for status, of committed transactions; any thread may read them while the replica works. */
@@ -90,14 +97,13 @@ struct replica_counters {
     uint64_t trims;        /* entries dropped */
     uint64_t trims_forced; /* of these, at or above `confirmed`, at the hard limit */
     uint64_t damaged;      /* fragments found with a wrong checksum */
-    uint64_t full;         /* answers that there is no room for a value: to get-tag, by which a write asks before it
-                              sends the value, and again while it waits; and to values that were sent */
+    uint64_t full;         /* "no room" answers, to get-tag (also repeated ones) and to put-data */
     uint64_t invalid;
     uint64_t memberships;        /* at present: configurations of which it is a member */
     uint64_t retired;            /* of these, those that are retired */
     uint64_t registers_deleted;  /* of retired configurations */
-    uint64_t successors_refused; /* second ones, of a configuration that has one: somebody's mistake (I1) */
-    uint64_t adoptions;          /* fragments taken over from the configuration before */
+    uint64_t successors_refused; /* attempts to give a configuration a second successor: a bug (I1) */
+    uint64_t adoptions;          /* fragments copied from the previous configuration */
 };
 void replica_counters(const struct replica *replica, struct replica_counters *counters);
 

@@ -53,7 +53,7 @@ static struct sweep_item *find(const struct sweep_queue *queue, uint32_t members
     return NULL;
 }
 
-/* At the end of the ring, which has room; the item's key is taken over. */
+/* Append an item to the ring, which must have room; takes the item's key. */
 static void push(struct sweep_queue *queue, struct sweep_item item)
 {
     CHECK(queue->end - queue->first < SWEEP_PENDING_MAX);
@@ -63,7 +63,7 @@ static void push(struct sweep_queue *queue, struct sweep_item item)
     *item_at(queue, queue->end++) = item;
 }
 
-/* The oldest item leaves the ring, with its key. */
+/* Remove the oldest item; the caller takes its key. */
 static struct sweep_item pop(struct sweep_queue *queue)
 {
     const uint32_t position = queue->first++ % SWEEP_PENDING_MAX;

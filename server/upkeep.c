@@ -1,6 +1,6 @@
 /*
- * What a host does by and by, a bounded amount in each tick: it drops entries that are superseded, and deletes the data
- * of retired configurations. Nobody waits for it, and it must never keep anybody waiting for long.
+ * A host's background work: dropping superseded entries, and deleting the data of retired configurations. Each tick
+ * does a bounded amount, so that it never delays requests for long.
  */
 #include "core/check.h"
 #include "core/plant.h"
@@ -10,7 +10,7 @@
 
 /* Registers to look at in one tick: bounds the time that puts wait for it. */
 enum { SWEEP_PER_TICK = 256 };
-/* And of a retired configuration, to delete: one of them may have ENTRY_COUNT_MAX fragments. */
+/* Registers of a retired configuration to delete in one tick; each may have ENTRY_COUNT_MAX fragments. */
 enum { DELETE_PER_TICK = 256 };
 
 /* ---------------------------------------------------------------- planning */
@@ -30,7 +30,7 @@ void upkeep_plan_sweep(struct replica *replica, const struct membership *members
     const uint64_t due_ns = now_ns + replica->grace_ns;
     if (sweep_add(&replica->sweep, membership->index, key, confirmed, due_ns))
         return;
-    /* No room, or no memory: the scan will come across what is superseded already. */
+    /* The queue is full, or memory ran out: let the scan find the superseded entries. */
     if (replica->recovery.is_done)
         begin_recovery(&replica->recovery);
     else
@@ -58,7 +58,7 @@ static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn,
         seat.confirmed = item->confirmed;
         struct answer_effect effect;
         const enum areg_error error = membership->answer->sweep(&seat, item->key, item->superseded, &effect);
-        /* A record that does not decode stays as it is, and is no reason to leave the others. */
+        /* Skip a corrupt record, and continue with the others. */
         if (error != AREG_OK && error != AREG_ECORRUPT)
             return error;
         if (error == AREG_OK)
@@ -117,7 +117,7 @@ static enum areg_error recover_some(struct replica *replica, struct store_txn *t
         memcpy(scan->last, visit.last, visit.last_bytes);
         scan->after = slice_borrow(scan->last, visit.last_bytes);
     } else {
-        /* The end of the configuration, or a record that does not even tell its key. */
+        /* The scan reached the end of the configuration, or a record whose key is unreadable. */
         scan->after = (struct slice){0};
         scan->membership_index++;
     }
@@ -125,7 +125,7 @@ static enum areg_error recover_some(struct replica *replica, struct store_txn *t
     return AREG_OK;
 }
 
-/* ---------------------------------------------------------------- deleting what is retired */
+/* ---------------------------------------------------------------- deleting retired data */
 
 struct deletion {
     struct store_txn *txn;
@@ -145,7 +145,7 @@ static bool delete_one(struct slice key, const struct stored_register *found, vo
     }
     deletion->visit_count++;
     if (!found)
-        return true; /* It does not decode, so it cannot be told what belongs to it. It stays. */
+        return true; /* Keep a corrupt record: its fragments cannot be located. */
     deletion->error = store_register_delete(deletion->txn, deletion->slot, key);
     deletion->deleted_count += deletion->error == AREG_OK;
     return deletion->error == AREG_OK;
@@ -180,7 +180,7 @@ static enum areg_error delete_some(struct replica *replica, struct store_txn *tx
     if (error != AREG_OK && error != AREG_ECORRUPT)
         return error;
     replica->counters->uncommitted.registers_deleted += deletion.deleted_count;
-    /* All records are deleted, or only some are left that cannot be. Those stay until the host starts again. */
+    /* All records are deleted, except corrupt ones. Those are tried again after the next start. */
     if (!deletion.has_stopped || deletion.deleted_count == 0)
         memberships_empty(&replica->memberships, membership);
     replica->delete_ns = now_ns + replica->grace_ns / 16;

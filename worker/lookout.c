@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The first look comes soon after the start, but not while the host is busy starting. */
+/* The delay of the first check: soon after the start, but not while the host is busy starting. */
 #define FIRST_NS UINT64_C(2000000000)
-/* A look that finds no majority gives up after this. There will be another one. */
+/* The timeout of one check. A failed check is repeated at the next interval. */
 #define PATIENCE_NS UINT64_C(10000000000)
 
 void lookout_fini(struct lookout *lookout)
@@ -19,7 +19,7 @@ void lookout_fini(struct lookout *lookout)
     *lookout = (struct lookout){0};
 }
 
-/* The item of a shard, which is made if it is not there; NULL without memory. */
+/* Find or add the item of a shard; NULL if out of memory. */
 static struct lookout_item *item_of(struct lookout *lookout, uint32_t shard)
 {
     unsigned at = 0;

@@ -1,12 +1,12 @@
 /*
- * The lookout of a host. About once a minute it looks for the latest configuration of each shard of which the host
- * stores one. A host may have missed that a configuration was finalized, because it was down, for example. The lookout
- * finds out: then the host can delete data that it need not keep, and tell clients of the new configuration.
+ * The lookout checks about once a minute for the latest configuration of each shard that the host stores. A host may
+ * have missed a finalization, for example while it was down. Once it has caught up, it can delete retired data and
+ * redirect clients.
  *
- * It also finds out that the host has lost its disk: then the host is a member under another incarnation. A host whose
- * disk is empty looks at every shard.
+ * The lookout also detects that the host has lost its disk: the host is then a member under another incarnation. A host
+ * with an empty store checks every shard.
  *
- * It is a part of the worker (worker.h), which submits its operations and passes on its results.
+ * It is part of the worker (worker.h), which submits its operations and passes on its results.
  */
 #ifndef WORKER_LOOKOUT_H
 #define WORKER_LOOKOUT_H
@@ -24,9 +24,9 @@ struct lookout_item {
     bool is_looking;
     uint64_t due_ns;
     uint64_t id;        /* of the operation, while it is looking */
-    struct slice found; /* counted; a later one, to be told to the host; empty: none */
-    bool is_refused;    /* the last one that was found names another incarnation of the host */
-    bool has_refusal;   /* to be told */
+    struct slice found; /* a later finalized configuration to report to the host, counted; empty: none */
+    bool is_refused;    /* the latest configuration names another incarnation of the host */
+    bool has_refusal;   /* `refused` is still to be reported */
     struct config refused;
 };
 
@@ -38,7 +38,7 @@ struct lookout {
 };
 
 void lookout_fini(struct lookout *lookout);
-/** Look at what the host has and knows (a read transaction). Errors of the store, AREG_ENOMEM. */
+/** Load the host's configurations (a read transaction). Fails with errors of the store, or AREG_ENOMEM. */
 enum areg_error lookout_load(struct lookout *lookout, struct store_txn *txn) MUST_USE;
 /** Submit the operations that are due, with `context`. Returns when the next one is due. */
 uint64_t lookout_step(struct lookout *lookout, struct client *client, uint64_t now_ns, void *context);
@@ -47,9 +47,9 @@ uint64_t lookout_step(struct lookout *lookout, struct client *client, uint64_t n
 void lookout_hear(struct lookout *lookout, const struct registration *self, struct slice current);
 /** Take the outcome of an operation. False: it was not one of the lookout's. */
 bool lookout_done(struct lookout *lookout, const struct registration *self, const struct client_done *done);
-/** A configuration in which the host is known under another incarnation; told once for each shard. */
+/** The next configuration that names another incarnation of this host; reported once for each shard. */
 bool lookout_next_refusal(struct lookout *lookout, struct config *config);
-/** A request FINALIZE for the host itself. The caller takes over the reference of the descriptor. */
+/** The next FINALIZE request for the host itself. The caller takes the descriptor's reference. */
 bool lookout_next_note(struct lookout *lookout, struct request *note);
 
 #endif

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Keys of one page: what is moved between two records of progress. */
+/* Keys per page. Progress is recorded after each page. */
 enum { PAGE_KEY_COUNT = 256 };
 /* Transfers that one host works on at a time, one for each shard. Further ones begin when others have ended. */
 enum { JOB_COUNT_MAX = 64 };
@@ -17,12 +17,12 @@ enum { TASK_COUNT_MAX = 2 * TRANSFER_INFLIGHT_MAX };
 #define AGAIN_NS UINT64_C(200000000)
 enum { AGAIN_DOUBLINGS_MAX = 6 };
 /*
- * How many registers to move at a time. Beyond some number they only wait for each other, and clients wait for them,
- * too. So moving one may take this much longer than it takes alone, and no more.
+ * Too many concurrent moves only queue up, and delay clients. So their number is reduced when a move takes this much
+ * longer than twice the fastest one.
  */
 #define QUEUED_NS UINT64_C(50000000)
 enum { MOVING_COUNT_FIRST = 4 };
-/* A job that is behind its pace may catch up by this much. */
+/* A job that has fallen below its rate limit may catch up by this much time. */
 #define PACE_SLACK_NS UINT64_C(100000000)
 
 /** A configuration whose other members are to record this host's incarnation, or have done so. */
@@ -30,15 +30,15 @@ struct register_job {
     uint32_t slot;
     bool is_asking;
     bool is_registered;
-    bool is_given_up; /* for good: others know another incarnation, or the configuration is retired */
+    bool is_given_up; /* permanently: others recorded another incarnation, or the configuration is retired */
     bool has_note;
-    bool has_refusal; /* to be told */
+    bool has_refusal; /* still to be reported */
     uint64_t again_ns;
     struct config config;
     struct slice descriptor; /* counted */
 };
 
-/** One transfer: pages of keys of the source, and on each page those of the parts at work. */
+/** One transfer. It lists the source's keys page by page, and moves those that belong to `parts_at_work`. */
 struct transfer_job {
     uint32_t slot;
     bool is_known; /* the store still has the job; if not, it is dropped when its last operation has ended */
@@ -48,12 +48,12 @@ struct transfer_job {
     uint32_t shard;
     struct transfer_progress progress;
     uint32_t parts_at_work;
-    struct slice after; /* counted: where the page at hand began */
+    struct slice after; /* counted; the current page begins after this key */
     bool has_page;
     bool is_listing;
-    bool has_failed;           /* some register on this page: repeat the page */
+    bool has_failed;           /* a move on this page failed: repeat the page */
     unsigned failure_count;    /* of this page, in a row */
-    bool has_stuck;            /* to be told */
+    bool has_stuck;            /* `stuck` is still to be reported */
     struct worker_stuck stuck; /* the first register that could not be moved at this attempt, and how many */
     bool has_more;
     struct slice page; /* counted */
@@ -65,10 +65,10 @@ struct transfer_job {
     unsigned key_index;                            /* of `key`, on the page */
     uint64_t is_moved[(PAGE_KEY_COUNT + 63) / 64]; /* a bit for each key of the page */
     unsigned moving_count;
-    uint64_t again_ns;       /* not before */
+    uint64_t again_ns;       /* do not retry before this time */
     uint64_t register_count; /* since the last note */
     uint64_t bytes;
-    uint64_t pace_ns; /* the pace allows the next register at this time */
+    uint64_t pace_ns; /* the rate limit allows the next move at this time */
     bool has_note;
     struct slice note_after; /* counted */
     uint32_t note_parts;
@@ -82,7 +82,7 @@ struct task {
     struct transfer_job *job; /* NULL: a registration */
     struct register_job *register_job;
     uint64_t begun_ns;
-    uint64_t charged_ns; /* added to its job's `pace_ns` for a register of usual size, until its own size is known */
+    uint64_t charged_ns; /* estimate added to the job's `pace_ns`; corrected when the register's size is known */
 };
 
 struct worker {
@@ -96,9 +96,9 @@ struct worker {
     unsigned task_count;
     unsigned moving_count;     /* of all jobs */
     unsigned turn;             /* the job that is served first; jobs take turns */
-    uint64_t usual_bytes;      /* of a register that was moved, of late */
-    uint64_t least_ns;         /* that one has taken */
-    unsigned moving_count_max; /* at a time; more would only wait for each other */
+    uint64_t usual_bytes;      /* moving average of the bytes per move */
+    uint64_t least_ns;         /* duration of the fastest move */
+    unsigned moving_count_max; /* the adaptive limit of concurrent moves */
     uint64_t wake_ns;
     struct slice lent; /* of the last note */
     struct lookout lookout;
@@ -154,7 +154,7 @@ void *worker_context(struct worker *worker)
     return worker;
 }
 
-/* ---------------------------------------------------------------- what is on the disk */
+/* ---------------------------------------------------------------- loading jobs */
 
 static struct transfer_job *find_job(const struct worker *worker, uint32_t slot)
 {
@@ -260,7 +260,7 @@ static bool is_done(const struct stored_transfer *stored)
     return (stored->progress.parts_given & ~stored->progress.parts_moved) == 0;
 }
 
-/* Take the given parts and the pace from the disk. But keep the progress, of which the disk may not have all yet. */
+/* Reload the assigned parts and the rate limit. Keep the progress, which may be ahead of the stored one. */
 static void refresh_job(struct transfer_job *job, const struct stored_transfer *stored)
 {
     job->is_known = !is_done(stored);
@@ -344,7 +344,7 @@ static struct task *free_task(struct worker *worker)
     return task;
 }
 
-/* How long it must take to move so many bytes. */
+/* The time that these bytes take at the job's rate limit. */
 static uint64_t paced_ns(const struct transfer_job *job, uint64_t bytes)
 {
     return job->progress.bytes_per_s ? bytes * UINT64_C(1000000000) / job->progress.bytes_per_s : 0;
@@ -391,7 +391,7 @@ static bool is_moved(const struct transfer_job *job, unsigned key_index)
 static bool next_key(struct transfer_job *job)
 {
     while (!job->has_key && key_page_get(&job->reader, &job->key) == AREG_OK) {
-        CHECK(job->keys_read < PAGE_KEY_COUNT); /* so many were asked for */
+        CHECK(job->keys_read < PAGE_KEY_COUNT); /* the limit in the request */
         job->key_index = job->keys_read++;
         job->has_key = (job->parts_at_work >> key_part(job->key.key) & 1) && !is_moved(job, job->key_index);
     }
@@ -423,13 +423,13 @@ static void adapt_moving_max(struct worker *worker, uint64_t took_ns)
         worker->moving_count_max++;
 }
 
-/* Whether the pace allows another register now. If not, wake the worker when it does. */
+/* Whether the rate limit allows another move now. If not, wake the worker when it does. */
 static bool may_go_on(struct worker *worker, struct transfer_job *job, uint64_t now_ns)
 {
     if (job->progress.bytes_per_s == 0)
         return true;
     if (job->pace_ns + PACE_SLACK_NS < now_ns)
-        job->pace_ns = now_ns - PACE_SLACK_NS; /* pace that was not used is not saved up */
+        job->pace_ns = now_ns - PACE_SLACK_NS; /* unused allowance does not accumulate */
     if (job->pace_ns > now_ns && job->pace_ns < worker->wake_ns)
         worker->wake_ns = job->pace_ns;
     return job->pace_ns <= now_ns;
@@ -511,7 +511,7 @@ static void step(struct worker *worker, struct client *client, uint64_t now_ns, 
         return;
     }
     turn_page(job);
-    worker->wake_ns = 0; /* Once the note has been taken. */
+    worker->wake_ns = 0; /* Continue as soon as the driver has taken the note. */
 }
 
 static void step_registration(struct worker *worker, struct client *client, uint64_t now_ns, struct register_job *job)

@@ -1,6 +1,6 @@
 /*
- * The worker of a host. It moves registers from a configuration to its successor [ARES, update-config]: those of the
- * parts that reconfigurers gave to this host. It reads and writes them on the other hosts, with the engine that clients
+ * The worker of a host. It moves registers from a configuration to its successor [ARES, update-config]: those in the
+ * parts that are assigned to this host. It reads and writes them on the other hosts, with the engine that clients
  * use.
  *
  * Before that, it registers the host's incarnation with the other members of each configuration that does not name it.
@@ -25,20 +25,22 @@
 
 struct worker;
 
-/** The worker of this host; NULL without memory. */
+/** The worker of this host; NULL if out of memory. */
 struct worker *worker_create(const struct registration *self);
 void worker_destroy(struct worker *worker);
 
-/** Look at the host's jobs (a read transaction). Errors of the store, AREG_ENOMEM: call it again later. */
+/** Load the host's jobs (a read transaction). After an error of the store or AREG_ENOMEM, call it again later. */
 enum areg_error worker_load(struct worker *worker, struct store_txn *txn) MUST_USE;
-/** Submit what is to be done next to the engine. */
+/** Submit the operations that are due to the client engine. */
 void worker_step(struct worker *worker, struct client *client, uint64_t now_ns);
 /** One of its operations has ended; `done` stays the caller's. */
 void worker_done(struct worker *worker, struct client *client, uint64_t now_ns, struct client_done *done);
-/** A configuration whose other members know another incarnation of this host, so that it must not answer there. Each is
- * told once. */
+/**
+ * The next configuration that this host must not serve, because its other members have recorded another incarnation.
+ * Each is reported once.
+ */
 bool worker_next_refusal(struct worker *worker, struct config *config);
-/** A register that could not be moved, as it was tried again and again. */
+/** A register whose move has failed, and is being retried. */
 struct worker_stuck {
     uint32_t shard;
     uint32_t count; /* of such registers on its page */
@@ -46,14 +48,14 @@ struct worker_stuck {
     char key[KEY_TEXT_BYTES];
     char detail[256];
 };
-/** The next one to report: whenever the number of such registers on a page changes. The first of them is named. */
+/** The next report, made whenever the number of stuck registers on a page changes. It names the first of them. */
 bool worker_next_stuck(struct worker *worker, struct worker_stuck *stuck);
 /** The next request for the host's own writer, which records it: MESSAGE_TRANSFERRED, MESSAGE_REGISTERED, or FINALIZE
  * (for a configuration that the host has missed, lookout.h). Its slices are lent until the next call. */
 bool worker_next_note(struct worker *worker, struct request *note);
 /** When to call worker_step() if no event comes before; UINT64_MAX: not at all. */
 uint64_t worker_wake_ns(const struct worker *worker);
-/** What all its operations have as context. */
+/** The `context` of all the worker's operations. */
 void *worker_context(struct worker *worker);
 
 #endif

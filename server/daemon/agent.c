@@ -14,10 +14,10 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* What could not be done for want of memory or room in a queue is tried again after this. */
+/* The retry delay after running out of memory, or finding the writer's queue full. */
 #define AGAIN_NS UINT64_C(20000000)
 
-/* What the worker knows and what is on the disk are compared so often. */
+/* The interval at which the worker reloads its jobs from the store. */
 #define LOAD_NS UINT64_C(60000000000)
 
 struct agent {
@@ -29,9 +29,9 @@ struct agent {
     int wake_fd;
     atomic_bool is_stopping;
     atomic_bool has_news;
-    atomic_bool is_curious; /* whom it reaches is to be found out */
+    atomic_bool is_curious; /* send a HELLO to all peers, to see which are reachable */
     struct job *unsent;     /* a note that the writer's queue had no room for */
-    uint64_t load_ns;       /* when to look at the store though there is no news */
+    uint64_t load_ns;       /* time of the next periodic reload */
     struct log_limit trouble;
 };
 
@@ -40,7 +40,7 @@ void agent_wake(struct agent *agent)
     const uint64_t one = 1;
     atomic_store(&agent->has_news, true);
     if (write(agent->wake_fd, &one, sizeof one) < 0)
-        return; /* The counter is full: it is awake. */
+        return; /* The counter is full, so the thread wakes anyway. */
 }
 
 bool agent_print_heard(struct agent *agent, char *to, size_t room_bytes)
@@ -71,7 +71,7 @@ static void worker_ended(struct areg_client *client, struct client_done *done, v
     hub_unlock(client);
 }
 
-/* Look at what the host's store says is to be done. */
+/* Reload the worker's jobs from the store. */
 static void load(struct agent *agent)
 {
     struct store_txn *txn = NULL;
@@ -86,11 +86,11 @@ static void load(struct agent *agent)
     atomic_store(&agent->has_news, true);
     if (log_limit_take(&agent->trouble, clock_now_ns(), &hidden_count))
         log_write(agent->host->log, LOG_ERROR,
-                  "can not read which registers to transfer: %s (such messages left out: %" PRIu64 ")",
+                  "can not read which registers to transfer: %s (similar messages suppressed: %" PRIu64 ")",
                   error_name(error), hidden_count);
 }
 
-/* Ask all hosts that this one has to reach who they are, also for a configuration that is not decided yet. */
+/* Send a HELLO to all hosts that this one must reach, including members of configurations that are not decided yet. */
 static void greet(struct agent *agent)
 {
     struct store_txn *txn = NULL;
@@ -105,7 +105,7 @@ static void greet(struct agent *agent)
     store_abort(txn);
 }
 
-/* A note as a job for the writer; NULL without memory: the worker repeats what is not recorded, after a restart. */
+/* Wrap a worker's note as a job for the writer. NULL if out of memory; unrecorded work is repeated after a restart. */
 static struct job *job_of(const struct request *note)
 {
     const bool is_finalize = note->kind == MESSAGE_FINALIZE;
@@ -121,7 +121,7 @@ static struct job *job_of(const struct request *note)
     return job;
 }
 
-/* Whether all notes were taken. */
+/* Pass the worker's notes to the writer. Returns whether all were accepted. */
 static bool send_notes(struct agent *agent)
 {
     struct request note;
@@ -137,7 +137,7 @@ static bool send_notes(struct agent *agent)
     }
 }
 
-/* The one state that no wait mends. */
+/* Log that this host has lost its data. Only an admin can repair that. */
 static void tell_refusals(struct agent *agent)
 {
     struct config config;
@@ -218,7 +218,7 @@ static void agent_free(struct agent *agent)
     free(agent);
 }
 
-/* It asks itself first what the cluster is. */
+/* The host is its own seed for the cluster map. */
 static enum areg_error open_client(struct agent *agent, const char *address)
 {
     const char *seeds[] = {address};

@@ -24,7 +24,7 @@ static int runnable_count(void)
 
 bool cores_are_short(void)
 {
-    /* Finding out takes ten microseconds. */
+    /* Cached, because the check takes ten microseconds. */
     static atomic_uint_least64_t asked_ns;
     static atomic_bool are_short;
     const uint64_t now_ns = clock_now_ns();

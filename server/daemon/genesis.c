@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Superseded values that a host keeps for readers under concurrent writes, if a pool does not say. Unused ones go
- * after a grace time anyway, so this costs nothing at rest. */
+/*
+ * How many superseded values a host keeps for readers during concurrent writes, by default. They are dropped after the
+ * grace time, so this costs nothing at rest.
+ */
 enum { DELTA_DEFAULT = 8 };
 
 static const char *const ROOT_NAMES[] = {"cluster", "hosts", "pools", NULL};
@@ -128,7 +130,7 @@ static enum areg_error load_pool(const config_setting_t *group, struct cluster *
     if (load_members(group, cluster, pool, why) != AREG_OK)
         return AREG_EINVAL;
     cluster->pool_count++;
-    /* What is left to be wrong, twice the same name for example, is wrong with this pool: those before were fine. */
+    /* Any remaining error, such as a duplicate name, belongs to this pool: the earlier ones have passed. */
     char problem[CLUSTER_WHY_BYTES];
     const enum areg_error error = cluster_settle(cluster, problem);
     return error == AREG_EINVAL ? conf_blame(group, why, "%s", problem) : error;

@@ -1,5 +1,5 @@
 /*
- * genesis.conf: the cluster as it was born, the same file on every host. Reads and validates it, and changes nothing.
+ * Reads and validates genesis.conf, the cluster file: the initial hosts and pools, identical on every host.
  */
 #ifndef SERVER_DAEMON_GENESIS_H
 #define SERVER_DAEMON_GENESIS_H

@@ -14,11 +14,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* What lasts, or comes and goes, is logged so often. */
+/* The shortest interval between log lines about a lasting or recurring problem. */
 #define REPEAT_NS UINT64_C(60000000000)
 #define WATCH_NS UINT64_C(1000000000)
 
-/** What an error of the store means to a host; the sentences of areg.h are a client's. */
+/** The message for an error of the store. The messages of areg.h are worded for clients. */
 static const char *store_error_sentence(enum areg_error error)
 {
     switch (error) {
@@ -57,7 +57,7 @@ static enum areg_error record_identity(struct host *host, struct store_txn *txn)
     return error;
 }
 
-/** Whether the directory, which is some host's, is this host's. */
+/** Check that an initialized directory belongs to this host and cluster. */
 static enum areg_error check_identity(struct host *host, struct store_txn *txn, struct slice owner, const char *path,
                                       char why[HOST_WHY_BYTES])
 {
@@ -86,7 +86,9 @@ static enum areg_error check_identity(struct host *host, struct store_txn *txn, 
     return error == AREG_ENOTFOUND ? AREG_ECORRUPT : error;
 }
 
-/** A directory that is nobody's yet. A host that has a directory goes on with the genesis that it was born with. */
+/**
+ * Initialize a new directory. Addresses are checked only here: an existing host keeps running with its cluster file.
+ */
 static enum areg_error begin_identity(struct host *host, struct store_txn *txn, const struct settings *settings,
                                       char why[HOST_WHY_BYTES])
 {
@@ -134,7 +136,7 @@ static enum areg_error open_store(struct host *host, const struct settings *sett
 
 /* ---------------------------------------------------------------- the cluster, for a host that joins */
 
-/** How long a host that starts for the first time waits for a seed to tell what the cluster is. */
+/** How long a joining host waits at its first start for a seed to send the cluster map. */
 #define LEARN_NS UINT64_C(30000000000)
 
 /** Wait for the cluster. The thread that handles signals is the one that waits here, and nothing is served yet: SIGTERM
@@ -152,7 +154,7 @@ static const struct cluster *await_cluster(struct areg_client *client)
     return known;
 }
 
-/** Ask the seeds what the cluster is. */
+/** Fetch the cluster map from the seeds. */
 static enum areg_error ask_for_cluster(const char *seeds, struct cluster *cluster, char why[HOST_WHY_BYTES])
 {
     struct areg_client *client;
@@ -170,7 +172,7 @@ static enum areg_error ask_for_cluster(const char *seeds, struct cluster *cluste
     return error;
 }
 
-/** What the cluster is: as it was learned at the first start, or, at the first start, as the seeds say. */
+/** Load the cluster map from the store, or, at the first start, from the seeds. */
 static enum areg_error learn_cluster(struct host *host, const char *seeds, char why[HOST_WHY_BYTES])
 {
     struct store_txn *txn = NULL;
@@ -199,7 +201,7 @@ static enum areg_error record_cluster(const struct host *host, struct store_txn 
     return error;
 }
 
-/** Identity and replica, in one transaction: a directory is a host's as a whole, or nobody's. */
+/** Set up identity and replica in one transaction, so that a directory is never half initialized. */
 static enum areg_error open_replica(struct host *host, const struct settings *settings, char why[HOST_WHY_BYTES])
 {
     struct store_txn *txn = NULL;
@@ -255,7 +257,7 @@ void host_close(struct host *host)
     host->store = NULL;
 }
 
-/** Whether a minute has passed since this was logged; then it is now. */
+/** Whether REPEAT_NS has passed since `*logged_ns`. If so, sets it to now. */
 static bool may_repeat(uint64_t *logged_ns, uint64_t now_ns)
 {
     if (*logged_ns && now_ns - *logged_ns < REPEAT_NS)

@@ -1,6 +1,6 @@
 #include "server/daemon/latency.h"
 
-/** 0..7 have buckets of their own, and from then on the two bits after the highest one choose. */
+/** 0..7 have one bucket each. Above that, the highest bit and the two after it select the bucket. */
 static unsigned bucket_of(uint64_t us)
 {
     if (us < 8)

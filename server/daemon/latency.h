@@ -15,7 +15,7 @@ struct latency {
 };
 
 void latency_add(struct latency *latency, uint64_t duration_ns);
-/** What `percent` of the durations did not exceed, as the end of a bucket; 0 of none. */
+/** The given percentile, rounded up to the end of its bucket; 0 if there are no samples. */
 uint64_t latency_percentile_us(const struct latency *latency, double percent);
 
 #endif

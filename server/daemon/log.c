@@ -87,7 +87,7 @@ static bool write_fully(struct iovec *parts, int part_count)
     return true;
 }
 
-/** False while nobody reads a full pipe, or a terminal is stopped; writing would wait. */
+/** False if a write would block: the pipe is full, or the terminal is stopped. */
 static bool stderr_takes_more(void)
 {
     struct pollfd stderr_poll = {.fd = STDERR_FILENO, .events = POLLOUT};
@@ -96,7 +96,7 @@ static bool stderr_takes_more(void)
 
 /* ---------------------------------------------------------------- queue */
 
-/** Lines in a row, and how many were dropped after them. */
+/** Concatenated lines, and the number of lines dropped after them. */
 struct log_batch {
     uint64_t lost_count;
     size_t used_bytes;
@@ -105,7 +105,7 @@ struct log_batch {
 
 /** One batch is filled while the thread writes the other one. */
 struct log_queue {
-    struct log log; /* for what the thread itself has to say: without a queue */
+    struct log log; /* for the thread's own messages; has no queue */
     char host[HOST_ID_BYTES_MAX + 1];
     pthread_t thread;
     pthread_mutex_t lock; /* guards all below, except the batch that is being written; never held while writing */
@@ -122,7 +122,7 @@ static bool batch_is_empty(const struct log_batch *batch)
     return batch->used_bytes == 0 && batch->lost_count == 0;
 }
 
-/** After the first line that is dropped, all are until the thread takes the batch: they are missing in one place. */
+/** Once a line is dropped, so are all others until the thread takes the batch. That leaves a single gap in the log. */
 static void queue_add(struct log_queue *queue, const struct iovec *parts, int part_count)
 {
     size_t bytes = 0;
@@ -144,7 +144,7 @@ static void queue_add(struct log_queue *queue, const struct iovec *parts, int pa
 
 /* ---------------------------------------------------------------- lines */
 
-/** To the queue, or to stderr. Whether it went there. */
+/** Write a line to the queue, or to stderr if there is no queue. False if stderr failed. */
 static bool add_line(const struct log *log, const char *line, const char *object, const char *end)
 {
     struct iovec parts[] = {
@@ -165,7 +165,7 @@ static bool add_text(const struct log *log, enum log_level level, const char *me
     print_time(time_text);
     snprintf(line, sizeof line, "%s %-5s %s%s%s%s", time_text, log_level_name(level), log->host ? log->host : "",
              log->host ? ": " : "", message, object ? " " : "");
-    /* A message may carry a peer's bytes: it stays one line. */
+    /* Replace control characters: a message may contain a peer's bytes, and must stay on one line. */
     for (char *at = line; *at; at++)
         if ((unsigned char)*at < 0x20)
             *at = '?';
@@ -210,7 +210,7 @@ void log_object(const struct log *log, enum log_level level, const char *message
 
 /* ---------------------------------------------------------------- the thread */
 
-/** Returns how many lines stderr refused: a file on a full disk does. */
+/** Returns the number of lines that could not be written, for example to a file on a full disk. */
 static uint64_t write_lines(struct log_batch *batch)
 {
     uint64_t refused_count = 0;
@@ -224,7 +224,7 @@ static uint64_t write_lines(struct log_batch *batch)
     return refused_count;
 }
 
-/** Whatever the level: nobody can know how urgent those lines were to the reader. */
+/** Logged at every level, since the lost lines may have been urgent. */
 static bool tell_lost(const struct log *log, uint64_t lost_count)
 {
     char message[LOG_LINE_BYTES_MAX];
@@ -236,7 +236,7 @@ static bool tell_lost(const struct log *log, uint64_t lost_count)
 static void *run(void *arg)
 {
     struct log_queue *queue = arg;
-    uint64_t lost_count = 0; /* not told yet */
+    uint64_t lost_count = 0; /* not reported yet */
     pthread_mutex_lock(&queue->lock);
     for (;;) {
         struct log_batch *batch = &queue->batches[queue->filled];
@@ -268,11 +268,11 @@ enum {
     TURN_MS = 10,
     FLUSH_FULL_TURNS_MAX = 1,
     STOP_FULL_TURNS_MAX = 25,
-    /* Where a file system hangs, stderr looks as if it took more. */
+    /* An overall limit, because stderr on a hung file system still polls as writable. */
     TURNS_MAX = 500,
 };
 
-/** Wait until all lines are written, or stderr was full at so many turns. Whether they are. */
+/** Wait until all lines are written (true), or until stderr has been full `full_turns_max` times. */
 static bool queue_drain(struct log_queue *queue, unsigned full_turns_max)
 {
     bool is_drained = false;

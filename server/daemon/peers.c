@@ -9,30 +9,30 @@
 
 enum { BUCKET_COUNT = 1024, CROWD_PEER_COUNT = 8 };
 
-/* A peer that has nothing to say is forgotten after this, ... */
+/* A silent peer may be forgotten after this time. */
 #define IDLE_NS UINT64_C(600000000000)
-/* ... and one that reads no replies, when others wait for the room that they take. */
+/* The same while other peers wait for memory: the silent peer may be holding it with unread replies. */
 #define STALLED_NS UINT64_C(5000000000)
 
 struct peer {
-    unsigned hold_count; /* the table, lists that it is in, and jobs */
+    unsigned hold_count; /* references from the table, lists and jobs */
     struct peer *next;   /* in its bucket */
-    struct peer *older;  /* by when they were heard last */
+    struct peer *older;  /* list ordered by `heard_ns` */
     struct peer *newer;
     uint64_t heard_ns;
     struct peer_link *link; /* NULL: it was forgotten */
-    struct ledger *ledger;  /* of what the socket has for it */
+    struct ledger *ledger;  /* its bytes queued in the socket */
     bool is_due;
     struct peer *due_next;
     struct parked_read *first_parked;
     struct parked_read **last_parked;
-    struct peer *parked_next; /* whose turn it is after this one's */
+    struct peer *parked_next; /* the next peer in the round robin */
     struct peer_id id;
 };
 
 struct peers {
     struct router *router;
-    struct room *room; /* for what comes */
+    struct room *room; /* for incoming values */
     struct random_source random;
     unsigned count;
     struct peer *oldest;
@@ -46,7 +46,7 @@ struct peers {
     struct peer *buckets[BUCKET_COUNT];
 };
 
-/* ---------------------------------------------------------------- coming and going */
+/* ---------------------------------------------------------------- adding and forgetting peers */
 
 struct peers *peers_create(struct router *router, uint64_t memory_bytes, uint64_t random_seed)
 {
@@ -57,7 +57,7 @@ struct peers *peers_create(struct router *router, uint64_t memory_bytes, uint64_
     peers->random.state = random_seed;
     peers->last_parked = &peers->first_parked;
     peers->reply_bytes_max = memory_bytes / 16 * 3;
-    /* What comes may take twice its room: the pieces that ZeroMQ has, and the payload that they become. */
+    /* An incoming value may be in memory twice: as pieces in ZeroMQ, and reassembled. */
     peers->room = room_create(memory_bytes / 4);
     if (peers->room)
         return peers;
@@ -226,7 +226,7 @@ void peers_send(struct peers *peers, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- replies with fragments */
 
-/* Each may have so large a part of what is still free under way: many that read nothing leave room for others. */
+/* A peer may use 1/SHARE of the free memory for replies, so that many stalled peers still leave some for others. */
 enum { SHARE = 8 };
 
 bool peers_have_room(const struct peers *peers, const struct peer *peer)
@@ -241,7 +241,7 @@ bool peers_have_parked(const struct peers *peers)
     return peers->parked_count > 0;
 }
 
-/** A payload that is counted, in a buffer of ours. */
+/** Wraps a payload, to subtract it from `reply_bytes` when it is released. */
 struct counted {
     struct peers *peers;
     struct slice payload;
@@ -262,7 +262,7 @@ void peers_count_reply(struct peers *peers, struct slice *payload)
         return; /* the socket copies it */
     struct counted *counted = malloc(sizeof *counted);
     if (!counted)
-        return; /* not counted, then */
+        return; /* send it uncounted */
     *counted = (struct counted){.peers = peers, .payload = *payload};
     uint8_t *at = buffer_at(payload->owner) + (payload->at - buffer_at(payload->owner));
     struct buffer *buffer = buffer_wrap(at, payload->bytes, count_off, counted);
@@ -300,7 +300,7 @@ bool peers_park(struct peers *peers, struct peer *peer, struct slice header, con
 
 struct parked_read *peers_next_parked(struct peers *peers, struct peer **peer)
 {
-    const struct peer *passed = NULL; /* the first one that it is not the turn of */
+    const struct peer *passed = NULL; /* the first peer skipped; stop on reaching it again */
     while (peers->first_parked && peers->first_parked != passed) {
         struct peer *first = peers->first_parked;
         peers->first_parked = first->parked_next;

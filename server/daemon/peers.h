@@ -1,9 +1,9 @@
 /*
- * Who talks to this host: the link of each peer, what is to be sent to it, and its reads that wait until there is room
- * for their replies. The network thread's own.
+ * The peers connected to this host: each one's link, and its "parked" reads, which wait for memory for their replies.
+ * Used only by the network thread.
  *
- * ZeroMQ does not tell of a connection that ends. A peer is forgotten when nothing can be sent to it any more, or when
- * it has been silent for long and others need its place; one that lives notices that, and asks again.
+ * ZeroMQ does not report closed connections. So a peer is forgotten when sending to it fails, or when it has long been
+ * silent and others need its resources. A peer that is still alive notices this and resends its requests.
  */
 #ifndef SERVER_DAEMON_PEERS_H
 #define SERVER_DAEMON_PEERS_H
@@ -15,30 +15,30 @@ struct peers;
 struct peer;
 
 /**
- * Nobody yet. NULL without memory.
- * @memory_bytes  Of the whole host: values that come take half of it at most, and replies that wait three sixteenths.
+ * Create an empty table; NULL if out of memory. `memory_bytes` is the whole host's limit: incoming values use at most
+ * half of it, and queued replies three sixteenths.
  */
 struct peers *peers_create(struct router *router, uint64_t memory_bytes, uint64_t random_seed);
-/** After the router's end, when nobody has a job of a peer any more. NULL is allowed. */
+/** Call it after router_destroy(), when no job refers to a peer any more. NULL is allowed. */
 void peers_destroy(struct peers *peers);
 
-/** A packet has come from this peer, the first one perhaps. NULL without memory. */
+/** Find or add the peer that has just sent a packet. NULL if out of memory. */
 struct peer *peers_hear(struct peers *peers, const struct peer_id *id, uint64_t now_ns);
-/** Whether several peers have been heard since then. */
+/** Whether at least CROWD_PEER_COUNT peers have sent packets since `since_ns`. */
 bool peers_are_crowding(const struct peers *peers, uint64_t since_ns);
 /** NULL if it was forgotten. */
 struct peer_link *peer_link_of(const struct peer *peer);
-/** Something was posted to its link, or came from it: look what is to be sent, in the next peers_send(). */
+/** Mark the peer for the next peers_send(), after posting to its link or receiving from it. */
 void peers_note_due(struct peers *peers, struct peer *peer);
 void peers_send(struct peers *peers, uint64_t now_ns);
 
-/** A job of this peer was handed over, or has come back: until then the peer stays, even if it is forgotten. */
+/** Reference counting for jobs: a held peer stays allocated, even if it is forgotten. */
 void peer_hold(struct peer *peer);
 void peer_release(struct peer *peer);
 
 /* ---------------------------------------------------------------- replies with fragments */
 
-/** Whether one more may be read for this peer at present. */
+/** Whether there is memory for another reply with a fragment to this peer. */
 bool peers_have_room(const struct peers *peers, const struct peer *peer);
 /** Count a payload until its last reference is dropped; takes over the reference. */
 void peers_count_reply(struct peers *peers, struct slice *payload);
@@ -50,15 +50,15 @@ struct parked_read {
     struct slice header; /* counted */
     struct request request;
 };
-/** Let a request of the packet that came last wait. False: too many wait, or there is no memory. */
+/** Park a request of the last packet. False: too many are parked, or there is no memory. */
 bool peers_park(struct peers *peers, struct peer *peer, struct slice header, const struct request *request);
-/** The next one that there is room for, of each peer in turn. The caller answers it, and then ends it. */
+/** The next parked read that has room now, round robin over the peers. Answer it, then call parked_read_end(). */
 struct parked_read *peers_next_parked(struct peers *peers, struct peer **peer);
 void parked_read_end(struct peer *peer, struct parked_read *read);
 
-/** Whether requests wait: those that come now have to wait behind them. */
+/** Whether any reads are parked. New reads must then queue behind them. */
 bool peers_have_parked(const struct peers *peers);
-/** Whether somebody waits for room: it may come free without a packet that tells. */
+/** Whether a peer waits for room. The caller must then poll, since no packet signals that room is free. */
 bool peers_are_waiting(const struct peers *peers);
 
 #endif

@@ -12,15 +12,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A turn ends after so many packets, or bytes that were read from the store: what others wait for must not wait for a
- * flood of requests, or for large values. */
+/*
+ * A turn ends after this many packets, or bytes read from the store. Replies are sent at its end, and must not wait
+ * behind a flood of requests or large values.
+ */
 enum { PACKETS_PER_TURN = 32, READ_BYTES_PER_TURN = 1 << 20 };
 #define TURN_NS_MAX UINT64_C(20000000)
 
-/* When somebody waits for room, it is looked for so often. */
+/* The polling interval while a peer waits for room. */
 enum { ROOM_WAIT_MS = 10 };
 
-/* With many clients and too few cores, a host waits so long for more messages before it answers the first one. */
+/* With many clients and too few cores, a host waits this long for more messages before it answers the first one. */
 #define COLLECT_NS UINT64_C(1000000)
 
 /* How long a host that stops goes on sending its last replies. */
@@ -43,21 +45,21 @@ struct service {
     uint64_t now_ns;       /* of this turn */
     struct store_txn *txn; /* a snapshot for all reads of this turn, opened by the first */
     size_t read_bytes;     /* of fragments, in this turn */
-    struct packet packet;  /* the one that is being dealt with */
+    struct packet packet;  /* the packet being handled */
     unsigned mutating_count;
     struct request mutating[PACKET_MESSAGE_COUNT_MAX]; /* of that packet */
 };
 
 /* ---------------------------------------------------------------- replies */
 
-/** A reply that is lost is a message that is lost: the client asks again. */
+/** If the reply cannot be queued, it counts as lost, and the client retries. */
 static void add_reply(struct service *service, struct peer *to, const struct reply *reply)
 {
     if (link_post_reply(peer_link_of(to), service->now_ns, reply) != AREG_OK)
         service->figures.unsent_count++;
 }
 
-/** What the writer has done: its replies leave, and its jobs end. */
+/** Post the writer's replies, and end their jobs. */
 static void take_done(struct service *service)
 {
     struct job *jobs;
@@ -81,12 +83,12 @@ static void take_done(struct service *service)
 
 /* ---------------------------------------------------------------- reading */
 
-/** Log what may happen again and again. */
+/** Log an error that may recur, with a rate limit. */
 static void complain(struct service *service, const char *what, enum areg_error error)
 {
     uint64_t hidden_count;
     if (log_limit_take(&service->trouble, clock_now_ns(), &hidden_count))
-        log_write(service->host->log, LOG_ERROR, "%s: %s (such messages left out: %" PRIu64 ")", what,
+        log_write(service->host->log, LOG_ERROR, "%s: %s (similar messages suppressed: %" PRIu64 ")", what,
                   error_name(error), hidden_count);
 }
 
@@ -148,12 +150,12 @@ static void answer_read(struct service *service, struct peer *from, const struct
     }
     if (error == AREG_EIO)
         host_fail(service->host, "reading from the store", error);
-    /* A record that does not decode, or no memory: the client takes this host for down, for this register. */
+    /* A corrupt record, or no memory. Send no reply: for this register the host then appears to be down. */
     service->figures.read_failed_count++;
     complain(service, "a request could not be answered", error);
 }
 
-/** Answer a request, or let it wait until there is room for the reply, and those that came before have had theirs. */
+/** Answer a request, or park it if there is no room for the reply or earlier reads are parked. */
 static void take_read(struct service *service, struct peer *from, const struct request *request)
 {
     const bool has_fragment = request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAGS;
@@ -169,7 +171,7 @@ static bool has_time(const struct service *service)
     return service->read_bytes < READ_BYTES_PER_TURN && clock_now_ns() < service->now_ns + TURN_NS_MAX;
 }
 
-/** Answer some of the reads that there is room for now; whether there may be more. */
+/** Answer parked reads that have room now. Returns whether there may be more. */
 static bool answer_parked(struct service *service)
 {
     struct peer *from;
@@ -212,7 +214,7 @@ static void hand_over_mutating(struct service *service, struct peer *from)
         job->turn = link_work_begin(link, awaited_count);
         if (awaited_count > 0)
             peer_hold(from);
-        if (work_queue_offer(service->jobs, job)) { /* the writer's from now on */
+        if (work_queue_offer(service->jobs, job)) { /* the writer now owns the job */
             service->figures.write_count += service->mutating_count;
             return;
         }
@@ -232,7 +234,7 @@ static void note_malformed(struct service *service, const char *why)
     service->figures.malformed_count++;
     if (log_limit_take(&service->malformed, clock_now_ns(), &hidden_count))
         log_write(service->host->log, LOG_WARN,
-                  "a malformed packet was dropped: %s (such messages left out: %" PRIu64 ")", why, hidden_count);
+                  "a malformed packet was dropped: %s (similar messages suppressed: %" PRIu64 ")", why, hidden_count);
 }
 
 /** Tell a peer of another version which ones we speak. */
@@ -291,7 +293,7 @@ static void take_packet(struct service *service, const struct peer_id *id)
     peers_note_due(service->peers, from);
 }
 
-/** Deal with some of what there is to do; whether there may be more. */
+/** Handle a bounded amount of work. Returns whether there may be more. */
 static bool take_turn(struct service *service)
 {
     struct peer_id from;
@@ -306,8 +308,9 @@ static bool take_turn(struct service *service)
         packet_count += has_more;
     }
     const bool has_parked = answer_parked(service);
-    /* The snapshot goes before anything is sent or waited for: an open one keeps the store from reusing its space. And
-     * what the writer has done since it was opened is told after it only: who knows of a write must not be shown less.
+    /*
+     * Close the snapshot before sending or waiting: while it is open, the store cannot reuse space. Post the writer's
+     * replies only after that, so that a client whose write was acknowledged never reads from an older snapshot.
      */
     store_abort(service->txn);
     service->txn = NULL;

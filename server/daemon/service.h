@@ -1,6 +1,6 @@
 /*
- * The network thread: receives packets, answers what only reads at once, from the last committed snapshot, and hands
- * the rest to the writer. It never waits for the disk's flush, and nothing else touches the socket.
+ * The network thread: receives packets, answers read-only requests at once from the last committed snapshot, and passes
+ * the rest to the writer. It never waits for a disk flush, and it is the only user of the socket.
  */
 #ifndef SERVER_DAEMON_SERVICE_H
 #define SERVER_DAEMON_SERVICE_H
@@ -19,7 +19,7 @@ const char *service_address(const struct service *service);
 /** Accept nothing more, finish what was accepted, send the replies, end both threads, and free. */
 void service_stop(struct service *service);
 
-/** Any thread: another limit of requests that wait for the writer. */
+/** Any thread: change the limit of requests that wait for the writer. */
 void service_set_inflight(struct service *service, unsigned inflight_max);
 /** Any thread: log the status, soon. */
 void service_dump(struct service *service);
@@ -27,7 +27,7 @@ void service_dump(struct service *service);
 /** What the network thread has counted. */
 struct service_figures {
     uint64_t read_count;  /* requests answered from the snapshot */
-    uint64_t get_count;   /* of these, get-data without those for one tag: one for each read of a register */
+    uint64_t get_count;   /* of these, GET_DATA except WANT_TAG: one per read of a register */
     uint64_t write_count; /* requests handed to the writer */
     uint64_t busy_count;  /* puts that were answered BUSY */
     uint64_t confirm_dropped_count;

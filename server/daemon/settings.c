@@ -20,7 +20,7 @@ enum setting_kind {
     KIND_CHOICE,  /* one of a few words */
 };
 
-/** One line of the table. `refusal` is why this version does not take it, or takes `false` only. */
+/** One row of the table. `refusal` is the error for a setting that this version rejects, or accepts only as `false`. */
 struct setting_line {
     const char *name;
     enum setting_kind kind;
@@ -205,7 +205,7 @@ static enum areg_error gather_flags(struct settings *settings, const struct sett
 
 /* ---------------------------------------------------------------- the file */
 
-/** The names that may stand in a group of the file ("" is the file itself), groups among them. */
+/** The names of the settings and subgroups allowed in a group of the file; "" is the top level. */
 static void names_of_group(const char *group, const char *names[SETTING_COUNT + 1], char rooms[SETTING_COUNT][32])
 {
     unsigned count = 0;
@@ -225,8 +225,7 @@ static void names_of_group(const char *group, const char *names[SETTING_COUNT + 
     names[count] = NULL;
 }
 
-/** How a value of this kind is written in a file, for a value that is of another type; NULL if it is of the right one.
- */
+/** The error text if a value in the file has the wrong type; else NULL. */
 static const char *wrong_type(const struct setting_line *line, int type)
 {
     switch (line->kind) {
@@ -247,7 +246,7 @@ static const char *wrong_type(const struct setting_line *line, int type)
     return type == CONFIG_TYPE_STRING ? NULL : "must be a text in double quotes";
 }
 
-/** An array of texts as one, with commas; for free(); NULL without memory. What is no text is left out. */
+/** Join an array of strings with commas; other elements become "?". The caller frees it. NULL if out of memory. */
 static char *list_of(const config_setting_t *setting)
 {
     char *list = strdup("");
@@ -262,7 +261,7 @@ static char *list_of(const config_setting_t *setting)
     return list;
 }
 
-/** The text of a value from the file, for free(); NULL without memory. */
+/** The text of a value from the file, for free(); NULL if out of memory. */
 static char *text_of(const config_setting_t *setting, const struct setting_line *line, const char *path)
 {
     char *text = NULL;
@@ -415,7 +414,7 @@ static enum areg_error validate_required(const struct settings *settings, char w
     }
     if (joins && !settings->texts[SETTING_LISTEN].text) {
         snprintf(why, CONF_WHY_BYTES,
-                 "no listen: a host that joins a cluster needs an address, --listen tcp://HOST:PORT");
+                 "no listen address: a host that joins a cluster needs an address, --listen tcp://HOST:PORT");
         return AREG_EINVAL;
     }
     for (unsigned i = 0; i < sizeof REQUIRED / sizeof REQUIRED[0]; i++) {
@@ -447,7 +446,7 @@ static uint64_t size_of(const struct settings *settings, enum setting_id id)
     return bytes;
 }
 
-/** Turn validated texts into what they mean. */
+/** Parse the validated texts into values. */
 static enum areg_error understand(struct settings *settings, char why[CONF_WHY_BYTES])
 {
     struct host_id host;

@@ -1,8 +1,8 @@
 /*
- * The settings of one host: where each comes from (flag, environment, file, default: the first of these wins), and
- * what it means. One table serves for parsing, for the flags, for --check and for the names in error messages.
+ * The settings of one host. Each comes from a flag, the environment, the file or the default, in this order of
+ * precedence. One table drives parsing, the flags, --check and error messages.
  *
- * Nothing here acts on a setting, and every mistake is told with its place.
+ * This file only reads and validates settings. Every error names the origin of the wrong value.
  */
 #ifndef SERVER_DAEMON_SETTINGS_H
 #define SERVER_DAEMON_SETTINGS_H
@@ -28,7 +28,7 @@ enum setting_id {
     SETTING_LOG_LEVEL,
     SETTING_LOG_FORMAT,
     SETTING_SECURITY_CURVE,
-    /* Of the full set, but refused by this version. */
+    /* Known names that this version refuses. */
     SETTING_LIMITS_BACKGROUND,
     SETTING_SECURITY_SECRET,
     SETTING_SECURITY_ALLOW,
@@ -44,7 +44,7 @@ const char *setting_name(enum setting_id id);
 const char *setting_flag(enum setting_id id);
 /** One line for --help; NULL if there is no flag. */
 const char *setting_help(enum setting_id id);
-/** What stands for its value in --help, "SIZE". */
+/** The placeholder for its value in --help, "SIZE". */
 const char *setting_value_name(enum setting_id id);
 
 /** A setting as it was written, and where. Both are owned by the settings. */
@@ -53,20 +53,20 @@ struct setting_text {
     char *origin; /* "aregd.conf:7", "AREG_STORAGE_QUOTA", "--quota" or "default" */
 };
 
-/** What clients may ask of a host at once, all together. */
+/** Limits on the load from all clients together. */
 struct limits {
     unsigned inflight_max; /* requests that wait for the disk */
-    uint64_t memory_bytes; /* for values that come and replies that wait */
+    uint64_t memory_bytes; /* for incoming values and queued replies */
 };
 
 struct settings {
     struct setting_text texts[SETTING_COUNT];
-    /* What they mean. Texts are lent from `texts`. */
+    /* The parsed values. Strings point into `texts`. */
     const char *id;
     const char *listen; /* NULL: the host's address in genesis */
     const char *data;
-    const char *genesis; /* NULL: it joins */
-    const char *join;    /* seeds, with commas between them; NULL: it is in genesis */
+    const char *genesis; /* NULL: the host joins a running cluster */
+    const char *join;    /* comma-separated seeds; NULL: the host starts from genesis */
     bool sync;
     uint64_t quota_bytes;   /* 0: none */
     uint64_t reserve_bytes; /* 0: none */

@@ -9,13 +9,13 @@
 #include <stdio.h>
 #include <string.h>
 
-/** A growing JSON object in a room that is known to be enough. */
+/** A JSON object under construction, in a buffer that is known to be large enough. */
 struct status_text {
     char *at;
     size_t used_bytes;
     size_t room_bytes;
     const char *path;   /* of the last figure */
-    size_t group_bytes; /* of the group in it; 0: it stands in none */
+    size_t group_bytes; /* length of the group's name in `path`; 0: no group */
 };
 
 static void add_arguments(struct status_text *text, const char *format, va_list arguments)
@@ -34,7 +34,7 @@ static void add(struct status_text *text, const char *format, ...)
     va_end(arguments);
 }
 
-/** A figure as JSON. One like "store.used_bytes" stands in a group, an object, with those of the group beside it. */
+/** Add a figure. A path like "store.used_bytes" goes into a nested object; add a group's figures consecutively. */
 static void add_figure(struct status_text *text, const char *path, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 static void add_figure(struct status_text *text, const char *path, const char *format, ...)

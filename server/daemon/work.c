@@ -60,9 +60,9 @@ struct work_queue {
     unsigned urgent_count; /* jobs that are not patient */
     unsigned message_count_max;
     uint64_t bytes;
-    uint64_t bytes_max;      /* of those that were not admitted before */
-    uint64_t admitted_bytes; /* of the others */
-    bool is_asleep;          /* the one who takes: the first job must wake it, even a patient one */
+    uint64_t bytes_max;      /* limit for jobs without `is_admitted` */
+    uint64_t admitted_bytes; /* bytes of jobs with `is_admitted` */
+    bool is_asleep;          /* the writer sleeps: the first job must wake it, even a patient one */
     bool is_closed;
 };
 
@@ -103,7 +103,7 @@ void work_queue_set_limit(struct work_queue *queue, unsigned message_count_max)
 bool work_queue_offer(struct work_queue *queue, struct job *job)
 {
     pthread_mutex_lock(&queue->lock);
-    /* A packet that is larger than the limit (of an admin who set a small one) gets in when nothing else is there. */
+    /* An empty queue accepts any job, in case the configured limit is smaller than one packet. */
     const bool has_room = job->is_admitted || queue->message_count == 0 ||
                           (queue->message_count + job->item_count <= queue->message_count_max &&
                            queue->bytes + job->bytes <= queue->bytes_max + queue->admitted_bytes);
@@ -120,7 +120,7 @@ bool work_queue_offer(struct work_queue *queue, struct job *job)
     }
     pthread_mutex_unlock(&queue->lock);
     if (is_taken && is_waking)
-        pthread_cond_signal(&queue->changed); /* without the lock, so that who wakes up does not wait for it */
+        pthread_cond_signal(&queue->changed); /* after unlocking, so that the writer need not wait for the lock */
     return is_taken;
 }
 
@@ -140,11 +140,11 @@ static void sleep_until(struct work_queue *queue, uint64_t until_ns)
 }
 
 /**
- * Wait until there is a reason to take; the lock is held.
+ * Wait until a batch is due; the lock is held.
  *
- * Confirmations follow a batch of puts before long, and waking up for each only to go on waiting for company would
- * cost as much as handling it. So this first dozes: it wakes up by itself after `patience_ns`, early enough for any
- * patient job that comes meanwhile. Only if none came does it go to sleep.
+ * Confirmations soon follow a batch of puts. Waking up for each, only to wait for more jobs, would cost as much as
+ * handling it. So the thread first "dozes": patient jobs do not wake it, but it wakes by itself after `patience_ns`,
+ * which is early enough for them. Only if none has arrived does it set `is_asleep`.
  */
 static void wait_for_reason(struct work_queue *queue, uint64_t wake_ns, uint64_t patience_ns)
 {
@@ -218,7 +218,7 @@ void work_queue_figures(struct work_queue *queue, struct work_figures *figures)
 /* ---------------------------------------------------------------- replies under construction */
 
 struct outbox {
-    struct delivery *full; /* packets that had to make room for another one to the same peer */
+    struct delivery *full; /* deliveries whose packets are full */
     unsigned count;
     struct delivery *open[BATCH_MESSAGE_COUNT_MAX]; /* one for each peer */
 };
@@ -258,7 +258,7 @@ void deliveries_destroy(struct delivery *chain)
     }
 }
 
-/** Where the peer's open delivery stands, or is to stand. */
+/** The slot of the peer's open delivery, or the next free slot. */
 static struct delivery **place_for(struct outbox *outbox, const struct peer *to)
 {
     /* Backwards: the replies of one job follow one another. */
@@ -308,7 +308,7 @@ void outbox_clear(struct outbox *outbox)
     deliveries_destroy(outbox_take(outbox));
 }
 
-/* ---------------------------------------------------------------- what is done */
+/* ---------------------------------------------------------------- finished jobs */
 
 struct done_queue {
     pthread_mutex_t lock;

@@ -1,6 +1,6 @@
 /*
- * What the two threads of a host hand to each other: jobs (mutating requests) from the network thread to the writer,
- * and back when they are done, with the replies. Neither is ever looked into here.
+ * The queues between a host's threads: jobs (mutating requests) go from the network thread to the writer, and come back
+ * with their replies. This file does not interpret either.
  */
 #ifndef SERVER_DAEMON_WORK_H
 #define SERVER_DAEMON_WORK_H
@@ -18,7 +18,7 @@ struct job_item {
     bool is_lost;           /* its record does not decode: it gets no reply, as if this host were down for it */
 };
 
-/** Who sent them; the network thread's. */
+/** The sender of a job. Only the network thread uses it. */
 struct peer;
 
 /** The mutating requests of one packet. Keys and payloads are references to what was received, not copies. */
@@ -26,33 +26,33 @@ struct job {
     struct job *next;
     struct peer *from;      /* NULL: this host itself */
     unsigned turn;          /* of the link; the network thread's */
-    unsigned awaited_count; /* requests that somebody waits for: not confirmations */
+    unsigned awaited_count; /* requests that get a reply: all except confirmations */
     struct slice header;    /* counted; the requests' keys lie in it */
     uint64_t bytes;         /* of header and payloads */
     uint64_t arrived_ns;
-    bool is_admitted; /* its value came in room that was kept for it: it fits any queue */
+    bool is_admitted; /* room was reserved for its value, so the queue's limits do not apply */
     unsigned item_count;
     struct job_item items[];
 };
 
-/** Takes one more reference of the header, and of each payload. NULL without memory. */
+/** Takes one more reference of the header, and of each payload. NULL if out of memory. */
 struct job *job_create(struct peer *from, const struct packet *packet, const struct request *requests,
                        unsigned request_count, uint64_t now_ns);
 void job_destroy(struct job *job);
-/** Whether nobody waits for a reply: it may wait for company. */
+/** Whether the job needs no reply, so that it may wait to be batched with others. */
 static inline bool job_is_patient(const struct job *job)
 {
     return job->awaited_count == 0;
 }
 /** Destroy a chain of them. */
 void jobs_destroy(struct job *jobs);
-/** Let go of payloads and header: all requests have been dealt with. */
+/** Release the payloads and the header, after all requests are handled. */
 void job_empty(struct job *job);
 
-/** First in, first out; any threads. */
+/** A thread-safe FIFO queue of jobs. */
 struct work_queue;
 
-/** NULL without memory. @bytes_max  Of jobs that no other room was kept for. */
+/** `bytes_max` limits the jobs without `is_admitted`. NULL if out of memory. */
 struct work_queue *work_queue_create(unsigned message_count_max, uint64_t bytes_max);
 /** Destroys what is left in it. */
 void work_queue_destroy(struct work_queue *queue);
@@ -61,12 +61,12 @@ void work_queue_set_limit(struct work_queue *queue, unsigned message_count_max);
 /** False if the queue is full, or closed: the job stays the caller's. */
 bool work_queue_offer(struct work_queue *queue, struct job *job) MUST_USE;
 /**
- * Wait for a batch of jobs, as a chain that is the caller's: the oldest ones, BATCH_*_MAX at most. Returns when a job
- * that is not patient is there, when a patient one has waited for `patience_ns`, or at `wake_ns`: then the chain may be
- * empty. False: the queue was closed, and is empty.
+ * Wait for a batch: a list of the oldest jobs, up to BATCH_*_MAX, which the caller then owns. Returns when a job needs
+ * a reply, when a patient job has waited for `patience_ns`, or at `wake_ns`, when the list may be empty. False: the
+ * queue is closed and empty.
  */
 bool work_queue_take(struct work_queue *queue, uint64_t wake_ns, uint64_t patience_ns, struct job **jobs);
-/** Nothing more gets in, and nobody waits any more. */
+/** Refuse further jobs, and wake the waiting thread. */
 void work_queue_close(struct work_queue *queue);
 
 struct work_figures {
@@ -88,24 +88,24 @@ struct delivery {
  */
 struct outbox;
 
-struct outbox *outbox_create(void); /* NULL without memory */
+struct outbox *outbox_create(void); /* NULL if out of memory */
 void outbox_destroy(struct outbox *outbox);
-/** Add a reply, which is copied; its payload is referenced. AREG_ENOMEM: it was not. */
+/** Add a reply, which is copied; its payload is referenced. AREG_ENOMEM: nothing was added. */
 enum areg_error outbox_add(struct outbox *outbox, struct peer *to, const struct reply *reply) MUST_USE;
-/** Take all deliveries, as a chain that is the caller's. What there is no memory for is lost, as messages may be. */
+/** Take all deliveries, as a list that the caller then owns. */
 struct delivery *outbox_take(struct outbox *outbox);
 /** Forget all replies. */
 void outbox_clear(struct outbox *outbox);
 void deliveries_destroy(struct delivery *chain);
 
-/** What the writer has done, for the network thread. Bounded by the jobs that were handed over. */
+/** Finished jobs and their replies, for the network thread. Bounded by the number of jobs handed to the writer. */
 struct done_queue;
 
-struct done_queue *done_queue_create(void); /* NULL without memory */
+struct done_queue *done_queue_create(void); /* NULL if out of memory */
 void done_queue_destroy(struct done_queue *queue);
-/** The jobs of a batch, which have let go of their payloads, and the replies to them. */
+/** Add the jobs of a batch, after job_empty(), and their replies. */
 void done_queue_put(struct done_queue *queue, struct job *jobs, struct delivery *deliveries);
-/** All that is there, oldest first, as chains that are the caller's. */
+/** Take everything, oldest first, as lists that the caller then owns. */
 void done_queue_take(struct done_queue *queue, struct job **jobs, struct delivery **deliveries);
 
 #endif

@@ -9,24 +9,27 @@
 #include <stdlib.h>
 #include <time.h>
 
-/* Confirmations have no reply, so nobody waits for their commit, but it would keep puts waiting, and cost as much as
- * theirs: they wait this long for puts to ride with. Much less than the grace time, which is how much later they take
- * effect anyway. */
+/*
+ * How long confirmations wait to share a commit with puts. They have no reply, and a commit of their own would delay
+ * puts and cost as much. This is far below the grace time, which delays their effect anyway.
+ */
 #define PATIENCE_NS UINT64_C(20000000)
 
-/* After a commit of at least so many packets, with at most so many bytes in all, the writer may pause to let more
- * writes arrive. */
+/*
+ * After a commit of at least this many packets and at most this many bytes, the writer may pause to let more writes
+ * arrive.
+ */
 enum { CROWD_JOB_COUNT_MIN = 3, CROWD_BYTES_MAX = 256 << 10 };
 #define PAUSE_NS_MAX UINT64_C(10000000)
 
 /* After a transaction that found no room, sweeping is not tried again before this. */
 #define FULL_PAUSE_NS UINT64_C(1000000000)
 
-/** How much of a batch is tried. When there is no room, less: what frees space must still get through. */
+/** How much of a batch to attempt. After AREG_EFULL it is retried with less, so that deletes still succeed. */
 enum effort {
     EFFORT_ALL,
     EFFORT_WITHOUT_VALUES, /* puts of values are answered FULL; deletes and confirmations are handled */
-    EFFORT_NONE,           /* all puts are answered FULL, and the rest is forgotten */
+    EFFORT_NONE,           /* all requests are answered FULL, or dropped if they have no reply */
 };
 
 struct writer {
@@ -35,7 +38,7 @@ struct writer {
     atomic_bool is_done;
     struct outbox *outbox;
     uint64_t sweep_not_before_ns;
-    bool is_full; /* an episode of no room, to be logged once */
+    bool is_full; /* "no room" is logged, but not its end */
     struct log_limit trouble;
     pthread_mutex_t lock;
     struct writer_figures figures; /* under the lock */
@@ -48,7 +51,7 @@ struct attempt {
     uint64_t now_ns;
     unsigned full_count;
     unsigned stored_count;    /* values */
-    struct job_item *damaged; /* whose record made the attempt fail */
+    struct job_item *damaged; /* the request whose corrupt record made the attempt fail */
 };
 
 /* ---------------------------------------------------------------- one transaction */
@@ -60,16 +63,16 @@ static bool is_value(const struct request *request)
     return request->kind == MESSAGE_PUT_DATA && !(request->put_data.entry.flags & ENTRY_TOMBSTONE);
 }
 
-/** Log what may happen again and again. */
+/** Log an error that may recur, with a rate limit. */
 static void complain(struct writer *writer, const char *what, unsigned request_count)
 {
     uint64_t hidden_count;
     if (log_limit_take(&writer->trouble, clock_now_ns(), &hidden_count))
-        log_write(writer->with.host->log, LOG_ERROR, "%s (requests: %u; such messages left out: %" PRIu64 ")", what,
-                  request_count, hidden_count);
+        log_write(writer->with.host->log, LOG_ERROR, "%s (requests: %u; similar messages suppressed: %" PRIu64 ")",
+                  what, request_count, hidden_count);
 }
 
-/** A reply that is lost for want of memory is a message that is lost: the client asks again. */
+/** If there is no memory for the reply, it counts as lost, and the client retries. */
 static void answer(struct writer *writer, const struct job *job, const struct reply *reply)
 {
     if (job->from && outbox_add(writer->outbox, job->from, reply) != AREG_OK)
@@ -79,7 +82,7 @@ static void answer(struct writer *writer, const struct job *job, const struct re
 static void refuse(struct writer *writer, struct attempt *attempt, const struct job *job, const struct request *request)
 {
     if (request->kind == MESSAGE_CONFIRM || request->kind >= MESSAGE_REGISTERED)
-        return; /* A hint, or a note of this host's own: nobody waits for a reply. */
+        return; /* Confirmations and the worker's notes have no reply. */
     const struct reply reply = {
         .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_FULL};
     attempt->full_count++;
@@ -138,7 +141,7 @@ static enum areg_error commit(struct writer *writer, const struct attempt *attem
     return error;
 }
 
-/** All of the batch as far as the effort goes, durably; or nothing, with the outbox empty. */
+/** Handle and commit the batch at the attempt's effort. On an error nothing is stored, and the outbox is empty. */
 static enum areg_error try_batch(struct writer *writer, struct attempt *attempt)
 {
     struct store_txn *txn = NULL;
@@ -165,7 +168,7 @@ static void refuse_batch(struct writer *writer, struct attempt *attempt)
             refuse(writer, attempt, job, &job->items[i].request);
 }
 
-/** Say once when there is no room, and once when there is room again. */
+/** Log once when room runs out, and once when there is room again. */
 static void note_fullness(struct writer *writer, const struct attempt *attempt)
 {
     if (attempt->full_count > 0 && !writer->is_full) {
@@ -179,8 +182,8 @@ static void note_fullness(struct writer *writer, const struct attempt *attempt)
 }
 
 /**
- * Try until nothing is left to give up: values when there is no room, single requests whose records are damaged. Every
- * round gives up something, so there are few. Returns AREG_OK, or AREG_ENOMEM: then there are no replies.
+ * Retry the batch until it succeeds, leaving out more each time: values if there is no room, or a request whose record
+ * is corrupt. Returns AREG_OK, or AREG_ENOMEM, and then there are no replies.
  */
 static enum areg_error handle_batch(struct writer *writer, struct attempt *attempt)
 {
@@ -216,7 +219,7 @@ static void count_batch(struct writer *writer, const struct attempt *attempt, en
             lost_count += job->items[i].is_lost;
     }
     if (lost_count)
-        complain(writer, "records do not decode: their requests get no reply", lost_count);
+        complain(writer, "records are corrupt: their requests get no reply", lost_count);
     if (error == AREG_ENOMEM)
         complain(writer, "a batch was dropped: out of memory", message_count);
     pthread_mutex_lock(&writer->lock);
@@ -229,7 +232,7 @@ static void count_batch(struct writer *writer, const struct attempt *attempt, en
     pthread_mutex_unlock(&writer->lock);
 }
 
-/** Give the jobs that somebody waits for back to the network thread. */
+/** Return the jobs with replies to the network thread, and free the others. */
 static void hand_back(struct writer *writer, struct job *jobs)
 {
     struct job *done = NULL;
@@ -268,7 +271,7 @@ static void run_batch(struct writer *writer, struct job *jobs)
 
 /* ---------------------------------------------------------------- the thread */
 
-/** When to sweep, if no job comes first; patiently, so that what is due soon after is swept in the same commit. */
+/** When to sweep if no job comes first. The delay lets one commit cover items that are due soon after. */
 static uint64_t sweep_ns(const struct writer *writer)
 {
     const uint64_t due_ns = replica_wake_ns(writer->with.host->replica);
@@ -278,7 +281,7 @@ static uint64_t sweep_ns(const struct writer *writer)
     return patient_ns > writer->sweep_not_before_ns ? patient_ns : writer->sweep_not_before_ns;
 }
 
-/** Whether several clients have written, and so little that their commit costs more than their values. */
+/** Whether the batch has several writes that are so small that the commit dominates their cost. */
 static bool is_crowd(const struct job *jobs)
 {
     unsigned count = 0;

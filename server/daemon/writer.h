@@ -1,8 +1,8 @@
 /*
- * The writer thread: takes jobs, handles a batch of them in one transaction of the store, commits it, and only then
- * lets go of the replies (a reply never leaves before the state that it promises is durable).
+ * The writer thread: handles a batch of jobs in one store transaction, commits it, and only then releases the replies.
+ * So no reply is sent before the state that it promises is durable.
  *
- * Batches make themselves: while one is being committed, the next one gathers.
+ * Batching is automatic: jobs that arrive during one commit form the next batch.
  */
 #ifndef SERVER_DAEMON_WRITER_H
 #define SERVER_DAEMON_WRITER_H
@@ -15,30 +15,33 @@
 
 struct writer;
 
-/** What the thread works on; all lent for its life. */
+/** All of these must outlive the thread. */
 struct writer_options {
     struct host *host;
     struct work_queue *jobs;
     struct done_queue *done;
     struct router *router; /* is woken when there is something in `done`, and at the end */
-    struct agent *agent;   /* is woken when there is something to transfer; NULL: nobody transfers */
+    struct agent *agent;   /* is woken when there is something to transfer; may be NULL */
 };
 
 /** Start the thread. It ends when the queue of jobs has been closed and is empty. AREG_ENOMEM. */
 enum areg_error writer_start(struct writer **writer, const struct writer_options *options) MUST_USE;
-/** Whether it has come to its end: nothing more will be done. Any thread. */
+/** Any thread: whether the writer thread has finished. */
 bool writer_is_done(const struct writer *writer);
-/** Wait for its end, and free it. */
+/** Wait for the thread to finish, and free the writer. */
 void writer_join(struct writer *writer);
 
 struct writer_figures {
     uint64_t batch_count;
     uint64_t sweep_count; /* transactions without a message */
     uint64_t message_count;
-    uint64_t full_count;    /* requests that came here and were answered FULL. Most writes are told before, by get-tag,
-                               and send nothing: those are in `full` of struct replica_counters */
+    /*
+     * Requests that the writer answered FULL. Most writes are refused earlier, by get-tag, and send no value: those are
+     * counted in `full` of struct replica_counters.
+     */
+    uint64_t full_count;
     uint64_t lost_count;    /* requests whose record does not decode */
-    uint64_t failed_count;  /* batches given up without memory */
+    uint64_t failed_count;  /* batches dropped for lack of memory */
     struct latency commits; /* of batches */
 };
 void writer_figures(struct writer *writer, struct writer_figures *figures);

@@ -33,7 +33,7 @@ struct request request_with(enum message_kind kind, const struct described *abou
 struct request put_of(const struct described *to, const char *key, uint64_t z);
 enum reply_status read_one(struct host *host, struct request request);
 
-/** In one transaction, which comes off or not. The status of the last one. */
+/** Handle the requests in one transaction, which commits or aborts. Returns the status of the last reply. */
 enum reply_status write_all(struct host *host, const struct request *requests, unsigned count, bool commits);
 enum reply_status write_one(struct host *host, struct request request);
 enum reply_status join(struct host *host, const struct described *d);

@@ -35,7 +35,7 @@ extern struct reply reply;
 
 void read_one(struct host *host, const struct request *request);
 
-/** One transaction; false in `commits`: it does not come off. Returns the status of the last reply. */
+/** Handle the requests in one transaction, which commits or aborts. Returns the status of the last reply. */
 enum reply_status write_all(struct host *host, const struct request *requests, unsigned count, bool commits);
 enum reply_status write_one(struct host *host, struct request request);
 void tick(struct host *host, bool commits);

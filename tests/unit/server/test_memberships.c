@@ -105,7 +105,7 @@ static void judge(struct reader *reader, unsigned about, unsigned joined, unsign
     switch (reply->status) {
     case REPLY_OK:
         reader->counts[0]++;
-        CHECK(about > filled || reply->tag.newest.z == about + 1); /* never from emptiness */
+        CHECK(about > filled || reply->tag.newest.z == about + 1); /* never an answer from deleted data */
         break;
     case REPLY_RETIRED: {
         struct config final;

@@ -46,7 +46,7 @@ static void what_has_not_been_committed_has_not_been_joined(void **state)
     assert_int_equal(write_one(&host, put_of(&d, "k", 1)), REPLY_UNKNOWN_CONFIG);
     assert_int_equal(counters_of(&host).memberships, 0);
 
-    /* Nobody can know it before its reply has left, so in its own transaction it is not there yet, either. */
+    /* A membership takes effect only at the commit: no client can know of it before the reply. */
     const struct request both[] = {request, put_of(&d, "k", 1)};
     assert_int_equal(write_all(&host, both, 2, true), REPLY_UNKNOWN_CONFIG);
     assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &d)), REPLY_OK);
@@ -101,7 +101,7 @@ static void only_so_many_configurations_are_joined(void **state)
     describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, MEMBERSHIP_COUNT_MAX);
     assert_int_equal(join(&host, &d), REPLY_BUSY);
     assert_int_equal(counters_of(&host).memberships, MEMBERSHIP_COUNT_MAX);
-    /* Those that were never decided go with what succeeds them. */
+    /* Configurations that were never decided are retired when a later one is finalized. */
     static struct described e;
     describe_next(&e, &d.config, "rs:3,1", HOSTS, 0);
     assert_int_equal(finalize(&host, &e), REPLY_OK);

@@ -215,7 +215,7 @@ static void pages_hold_the_keys_after_a_place_in_order(void **state)
             continue;
         const char key[3] = {(char)('a' + index / 8), (char)('a' + index % 8), 0};
         there |= UINT64_C(1) << index;
-        write_one(&host, put_of(1, key, tag_of(1), 10)); /* the newest speaks for it */
+        write_one(&host, put_of(1, key, tag_of(1), 10)); /* only the newest entry is listed */
         struct request put = put_of(1, key, tag_of(index + 2), index % 5 ? 10 : 0);
         put.put_data.entry.flags = index % 5 ? 0 : ENTRY_TOMBSTONE;
         assert_int_equal(write_one(&host, put), REPLY_OK);

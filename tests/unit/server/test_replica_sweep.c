@@ -122,7 +122,7 @@ static void fill_the_sweep(struct host *host)
 static void when_too_many_wait_a_scan_finds_the_rest(void **state)
 {
     (void)state;
-    /* Too many come when no scan is under way, or when one has passed by already. */
+    /* The queue overflows while no scan is running, or after the running scan has passed. */
     for (unsigned during = 0; during <= 1; during++) {
         struct host host;
         char key[8];

@@ -60,7 +60,7 @@ static void fill(struct host *host, const struct described *c, unsigned count)
 
 /* ---------------------------------------------------------------- retiring */
 
-/* All that can be said about a configuration. */
+/* Send every kind of request about the configuration, and expect RETIRED. */
 static void expect_retired(struct host *host, const struct described *c, const struct described *final)
 {
     static struct described d;
@@ -237,7 +237,7 @@ static void what_is_left_of_a_retired_configuration_goes_with_the_next_start(voi
     for (unsigned i = 0; i < 3; i++) {
         crash(&host);
         rest(&host);
-        /* It does not come back from genesis, either: that would be a member without memory. */
+        /* Genesis does not recreate it either: that would be a member that has lost its data. */
         assert_int_equal(write_one(&host, put_of(&genesis[0], "k", 1)), REPLY_UNKNOWN_CONFIG);
         expect_next(LINK_FINALIZED, &d);
         assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &genesis[0])), REPLY_UNKNOWN_CONFIG);

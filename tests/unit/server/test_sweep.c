@@ -1,5 +1,5 @@
 /*
- * What waits for its grace time, against a plain list.
+ * The sweep queue, compared with a plain list.
  */
 #include "core/limits.h"
 #include "server/sweep.h"

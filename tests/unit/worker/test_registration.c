@@ -1,4 +1,4 @@
-/* A worker that others were faster than, and hosts that register and learn what they have missed. */
+/* Transfers that others have finished first, registration of incarnations, and missed finalizations. */
 #include "working_host.h"
 
 #include "worker/worker.h"
@@ -160,7 +160,7 @@ static void one_that_others_know_under_another_incarnation_is_refused(void **sta
     close_worker();
 }
 
-/* It has lost its disk, and what it asks about is over: those who never heard that it is may ask it yet. */
+/* The host has lost its disk, and its configuration is retired. Clients that have missed this may still ask it. */
 static void one_that_comes_after_the_end_tells_its_host_and_stays_silent(void **state)
 {
     (void)state;

@@ -1,6 +1,6 @@
 /*
- * The worker of a host, over a real engine and hosts made by hand: which registers it moves, in what order it says so,
- * how fast, and what becomes of it when something fails and when it restarts.
+ * The worker, with a real engine and fake hosts: which registers it moves, its progress reports, its rate limit,
+ * failures and restarts.
  */
 #include "working_host.h"
 
@@ -128,7 +128,7 @@ static void no_registers_at_all_are_moved_at_once(void **state)
     close_worker();
 }
 
-/* The most registers that are on their way at once, if so many take so long for each of them. */
+/* The peak number of concurrent moves, if each of them adds `each_ns` to the latency of all. */
 static unsigned most_at_once(uint64_t each_ns)
 {
     enum { COUNT = 400 };
@@ -241,7 +241,7 @@ static void a_register_that_can_not_be_moved_has_its_page_repeated_until_it_can(
     run_for(1000 * MS);
     const unsigned from = world.log_count;
     run_for(10000 * MS);
-    /* All others of the page have been moved, and the page was not noted, but that one is stuck. */
+    /* All other registers of the page are moved. The note reports the stuck one, but no progress. */
     assert_int_equal(note_count, 1);
     assert_int_equal(stored_progress().stuck_count, 1);
     assert_int_equal(stored_progress().parts_moved, 0);
@@ -253,7 +253,7 @@ static void a_register_that_can_not_be_moved_has_its_page_repeated_until_it_can(
     assert_false(worker_next_stuck(worker, &stuck));
     assert_null(world_kept(target, 3, "k00010"));
     assert_true(moved_count(300) > 200);
-    /* It tries again and again, that one alone, but less and less often. */
+    /* Only that register is retried, with backoff. */
     assert_int_equal(world_count(0, MESSAGE_LIST_KEYS, 0), 3);
     assert_in_range(world_count(from, MESSAGE_GET_DATA, 0) / 3, 3, 12);
     assert_int_equal(world_count(from, MESSAGE_PUT_DATA, (int)target), 0);

@@ -1,4 +1,4 @@
-/* genesis.conf: what it means, and that each mistake is told with its line. */
+/* genesis.conf: parsing, and errors with their line numbers. */
 #include "server/daemon/genesis.h"
 #include "tests/unit/server/daemon/scratch.h"
 

@@ -109,7 +109,7 @@ static void a_host_that_genesis_does_not_know_is_refused(void **state)
     assert_contains(why, "no/such/place: can not create this directory: No such file or directory");
 }
 
-/* What an earlier release has left there, which took any address. */
+/* A directory as left by an earlier release, which accepted any address. */
 static void make_old_directory(void **state, uint64_t incarnation)
 {
     struct setup setup;

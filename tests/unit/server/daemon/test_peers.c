@@ -1,4 +1,4 @@
-/* Whom a host gives up so that others get room; no peer of these has a connection. */
+/* Which peers a host forgets to make room for others. The peers here have no real connections. */
 #include "server/daemon/peers.h"
 
 #include "core/limits.h"
@@ -41,7 +41,7 @@ static struct peer *hear(struct fixture *fixture, const char *name)
     return peers_hear(fixture->peers, &id, fixture->now_ns);
 }
 
-/** Replies that it does not take. */
+/** Queue replies that the peer never reads. */
 static void fill_room(struct fixture *fixture, struct peer *peer)
 {
     while (peers_have_room(fixture->peers, peer)) {
@@ -55,7 +55,7 @@ static void fill_room(struct fixture *fixture, struct peer *peer)
     }
 }
 
-/* All of them fill what room they may. */
+/* Add peers that each use up their share of the room. */
 static void hear_readers_that_are_gone(struct fixture *fixture)
 {
     for (unsigned i = 0; i < 10; i++) {

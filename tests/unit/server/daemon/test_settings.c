@@ -1,4 +1,4 @@
-/* Settings: which source wins, what each one means, and that every mistake is told with its place. */
+/* Settings: precedence of sources, parsing, and errors with their origin. */
 #include "server/daemon/settings.h"
 #include "tests/unit/server/daemon/scratch.h"
 

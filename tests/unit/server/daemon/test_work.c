@@ -13,7 +13,7 @@
 
 #define MS UINT64_C(1000000)
 
-/** The queues only compare where it is. */
+/** The queues only compare pointers to peers. */
 struct peer {
     int unused;
 };
@@ -91,7 +91,7 @@ static void the_queue_is_bounded_in_messages_and_bytes(void **state)
 {
     (void)state;
     struct work_queue *queue = work_queue_create(10, MEMORY_BYTES_MIN);
-    offer(queue, make_job(MESSAGE_PUT_DATA, 20, 0, 0)); /* into an empty one, anything gets */
+    offer(queue, make_job(MESSAGE_PUT_DATA, 20, 0, 0)); /* an empty queue accepts any job */
     struct job *job = make_job(MESSAGE_PUT_DATA, 1, 0, 1);
     assert_false(work_queue_offer(queue, job));
     assert_int_equal(take_count(queue), 1);
@@ -130,7 +130,7 @@ static void patient_jobs_wait_for_company_but_not_for_ever(void **state)
     assert_int_equal(jobs->next->items[0].request.op, 2);
     jobs_destroy(jobs);
 
-    /* And with none there is an end to waiting, too. */
+    /* Without any job, the wait ends at `wake_ns`. */
     begin_ns = clock_now_ns();
     assert_true(work_queue_take(queue, begin_ns + 20 * MS, 0, &jobs));
     assert_true(clock_now_ns() >= begin_ns + 20 * MS);

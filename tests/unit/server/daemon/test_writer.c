@@ -1,6 +1,6 @@
 /*
- * The writer against a replica and a store that do what a script says: here, they are in this file. What must hold is
- * the order (no reply before its commit), and that every failure costs exactly what it has to.
+ * The writer against a scripted replica and store, both defined in this file. No reply may precede its commit, and a
+ * failure may affect only the requests that it has to.
  */
 #include "server/daemon/writer.h"
 
