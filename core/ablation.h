@@ -1,7 +1,6 @@
 /*
- * Ablations: what areg does better than the paper's protocol, each of which can be switched off in the simulator's copy
- * of the engines, so that it can be seen what it is worth. What is left is correct, only costlier. In every other build
- * SWITCHED_OFF() is false, and nothing of them is left.
+ * Ablations: areg's optimizations of the paper's protocol. The simulator's build of the engines can switch each one
+ * off, to measure its benefit; the protocol stays correct. In every other build SWITCHED_OFF() is the constant false.
  */
 #ifndef CORE_ABLATION_H
 #define CORE_ABLATION_H
@@ -10,17 +9,17 @@
 
 enum ablation {
     ABLATION_ONE_ROUND_READ,    /* a read that finds its value on a quorum does not write it back */
-    ABLATION_PIGGYBACKED_NEXT,  /* replies carry the successor: no rounds of their own for it */
-    ABLATION_CONFIRM,           /* what an operation has superseded goes, however large delta is */
-    ABLATION_TWO_STEP_GET_DATA, /* tags of all, fragments of one value */
-    ABLATION_ADOPT,             /* a member whose fragment is the right one already is not sent it */
+    ABLATION_PIGGYBACKED_NEXT,  /* replies carry the successor, so reading it takes no extra round */
+    ABLATION_CONFIRM,           /* entries below a confirmed tag are dropped, however large delta is */
+    ABLATION_TWO_STEP_GET_DATA, /* get-data fetches all tags, but the fragments of only one value */
+    ABLATION_ADOPT,             /* a transfer does not send a fragment that the member already has */
     ABLATION_DIRECT_TRANSFER,   /* hosts move registers among themselves, not by way of the admin's machine */
     ABLATION_COUNT,
 };
 
 #ifdef AREG_PLANTED
 
-/** Bits of those that are switched off: the simulator's. */
+/** One bit for each optimization that is switched off; set by the simulator. */
 extern unsigned ablations_active;
 #define SWITCHED_OFF(ablation) ((ablations_active >> (ablation)&1) != 0)
 

@@ -16,8 +16,10 @@ static enum address_scope scope_of_ipv4(uint32_t address)
     return address >> 24 == 127 ? ADDRESS_LOOPBACK : ADDRESS_ANYWHERE;
 }
 
-/* As inet_aton(3) reads it, and so every program that connects: one to four numbers, also octal and hexadecimal ones,
- * the last of which fills the bytes that are left. "0", "0.0" and "0x0.0" are all 0.0.0.0, and "127.1" is 127.0.0.1. */
+/*
+ * Parse as inet_aton(3) does, since connecting programs use it: one to four decimal, octal or hexadecimal numbers, the
+ * last of which fills the remaining bytes. "0", "0.0" and "0x0.0" are all 0.0.0.0, and "127.1" is 127.0.0.1.
+ */
 static bool parse_ipv4(const char *text, uint32_t *address)
 {
     uint64_t parsed = 0;
@@ -39,8 +41,10 @@ static bool parse_ipv4(const char *text, uint32_t *address)
     return false;
 }
 
-/* Up to `room` groups of 16 bits, until the end or "::"; the last two may be written as an IPv4 address. Returns their
- * count, -1 if this is no such text; `*text` is moved behind them. */
+/*
+ * Parse up to `room` groups of 16 bits, until the end or "::"; the last two may be written as an IPv4 address. Advances
+ * `*text` and returns their count, or -1 for a syntax error.
+ */
 static int parse_groups(const char **text, uint16_t *groups, int room)
 {
     int count = 0;

@@ -1,6 +1,6 @@
 /*
- * Whom an address leads to, as far as its text tells. The address of a member is believed by everybody who reads the
- * cluster's map or a configuration, on whatever machine; a host may listen where nobody else could connect to.
+ * Classifies an address by its text alone. Every machine that reads the cluster map or a configuration connects to the
+ * addresses in it, so some addresses that are valid for listening are unusable there.
  */
 #ifndef CORE_ADDRESS_H
 #define CORE_ADDRESS_H
@@ -8,15 +8,14 @@
 #include "core/limits.h"
 
 enum address_scope {
-    ADDRESS_ANYWHERE,    /* a machine's own address, or a name: what that means is not known here */
-    ADDRESS_LOOPBACK,    /* it always leads to the machine that it is used on */
-    ADDRESS_UNSPECIFIED, /* 0.0.0.0, [::] and their other spellings: good for listening on all addresses, not for
-                            connecting */
+    ADDRESS_ANYWHERE,    /* any other IP address or name; names are not resolved here */
+    ADDRESS_LOOPBACK,    /* reaches only the local machine */
+    ADDRESS_UNSPECIFIED, /* 0.0.0.0 or [::], in any spelling: for listening only */
 };
 
 /* All addresses here are valid (core/config.h): "tcp://HOST:PORT". */
 
-/** Copy the host, without the brackets of an IPv6 number; returns where the port begins. */
+/** Copy the host part, without the brackets of an IPv6 address. Returns a pointer to the port. */
 const char *address_split(const char *address, char host[ADDRESS_BYTES_MAX + 1]);
 
 enum address_scope address_scope(const char *address);

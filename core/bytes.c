@@ -18,13 +18,13 @@ void bytes_put_raw(struct bytes_writer *writer, const void *at, size_t bytes)
     writer->used_bytes += bytes;
 }
 
-/** Turn what the machine has in memory for a number into what is written, and back. */
+/** Convert between host byte order and little-endian. */
 static inline uint64_t little_endian(uint64_t value)
 {
     return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? value : __builtin_bswap64(value);
 }
 
-/* With a constant size, these two are a comparison and a move: records of the store are made of hundreds of fields. */
+/* Inline, so that a constant size compiles to a comparison and a move: a store record has hundreds of fields. */
 
 static inline void put_little_endian(struct bytes_writer *writer, uint64_t value, size_t bytes)
 {
@@ -79,7 +79,7 @@ struct slice bytes_get_slice(struct bytes_reader *reader, size_t bytes)
         return (struct slice){0};
     }
     const struct slice slice = slice_borrow(reader->at, bytes);
-    if (bytes) /* an empty reader may stand on NULL, which is not to be added to */
+    if (bytes) /* an empty reader may point to NULL, and NULL + 0 is undefined */
         reader->at += bytes;
     reader->left_bytes -= bytes;
     return slice;

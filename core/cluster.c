@@ -47,29 +47,31 @@ size_t cluster_encode(const struct cluster *cluster, uint8_t *to, size_t room_by
     return writer.used_bytes;
 }
 
-#define NAME_RULE "1..32 letters, digits, '-', '_' or '.', and begins with a letter or digit"
+#define NAME_RULE "1..32 letters, digits, '-', '_' or '.', and begin with a letter or digit"
 _Static_assert(HOST_ID_BYTES_MAX == 32 && POOL_NAME_BYTES_MAX == 32, "as NAME_RULE says");
 
 static enum areg_error settle_hosts(const struct cluster *cluster, char why[CLUSTER_WHY_BYTES])
 {
     if (cluster->host_count < 1 || cluster->host_count > HOST_COUNT_MAX) {
-        snprintf(why, CLUSTER_WHY_BYTES, "a cluster has 1..%d hosts, not %u", HOST_COUNT_MAX, cluster->host_count);
+        snprintf(why, CLUSTER_WHY_BYTES, "a cluster must have 1..%d hosts, not %u", HOST_COUNT_MAX,
+                 cluster->host_count);
         return AREG_EINVAL;
     }
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct cluster_host *host = &cluster->hosts[i];
         struct host_id parsed;
         if (!host_id_parse(host->id.text, &parsed)) {
-            snprintf(why, CLUSTER_WHY_BYTES, "host %u: an id has " NAME_RULE ", not \"%s\"", i + 1, host->id.text);
+            snprintf(why, CLUSTER_WHY_BYTES, "host %u: an id must have " NAME_RULE ", not \"%s\"", i + 1,
+                     host->id.text);
             return AREG_EINVAL;
         }
         if (host->rack[0] && !name_is_valid(host->rack, HOST_ID_BYTES_MAX)) {
-            snprintf(why, CLUSTER_WHY_BYTES, "host %s: a rack has " NAME_RULE ", not \"%s\"", host->id.text,
+            snprintf(why, CLUSTER_WHY_BYTES, "host %s: a rack must have " NAME_RULE ", not \"%s\"", host->id.text,
                      host->rack);
             return AREG_EINVAL;
         }
         if (!address_is_valid(host->address)) {
-            snprintf(why, CLUSTER_WHY_BYTES, "host %s: an address has the form tcp://HOST:PORT, not \"%s\"",
+            snprintf(why, CLUSTER_WHY_BYTES, "host %s: an address must have the form tcp://HOST:PORT, not \"%s\"",
                      host->id.text, host->address);
             return AREG_EINVAL;
         }
@@ -109,12 +111,13 @@ static enum areg_error settle_pool(const struct cluster *cluster, unsigned pool_
 {
     const struct pool *pool = &cluster->pools[pool_index];
     if (!name_is_valid(pool->name, POOL_NAME_BYTES_MAX)) {
-        snprintf(why, CLUSTER_WHY_BYTES, "pool %u: a name has " NAME_RULE ", not \"%s\"", pool_index + 1, pool->name);
+        snprintf(why, CLUSTER_WHY_BYTES, "pool %u: a name must have " NAME_RULE ", not \"%s\"", pool_index + 1,
+                 pool->name);
         return AREG_EINVAL;
     }
     const char *problem = NULL;
     if (!code_is_possible(pool->code))
-        problem = "its code is impossible";
+        problem = "its code is invalid";
     else if (pool->delta > DELTA_MAX)
         problem = "delta is above 32";
     else if (pool->shard_count < 1 || pool->shard_count > SHARD_COUNT_MAX)
@@ -136,14 +139,16 @@ enum areg_error cluster_settle(struct cluster *cluster, char why[CLUSTER_WHY_BYT
 {
     why[0] = 0;
     if (!name_is_valid(cluster->name, CLUSTER_NAME_BYTES_MAX)) {
-        snprintf(why, CLUSTER_WHY_BYTES, "a cluster's name has 1..%d letters, digits, '-', '_' or '.', not \"%s\"",
+        snprintf(why, CLUSTER_WHY_BYTES,
+                 "a cluster's name must have 1..%d letters, digits, '-', '_' or '.', not \"%s\"",
                  CLUSTER_NAME_BYTES_MAX, cluster->name);
         return AREG_EINVAL;
     }
     if (settle_hosts(cluster, why) != AREG_OK)
         return AREG_EINVAL;
     if (cluster->pool_count < 1 || cluster->pool_count > POOL_COUNT_MAX) {
-        snprintf(why, CLUSTER_WHY_BYTES, "a cluster has 1..%d pools, not %u", POOL_COUNT_MAX, cluster->pool_count);
+        snprintf(why, CLUSTER_WHY_BYTES, "a cluster must have 1..%d pools, not %u", POOL_COUNT_MAX,
+                 cluster->pool_count);
         return AREG_EINVAL;
     }
     cluster->shard_count = 0;
@@ -154,7 +159,7 @@ enum areg_error cluster_settle(struct cluster *cluster, char why[CLUSTER_WHY_BYT
         cluster->shard_count += cluster->pools[i].shard_count;
     }
     if (cluster->shard_count > SHARD_COUNT_MAX) {
-        snprintf(why, CLUSTER_WHY_BYTES, "a cluster has up to %d shards in all, not %u", SHARD_COUNT_MAX,
+        snprintf(why, CLUSTER_WHY_BYTES, "a cluster can have at most %d shards in all, not %u", SHARD_COUNT_MAX,
                  cluster->shard_count);
         return AREG_EINVAL;
     }

@@ -1,6 +1,6 @@
 /*
- * The cluster as genesis describes it: its hosts, its pools, and c0 of every shard. Read once when the cluster is
- * born, equal on every host, and handed to every client that asks.
+ * The cluster map: the hosts, the pools, and the first configuration (c0) of every shard. It is read from the genesis
+ * file when the cluster is created, is identical on every host, and is sent to clients on request.
  */
 #ifndef CORE_CLUSTER_H
 #define CORE_CLUSTER_H
@@ -34,34 +34,33 @@ struct cluster {
 };
 
 /**
- * Check what genesis says and derive the rest (shard numbers, digest). On AREG_EINVAL, `why` says what is wrong,
- * naming the host or the pool. AREG_ENOMEM says nothing.
+ * Validate a cluster map and derive its shard numbers and digest. On AREG_EINVAL, `why` describes the problem and names
+ * the host or the pool. On AREG_ENOMEM, `why` is empty.
  */
 enum { CLUSTER_WHY_BYTES = 256 };
 enum areg_error cluster_settle(struct cluster *cluster, char why[CLUSTER_WHY_BYTES]) MUST_USE;
 
 /**
- * Whether everybody can believe the hosts' addresses: asked once, when the cluster is born, since its map never
- * changes. AREG_EINVAL: nobody can connect to one of them, and `why` says what to write instead. AREG_OK with a `why`
- * that is not empty: a warning. Some hosts are at loopback addresses and some are not: on one machine that works, on
- * several it does not.
+ * Check that other machines can connect to the hosts' addresses. Called once, when the cluster is created, since its
+ * map never changes. AREG_EINVAL: an address is unusable, and `why` says what to write instead. AREG_OK with a
+ * non-empty `why` is a warning: loopback and other addresses are mixed, which works only on a single machine.
  */
 enum areg_error cluster_validate_addresses(const struct cluster *cluster, char why[CLUSTER_WHY_BYTES]) MUST_USE;
 
 /** Canonical encoding of a settled cluster; CLUSTER_ENCODED_BYTES_MAX is always enough room. */
 size_t cluster_encode(const struct cluster *cluster, uint8_t *to, size_t room_bytes);
-/** Judge an encoding, and settle it. */
+/** Decode and validate a cluster map, as cluster_settle() does. */
 enum areg_error cluster_decode(struct slice encoded, struct cluster *cluster) MUST_USE;
 
-/** The shard of a key: the pool with the longest prefix of it, then by hash; -1 if no pool takes the key. */
+/** The shard of a key: the pool with the longest matching prefix, then by hash; -1 if no pool matches. */
 int64_t cluster_shard_of_key(const struct cluster *cluster, struct slice key);
-/** The pool that a shard belongs to; NULL for a shard that is none. */
+/** The pool that a shard belongs to; NULL if there is no such shard. */
 const struct pool *cluster_pool_of_shard(const struct cluster *cluster, uint32_t shard);
 /** Whether keys with this prefix may lie in this pool. */
 bool cluster_pool_may_hold(const struct pool *pool, struct slice key_prefix);
 /** c0 of a shard, with its id. */
 void cluster_genesis_config(const struct cluster *cluster, uint32_t shard, struct config *config);
-/** Position of a host; -1 if it is none. */
+/** The position of a host; -1 if it is not in the map. */
 int cluster_host_index(const struct cluster *cluster, const struct host_id *id);
 
 #endif

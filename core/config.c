@@ -27,7 +27,7 @@ const char *config_id_print(struct config_id id, char text[CONFIG_ID_TEXT_BYTES]
     return text;
 }
 
-/* Not by <ctype.h>: what hosts agree on must not depend on a locale. */
+/* Avoid <ctype.h>: all hosts must get the same result, whatever their locale. */
 static bool is_digit(char letter)
 {
     return letter >= '0' && letter <= '9';
@@ -63,7 +63,7 @@ bool host_id_equal(const struct host_id *a, const struct host_id *b)
     return strcmp(a->text, b->text) == 0;
 }
 
-/* A decimal number in 1..max, and nothing around it: one number has one text. */
+/* A decimal number in 1..max, without leading zeroes or spaces, so that each number has one spelling. */
 static bool parse_number(const char *text, unsigned max, unsigned *number)
 {
     if (text[0] == '0' || strlen(text) > 6)

@@ -1,8 +1,9 @@
 /*
- * Configurations: who stores a shard, and how (docs/protocol.md, "Changing the configuration").
+ * Configurations: which hosts store a shard, and with which code (docs/protocol.md, "Changing the configuration").
  *
- * A descriptor is immutable. Its id is the digest of its canonical encoding, so a descriptor proves itself, and two
- * configurations with the same members still differ (in index, parent, author, time): ids are never reused (S8).
+ * A configuration is immutable. Its canonical encoding is called its descriptor, and its id is the digest of that, so
+ * each can be checked against the other. Two configurations with the same members still differ in index, parent, author
+ * or time, so ids are never reused (S8).
  */
 #ifndef CORE_CONFIG_H
 #define CORE_CONFIG_H
@@ -25,8 +26,8 @@ struct member {
 };
 
 struct config {
-    struct config_id id;      /* of the canonical encoding of all the rest */
-    struct config_id cluster; /* the digest of the cluster's map: no other cluster's configuration is ever believed */
+    struct config_id id;      /* digest of the canonical encoding of all other fields */
+    struct config_id cluster; /* digest of the cluster map; configurations of other clusters are rejected */
     uint32_t shard;
     uint32_t index;          /* in the shard's sequence; c0 has 0 */
     struct config_id parent; /* the configuration before; of c0: zeroes */
@@ -66,11 +67,11 @@ bool address_is_valid(const char *text);
 
 /** Write the canonical encoding (CONFIG_ENCODED_BYTES_MAX is always enough room) and set `config->id` from it. */
 size_t config_encode(struct config *config, uint8_t *to, size_t room_bytes);
-/** Judge an encoding: AREG_EINVAL unless it is canonical and describes a possible configuration. */
+/** Decode a descriptor. AREG_EINVAL unless it is canonical and describes a valid configuration. */
 enum areg_error config_decode(struct slice encoded, struct config *config) MUST_USE;
-/** Whether both are of one shard of one cluster. */
+/** Whether both belong to the same shard of the same cluster. */
 bool config_same_shard(const struct config *a, const struct config *b);
-/** The position of a host among the members; -1 if it is none. */
+/** The position of a host among the members; -1 if it is not a member. */
 int config_member_index(const struct config *config, const struct host_id *id);
 
 #endif

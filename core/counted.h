@@ -1,7 +1,7 @@
 /*
- * For reference counts. If an application is built with the thread sanitizer and libareg is not, the sanitizer does not
- * see the library's atomics, and would report data races that are none. These functions tell it what the counts order.
- * In all other programs they do nothing.
+ * Thread sanitizer annotations for reference counts. If an application is built with the sanitizer and libareg is not,
+ * the sanitizer cannot see the library's atomics and would report false data races. In all other programs these
+ * functions do nothing.
  */
 #ifndef CORE_COUNTED_H
 #define CORE_COUNTED_H
@@ -16,7 +16,7 @@ static inline void counted_release(void *at)
         __tsan_release(at);
 }
 
-/** When the last one was. */
+/** After the last reference was dropped. */
 static inline void counted_acquire(void *at)
 {
     if (__tsan_acquire)

@@ -1,5 +1,5 @@
 /*
- * BLAKE2b with 128 bits, for names that prove themselves: configurations, the cluster map, long keys.
+ * 128-bit BLAKE2b, for ids derived from content: configurations, the cluster map, long keys.
  */
 #ifndef CORE_DIGEST_H
 #define CORE_DIGEST_H

@@ -49,7 +49,7 @@ uint64_t key_hash(struct slice key)
     return hash;
 }
 
-/* The high bits: the low ones choose the shard. */
+/* Uses the high bits of the hash, because the low bits choose the shard. */
 unsigned key_part(struct slice key)
 {
     _Static_assert(TRANSFER_PART_COUNT == 32, "five bits of the hash");

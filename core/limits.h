@@ -7,11 +7,11 @@
 #include <areg.h>
 
 enum {
-    /* A configuration. 32 members fit one word of a vote set, and a code of 32 fragments is past any sensible one. */
+    /* Configurations. 32 members fit the one word of a vote set, and no practical code has more fragments. */
     MEMBER_COUNT_MAX = 32,
     DELTA_MAX = 32,
 
-    /* Patterns of fragments that are there and wanted whose tables a codec keeps: 3 KiB for [5,3], 128 KiB at most. */
+    /* Tables that a codec caches, one per pattern of present and wanted fragments: 3 KiB for [5,3], 128 KiB at most. */
     CODEC_TABLE_COUNT_MAX = 16,
 
     /* Names. */
@@ -27,8 +27,11 @@ enum {
     POOL_COUNT_MAX = 64,
     SHARD_COUNT_MAX = 1024,
 
-    /* Entries of one register on one host: delta + 1 superseded ones, and those of writes under way or abandoned.
-     * Past it the paper's rule applies: the smallest goes, confirmed or not (docs/protocol.md, "Confirmation"). */
+    /*
+     * Entries of one register on one host: delta + 1 superseded ones, plus those of running or abandoned writes. Above
+     * the limit the paper's rule applies: the oldest entry is dropped, confirmed or not (docs/protocol.md,
+     * "Confirmation").
+     */
     ENTRY_COUNT_MAX = 64,
     /* The same limit in bytes of fragments. */
     ENTRY_FRAGMENT_BYTES_MAX = 256 << 20,
@@ -50,43 +53,48 @@ enum {
     PACKET_MESSAGE_COUNT_MAX = 256,
     PACKET_HEADER_BYTES_MAX = 1 << 20,
     PACKET_PAYLOAD_BYTES_MAX = 64 << 20,
-    /* Replies to one packet leave in packets with so many bytes of fragments: the first ones are on their way, and out
-     * of the processor's cache, while the others are being read. (Puts stay together: one packet is one commit.) */
+    /*
+     * Replies are split into packets of about this many fragment bytes, so that the first are sent from the CPU cache
+     * while the rest are being read. (Puts stay together: one packet is one commit.)
+     */
     PACKET_REPLY_PAYLOAD_BYTES = 1 << 20,
     STATUS_BYTES_MAX = 64 << 10,
     /* The largest part of a packet: a whole value, a header, a cluster map or a page of keys. */
     FRAME_BYTES_MAX = 16 << 20,
-    /* Bytes that wait for one peer's socket; past it, packets for it are dropped. A peer that is slower than this must
-     * not pin more memory; two of the largest packets fit. */
+    /*
+     * Bytes queued for one peer's socket; further packets are dropped, so that a slow peer cannot pin more memory. Two
+     * of the largest packets fit.
+     */
     PEER_QUEUE_BYTES_MAX = 160 << 20,
     /* The largest piece of a payload, which takes 2 ms at 1 Gbit/s. Larger payloads travel in several pieces. */
     PIECE_BYTES_MAX = 256 << 10,
-    /* Pieces on their way to one peer: enough for 10 Gbit/s and some milliseconds. */
+    /* Bytes in flight to one peer: enough for 10 Gbit/s with a round trip of a few milliseconds. */
     LINK_WINDOW_BYTES_MAX = 8 << 20,
-    /* Replies that wait for one peer; past it, no more fragments are read for it: they could not leave. */
+    /* Bytes of replies queued for one peer; above this, the host reads no more fragments for it. */
     LINK_CLOG_BYTES = 8 << 20,
-    /* Peers that one host remembers; for one more, it forgets the one that was silent for longest. */
+    /* Peers that one host tracks; above this, it evicts the peer that has been silent longest. */
     PEER_COUNT_MAX = 4096,
-    /* Requests for fragments that wait on one host until there is room for the replies; past it they are dropped. */
+    /* Requests for fragments that wait on one host for memory for their replies; further ones are dropped. */
     PARKED_READ_COUNT_MAX = 1 << 16,
-    /* The kernel ends a connection after so long without an acknowledgement, or without room at the other end. */
+    /* The kernel closes a connection after this long without an acknowledgement, or with a full receive window. */
     TCP_UNCONFIRMED_MS_MAX = 20000,
     /* Hosts that one process talks to: all of a cluster, under two addresses each. */
     DEALER_COUNT_MAX = 2 * HOST_COUNT_MAX,
     MESSAGE_DEPTH_MAX = 8,
 
-    /* Hosts that one change of a configuration names: all may go, and as many come. */
+    /* Hosts named in one change: it may remove all members and add as many. */
     CHANGE_HOST_COUNT_MAX = 2 * MEMBER_COUNT_MAX,
 
-    /* A reconfiguration. Registers are moved in as many parts as fit one word: each worker takes some, and those of
-     * one that fails go to others. */
+    /*
+     * A transfer divides the registers into parts, one per bit of a word. Each worker takes some parts, and the parts
+     * of a failed worker are reassigned.
+     */
     TRANSFER_PART_COUNT = 32,
-    /* Registers that one worker moves at a time: enough to fill a network of some milliseconds with small values. */
+    /* Concurrent moves of one worker: enough for small values to fill a network with a few milliseconds of delay. */
     TRANSFER_INFLIGHT_MAX = 64,
-    /* And bytes over the network, unless it is a single one: enough for 10 Gbit/s and ten milliseconds. */
+    /* Their bytes in flight, which a single move may exceed: enough for 10 Gbit/s and ten milliseconds. */
     TRANSFER_INFLIGHT_BYTES_MAX = 16 << 20,
-    /* Configurations that one host is a member of, retired ones included until it restarts; past it, it refuses to
-     * join. */
+    /* Memberships of one host, counting retired ones until it restarts; at the limit, it refuses to join. */
     MEMBERSHIP_COUNT_MAX = 4 * SHARD_COUNT_MAX,
 
     /* A client. */
@@ -94,14 +102,14 @@ enum {
     INFLIGHT_MAX = 4096,
     CONFIRM_PENDING_MAX = 1024,
 
-    /* A host: mutating messages that wait for the writer; past it, BUSY. */
+    /* Mutating messages queued for a host's writer; further ones are answered BUSY. */
     QUEUE_MESSAGE_COUNT_MAX = 4096,
-    /* The least memory for values on their way: half of it takes some of the largest. */
+    /* The smallest memory limit for values in transit: half of it holds two of the largest values. */
     MEMORY_BYTES_MIN = 64 << 20,
     /* One commit: bounds its latency and the dirty pages that it holds in memory. */
     BATCH_MESSAGE_COUNT_MAX = 512,
     BATCH_BYTES_MAX = 64 << 20,
-    /* Registers whose superseded entries wait for their grace time; past it a scan of all registers finds them. */
+    /* Registers queued for trimming after their grace time; on overflow, a scan of all registers finds them. */
     SWEEP_PENDING_MAX = 1 << 16,
 };
 

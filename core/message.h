@@ -15,43 +15,42 @@
 #include "core/limits.h"
 #include "core/tag.h"
 
-/* Every connection begins in the first one. In the second, packets have a line (wire/line.h), and the messages are the
- * same. */
+/* Every connection begins in version 1. Version 2 has the same messages, and adds a line (wire/line.h) to packets. */
 enum { PROTOCOL_VERSION = 1, PROTOCOL_VERSION_LINES = 2 };
 
 /** The numbers are those on the wire. */
 enum message_kind {
-    MESSAGE_HELLO = 1,     /* who are you; optionally: what cluster is this. Greeting and ping */
+    MESSAGE_HELLO = 1,     /* the host's id, optionally with the cluster map; also used as a ping */
     MESSAGE_GET_TAG = 2,   /* the largest tag */
     MESSAGE_GET_DATA = 3,  /* the list of tags, optionally with one fragment. FETCH is one with WANT_TAG */
     MESSAGE_PUT_DATA = 4,  /* store this fragment */
     MESSAGE_CONFIRM = 5,   /* an operation of this tag has completed; no reply */
     MESSAGE_LIST_KEYS = 6, /* one page of keys, in the order of core/key.h */
     MESSAGE_STATUS = 7,    /* the host's counters */
-    /* Of configurations (reconfig/). */
+    /* Messages about configurations (reconfig/). */
     MESSAGE_READ_CONFIG = 8,  /* `next`, and nothing else [read-config] */
     MESSAGE_WRITE_CONFIG = 9, /* record `descriptor` as the pending successor of `config` [put-config] */
     MESSAGE_PREPARE = 10,     /* Paxos for the successor of `config`: promise this ballot */
     MESSAGE_ACCEPT = 11,      /* accept `descriptor` under this ballot */
-    MESSAGE_JOIN = 12,        /* be a member of `config`, which is `descriptor` */
-    MESSAGE_FINALIZE = 13,    /* `config`, which is `descriptor`, is finalized */
-    MESSAGE_HINT = 14,     /* the latest finalized configuration of the shard, in `next`; `config` is not looked at */
-    MESSAGE_ADOPT = 15,    /* take your own fragment of this entry over from the configuration before `config` */
-    MESSAGE_TRANSFER = 16, /* move parts of the shard's registers into `config`; how far are you? */
-    MESSAGE_REGISTER = 17, /* a member's incarnation, before it answers anything in `config` */
-    /* Never on the wire: the worker of a host tells the host how far it is; that it is registered. */
+    MESSAGE_JOIN = 12,        /* become a member of `config`, encoded in `descriptor` */
+    MESSAGE_FINALIZE = 13,    /* `config`, encoded in `descriptor`, is finalized */
+    MESSAGE_HINT = 14,        /* the latest finalized configuration of the shard, in `next`; `config` is ignored */
+    MESSAGE_ADOPT = 15,       /* copy the host's own fragment of this entry from the predecessor of `config` */
+    MESSAGE_TRANSFER = 16,    /* move parts of the shard's registers into `config`, and report progress */
+    MESSAGE_REGISTER = 17,    /* record a member's incarnation, before that member serves `config` */
+    /* Never on the wire: a worker reports a completed registration, or transfer progress, to its own host. */
     MESSAGE_REGISTERED = 254,
     MESSAGE_TRANSFERRED = 255,
 };
 
-/** One entry of a register's list. */
+/** Flags of an entry in a register's list. */
 enum entry_flag {
     ENTRY_TOMBSTONE = 1 << 0, /* the write was a delete: no value, no fragment */
-    ENTRY_DAMAGED = 1 << 1,   /* the host has the tag, but its fragment is lost or rotten */
+    ENTRY_DAMAGED = 1 << 1,   /* the host has the tag, but its fragment is lost or corrupt */
 };
 enum { ENTRY_FLAGS_ALL = ENTRY_TOMBSTONE | ENTRY_DAMAGED };
 
-/** What is known of one written value, at each of its fragments. */
+/** The metadata of one written value, stored with each of its fragments. */
 struct entry {
     struct tag tag;
     uint64_t value_digest;      /* XXH3-64 of the whole value */
@@ -61,7 +60,7 @@ struct entry {
 };
 
 struct get_tag {
-    uint32_t fragment_bytes; /* that the asker would put next: is there room? */
+    uint32_t fragment_bytes; /* size of the fragment that the client will put; the host checks for room */
 };
 
 /** Which fragment a GET_DATA asks for. */
@@ -106,7 +105,7 @@ struct accept {
 };
 
 struct adopt {
-    struct entry entry; /* fragment_checksum is not looked at */
+    struct entry entry; /* fragment_checksum is ignored */
 };
 
 /*
@@ -115,30 +114,29 @@ struct adopt {
  * moved, also after a restart.
  */
 struct transfer {
-    uint32_t parts; /* a bit for each: to be moved by this host, besides those that it was given before */
-    bool sets_pace; /* the rest counts */
+    uint32_t parts; /* one bit for each part to add to this host's assignment */
+    bool sets_pace; /* whether the following fields apply */
     bool is_paused;
     uint64_t bytes_per_s; /* at most, for each worker; 0: no limit */
 };
 
-/** How far a worker is; the same in the reply and on the worker's disk. */
+/** A worker's progress, both in replies and on its disk. */
 struct transfer_progress {
     uint32_t parts_given;
-    uint32_t parts_moved;    /* for good: every register in them is in the new configuration */
+    uint32_t parts_moved;    /* finished parts: all their registers are in the new configuration */
     uint64_t register_count; /* moved by this host */
-    uint64_t bytes;          /* that came or went over the network for it: fragments */
+    uint64_t bytes;          /* fragment bytes sent or received for these moves */
     bool is_paused;
     uint64_t bytes_per_s;
-    uint32_t stuck_count; /* registers that could not be moved when they were tried last: their values are lost, or
-                           * hosts have no room */
+    uint32_t stuck_count; /* registers whose last move failed: the value is lost, or hosts have no room */
 };
 
-/** The worker of this host has moved all registers of some parts up to a key, or all of them; or it could not. */
+/** A worker's report to its own host: up to which key it has moved some parts, and how many moves failed. */
 struct transferred {
     struct slice after;      /* the last key; empty: to the end */
-    uint32_t parts;          /* that it is at work on; 0: it is where it was */
+    uint32_t parts;          /* the parts being moved; 0: the position has not changed */
     uint32_t stuck_count;    /* as above */
-    uint64_t register_count; /* since the last time */
+    uint64_t register_count; /* since the last report */
     uint64_t bytes;
 };
 
@@ -178,7 +176,7 @@ struct request {
 /** The numbers are those on the wire. Only OK counts as a vote. */
 enum reply_status {
     REPLY_OK = 0,
-    REPLY_UNKNOWN_CONFIG = 1, /* not a member of it as far as this host knows; `next` may be some finalized one */
+    REPLY_UNKNOWN_CONFIG = 1, /* the host is not a member of it; `next` may be a finalized configuration */
     REPLY_RETIRED = 2,        /* `next` is a later, finalized configuration; go there */
     REPLY_BUSY = 3,           /* queues are full: nothing was done, ask again later */
     REPLY_FULL = 4,           /* no room: nothing was stored */
@@ -219,11 +217,11 @@ struct consensus_reply {
     bool is_granted;
     struct ballot promised;
     struct ballot accepted;  /* PREPARE */
-    struct slice descriptor; /* PREPARE: that was accepted under it; empty: none */
+    struct slice descriptor; /* PREPARE: the configuration accepted under that ballot; empty: none */
 };
 
 struct adopt_reply {
-    bool is_adopted; /* no: the fragment must be sent */
+    bool is_adopted; /* false: the fragment must be sent */
 };
 
 struct reply {

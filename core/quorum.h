@@ -1,5 +1,5 @@
 /*
- * Quorum arithmetic, all of it. Votes are counted per member, never per message (I11).
+ * Sets of members, and quorum sizes. Votes are counted per member, never per message (I11).
  */
 #ifndef CORE_QUORUM_H
 #define CORE_QUORUM_H
@@ -22,7 +22,7 @@ struct voters voters_minus(struct voters a, struct voters b);
 struct voters voters_union(struct voters a, struct voters b);
 struct voters voters_common(struct voters a, struct voters b);
 
-/** floor(n/2) + 1: any two share a member. For pointers, consensus and ABD. */
+/** floor(n/2) + 1: any two share a member. For `next`, consensus and ABD. */
 unsigned quorum_majority(unsigned n);
 /** ceil((n+k)/2): any two share at least k members. For TREAS. */
 unsigned quorum_coded(unsigned n, unsigned k);

@@ -1,8 +1,8 @@
 /*
- * Tags, which tell the values of a register apart, and which is newer.
+ * Tags identify and order the values of a register.
  *
- * A tag is (z, w), ordered lexicographically; (0,0) was never written. `w` is unique per write, not per client: 40
- * random bits drawn when a handle opens and a 24-bit count of its writes.
+ * A tag is (z, w), ordered lexicographically; (0,0) means "never written". `w` is unique per write, not per client: 40
+ * random bits drawn when a handle opens, and a 24-bit count of its writes.
  */
 #ifndef CORE_TAG_H
 #define CORE_TAG_H
@@ -16,7 +16,7 @@ struct tag {
 };
 
 #define TAG_ZERO ((struct tag){0, 0})
-/* No write ever gets here by counting: a larger z can only come from damaged bytes, and is refused as such. */
+/* Counting writes never reaches this z, so a tag that does is rejected as damaged. */
 #define TAG_Z_MAX (UINT64_C(1) << 62)
 #define TAG_ABOVE_ALL ((struct tag){UINT64_MAX, UINT64_MAX})
 
@@ -25,7 +25,7 @@ bool tag_equal(struct tag a, struct tag b);
 bool tag_is_zero(struct tag tag);
 struct tag tag_max(struct tag a, struct tag b);
 
-/** The next writer field of one handle. */
+/** Generates the `w` of each write of one handle. */
 struct tag_source {
     uint64_t random40; /* in the high 40 bits */
     uint32_t write_count;
@@ -33,11 +33,11 @@ struct tag_source {
 
 enum { TAG_WRITE_COUNT_BITS = 24 };
 
-/** `random` is used in its low 40 bits, of which at least one is made non-zero: a writer is never 0. */
+/** Uses the low 40 bits of `random`. If all are zero, one is set, so that `w` is never 0. */
 void tag_source_init(struct tag_source *source, uint64_t random);
 /** Whether the count has been used up, so that tag_source_init() is due with new random bits. */
 bool tag_source_is_spent(const struct tag_source *source);
-/** The tag of the next write, above `newest`; the source must not be spent, nor newest.z at its end. */
+/** The tag of the next write, above `newest`. The source must not be spent, and newest.z must not overflow. */
 struct tag tag_source_next(struct tag_source *source, struct tag newest);
 
 #endif

@@ -86,8 +86,10 @@ void link_place(const struct peer_link *link, struct packet *parcel)
     parcel->payloads[0] = place;
 }
 
-/* Payloads that came to where the next piece belongs, and are none, get memory of their own: the next piece would
- * overwrite them. False: there is no memory. */
+/*
+ * Copy out any ordinary payload that was received at the next piece's place, since that piece would overwrite it. False
+ * if out of memory.
+ */
 static bool move_out(const struct gathering *gathering, struct packet *packet)
 {
     for (unsigned i = 0; gathering->memory && i < packet->payload_count; i++) {
@@ -134,7 +136,7 @@ static bool add_piece(struct peer_link *link, struct packet *packet, uint64_t no
 /* Take the first piece, which comes with the message itself. */
 static void begin_gathering(struct peer_link *link, struct packet *parcel, size_t whole_bytes, uint64_t now_ns)
 {
-    incoming_drop(link); /* the rest of it is lost */
+    incoming_drop(link); /* an unfinished earlier payload is lost */
     link->host.begun_end = link->come + whole_bytes;
     link->gathering = (struct gathering){
         .is_on = true,
@@ -153,7 +155,7 @@ static bool take_piece(struct peer_link *link, struct packet *packet, const stru
     const size_t piece_bytes = packet->payloads[0].bytes;
     const uint64_t begin = line->given - piece_bytes;
     if (line->given <= link->come)
-        return false; /* this piece has come before */
+        return false; /* a duplicate */
     const bool is_next = begin == link->come;
     link->come = begin;
     if (line->whole > 0)
@@ -169,7 +171,7 @@ static const char *piece_problem(const struct peer_link *link, const struct pack
 {
     const size_t bytes = parcel->payload_count ? parcel->payloads[0].bytes : 0;
     if (parcel->payload_count != 1 || bytes == 0 || bytes > PIECE_BYTES_MAX || bytes > line->given)
-        return "a piece that is none";
+        return "a piece with an invalid size or frame count";
     if (has_messages ? line->whole <= bytes || line->whole > FRAME_BYTES_MAX : line->whole > 0)
         return "a payload that is too small for pieces, or too large";
     const struct gathering *gathering = &link->gathering;
@@ -207,7 +209,7 @@ static enum areg_error receive_with_line(struct peer_link *link, uint64_t now_ns
     if (!is_piece && payload_bytes(packet) > PIECE_BYTES_MAX)
         problem = "a large payload in one piece";
     if (line->paced > 1 && (is_piece || line->paced - 1 > payload_bytes(packet) || line->paced - 1 > line->given))
-        problem = "paced payloads that are none";
+        problem = "an invalid count of paced bytes";
     if (problem) {
         link->why = problem;
         return AREG_EINVAL;
@@ -219,11 +221,11 @@ static enum areg_error receive_with_line(struct peer_link *link, uint64_t now_ns
     if (is_ours && line->given > link->taken)
         link->taken = line->given;
     if (link->come < link->taken)
-        incoming_drop(link); /* the rest of it is lost */
+        incoming_drop(link); /* a piece is missing, so the payload is lost */
     return is_whole ? AREG_OK : AREG_ENOTFOUND;
 }
 
-/* In version 1, every payload comes in one go. */
+/* In version 1, payloads are never split. */
 static enum areg_error receive_plain(struct peer_link *link, uint64_t now_ns, const struct packet *packet)
 {
     if (is_client(link)) {
@@ -244,7 +246,7 @@ enum areg_error link_receive(struct peer_link *link, uint64_t now_ns, struct pac
     if (error == AREG_OK) {
         if (version == PROTOCOL_VERSION_LINES && link->version != version) {
             link->version = version;
-            link->must_tell = true; /* to tell that we speak it, too, and how much room there is */
+            link->must_tell = true; /* announce version 2, and the available room */
         }
         error = version == PROTOCOL_VERSION ? receive_plain(link, now_ns, packet)
                                             : receive_with_line(link, now_ns, packet, &line);

@@ -1,12 +1,12 @@
 /*
- * The inside of a link, shared by its own files only.
+ * Internals of a link, shared only by its own files.
  *
- *   link.c      its life, and what the two ends are told
- *   outgoing.c  messages to parcels: what may be sent when
- *   incoming.c  parcels to packets: pieces are put together
- *   pulse.c     the client's end: whether the host is alive, and what was lost
- *   window.c    how many pieces may be on their way
- *   room.c      how many may come to a host
+ *   link.c      creation, restart, and the line (wire/line.h) that the two ends exchange
+ *   outgoing.c  messages to parcels: queues and scheduling
+ *   incoming.c  parcels to packets: reassembly of pieces
+ *   pulse.c     the client's end: pings and loss detection
+ *   window.c    the limit of bytes in flight
+ *   room.c      a host's memory budget for incoming payloads
  */
 #ifndef LINK_INSIDE_H
 #define LINK_INSIDE_H
@@ -18,14 +18,14 @@
 #include "link/window.h"
 #include "wire/seal.h"
 
-/* Greetings of the link's own, which are pings in version 1, have this phase, and their replies, too. */
+/* The phase of the link's own HELLO messages (its pings in version 1), and of their replies. */
 enum { GREETING_PHASE = UINT32_MAX };
 
-/** Messages that leave together, or a large one. */
+/** Messages that are sent in one packet, or a single large one. */
 struct batch {
     struct batch *next;
     struct packet_writer *writer;
-    uint64_t posted_ns; /* the first of them */
+    uint64_t posted_ns; /* when the first message was posted */
     size_t paced_bytes; /* of payloads that the window counts */
 };
 
@@ -34,21 +34,21 @@ struct batches {
     struct batch *last;
 };
 
-/** Batches that wait for the window: how many have been posted ever, and how many have left. */
+/** Running totals of the batches posted to one queue, and sent from it. */
 struct tally {
     uint64_t posted;
     uint64_t left;
-    uint64_t mark; /* so many have to leave before the ping that is settling is done with */
+    uint64_t mark; /* `left` must reach this before the current ping is answered */
 };
 
-/** A large payload that leaves in pieces. */
+/** A large payload that is being sent in pieces. */
 struct leaving {
     struct slice payload; /* counted; empty: there is none */
     size_t sent_bytes;
     uint64_t posted_ns;
 };
 
-/** A large payload that comes in pieces. */
+/** A large payload that is being reassembled from pieces. */
 struct gathering {
     bool is_on;
     struct slice header; /* of the packet that it began in; counted */
@@ -58,43 +58,43 @@ struct gathering {
     struct buffer *memory; /* NULL: there was no room, and all of it is dropped */
 };
 
-/** What only a client's end has. */
+/** The state of a client's end. */
 struct client_end {
     bool has_sent_lines;     /* on this connection */
-    bool wants_greeting;     /* to send one */
+    bool wants_greeting;     /* a HELLO is due */
     unsigned greeting_count; /* unanswered */
-    uint64_t granted;        /* how far large payloads may go */
-    uint64_t unasked_bytes;  /* so large a one may go in any case */
-    uint64_t told_want;      /* that the host has been told */
-    bool wants_ping;         /* to send one */
-    uint64_t pinged_ns;      /* the last one */
-    uint64_t silent_ns;      /* the first ping after which nothing has come; 0: none */
-    uint64_t left_ns;        /* when bytes of ours have left last */
-    uint64_t lost_ns;        /* what was posted before, and has no answer, is lost */
+    uint64_t granted;        /* position up to which large payloads may be sent */
+    uint64_t unasked_bytes;  /* payloads up to this size need no grant */
+    uint64_t told_want;      /* the last `want` sent to the host */
+    bool wants_ping;         /* a ping is due */
+    uint64_t pinged_ns;      /* time of the last ping */
+    uint64_t silent_ns;      /* time of the first ping since the host was last heard; 0: none */
+    uint64_t left_ns;        /* when the socket last made progress sending */
+    uint64_t lost_ns;        /* unanswered requests posted before this time are lost */
     uint64_t wake_ns;
-    uint64_t kept_bytes;  /* that were queued after the last link_drop_before() */
-    uint64_t repeated_ns; /* in version 1: when requests were last taken for lost */
-    uint64_t repeat_ns;   /* and after how long they are */
+    uint64_t kept_bytes;  /* bytes still queued after the last link_drop_before() */
+    uint64_t repeated_ns; /* version 1: when requests were last declared lost */
+    uint64_t repeat_ns;   /* version 1: the retransmission timeout */
 };
 
 /*
- * What only a host's end has. A ping is done with when all work that had begun before it has ended, and its replies
- * have left. Work belongs to turns: the one of the ping that is dealt with, and the next.
+ * The state of a host's end. A ping is answered when all work that began before it has ended, and the replies are sent.
+ * Work is counted in two alternating turns: before the current ping, and after it.
  *
- *   ping comes --> `settling`, the turn ends --> its work has ended --> its replies have left --> `done`
+ *   ping arrives --> `settling`, the turn ends --> its work has ended --> its replies are sent --> `done`
  */
 struct host_end {
     struct room_seat seat;
-    uint64_t wanted;    /* how far the client's large payloads would go, if there were room; 0: it has not asked */
-    uint64_t granted;   /* how far they may go */
-    uint64_t begun_end; /* where the last one that has begun ends */
-    uint64_t ping;      /* the last one */
-    uint64_t settling;  /* 0: none */
+    uint64_t wanted;    /* position up to which the client has asked for room; 0: no request */
+    uint64_t granted;   /* position up to which room is granted */
+    uint64_t begun_end; /* end position of the last large payload that has begun */
+    uint64_t ping;      /* the last ping received */
+    uint64_t settling;  /* the ping being handled; 0: none */
     uint64_t done;
-    bool tells_done; /* in the next parcel */
-    unsigned turn;   /* of work that begins */
+    bool tells_done; /* send `done` in the next parcel */
+    unsigned turn;   /* the turn that new work belongs to */
     uint32_t work_count[2];
-    bool has_worked; /* the work has ended, and its replies have to leave */
+    bool has_worked; /* the turn's work has ended; its replies may still be queued */
     struct tally medium;
     struct tally large;
 };
@@ -104,30 +104,30 @@ struct peer_link {
     void *context;
     struct random_source random;
     const char *why;
-    uint32_t version; /* that is spoken; 0: a client's end does not know yet, and speaks the first */
+    uint32_t version; /* protocol version; 0: a client's end does not know yet, and uses version 1 */
     uint64_t id;      /* of the connection; 0: a client's end does not know yet */
-    uint64_t old_id;  /* of the one before */
+    uint64_t old_id;  /* of the previous connection */
     size_t piece_bytes;
-    bool must_tell; /* something that cannot wait for a message */
+    bool must_tell; /* send a line now, even without a message */
 
-    struct batches small;       /* leave at once, also payloads that the window has room for now */
+    struct batches small;       /* sent at once; includes payloads that fit the window now */
     struct batches medium;      /* other payloads that fit one piece, if the peer paces them */
     struct batches large;       /* a payload each, in pieces */
     uint64_t small_paced_bytes; /* in `small` */
     bool peer_paces;
     bool is_medium_next;   /* medium and large ones take turns */
-    unsigned small_excess; /* small messages of late, less four for each payload */
-    struct batch **spare;  /* an empty one, for the next message: 6 KiB that a host's links share */
+    unsigned small_excess; /* recent small messages, minus four for each payload */
+    struct batch **spare;  /* an empty batch (6 KiB) for the next message; a host's links share one */
     struct batch *own_spare;
-    uint64_t queued_bytes; /* payloads in all of these */
+    uint64_t queued_bytes; /* payload bytes in all queues */
     struct leaving leaving;
     struct window window;
 
     uint64_t come;       /* the position at which the last piece ended */
-    uint64_t taken;      /* nothing before it is on its way any more */
-    uint64_t told_taken; /* that the peer has been told */
+    uint64_t taken;      /* all bytes before this position have arrived or are lost */
+    uint64_t told_taken; /* the last `taken` sent to the peer */
     struct gathering gathering;
-    uint64_t lacked_memory_ns; /* a client's end: when the last large payload began, if there was none for it; or 0 */
+    uint64_t lacked_memory_ns; /* client: when the last large payload began, if allocating it failed; else 0 */
 
     struct client_end client;
     struct host_end host;
@@ -142,7 +142,7 @@ static inline bool is_client(const struct peer_link *link)
 void outgoing_drop(struct peer_link *link);
 /** NULL is allowed. */
 void batch_destroy(struct batch *batch);
-/** When the oldest message was posted that has not left in full; `now_ns` if all have. */
+/** When the oldest message that is not fully sent was posted; `now_ns` if all are sent. */
 uint64_t outgoing_oldest_ns(const struct peer_link *link, uint64_t now_ns);
 
 /* incoming.c */
@@ -153,18 +153,18 @@ void incoming_drop(struct peer_link *link);
 struct batch **room_spare(struct room *room);
 
 /* link.c */
-/** All that was under way is dropped, in both directions, and positions begin anew. */
+/** Drop everything in transit, in both directions, and reset the positions. */
 void link_restart(struct peer_link *link);
-/** What the next parcel tells the peer. */
+/** Build the line for the next parcel. */
 struct packet_line link_make_line(struct peer_link *link, uint64_t now_ns);
-/** The peer's line. False: it is of another connection, and so are pieces that come with it. */
+/** Handle the peer's line. False: it belongs to another connection, as does any piece in its parcel. */
 bool link_note_line(struct peer_link *link, const struct packet_line *line, uint64_t now_ns);
-/** Whether the room that the client has asked for is there. */
+/** Whether the room that the client asked for has been reserved. */
 static inline bool link_has_grant(const struct peer_link *link)
 {
     return link->host.wanted > 0 && link->host.seat.wanted_bytes == 0;
 }
-/** Where the next large payload would end; 0: there is none, or it may leave unasked. */
+/** The end position of the next large payload; 0: there is none, or it needs no further grant. */
 uint64_t link_wanted_end(const struct peer_link *link);
 
 /* pulse.c */

@@ -4,7 +4,7 @@
 
 _Static_assert(sizeof(struct peer_link) < 1024, "a host has thousands of them");
 
-/* ---------------------------------------------------------------- its life */
+/* ---------------------------------------------------------------- creation and restart */
 
 static uint64_t draw_id(struct random_source *random)
 {
@@ -103,7 +103,7 @@ void link_connect(struct peer_link *link, uint64_t now_ns)
     link->client.pinged_ns = now_ns;
 }
 
-/* ---------------------------------------------------------------- what the ends tell each other */
+/* ---------------------------------------------------------------- exchanging lines */
 
 uint64_t link_wanted_end(const struct peer_link *link)
 {
@@ -149,7 +149,7 @@ static void note_host_line(struct peer_link *link, const struct packet_line *lin
         pulse_note_lost(link, now_ns);
     }
     link->id = line->id;
-    client->silent_ns = 0; /* only by accepted lines: if all are refused, the host counts as silent */
+    client->silent_ns = 0; /* only accepted lines count: if all are refused, the host is silent */
     client->unasked_bytes = line->room;
     if (line->grant > client->granted)
         client->granted = line->grant;
@@ -157,7 +157,7 @@ static void note_host_line(struct peer_link *link, const struct packet_line *lin
         pulse_note_lost(link, line->done);
 }
 
-/* Ask for the room that the client wants. After a loss that may be more than one payload, and it gets room for one. */
+/* Ask for the room that the client wants. After a loss that may cover several payloads; only one is granted. */
 static void ask_room(struct peer_link *link, uint64_t wanted_end, uint64_t given, uint64_t now_ns)
 {
     struct host_end *host = &link->host;
@@ -165,7 +165,7 @@ static void ask_room(struct peer_link *link, uint64_t wanted_end, uint64_t given
     if (wanted_end <= begun_end || host->wanted > 0 || host->seat.kept_bytes > FRAME_BYTES_MAX)
         return;
     if (wanted_end <= host->granted) {
-        link->must_tell = true; /* the client has not heard of its grant: tell it again */
+        link->must_tell = true; /* the client has missed its grant: repeat it */
         return;
     }
     const uint64_t bytes = wanted_end - (host->granted > begun_end ? host->granted : begun_end);
@@ -186,7 +186,7 @@ static void note_client_line(struct peer_link *link, const struct packet_line *l
         link->host.tells_done = link->must_tell = true;
     }
     if (link->host.seat.kept_bytes > 0 && link->host.wanted == 0 && line->given >= link->host.granted)
-        room_return(link->room, &link->host.seat); /* the payload that it was for is lost */
+        room_return(link->room, &link->host.seat); /* the payload that the room was reserved for is lost */
     ask_room(link, line->want, line->given, now_ns);
 }
 

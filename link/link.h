@@ -1,8 +1,8 @@
 /*
  * One end of a connection between a client and a host, without socket or clock. It turns messages into parcels and
- * back; a parcel is a packet (wire/packet.h) that travels at once. It decides what may be sent when, whether the peer
- * is alive, and which requests were lost. It speaks both versions of the protocol: a connection begins in version 1,
- * and goes on in version 2 if both ends can.
+ * back; a parcel is a packet (wire/packet.h) as sent on the wire. The link decides what may be sent when, whether the
+ * peer is alive, and which requests were lost. It speaks both versions of the protocol: a connection begins in version
+ * 1, and goes on in version 2 if both ends can.
  *
  * In version 2 a payload above PIECE_BYTES_MAX travels in pieces, so that small messages pass between them, and it is
  * sent only when the host has room for all of it. The order of small messages is kept; payloads may come later.
@@ -35,19 +35,19 @@
 #include "link/room.h"
 #include "wire/packet.h"
 
-/** It takes less than 1 KiB while nothing is under way. */
+/** An idle link takes less than 1 KiB. */
 struct peer_link;
 
-/** A client's end, for one host; link_connect() comes first. NULL without memory. */
+/** A client's end, for one host; link_connect() comes first. NULL if out of memory. */
 struct peer_link *link_create_client(void);
 /**
- * A host's end, for one peer. NULL without memory.
+ * A host's end, for one peer. NULL if out of memory.
  * @room     Shared by all links of the host, and outlives them.
  * @context  The driver's own, to find the peer of a link that room_next_link() returns.
  */
 struct peer_link *link_create_host(struct room *room, void *context, uint64_t random_seed);
 void *link_context(const struct peer_link *link);
-/** Whether large payloads of the peer come in pieces, in room that was kept for them. */
+/** Whether the link uses version 2, where large payloads arrive in pieces, in reserved room. */
 bool link_has_pieces(const struct peer_link *link);
 /** Drops all that is under way. NULL is allowed. */
 void link_destroy(struct peer_link *link);
@@ -55,22 +55,20 @@ void link_destroy(struct peer_link *link);
 /* ---------------------------------------------------------------- both ends */
 
 /**
- * Queue one message; link_next_parcel() sends it. Its payload is referenced, all else is copied.
+ * Queue one message; link_next_parcel() sends it. Its payload is referenced, and the rest is copied. For a request,
+ * `now_ns` must not be later than the engine's send time, or the request may be sent twice.
  *
- * @now_ns  Of a request: not later than the time at which its engine counts it as sent, or it may be sent twice.
- * Returns  AREG_ENOMEM; of a reply also AREG_EBUSY (PEER_QUEUE_BYTES_MAX bytes wait already): it is not queued. Nothing
- *          need be done about it: to the client, it is one more message that was lost. What a client has under way is
- *          its own matter, and so are the bytes of its requests.
+ * Fails with AREG_ENOMEM, or for a reply with AREG_EBUSY (PEER_QUEUE_BYTES_MAX bytes are queued). The caller may ignore
+ * both: the client treats the message as lost. Queued requests have no such limit; the client bounds them itself.
  */
 enum areg_error link_post_request(struct peer_link *link, uint64_t now_ns, const struct request *request) MUST_USE;
 enum areg_error link_post_reply(struct peer_link *link, uint64_t now_ns, const struct reply *reply) MUST_USE;
-/** Post replies that were written elsewhere, all of them small: the writer is taken over. Without memory they are lost.
- */
+/** Post small replies that are already encoded; takes the writer. If out of memory, they are lost. */
 void link_post_written(struct peer_link *link, uint64_t now_ns, struct packet_writer *replies);
 
 /**
- * The next parcel to send now: the caller owns it (packet_fini), sends it at once, and in this order. False: there is
- * none at present. A parcel that the socket does not take is dropped; what was in it is found to be lost.
+ * The next parcel to send; false: none at present. The caller owns it (packet_fini), and must send parcels at once and
+ * in order. If the socket refuses a parcel, drop it: the link will detect the loss.
  */
 bool link_next_parcel(struct peer_link *link, uint64_t now_ns, struct packet *parcel);
 
@@ -84,19 +82,23 @@ bool link_next_parcel(struct peer_link *link, uint64_t now_ns, struct packet *pa
  *          With all errors the parcel has been dropped (packet_fini).
  */
 enum areg_error link_receive(struct peer_link *link, uint64_t now_ns, struct packet *packet) MUST_USE;
-/** Where the next piece of a large payload belongs, counted; empty if none is awaited. A driver that receives the first
- * payload of the next parcel there saves a copy. Another one that comes there is moved out. */
+/**
+ * The destination of the next piece of a large payload, counted; empty if no piece is expected. A driver saves a copy
+ * by receiving the next parcel's first payload there. If that payload is not the piece, the link moves it out.
+ */
 struct slice link_next_place(const struct peer_link *link);
 /** What was wrong, for a log line; static. */
 const char *link_why(const struct peer_link *link);
 
-/** Of payloads that have not left it. */
+/** Payload bytes that are not sent yet. */
 uint64_t link_queued_bytes(const struct peer_link *link);
 
 /* ---------------------------------------------------------------- a client's end */
 
-/** The connection has come up, perhaps again: all that was under way is dropped, and to be posted again. While it is
- * down, nothing is to be posted, and link_tick() not to be called. */
+/**
+ * The connection has come up, perhaps again. All queued messages are dropped, and must be posted again. While the
+ * connection is down, do not post or call link_tick().
+ */
 void link_connect(struct peer_link *link, uint64_t now_ns);
 
 enum link_verdict {
@@ -116,34 +118,40 @@ uint64_t link_wake_ns(const struct peer_link *link);
  */
 enum link_verdict link_tick(struct peer_link *link, uint64_t now_ns, uint64_t awaited_since_ns,
                             uint64_t *lost_before_ns);
-/** Whether so much is queued that the host seems too slow for all of it. */
+/** Whether the queue has grown so much that the driver should call link_drop_before(). */
 bool link_is_crowded(const struct peer_link *link);
-/** Of large requests that were posted before, and that no operation needs any more, the oldest ones are dropped. */
+/**
+ * No operation needs the requests posted before `before_ns`. If too many of their bytes are queued, drop the oldest.
+ */
 void link_drop_before(struct peer_link *link, uint64_t before_ns);
 /** Whether the host has been pinged, and nothing has come from it since. */
 bool link_is_pinged(const struct peer_link *link);
 /** A client's end: whether the last large payload came after `since_ns`, and there was no memory for it. */
 bool link_lacked_memory(const struct peer_link *link, uint64_t since_ns);
-/** Ping the host though nobody waits for it, because another host has been pinged: what broke that connection may have
- * broken this one, too, and the next phase of an operation would find out only then. */
+/**
+ * Ping the host although no request waits for it, because another host was pinged. The same fault may have broken both
+ * connections, and an operation would otherwise notice only in its next phase.
+ */
 void link_ping(struct peer_link *link, uint64_t now_ns);
-/** Bytes of ours have left the socket since the last call: the host is alive, even if it has no time to say so. Without
- * these calls, a large request to a host of version 1 is posted again while it still leaves. */
+/**
+ * Report that the socket has sent bytes since the last call, which shows that the host is alive. Without these calls, a
+ * large request to a version 1 host would be posted again while it is still being sent.
+ */
 void link_note_left(struct peer_link *link, uint64_t now_ns);
 
 /* ---------------------------------------------------------------- a host's end */
 
 /**
- * So many requests of the packet that came last are not dealt with yet. To be called before the next
- * link_next_parcel(). Returns the turn that they belong to, for link_work_end(), which follows their replies, or takes
- * their place if there are none. A client's ping is answered only when all that came before it has ended.
+ * Record that `count` requests of the last packet will be answered later. Call it before the next link_next_parcel().
+ * Pass the returned turn to link_work_end() after posting the replies, or when the requests end without any. A client's
+ * ping is answered only when all earlier work has ended.
  */
 unsigned link_work_begin(struct peer_link *link, unsigned count);
 void link_work_end(struct peer_link *link, unsigned turn, unsigned count);
 
 /* ---------------------------------------------------------------- for tests and the simulator */
 
-/** The largest pieces that it sends: PIECE_BYTES_MAX at first, and never more. Before anything is posted. */
+/** Set the largest piece size, before anything is posted. The default and maximum is PIECE_BYTES_MAX. */
 void link_set_piece_bytes(struct peer_link *link, size_t piece_bytes);
 /** Move the first payload of a parcel to where the next piece belongs, as if it had been received there. */
 void link_place(const struct peer_link *link, struct packet *parcel);

@@ -13,7 +13,7 @@
 
 /* ---------------------------------------------------------------- batches */
 
-/* NULL without memory. */
+/* NULL if out of memory. */
 static struct batch *take_batch(struct peer_link *link, uint64_t now_ns)
 {
     struct batch *batch = *link->spare;

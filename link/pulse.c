@@ -1,17 +1,18 @@
 /*
- * The client's end: whether the host is alive, and what was lost.
+ * The client's end of a link: detects dead hosts and lost requests.
  *
- * While a reply is late, the host is pinged. It answers a ping when it has dealt with all requests that were sent
- * before, and their replies have left. A request that still has no reply then is lost. In version 1 a ping is a
- * greeting, whose reply tells no more than that the host is alive; what is lost is guessed there, from the time that
- * has passed.
+ * While a reply is late, the host is pinged. It answers a ping once it has handled all earlier requests and sent their
+ * replies. So a request that is still unanswered then is lost. In version 1 a ping is a HELLO, which only shows that
+ * the host is alive; there, a timeout decides that a request is lost.
  */
 #include "link/inside.h"
 
-/* A reply is late after this, and pings follow one another in this distance. */
+/* A reply is late after this time, which is also the interval between pings. */
 #define PING_NS UINT64_C(500000000)
-/* A host that has not answered a ping for so long is silent: above the time that a machine under heavy load may keep
- * its threads waiting, and far below an operation's default deadline of 5 s. */
+/*
+ * A host counts as silent after a ping is unanswered for this long. That is above the scheduling delays of a heavily
+ * loaded machine, and well below an operation's default deadline of 5 s.
+ */
 #define SILENCE_NS UINT64_C(2500000000)
 /* In version 1 requests are sent again after this, doubling up to the maximum. */
 #define REPEAT_NS_MIN UINT64_C(1000000000)
@@ -108,11 +109,13 @@ bool pulse_hear_greeting(struct peer_link *link, const struct packet *packet, ui
 
 /* ---------------------------------------------------------------- time */
 
-/* In version 1: requests that have waited for so long are lost, unless they may not have left yet. Returns the time
- * before which they were posted; 0: none is. */
+/*
+ * Version 1: declare requests lost after a timeout, unless they may still be sending. Requests posted before the
+ * returned time are lost; 0: none.
+ */
 static uint64_t guess_lost(struct client_end *client, uint64_t now_ns, uint64_t awaited_since_ns)
 {
-    /* The oldest request without a reply is newer than the last repetition: all that was repeated has an answer. */
+    /* All retransmitted requests have been answered, so reset the backoff. */
     if (awaited_since_ns > client->repeated_ns + PING_NS)
         client->repeat_ns = REPEAT_NS_MIN;
     if (now_ns < latest(awaited_since_ns, client->left_ns) + client->repeat_ns)

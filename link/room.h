@@ -1,8 +1,8 @@
 /*
- * Room for large payloads at one host, counted in bytes. A payload that is put together takes its room from the moment
- * at which it may come until the last reference to it is dropped. Links ask for it in turn.
+ * The room: a host's memory budget for incoming large payloads, in bytes. A payload counts from its grant until its
+ * last reference is dropped. Links are granted room in the order in which they ask.
  *
- * The buffers may be dropped by any thread; all functions belong to the links' thread.
+ * Any thread may release the buffers; all functions belong to the links' thread.
  */
 #ifndef LINK_ROOM_H
 #define LINK_ROOM_H
@@ -16,21 +16,24 @@
 struct room;
 struct peer_link;
 
-/** The largest payload that may come must fit: a value of AREG_VALUE_BYTES_MAX bytes. NULL without memory. */
+/** `total_bytes` must hold the largest payload, AREG_VALUE_BYTES_MAX. NULL if out of memory. */
 struct room *room_create(uint64_t total_bytes);
-/** All links are gone; buffers may still be there, and keep what they need of it. NULL is allowed. */
+/** All links must be destroyed first. Buffers may outlive this call. NULL is allowed. */
 void room_destroy(struct room *room);
 uint64_t room_used_bytes(const struct room *room);
 
-/** Room may have come free, or time has passed: the next link that was given what it waited for, and has to tell its
- * peer (link_next_parcel). Call it until it returns NULL, whenever buffers may have been dropped. */
+/**
+ * The next waiting link that has been granted room, and must tell its peer (link_next_parcel). Call it until it returns
+ * NULL whenever buffers may have been released.
+ */
 struct peer_link *room_next_link(struct room *room, uint64_t now_ns);
-/** When to call it without any such reason; UINT64_MAX: never. */
+/** When room_next_link() is due even if no buffer was released; UINT64_MAX: never. */
 uint64_t room_wake_ns(const struct room *room);
 
 /* ---------------------------------------------------------------- for link.c */
 
-/** What may come without being announced: no more than this, or an eighth of the room, and less as the room fills up.
+/**
+ * The largest payload that needs no grant. It is also limited to an eighth of the room, and shrinks as the room fills.
  */
 enum { ROOM_UNASKED_BYTES_MAX = 2 << 20 };
 
@@ -42,34 +45,33 @@ struct room_place {
 
 /** A link's place in the room. */
 struct room_seat {
-    struct room_place waiting; /* in line for `wanted_bytes` */
-    struct room_place holding; /* with `kept_bytes`, or with a payload that is being put together */
+    struct room_place waiting; /* in the queue for `wanted_bytes` */
+    struct room_place holding; /* in the list of seats with `kept_bytes` or a partial payload */
     struct peer_link *link;
     uint64_t heard_ns; /* when the client was heard last */
     uint64_t wanted_bytes;
-    uint64_t kept_bytes; /* for a payload that has not begun to come */
-    uint64_t moved_ns;   /* when something of what it holds came last */
+    uint64_t kept_bytes; /* reserved for a payload that has not begun to arrive */
+    uint64_t moved_ns;   /* time of the last grant or piece */
 };
 
 uint64_t room_unasked_bytes(const struct room *room);
-/** Keep so many bytes more for the seat, now or when it is its turn; each time for one payload at most. */
+/** Reserve `bytes` more for the seat, now or when its turn comes; at most one payload's size per call. */
 void room_ask(struct room *room, struct room_seat *seat, uint64_t bytes, uint64_t now_ns);
-/** Room for a payload that begins to come, out of what is kept for the seat, or what is free. False: there is none. */
+/** Take room for an arriving payload, from the seat's reservation or from free room. False: there is not enough. */
 bool room_take(struct room *room, struct room_seat *seat, uint64_t bytes, uint64_t now_ns) MUST_USE;
-/** A buffer in room that was taken, and is given back with it; NULL without memory, and then it is given back at once.
- */
+/** Allocate a buffer after room_take(); releasing it returns the room. If out of memory, returns the room and NULL. */
 struct buffer *room_buffer(struct room *room, size_t bytes);
-/** Something has come for the seat. */
+/** A piece has arrived for the seat. */
 void room_note_moved(struct room_seat *seat, uint64_t now_ns);
 /** The payload is complete, or dropped. */
 void room_leave(struct room *room, struct room_seat *seat);
-/** Give back what is kept. */
+/** Cancel the seat's reservation. */
 void room_return(struct room *room, struct room_seat *seat);
-/** The same, and wait no more; nothing is being put together. */
+/** The same, and remove the seat from both lists. It must have no partial payload. */
 void room_forget(struct room *room, struct room_seat *seat);
-/** link.c's: others wait, and nothing has come for long: drop what is being put together. */
+/** Called by the room: drop the link's partial payload, which has stalled while other links wait. */
 void link_drop_idle(struct peer_link *link);
-/** link.c's: the client is gone, it seems, and waits no more. If it is there, it asks again. */
+/** Called by the room: cancel the request of a silent client. A client that is still alive asks again. */
 void link_drop_wish(struct peer_link *link);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * How large pieces are, and how many bytes of them may be on their way to a peer: as many as keep the connection busy,
- * and not many more, since small messages wait behind them. It grows while the peer takes them as fast as it ever did,
- * and shrinks when they queue up. Positions count the bytes of all pieces of a connection.
+ * The send window: the size of pieces, and the limit of bytes in flight to a peer. The limit should just keep the
+ * connection busy, since small messages wait behind these bytes. It grows while the delay stays near its minimum, and
+ * shrinks when pieces queue up. Positions count the bytes of all pieces of a connection.
  */
 #ifndef LINK_WINDOW_H
 #define LINK_WINDOW_H
@@ -11,18 +11,18 @@
 #include <stdint.h>
 
 struct window {
-    uint64_t given; /* how far the pieces that were sent go */
-    uint64_t taken; /* how far the peer has them */
+    uint64_t given; /* position up to which pieces were sent */
+    uint64_t taken; /* position up to which the peer has acknowledged */
     uint64_t bytes; /* the limit of given - taken */
     size_t piece_bytes_max;
     size_t piece_bytes; /* of the next ones */
     bool is_shared;     /* many small messages pass between the pieces */
-    /* One piece at a time is watched. */
+    /* The delay is measured for one piece at a time. */
     uint64_t sample_ns; /* when it was sent; 0: none */
     uint64_t sample_end;
-    uint64_t sample_taken;  /* what the peer had then */
-    bool was_full;          /* since then: so the window is what limits us */
-    unsigned long_count;    /* samples without a break that queued for too long, */
+    uint64_t sample_taken;  /* `taken` at that time */
+    bool was_full;          /* the window has been full since then, so it is the bottleneck */
+    unsigned long_count;    /* consecutive samples that queued for too long, */
     uint64_t long_least_ns; /* and the shortest time of these */
     uint64_t delay_min_ns;  /* the smallest seen, creeping up; 0: none yet */
 };
@@ -36,7 +36,7 @@ bool window_is_open(struct window *window);
 /** Whether so much may be sent at once. */
 bool window_has_room(struct window *window, size_t bytes);
 void window_give(struct window *window, size_t bytes, uint64_t now_ns);
-/** The peer says how far it is; old news, and impossible ones, are ignored. */
+/** Handle the peer's acknowledgement. Stale and impossible positions are ignored. */
 void window_take(struct window *window, uint64_t position, uint64_t now_ns);
 
 #endif

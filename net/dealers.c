@@ -22,26 +22,26 @@
 #define RETRY_NS_MAX (1000 * MS_NS)
 /* TCP itself repeats a lost SYN after 1 s and 3 s. */
 #define CONNECT_NS_MAX (3500 * MS_NS)
-/* The name of a host that stays away may mean another machine by now. */
+/* How often the name of an unreachable host is resolved again: it may point to another machine by now. */
 #define LOOK_UP_NS (1000 * MS_NS)
 
 struct dealer {
     bool is_in_use;
     struct stream *stream; /* NULL until the next attempt */
     struct lookup *lookup; /* under way; else NULL */
-    uint64_t look_up_ns;   /* not again before */
+    uint64_t look_up_ns;   /* earliest time of the next lookup */
     struct numbers numbers;
-    unsigned number_index;              /* of the one to try */
-    char tried[ADDRESS_BYTES_MAX + 1];  /* the one that `stream` is for */
-    char worked[ADDRESS_BYTES_MAX + 1]; /* the last one that was connected */
-    unsigned attempt_count;             /* since it was connected for a while */
+    unsigned number_index;              /* the address to try next */
+    char tried[ADDRESS_BYTES_MAX + 1];  /* the address of `stream` */
+    char worked[ADDRESS_BYTES_MAX + 1]; /* the last address that connected */
+    unsigned attempt_count;             /* since the last stable connection */
     uint64_t due_ns; /* when the present attempt is given up, or the next one begins; UINT64_MAX: it is connected */
     uint64_t up_ns;
-    bool is_starved;     /* the last attempt has failed for want of a descriptor, a thread or memory */
-    bool is_up;          /* by what its stream has said so far */
-    bool was_lost;       /* went down since the last change that was told */
-    bool is_told_up;     /* by the last change that was told */
-    bool may_have_input; /* and then it stands in `ready` */
+    bool is_starved;     /* the last attempt failed for lack of a descriptor, a thread or memory */
+    bool is_up;          /* the stream's actual state */
+    bool was_lost;       /* went down since the last reported change */
+    bool is_told_up;     /* the state last reported by dealers_next_change() */
+    bool may_have_input; /* the peer is in `ready` */
     bool awaits_room;    /* something is queued */
     uint64_t left_bytes; /* of former streams */
     char address[ADDRESS_BYTES_MAX + 1];
@@ -51,22 +51,22 @@ struct dealers {
     int epoll_fd;
     int timer_fd;
     int event_fd;      /* readable: there is more to do, though no socket says so */
-    int interrupt_fd;  /* readable: somebody has called dealers_interrupt() */
-    uint64_t wake_ns;  /* that the user asked for */
-    uint64_t due_ns;   /* not later than the first of all peers */
+    int interrupt_fd;  /* readable: dealers_interrupt() was called */
+    uint64_t wake_ns;  /* set by dealers_set_timer() */
+    uint64_t due_ns;   /* no peer has an earlier `due_ns` */
     uint64_t timer_ns; /* what the timer is set to */
     bool is_event_set;
-    bool has_changes; /* perhaps */
-    bool is_ending;   /* nobody is connected again */
+    bool has_changes; /* dealers_next_change() may have something to report */
+    bool is_ending;   /* shutting down: do not reconnect */
     struct dealers_counters counters;
-    struct inbox inbox; /* of the first that is ready */
+    struct inbox inbox; /* holds bytes of ready[0] */
     unsigned count;
     unsigned ready_count;
     unsigned ready[DEALER_COUNT_MAX]; /* peers that may have input, the next one first */
     struct dealer peers[DEALER_COUNT_MAX];
 };
 
-/** What an event of the epoll descriptor is about: a number of these for each peer, and the other two descriptors. */
+/** The ids of epoll events: WATCHED_KINDS for each peer, then those of the shared descriptors. */
 enum watched { WATCHED_SOCKET, WATCHED_LOOKUP, WATCHED_KINDS };
 enum { WATCHED_OTHER = DEALER_COUNT_MAX * WATCHED_KINDS, WATCHED_INTERRUPT };
 
@@ -153,7 +153,7 @@ void dealers_free(struct dealers *dealers)
 
 /* ---------------------------------------------------------------- connecting */
 
-/** The socket tells of input for as long as there is some. */
+/** Add the peer to `ready`. Its socket is level-triggered, so it stays readable while there is input. */
 static void expect_input(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
@@ -163,7 +163,7 @@ static void expect_input(struct dealers *dealers, unsigned peer_index)
     dealers->ready[dealers->ready_count++] = peer_index;
 }
 
-/** Move the first of the ready peers to their end, or out. */
+/** Move the first ready peer to the end of the list, or remove it. */
 static void rotate_ready(struct dealers *dealers, bool has_more)
 {
     const unsigned first = dealers->ready[0];
@@ -227,7 +227,7 @@ static void start_lookup(struct dealers *dealers, unsigned peer_index)
     peer->lookup = NULL;
 }
 
-/** The number to try next: mostly the one that has worked, since a host that restarts comes back there. */
+/** Choose the next address to try: usually the one that worked last, since a restarted host comes back there. */
 static void choose_number(struct dealer *peer)
 {
     peer->number_index++;
@@ -254,7 +254,7 @@ static void connect_now(struct dealers *dealers, unsigned peer_index)
     plan_attempt(dealers, peer);
 }
 
-/** Its time has come: try again. */
+/** Begin the next connection attempt. */
 static void try_again(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
@@ -297,7 +297,7 @@ static void come_up(struct dealers *dealers, unsigned peer_index)
     dealers->has_changes = true;
 }
 
-/** Give up what has taken too long, and begin what is due. */
+/** Time out slow connection attempts, and begin those that are due. */
 static void tend(struct dealers *dealers)
 {
     const uint64_t time_ns = now_ns();
@@ -347,13 +347,13 @@ enum areg_error dealers_add(struct dealers *dealers, const char *address)
     if (!address_is_valid(address))
         return AREG_EINVAL;
     struct dealer *peer = &dealers->peers[peer_index];
-    /* It may still stand among the ready, from its life before. */
+    /* The slot may still be in `ready` from its previous peer. */
     *peer = (struct dealer){.may_have_input = peer->may_have_input, .due_ns = UINT64_MAX};
     snprintf(peer->address, sizeof peer->address, "%s", address);
     peer->is_in_use = true;
     if (peer_index == dealers->count)
         dealers->count++;
-    (void)numbers_of_number(address, &peer->numbers); /* or it has none yet */
+    (void)numbers_of_number(address, &peer->numbers); /* a name is resolved by try_again() */
     try_again(dealers, peer_index);
     return AREG_OK;
 }
@@ -429,7 +429,7 @@ bool dealers_is_up(const struct dealers *dealers, unsigned peer_index)
 
 /* ---------------------------------------------------------------- packets */
 
-/** Be told when the kernel takes more, if something is queued, and only then. */
+/** Watch for EPOLLOUT only while bytes are queued. */
 static void watch_room(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
@@ -447,7 +447,7 @@ bool dealers_send(struct dealers *dealers, unsigned peer_index, struct packet *p
     CHECK(peer_index < dealers->count);
     struct dealer *peer = &dealers->peers[peer_index];
     const uint64_t bytes = packet_bytes(packet);
-    /* If the connection is newer than the last change that the caller was told, the packet was made for the old one. */
+    /* If the caller has not been told of a reconnect yet, the packet was made for the old connection. */
     const bool can_take = peer->is_up && peer->is_told_up && !peer->was_lost &&
                           stream_queued_bytes(peer->stream) + bytes <= PEER_QUEUE_BYTES_MAX;
     bool sent = false;
@@ -486,7 +486,7 @@ static void take_greeting(struct dealers *dealers, unsigned peer_index)
     lose(dealers, peer_index);
 }
 
-/** What a socket has told. */
+/** Handle an epoll event of a peer's socket. */
 static void take_event(struct dealers *dealers, unsigned peer_index, uint32_t events)
 {
     struct dealer *peer = &dealers->peers[peer_index];
@@ -506,7 +506,7 @@ static void take_event(struct dealers *dealers, unsigned peer_index, uint32_t ev
         take_greeting(dealers, peer_index);
 }
 
-/** Ask the kernel what is new, waiting for up to `wait_ms`. */
+/** Poll for events for up to `wait_ms`, and handle them. */
 static void collect(struct dealers *dealers, int wait_ms)
 {
     struct dealers_news news;
@@ -530,7 +530,7 @@ bool dealers_receive(struct dealers *dealers, unsigned *peer_index, struct packe
             if (dealers->inbox.begin == dealers->inbox.end)
                 rotate_ready(dealers, !stream_is_drained(stream));
             return true;
-        case STREAM_UP: /* once more */
+        case STREAM_UP: /* a second handshake is an error */
         case STREAM_LOST:
             lose(dealers, first);
             rotate_ready(dealers, false);
@@ -575,7 +575,7 @@ void dealers_note(struct dealers *dealers, const struct dealers_news *news)
         if (what == WATCHED_OTHER)
             continue; /* time has passed, or there is something to do */
         if (what == WATCHED_INTERRUPT)
-            (void)!read(dealers->interrupt_fd, &count, sizeof count); /* or another thread has */
+            (void)!read(dealers->interrupt_fd, &count, sizeof count); /* fails if another thread was first */
         else if (!dealers->peers[peer_index].is_in_use)
             continue;
         else if (what % WATCHED_KINDS == WATCHED_LOOKUP)
@@ -592,7 +592,7 @@ void dealers_set_timer(struct dealers *dealers, uint64_t wake_ns)
     set_timer(dealers);
 }
 
-/** Whether there is something to do that no descriptor tells of. */
+/** Whether there is pending work that no descriptor signals. */
 static bool has_old_news(struct dealers *dealers)
 {
     set_timer(dealers); /* for a peer that is due */
@@ -649,9 +649,9 @@ const struct dealers_counters *dealers_counters(const struct dealers *dealers)
     return &dealers->counters;
 }
 
-/* ---------------------------------------------------------------- the end */
+/* ---------------------------------------------------------------- shutdown */
 
-/** Close those that have sent all; whether there are others. */
+/** Close the streams that have sent everything. Returns whether any are left. */
 static bool end_streams(struct dealers *dealers)
 {
     bool has_more = false;

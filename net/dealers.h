@@ -9,7 +9,7 @@
  * block. All functions except dealers_sleep() and dealers_interrupt() belong to one thread at a time. A packet for a
  * peer that is not connected is dropped, never kept for later: its sender repeats the request.
  *
- * One descriptor stands for all of it. The rhythm of a loop:
+ * One descriptor covers all connections and the timer. A typical loop:
  *
  *     dealers_receive()      until it returns false
  *     dealers_next_change()  until it returns false
@@ -32,8 +32,10 @@ struct dealers;
 enum areg_error dealers_create(struct dealers **dealers) MUST_USE;
 /** Sends what is queued for up to `linger_ms`, then closes every connection. NULL is allowed. */
 void dealers_destroy(struct dealers *dealers, uint32_t linger_ms);
-/** In a forked child: close all descriptors, without a word to the hosts, which talk to the parent. Afterwards, call
- * only dealers_free(). */
+/**
+ * In a forked child: close all descriptors without sending anything, since the parent still uses the connections.
+ * Afterwards, call only dealers_free().
+ */
 void dealers_forget(struct dealers *dealers);
 /** Free the memory. */
 void dealers_free(struct dealers *dealers);
@@ -55,15 +57,15 @@ unsigned dealers_count(const struct dealers *dealers);
  * have noticed. False: nothing has changed since.
  */
 bool dealers_next_change(struct dealers *dealers, unsigned *peer_index, bool *is_up);
-/** Whether it was up at the last change that was told. */
+/** The peer's state as last reported by dealers_next_change(). */
 bool dealers_is_up(const struct dealers *dealers, unsigned peer_index);
 
 /** Send a packet, which is taken in any case. False: dropped (not connected, or PEER_QUEUE_BYTES_MAX reached). */
 bool dealers_send(struct dealers *dealers, unsigned peer_index, struct packet *packet);
 /** The next packet of any peer; the caller owns it (packet_fini). False: there is none at present. */
 bool dealers_receive(struct dealers *dealers, unsigned *peer_index, struct packet *packet);
-/** After a packet of this peer: the first payload of its next one is to come here, if it fits; takes over the
- * reference.
+/**
+ * After a packet from this peer: receive the next packet's first payload into `place`, if it fits. Takes the reference.
  */
 void dealers_offer(struct dealers *dealers, unsigned peer_index, struct slice place);
 
@@ -72,11 +74,11 @@ void dealers_set_timer(struct dealers *dealers, uint64_t wake_ns);
 /** Sleep until there is something to do, or the timer's time has come, for up to `wait_ms` (-1: for ever). */
 void dealers_wait(struct dealers *dealers, int wait_ms);
 
-/** Whether there is a host that cannot even be tried, for want of a descriptor, a thread or memory. */
+/** Whether a connection attempt has failed for lack of a descriptor, a thread or memory. */
 bool dealers_are_starved(const struct dealers *dealers);
-/** Of packets for a peer, which the kernel has not taken yet. */
+/** Bytes queued for a peer that the kernel has not accepted yet. */
 uint64_t dealers_queued_bytes(const struct dealers *dealers, unsigned peer_index);
-/** That it has taken, ever, after it had been full: while they grow, the peer is alive. */
+/** Total bytes that the kernel accepted after its buffer had been full. While this grows, the peer is alive. */
 uint64_t dealers_left_bytes(const struct dealers *dealers, unsigned peer_index);
 
 /*
@@ -103,10 +105,12 @@ void dealers_poke(struct dealers *dealers);
 /** The same, on any thread without the lock, and in a signal handler. */
 void dealers_interrupt(const struct dealers *dealers);
 
-/** Polls readable when there is something to do, or the timer's time has come, provided that ... */
+/** Polls readable when there is work to do or the timer has expired. Call dealers_arm() before polling it. */
 int dealers_fd(const struct dealers *dealers);
-/** ... this was called after the last of the functions above. `more_to_do` makes the descriptor readable at once, for
- * something that only the caller knows of. */
+/**
+ * Prepare dealers_fd() for polling, after the last call of the functions above. `more_to_do` makes it readable at once,
+ * for the caller's own work.
+ */
 void dealers_arm(struct dealers *dealers, bool more_to_do);
 
 struct dealers_counters {

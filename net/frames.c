@@ -79,7 +79,7 @@ static bool part_init(zmq_msg_t *part, struct slice slice, struct ledger *ledger
     if (!lent)
         return false;
     *lent = (struct lent_part){.slice = slice, .ledger = ledger};
-    /* ZeroMQ wants memory that it may write to, and never writes to what it sends. */
+    /* ZeroMQ needs a non-const pointer, but never writes to what it sends. */
     if (zmq_msg_init_data(part, buffer_at(slice.owner) + (slice.at - buffer_at(slice.owner)), slice.bytes, give_back,
                           lent) != 0) {
         free(lent);
@@ -91,7 +91,7 @@ static bool part_init(zmq_msg_t *part, struct slice slice, struct ledger *ledger
     return true;
 }
 
-/** Whether the first part went; with it all of the message is as good as queued. */
+/** Send one part. Once the first part is accepted, ZeroMQ has room for the whole message. */
 static bool send_part(void *socket, zmq_msg_t *part, int more)
 {
     int rc;

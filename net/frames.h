@@ -1,12 +1,11 @@
 /*
- * One packet as one multipart ZeroMQ message, and back, without copying what is worth not copying.
+ * Converts between a packet and a multipart ZeroMQ message, without copying large parts.
  *
- * Sending lends the memory of large parts to ZeroMQ and drops their references when the kernel has them; receiving
- * wraps the memory that ZeroMQ received into. Parts below FRAME_COPY_BYTES_MAX are copied: that is cheaper than the
- * bookkeeping. Nothing here blocks, and nothing here looks into a packet.
+ * Sending lends the memory of large parts to ZeroMQ, and releases them once the kernel has them; receiving wraps
+ * ZeroMQ's buffers. Parts below FRAME_COPY_BYTES_MAX are copied. Nothing here blocks or parses a packet.
  *
- * ZeroMQ counts messages, not bytes, so each peer has a ledger of the bytes that it has been sent and that have not
- * left: a stalled peer must not pin memory without bound.
+ * ZeroMQ limits messages, not bytes. So each peer has a ledger of its queued bytes: a stalled peer must not pin
+ * unbounded memory.
  */
 #ifndef NET_FRAMES_H
 #define NET_FRAMES_H
@@ -24,14 +23,14 @@ enum { FRAME_COPY_BYTES_MAX = 1024 };
 /** Bytes on their way to one peer. Counted: each part under way holds a reference, and so does the sender. */
 struct ledger;
 
-struct ledger *ledger_create(void); /* NULL without memory */
+struct ledger *ledger_create(void); /* NULL if out of memory */
 void ledger_unref(struct ledger *ledger);
 /** Bytes lent to ZeroMQ that have not left yet. */
 uint64_t ledger_queued_bytes(const struct ledger *ledger);
-/** And those that have, ever. */
+/** Total bytes that ZeroMQ has sent or dropped. */
 uint64_t ledger_left_bytes(const struct ledger *ledger);
 
-/** What one socket, or one set of them, has moved. Bytes are those of headers and payloads, without framing. */
+/** The traffic of one socket, or a set of them. Bytes are those of headers and payloads, without framing. */
 struct net_counters {
     uint64_t packets_sent;
     uint64_t packets_received;
@@ -57,7 +56,7 @@ enum frames_outcome {
     FRAMES_MALFORMED, /* one message was read and dropped (and counted) */
 };
 
-/** Receive the (remaining) parts of the next message as a packet. Nothing waits. */
+/** Receive the (remaining) parts of the next message as a packet. Does not block. */
 enum frames_outcome frames_receive(void *socket, struct packet *packet, struct net_counters *counters);
 
 #endif

@@ -19,7 +19,7 @@
 enum { STACK_BYTES = 256 << 10 };
 
 struct lookup {
-    atomic_uint reference_count; /* the asker, and the thread */
+    atomic_uint reference_count; /* held by the caller and by the thread */
     atomic_bool is_answered;
     int fd;
     char address[ADDRESS_BYTES_MAX + 1];
@@ -84,7 +84,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* The application's signals are for its own threads. */
+/* Block all signals in the new thread, so that they go to the application's threads. */
 static int start_thread(struct lookup *lookup)
 {
     pthread_t thread;

@@ -1,5 +1,6 @@
 /*
- * The numbers behind a host's name, found on a thread of their own: a name server that is silent holds up nobody.
+ * Resolves a host name to its numeric addresses ("numbers") on a separate thread, so that a slow name server blocks no
+ * operation.
  */
 #ifndef NET_LOOKUP_H
 #define NET_LOOKUP_H
@@ -14,16 +15,16 @@ enum { LOOKUP_NUMBER_MAX = 8 };
 /** Addresses of one host, "tcp://127.0.0.1:7600" or "tcp://[::1]:7600", the preferred one first. */
 struct numbers {
     unsigned count;  /* 0: the name is not known */
-    bool is_starved; /* or it could not be looked up for want of a descriptor or memory */
+    bool is_starved; /* the lookup failed for lack of a descriptor or memory */
     char at[LOOKUP_NUMBER_MAX][ADDRESS_BYTES_MAX + 1];
 };
 
-/** Whether the host in "tcp://HOST:PORT" is a number already; then `*numbers` is that one. */
+/** Whether the host in "tcp://HOST:PORT" is a numeric address. If so, `*numbers` holds just that address. */
 bool numbers_of_number(const char *address, struct numbers *numbers);
-/** Ask the system, and wait for as long as it takes. IPv4 goes before IPv6. */
+/** Resolve the name, blocking without a timeout. IPv4 addresses come before IPv6. */
 void numbers_find(const char *address, struct numbers *numbers);
 
-/** One question under way. */
+/** One running lookup. */
 struct lookup;
 
 /** NULL without memory, threads or descriptors. */

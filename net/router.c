@@ -22,7 +22,7 @@ struct router {
     int wake_fd;
     char address[ADDRESS_BYTES_MAX + 1];
     struct net_counters counters;
-    bool may_have_input; /* that the descriptor does not tell of */
+    bool may_have_input; /* input that the edge-triggered descriptor will not signal */
 };
 
 bool peer_id_equal(const struct peer_id *a, const struct peer_id *b)
@@ -32,7 +32,7 @@ bool peer_id_equal(const struct peer_id *a, const struct peer_id *b)
 
 /* ---------------------------------------------------------------- open, close */
 
-/** ZeroMQ binds to numbers and interfaces only, and a cluster's hosts are often known by name. */
+/** Resolve the name ourselves: ZeroMQ binds only to numeric addresses and interfaces. */
 static bool bind_to_name(struct router *router, const char *address)
 {
     struct numbers numbers;
@@ -72,19 +72,21 @@ static enum areg_error open_parts(struct router *router, const char *address, ch
     if (router->wake_fd >= 0 && router->context)
         router->socket = socket_open(router->context, ZMQ_ROUTER, address);
     if (!router->socket) {
-        snprintf(why, NET_WHY_BYTES, "can not make a socket: %s", zmq_strerror(errno));
+        snprintf(why, NET_WHY_BYTES, "can not create a socket: %s", zmq_strerror(errno));
         return AREG_EIO;
     }
     const int on = 1;
-    /* A reply to a peer that is gone is an error that we see, and a peer that comes back under a name that it chose
-     * itself is heard again. */
+    /*
+     * MANDATORY makes a reply to a vanished peer fail visibly. HANDOVER lets a peer reconnect under the same routing
+     * id.
+     */
     CHECK(zmq_setsockopt(router->socket, ZMQ_ROUTER_MANDATORY, &on, sizeof on) == 0);
     CHECK(zmq_setsockopt(router->socket, ZMQ_ROUTER_HANDOVER, &on, sizeof on) == 0);
     router->socket_fd = socket_fd(router->socket);
     return bind_socket(router, address, why);
 }
 
-/** As address_is_valid(), but the port may be "*". (ZeroMQ takes a port above 65535 for another one.) */
+/** As address_is_valid(), but the port may be "*". (ZeroMQ would silently wrap a port above 65535.) */
 static bool can_be_address(const char *address)
 {
     char numbered[ADDRESS_BYTES_MAX + 1];
@@ -100,7 +102,7 @@ static bool can_be_address(const char *address)
 enum areg_error router_create(struct router **router, const char *address, char why[NET_WHY_BYTES])
 {
     if (!can_be_address(address)) {
-        snprintf(why, NET_WHY_BYTES, "an address has the form tcp://HOST:PORT, not \"%.128s\"", address);
+        snprintf(why, NET_WHY_BYTES, "an address must have the form tcp://HOST:PORT, not \"%.128s\"", address);
         return AREG_EINVAL;
     }
     struct router *made = calloc(1, sizeof *made);
@@ -124,8 +126,10 @@ void router_destroy(struct router *router, uint32_t linger_ms)
     if (!router)
         return;
     if (router->socket) {
-        /* If a connection ends while ZeroMQ drops the rest of a half-sent message, it ends the process
-         * (https://github.com/zeromq/libzmq/issues/3442). So what is under way gets the time to leave. */
+        /*
+         * ZeroMQ aborts if a connection ends while it drops the rest of a half-sent message
+         * (https://github.com/zeromq/libzmq/issues/3442). So always allow some time to finish sending.
+         */
         socket_set_linger(router->socket, linger_ms > LINGER_MS_MIN ? linger_ms : LINGER_MS_MIN);
         zmq_close(router->socket);
     }
@@ -163,7 +167,7 @@ bool router_receive(struct router *router, struct peer_id *from, struct packet *
 
 bool router_send(struct router *router, const struct peer_id *to, struct packet *packet, struct ledger *ledger)
 {
-    router->may_have_input = true; /* sending may take in the news of it */
+    router->may_have_input = true; /* sending may consume the descriptor's signal */
     return frames_send(router->socket, slice_borrow(to->at, to->bytes), packet, ledger, &router->counters);
 }
 
@@ -171,7 +175,7 @@ bool router_send(struct router *router, const struct peer_id *to, struct packet 
 
 void router_wait(struct router *router, int wait_ms)
 {
-    /* The descriptor tells of new things only, and those that are not new any more must be looked for. */
+    /* The descriptor is edge-triggered, so first check for input that has already been signalled. */
     if (router->may_have_input && socket_look(router->socket).has_input)
         return;
     router->may_have_input = false;

@@ -1,7 +1,7 @@
 /*
- * A host's socket: packets from any number of peers in, answers to them out. ZeroMQ's ROUTER.
+ * A host's socket, a ZeroMQ ROUTER: receives packets from any number of peers, and sends the replies.
  *
- * All functions but router_wake() belong to one thread. Nothing blocks but router_wait().
+ * All functions except router_wake() belong to one thread. Only router_wait() blocks.
  */
 #ifndef NET_ROUTER_H
 #define NET_ROUTER_H
@@ -10,7 +10,7 @@
 
 struct router;
 
-/** Who a packet came from, as ZeroMQ names it: opaque, and good for answers as long as the connection lives. */
+/** ZeroMQ's routing id of a packet's sender: opaque, and valid as long as the connection lives. */
 enum { PEER_ID_BYTES_MAX = 255 };
 struct peer_id {
     uint8_t bytes;
@@ -19,7 +19,7 @@ struct peer_id {
 
 bool peer_id_equal(const struct peer_id *a, const struct peer_id *b);
 
-/** Room for a sentence that says why an address cannot be bound or connected to. */
+/** Size of the error text for an address that cannot be bound or connected to. */
 enum { NET_WHY_BYTES = 256 };
 
 /**
@@ -27,7 +27,7 @@ enum { NET_WHY_BYTES = 256 };
  * Returns AREG_EINVAL (no such address here), AREG_EBUSY (in use), AREG_EIO, AREG_ENOMEM; `why` is a sentence.
  */
 enum areg_error router_create(struct router **router, const char *address, char why[NET_WHY_BYTES]) MUST_USE;
-/** Sends what is queued for up to `linger_ms`, or 200 ms, then closes. NULL is allowed. */
+/** Sends queued packets for up to `linger_ms` (at least 200 ms), then closes. NULL is allowed. */
 void router_destroy(struct router *router, uint32_t linger_ms);
 
 /** The address that it is bound to, with the number of its port; lent for the life of the router. */

@@ -18,7 +18,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-/** What is to be sent: a head of our own, and bytes of somebody else's. */
+/** One queued frame: its header, and a reference to its body. */
 struct part {
     uint8_t head[ZMTP_HEAD_BYTES_MAX];
     uint8_t head_bytes;
@@ -28,16 +28,16 @@ struct part {
 struct stream {
     int fd;
     bool is_broken;  /* nothing can be sent any more; what has come can still be read */
-    bool is_drained; /* the last read has found less than it had room for */
+    bool is_drained; /* the last read did not fill its buffers */
     bool is_ended;
     struct zmtp_reader reader;
     struct part *parts; /* a ring */
     size_t part_room;   /* a power of two, or 0 */
     size_t first_part;
     size_t part_count;
-    size_t gone_bytes; /* of the first part */
+    size_t gone_bytes; /* bytes of the first part that are sent */
     uint64_t queued_bytes;
-    bool is_full; /* the kernel had no room for all that it was offered last */
+    bool is_full; /* the kernel did not accept all of the last write */
     uint64_t released_bytes;
 };
 
@@ -70,7 +70,7 @@ static int connect_to(const struct addrinfo *to)
     return -1;
 }
 
-/** Sent as soon as the connection is there. */
+/** Queue the handshake, to be sent as soon as the connection is up. */
 static bool say_hello(struct stream *stream)
 {
     uint8_t hello[ZMTP_HELLO_BYTES];
@@ -145,8 +145,10 @@ void stream_forget(struct stream *stream)
     stream->fd = -1;
 }
 
-/* If something came for a socket that is closed, the kernel would throw away what it has not sent yet. So the host says
- * when it has read to the end: it closes its side. */
+/*
+ * Input on a closed socket makes the kernel discard its unsent bytes. So only shut down our side, and wait until the
+ * host has read everything and closes its side.
+ */
 bool stream_end(struct stream *stream)
 {
     int unconfirmed_bytes = 0;
@@ -197,7 +199,7 @@ static void add_part(struct stream *stream, struct slice body, bool has_more)
     stream->queued_bytes += part->head_bytes + body.bytes;
 }
 
-/** So much has left. */
+/** Remove `bytes` sent bytes from the queue. */
 static void note_gone(struct stream *stream, size_t bytes)
 {
     stream->queued_bytes -= bytes;
@@ -252,7 +254,7 @@ void stream_write(struct stream *stream)
         if (gone >= 0)
             note_gone(stream, (size_t)gone);
         else if (errno != EINTR && errno != EAGAIN) {
-            stream->is_broken = true; /* reading tells of it, too, after all that has come */
+            stream->is_broken = true; /* a read reports the error, too, after the remaining input */
             drop_parts(stream);
         }
         if (gone < 0 ? errno != EINTR : (size_t)gone < offered_bytes)
@@ -260,7 +262,7 @@ void stream_write(struct stream *stream)
     }
 }
 
-/** With an owner, as what waits must have. */
+/** Copy a borrowed slice, since queued slices need an owner. */
 static bool own(struct slice *slice)
 {
     if (slice->bytes > 0 && !slice->owner)
@@ -311,7 +313,7 @@ uint64_t stream_released_bytes(const struct stream *stream)
 
 /* ---------------------------------------------------------------- receiving */
 
-/** Read what there is: the rest of a large frame where it belongs, and more into the inbox. */
+/** Read the rest of the current frame directly into its buffer, and any further bytes into the inbox. */
 static enum stream_news fill(struct stream *stream, struct inbox *inbox)
 {
     struct iovec rooms[2];

@@ -1,6 +1,5 @@
 /*
- * One TCP connection to a host, and the packets on it (net/zmtp.h). Nothing here waits, and nobody is connected again:
- * that is for net/dealers.h.
+ * One non-blocking TCP connection to a host, and the packets on it (net/zmtp.h). Reconnecting is left to net/dealers.h.
  */
 #ifndef NET_STREAM_H
 #define NET_STREAM_H
@@ -12,8 +11,10 @@
 
 struct stream;
 
-/** Bytes that were read and not looked at yet; one for all streams. While it holds bytes of a stream, receive from that
- * stream next. */
+/**
+ * Bytes that were read but not parsed yet, shared by all streams. While it holds bytes of a stream, receive from that
+ * stream next.
+ */
 struct inbox {
     const uint8_t *begin;
     const uint8_t *end;
@@ -22,11 +23,13 @@ struct inbox {
 
 /** Begin to connect to "tcp://127.0.0.1:7600" or "tcp://[::1]:7600"; NULL with errno. */
 struct stream *stream_open(const char *number);
-/** At once; what the kernel has taken still leaves, unless something comes meanwhile. NULL is allowed. */
+/** Close at once. The kernel still sends what it has accepted, unless more input arrives. NULL is allowed. */
 void stream_close(struct stream *stream);
-/** Close the descriptor alone, and say nothing: in a forked child, whose parent goes on. */
+/** Close only the descriptor, without sending anything: for a forked child, whose parent keeps the connection. */
 void stream_forget(struct stream *stream);
-/** Before a gentle end: true when the host has all that was sent. Say no more; to be called after each news. */
+/**
+ * Shut down gracefully: call it after each event, and send nothing more. True once the host has received everything.
+ */
 bool stream_end(struct stream *stream);
 
 int stream_fd(const struct stream *stream);
@@ -36,10 +39,12 @@ int stream_fd(const struct stream *stream);
 bool stream_send(struct stream *stream, struct packet *packet);
 /** The descriptor is writable: send more. */
 void stream_write(struct stream *stream);
-/** Of packets, which the kernel has not taken yet: whether to wait until the descriptor is writable. */
+/** Bytes that the kernel has not accepted yet. If there are any, wait until the descriptor is writable. */
 uint64_t stream_queued_bytes(const struct stream *stream);
-/** That the kernel has taken, ever, after it had been full. It has room again only because the peer takes what it got:
- * what it swallows at once may lie there for ever. */
+/**
+ * Total bytes that the kernel accepted after its buffer had been full. Only those prove that the peer is reading; bytes
+ * accepted at once may never leave.
+ */
 uint64_t stream_released_bytes(const struct stream *stream);
 
 /** See zmtp_reader_offer(). */
@@ -49,10 +54,10 @@ enum stream_news {
     STREAM_QUIET,  /* nothing more has come */
     STREAM_UP,     /* the host takes packets from now on */
     STREAM_PACKET, /* `*packet` is the caller's, for packet_fini() */
-    STREAM_LOST,   /* to be closed */
+    STREAM_LOST,   /* the caller must close the stream */
 };
 enum stream_news stream_receive(struct stream *stream, struct inbox *inbox, struct packet *packet);
-/** Whether the last read has taken all that there was. */
+/** Whether the last read emptied the socket. */
 bool stream_is_drained(const struct stream *stream);
 
 #endif

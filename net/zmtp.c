@@ -9,7 +9,7 @@
 
 enum { FLAG_MORE = 1, FLAG_LONG = 2, FLAG_COMMAND = 4 };
 
-/* Of a greeting: a signature, the version, the name of a mechanism for security, and zeroes. */
+/* The greeting consists of a signature, the version, the name of the security mechanism, and zeroes. */
 enum { VERSION_AT = 10, VERSION = 3, MECHANISM_AT = 12, MECHANISM_BYTES = 20 };
 
 enum { COMMAND_BYTES_MAX = 4096 };
@@ -92,7 +92,7 @@ static size_t head_bytes_needed(const struct zmtp_reader *reader)
     return reader->head[0] & FLAG_LONG ? ZMTP_HEAD_BYTES_MAX : 2;
 }
 
-/** Whether all of it is there. */
+/** Collect the bytes of a header. Returns whether it is complete. */
 static bool take_head(struct zmtp_reader *reader, const uint8_t **at, const uint8_t *end)
 {
     while (*at < end && reader->head_bytes < head_bytes_needed(reader))
@@ -142,7 +142,7 @@ static bool find_place(struct zmtp_reader *reader, size_t body_bytes)
     return reader->body != NULL;
 }
 
-/** The head is there. False: the frame cannot be taken. */
+/** Begin a frame's body after its header. False: the frame is invalid, or there is no memory. */
 static bool begin_body(struct zmtp_reader *reader)
 {
     uint64_t body_bytes = 0;
@@ -218,7 +218,7 @@ static enum zmtp_news hand_over(struct zmtp_reader *reader, struct packet *packe
     return ZMTP_PACKET;
 }
 
-/** All of a frame is there. */
+/** Handle a complete frame. */
 static enum zmtp_news end_body(struct zmtp_reader *reader, struct packet *packet, struct slice *text)
 {
     struct slice body = reader->body ? slice_of(reader->body, reader->body_at, reader->body_bytes) : (struct slice){0};

@@ -7,11 +7,11 @@
 #include "core/message.h"
 #include "wire/field.h"
 
-/** Whether it is the one that stands for none. */
+/** Whether this is the all-zero ballot, which means "no ballot". */
 bool ballot_is_none(struct ballot ballot);
 
 void ballot_put(struct bytes_writer *writer, struct ballot ballot);
-/** `why` is the reason if it is of another type. */
+/** `why` is the error text if the field is not a ballot. */
 struct ballot ballot_get(struct field_reader *reader, const char *why);
 
 #endif

@@ -3,9 +3,9 @@
 const char *entry_problem(const struct entry *entry)
 {
     if (tag_is_zero(entry->tag))
-        return "an entry has the tag of no write";
+        return "an entry's tag is zero";
     if (entry->value_bytes > AREG_VALUE_BYTES_MAX)
-        return "an entry's value is larger than any";
+        return "an entry's value is too large";
     if (entry->flags & ~(uint32_t)ENTRY_FLAGS_ALL)
         return "an entry has an unknown flag";
     if (entry->flags & ENTRY_TOMBSTONE && entry->value_bytes > 0)
@@ -25,12 +25,13 @@ void entry_put(struct bytes_writer *writer, const struct entry *entry)
 
 void entry_get(struct field_reader *reader, struct entry *entry)
 {
-    field_open_array(reader, "an entry is no array");
-    entry->tag = field_get_tag(reader, "an entry's tag is no tag");
-    entry->value_digest = field_get_number(reader, UINT64_MAX, "an entry's value digest is no number");
-    entry->value_bytes = (uint32_t)field_get_number(reader, UINT32_MAX, "an entry's value bytes are no 32-bit number");
+    field_open_array(reader, "an entry is not an array");
+    entry->tag = field_get_tag(reader, "an entry's tag is malformed");
+    entry->value_digest = field_get_number(reader, UINT64_MAX, "an entry's value digest is not a number");
+    entry->value_bytes =
+        (uint32_t)field_get_number(reader, UINT32_MAX, "an entry's value bytes are not a 32-bit number");
     entry->fragment_checksum =
-        (uint32_t)field_get_number(reader, UINT32_MAX, "an entry's fragment checksum is no 32-bit number");
-    entry->flags = (uint32_t)field_get_number(reader, UINT32_MAX, "an entry's flags are no 32-bit number");
+        (uint32_t)field_get_number(reader, UINT32_MAX, "an entry's fragment checksum is not a 32-bit number");
+    entry->flags = (uint32_t)field_get_number(reader, UINT32_MAX, "an entry's flags are not a 32-bit number");
     field_close_array(reader);
 }

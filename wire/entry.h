@@ -7,11 +7,11 @@
 #include "core/message.h"
 #include "wire/field.h"
 
-/** Static: what makes it an entry that no correct peer sends; NULL: nothing. */
+/** Why the entry is invalid, as a static text; NULL: it is valid. */
 const char *entry_problem(const struct entry *entry);
 
 void entry_put(struct bytes_writer *writer, const struct entry *entry);
-/** Judges types and widths; the rest is for entry_problem(). */
+/** Checks only types and widths; entry_problem() checks the rest. */
 void entry_get(struct field_reader *reader, struct entry *entry);
 
 #endif

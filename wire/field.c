@@ -85,12 +85,12 @@ void field_put_tag(struct bytes_writer *writer, struct tag tag)
 /* ---------------------------------------------------------------- reading */
 
 enum head_type {
-    HEAD_INVALID = 0, /* also what a reader gives that has failed */
+    HEAD_INVALID = 0, /* also returned by a reader that has failed */
     HEAD_NIL,
     HEAD_FALSE,
     HEAD_TRUE,
-    HEAD_NUMBER, /* whole and not negative */
-    HEAD_SIGNED, /* in the table only: a number or, if negative, another */
+    HEAD_NUMBER, /* a non-negative integer */
+    HEAD_SIGNED, /* only in the table: becomes HEAD_NUMBER, or HEAD_OTHER if negative */
     HEAD_BIN,
     HEAD_TEXT,
     HEAD_ARRAY,
@@ -101,14 +101,14 @@ enum head_type {
 /** The beginning of one value. */
 struct head {
     enum head_type type;
-    uint64_t number; /* the number itself; the bytes that follow; the elements that follow */
+    uint64_t number; /* by type: the number itself, or the count of bytes or elements that follow */
 };
 
 /** What follows the first bytes 0xc0 to 0xdf [msgpack's specification, "Formats"]. */
 struct format {
     uint8_t type;
     uint8_t number_bytes; /* of a big-endian number after the first byte */
-    uint8_t skip_bytes;   /* after that, besides what the number says */
+    uint8_t skip_bytes;   /* fixed bytes to skip, in addition to that number */
 };
 
 static const struct format formats[32] = {
@@ -151,7 +151,7 @@ static struct head read_long_head(struct field_reader *reader, uint8_t first)
 {
     const struct format format = formats[first - 0xc0];
     if (format.type == HEAD_INVALID) {
-        field_fail(reader, "a byte that begins no msgpack value");
+        field_fail(reader, "an invalid msgpack type byte");
         return (struct head){0};
     }
     if (format.number_bytes > left_bytes(reader)) {
@@ -169,7 +169,7 @@ static struct head read_long_head(struct field_reader *reader, uint8_t first)
     return (struct head){(enum head_type)format.type, number + format.skip_bytes};
 }
 
-/* The head of the next field, which counts as read: what it announces must be read or skipped at once. */
+/* Read the head of the next field. The caller must then read or skip the field's content. */
 static struct head read_head(struct field_reader *reader)
 {
     if (reader->why)
@@ -277,9 +277,9 @@ struct tag field_get_tag(struct field_reader *reader, const char *why)
 struct host_id field_get_host_id(struct field_reader *reader)
 {
     struct host_id id = {0};
-    const struct slice text = field_get_text(reader, HOST_ID_BYTES_MAX, "the host's id is no text, or too long");
+    const struct slice text = field_get_text(reader, HOST_ID_BYTES_MAX, "the host's id is malformed or too long");
     if (text.bytes && memchr(text.at, 0, text.bytes))
-        field_fail(reader, "the host's id is none");
+        field_fail(reader, "the host's id is invalid");
     else if (text.bytes)
         memcpy(id.text, text.at, text.bytes);
     return id;
@@ -311,7 +311,7 @@ uint32_t field_open_array(struct field_reader *reader, const char *why)
     return reader->why ? 0 : (uint32_t)head.number;
 }
 
-/* Every turn reads at least one byte or ends one of the few open arrays, so the bytes bound the turns. */
+/* Each iteration reads at least one byte or closes an array, so the input's size bounds the loop. */
 void field_close_array(struct field_reader *reader)
 {
     const unsigned depth = reader->depth;

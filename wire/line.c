@@ -19,7 +19,7 @@ void line_put(struct bytes_writer *writer, const struct packet_line *line)
 
 void line_get(struct field_reader *reader, struct packet_line *line)
 {
-    static const char why[] = "the line is no array of numbers";
+    static const char why[] = "the line is not an array of numbers";
     const uint32_t field_count = field_open_array(reader, why);
     line->id = field_get_number(reader, UINT64_MAX, why);
     line->given = field_get_number(reader, UINT64_MAX, why);

@@ -13,13 +13,13 @@ static const char another_version[] = "another version of the protocol";
 
 /* ---------------------------------------------------------------- writing */
 
-/* A few messages; more than that doubles it, up to the limit of a header. */
+/* The header's initial size holds a few messages. It doubles as needed, up to PACKET_HEADER_BYTES_MAX. */
 enum { HEADER_BYTES_FIRST = 1 << 10 };
 
-/* Messages are written behind room for the greeting and the line, which are only known when the packet is taken. */
+/* Space is reserved before the messages for the greeting and the line, which are written last. */
 enum { GREETING_BYTES = 7, PREFIX_BYTES = GREETING_BYTES + LINE_ENCODED_BYTES_MAX };
 
-_Static_assert((int)HEADER_BYTES_FIRST > PREFIX_BYTES + SEAL_BYTES, "whatever room there is, they have their own");
+_Static_assert((int)HEADER_BYTES_FIRST > PREFIX_BYTES + SEAL_BYTES, "the smallest header must hold prefix and seal");
 
 enum direction {
     DIRECTION_NONE = 0, /* no message yet */
@@ -29,7 +29,7 @@ enum direction {
 
 struct packet_writer {
     struct buffer *header; /* NULL: none yet */
-    size_t header_bytes;   /* used of it, with the room in front; that for the seal comes on top */
+    size_t header_bytes;   /* bytes used, including the reserved prefix but not the seal */
     enum direction direction;
     unsigned message_count;
     unsigned payload_count;
@@ -81,7 +81,7 @@ static size_t room_bytes(const struct packet_writer *writer)
     return writer->header ? buffer_bytes(writer->header) : 0;
 }
 
-/* Twice the room for the header, with what is in it. AREG_EBUSY: it is as large as it may be. */
+/* Double the header's buffer, keeping its content. AREG_EBUSY: it is at its limit. */
 static enum areg_error grow(struct packet_writer *writer)
 {
     if (room_bytes(writer) == PACKET_HEADER_BYTES_MAX) {
@@ -103,7 +103,7 @@ static enum areg_error grow(struct packet_writer *writer)
     return AREG_OK;
 }
 
-/* Writing starts here: after what is there. */
+/* A writer on the unused part of the header. */
 static struct bytes_writer rest_of_header(const struct packet_writer *writer)
 {
     if (!writer->header)
@@ -119,7 +119,7 @@ static bool is_full(const struct packet_writer *writer, size_t payload_bytes, si
            (writer->payload_bytes > 0 && writer->payload_bytes + payload_bytes > limit_bytes);
 }
 
-/* The message has been written to the rest of the header: now it counts. */
+/* Add the message that was just written with rest_of_header() to the packet. */
 static void keep(struct packet_writer *writer, enum direction direction, size_t message_bytes, struct slice payload)
 {
     CHECK(writer->direction == DIRECTION_NONE || writer->direction == direction);
@@ -176,7 +176,7 @@ static void put_greeting(struct bytes_writer *bytes, uint32_t version)
     field_put_number(bytes, version);
 }
 
-/* All but what stands before the messages, of which there are so many bytes in `prefix`. */
+/* Finish the packet: put `prefix` before the messages, seal the header, and empty the writer. */
 static void take(struct packet_writer *writer, const uint8_t *prefix, size_t prefix_bytes, struct packet *packet)
 {
     CHECK(writer->message_count > 0 && prefix_bytes <= PREFIX_BYTES);
@@ -272,7 +272,7 @@ static const char *frames_problem(const struct packet *packet)
     return NULL;
 }
 
-/* The greeting, whose array stays open. False: there is none that is right. */
+/* Check the seal and read the greeting, leaving its array open. False if either is invalid. */
 static bool take_greeting(struct packet_reader *reader, uint32_t *version)
 {
     struct slice header = reader->packet->header;
@@ -323,7 +323,7 @@ enum areg_error packet_open(struct packet_reader *reader, const struct packet *p
     if (packet->judged_bytes > 0) {
         const size_t bytes = packet->header.bytes - SEAL_BYTES - packet->judged_bytes;
         *fields = field_reader_on(slice_borrow(packet->header.at + packet->judged_bytes, bytes));
-        *version = PROTOCOL_VERSION; /* the messages are the same in all that can be judged */
+        *version = PROTOCOL_VERSION; /* the messages are the same in all supported versions */
         return AREG_OK;
     }
     if (!take_greeting(reader, version))
@@ -356,7 +356,7 @@ static enum areg_error begin_message(struct packet_reader *reader)
     return AREG_OK;
 }
 
-/* The next frame becomes the payload, if there is one of its size. */
+/* Use the next frame as the payload; it must have the announced size. */
 static enum areg_error take_frame(struct packet_reader *reader, struct slice *payload)
 {
     struct field_reader *fields = &reader->fields;
@@ -374,7 +374,7 @@ static enum areg_error take_frame(struct packet_reader *reader, struct slice *pa
     return AREG_OK;
 }
 
-/* Only the payload of the message has still to be read. */
+/* Attach and check the payload of the message that was just read. */
 static enum areg_error end_message(struct packet_reader *reader, struct slice *payload, struct payload_seal seal)
 {
     struct field_reader *fields = &reader->fields;

@@ -7,9 +7,9 @@
  * can be added; anything else that is not as expected (type, range, length, depth, count, truncation, leftover
  * payload frames) is an error: the packet ends there, and the messages before it are valid.
  *
- * No byte is believed unchecked. The last 8 bytes of the header, in every version of the protocol, are a checksum of
+ * Every byte has a checksum. The last 8 bytes of the header, in every version of the protocol, are a checksum of
  * all bytes before them (wire/seal.h), compared before anything is read. A payload's checksum stands in its message:
- * that of a fragment in its entry, which is for those who use the fragment to compare; all others are compared here.
+ * that of a fragment in its entry, where the fragment's user checks it; all others are checked here.
  *
  * A packet holds requests or replies, never both.
  *
@@ -29,15 +29,15 @@
 /** A packet under construction. The header grows in memory of its own; payloads are referenced, not copied. */
 struct packet_writer;
 
-struct packet_writer *packet_writer_create(void); /* NULL without memory */
+struct packet_writer *packet_writer_create(void); /* NULL if out of memory */
 void packet_writer_destroy(struct packet_writer *writer);
 
 /**
- * Add one message. Its payload is referenced (one more reference is taken; it must have an owner unless empty); all
- * other slices are copied into the header.
+ * Add one message. Its payload is referenced, and must have an owner unless it is empty; all other slices are copied
+ * into the header.
  *
- * Returns AREG_EBUSY when the packet is full (PACKET_* of core/limits.h: in bytes of payloads, replies fill it sooner
- * than requests): take what it holds, and add again; a message alone always fits. AREG_ENOMEM: nothing was added.
+ * AREG_EBUSY: the packet is full (PACKET_* in core/limits.h; the payload limit is lower for replies than for requests).
+ * Take the packet and add the message again; a single message always fits. AREG_ENOMEM: nothing was added.
  */
 enum areg_error packet_add_request(struct packet_writer *writer, const struct request *request) MUST_USE;
 enum areg_error packet_add_reply(struct packet_writer *writer, const struct reply *reply) MUST_USE;
@@ -45,23 +45,24 @@ enum areg_error packet_add_reply(struct packet_writer *writer, const struct repl
 unsigned packet_message_count(const struct packet_writer *writer);
 /** Of all payloads together. */
 size_t packet_payload_bytes(const struct packet_writer *writer);
-/** Payloads that are a small part of what they keep in memory get memory of their own, as far as there is some. */
+/** Copy each payload that is less than half of its buffer, so that the buffer can be freed. Stops if out of memory. */
 void packet_detach(struct packet_writer *writer);
 
-/** The finished packet: the caller drops the references of all its slices (packet_fini), and the writer is empty again.
- */
+/** A finished packet. The caller releases it with packet_fini(). */
 struct packet {
     struct slice header;
     unsigned payload_count;
-    unsigned judged_bytes; /* packet_judge() has found so much of the header to be right; 0: nobody has looked */
+    unsigned judged_bytes; /* header bytes that packet_judge() has validated; 0: not validated */
     struct slice payloads[PACKET_MESSAGE_COUNT_MAX];
 };
-/** The writer must hold at least one message. The header is handed over, not copied. */
+/** Finish the packet and empty the writer, which must hold at least one message. The header is not copied. */
 void packet_take(struct packet_writer *writer, struct packet *packet);
 /** The same in version 2. */
 void packet_take_with_line(struct packet_writer *writer, const struct packet_line *line, struct packet *packet);
-/** A packet of version 2 without messages. It has a piece of a payload, which is referenced; none if `piece` is empty.
- * AREG_ENOMEM: nothing has changed. */
+/**
+ * Make a version 2 packet without messages. It references `piece`, a piece of a payload, which may be empty.
+ * AREG_ENOMEM: nothing has changed.
+ */
 enum areg_error packet_make_piece(const struct packet_line *line, struct slice piece, struct packet *packet) MUST_USE;
 /** Of its header and payloads together. */
 uint64_t packet_bytes(const struct packet *packet);
@@ -71,9 +72,9 @@ void packet_fini(struct packet *packet);
 /* ---------------------------------------------------------------- reading */
 
 /**
- * Judge the seal, the greeting and the line of a packet of either version, whose line is zeroes in version 1, and
- * remember that in the packet: packet_open() takes it as it is then, and reads no byte twice.
- * Returns what packet_open() returns; `*why` is static, and says what was wrong.
+ * Validate the seal, greeting and line of a packet of either version; in version 1 the line is all zero. The result is
+ * recorded in the packet, so packet_open() does not repeat the work. Errors as for packet_open(); `*why` is a static
+ * description.
  */
 enum areg_error packet_judge(struct packet *packet, uint32_t *version, struct packet_line *line,
                              const char **why) MUST_USE;
@@ -87,10 +88,10 @@ struct packet_reader {
 };
 
 /**
- * Begin to read a packet, which is borrowed until the last message of it has been dealt with.
- * Returns AREG_EVERSION for a greeting of another protocol version (`*version` is set), AREG_EINVAL for no greeting,
- * a header that does not match its checksum, or a frame count or size above the limits. Of a packet that was not
- * opened, no message can be read. Version 2 is read after packet_judge() only: it is for those who know what a line is.
+ * Begin to read a packet, which is borrowed until its last message has been handled. A version 2 packet must have
+ * passed packet_judge() first.
+ * AREG_EVERSION: the greeting names another protocol version (`*version` is set). AREG_EINVAL: the greeting is missing,
+ * the header does not match its checksum, or frames exceed the limits. After an error no message can be read.
  */
 enum areg_error packet_open(struct packet_reader *reader, const struct packet *packet, uint32_t *version) MUST_USE;
 /**
@@ -98,7 +99,7 @@ enum areg_error packet_open(struct packet_reader *reader, const struct packet *p
  * own slice with its owner set: slice_ref() keeps it. The body (the union) of a reply is there if its status is OK,
  * and `hello` if it is VERSION; otherwise it is zeroes.
  * Returns AREG_ENOTFOUND at the end, AREG_EINVAL for malformed bytes or a payload that does not match its checksum
- * (read on is impossible); packet_why() says what.
+ * (the rest of the packet is unreadable); packet_why() gives the reason.
  */
 enum areg_error packet_next_request(struct packet_reader *reader, struct request *request) MUST_USE;
 enum areg_error packet_next_reply(struct packet_reader *reader, struct reply *reply) MUST_USE;

@@ -12,7 +12,7 @@ enum { REPLY_HEAD_FIELD_COUNT = 7 };
 static const char *hello_problem(const struct reply *reply)
 {
     struct host_id parsed;
-    return host_id_parse(reply->hello.host.text, &parsed) ? NULL : "the host's id is none";
+    return host_id_parse(reply->hello.host.text, &parsed) ? NULL : "the host's id is invalid";
 }
 
 static void put_hello(struct bytes_writer *writer, const struct reply *reply)
@@ -27,9 +27,9 @@ static void get_hello(struct field_reader *reader, struct reply *reply)
 {
     struct hello_reply *hello = &reply->hello;
     hello->host = field_get_host_id(reader);
-    hello->incarnation = field_get_number(reader, UINT64_MAX, "the incarnation is no number");
-    hello->version_min = (uint32_t)field_get_number(reader, UINT32_MAX, "the lowest version is no 32-bit number");
-    hello->version_max = (uint32_t)field_get_number(reader, UINT32_MAX, "the highest version is no 32-bit number");
+    hello->incarnation = field_get_number(reader, UINT64_MAX, "the incarnation is not a number");
+    hello->version_min = (uint32_t)field_get_number(reader, UINT32_MAX, "the lowest version is not a 32-bit number");
+    hello->version_max = (uint32_t)field_get_number(reader, UINT32_MAX, "the highest version is not a 32-bit number");
 }
 
 static void put_tag(struct bytes_writer *writer, const struct reply *reply)
@@ -40,8 +40,8 @@ static void put_tag(struct bytes_writer *writer, const struct reply *reply)
 
 static void get_tag(struct field_reader *reader, struct reply *reply)
 {
-    reply->tag.newest = field_get_tag(reader, "the newest tag is no tag");
-    reply->tag.is_full = field_get_bool(reader, "`is full` is no boolean");
+    reply->tag.newest = field_get_tag(reader, "the newest tag is malformed");
+    reply->tag.is_full = field_get_bool(reader, "`is full` is not a boolean");
 }
 
 static const char *data_problem(const struct reply *reply)
@@ -56,7 +56,7 @@ static const char *data_problem(const struct reply *reply)
         if (i > 0 && tag_compare(data->entries[i - 1].tag, data->entries[i].tag) >= 0)
             return "the entries are not in the order of their tags";
     }
-    return !data->has_fragment && reply->payload.bytes > 0 ? "a fragment of no tag" : NULL;
+    return !data->has_fragment && reply->payload.bytes > 0 ? "a fragment without a tag" : NULL;
 }
 
 static void put_data(struct bytes_writer *writer, const struct reply *reply)
@@ -76,9 +76,9 @@ static void put_data(struct bytes_writer *writer, const struct reply *reply)
 static void get_data(struct field_reader *reader, struct reply *reply)
 {
     struct data_reply *data = &reply->data;
-    data->trimmed = field_get_tag(reader, "the trimmed tag is no tag");
-    data->confirmed = field_get_tag(reader, "the confirmed tag is no tag");
-    data->entry_count = field_open_array(reader, "the entries are no array");
+    data->trimmed = field_get_tag(reader, "the trimmed tag is malformed");
+    data->confirmed = field_get_tag(reader, "the confirmed tag is malformed");
+    data->entry_count = field_open_array(reader, "the entries are not an array");
     if (data->entry_count > ENTRY_COUNT_MAX)
         field_fail(reader, "too many entries");
     for (unsigned i = 0; !reader->why && i < data->entry_count; i++)
@@ -86,7 +86,7 @@ static void get_data(struct field_reader *reader, struct reply *reply)
     field_close_array(reader);
     data->has_fragment = !field_take_nil(reader);
     if (data->has_fragment)
-        data->fragment_tag = field_get_tag(reader, "the fragment's tag is no tag");
+        data->fragment_tag = field_get_tag(reader, "the fragment's tag is malformed");
 }
 
 static void put_keys(struct bytes_writer *writer, const struct reply *reply)
@@ -96,7 +96,7 @@ static void put_keys(struct bytes_writer *writer, const struct reply *reply)
 
 static void get_keys(struct field_reader *reader, struct reply *reply)
 {
-    reply->keys.has_more = field_get_bool(reader, "`has more` is no boolean");
+    reply->keys.has_more = field_get_bool(reader, "`has more` is not a boolean");
 }
 
 /* Of PREPARE and ACCEPT. */
@@ -104,9 +104,9 @@ static const char *consensus_problem(const struct reply *reply)
 {
     const struct consensus_reply *consensus = &reply->consensus;
     if (consensus->descriptor.bytes > CONFIG_ENCODED_BYTES_MAX)
-        return "the descriptor that was accepted is too long";
+        return "the accepted descriptor is too long";
     return ballot_is_none(consensus->accepted) != (consensus->descriptor.bytes == 0)
-               ? "a descriptor that was accepted under no ballot, or a ballot under which none was"
+               ? "an accepted descriptor without a ballot, or an accepted ballot without a descriptor"
                : NULL;
 }
 
@@ -121,11 +121,11 @@ static void put_consensus(struct bytes_writer *writer, const struct reply *reply
 static void get_consensus(struct field_reader *reader, struct reply *reply)
 {
     struct consensus_reply *consensus = &reply->consensus;
-    consensus->is_granted = field_get_bool(reader, "`is granted` is no boolean");
-    consensus->promised = ballot_get(reader, "what was promised is no ballot");
-    consensus->accepted = ballot_get(reader, "what was accepted is no ballot");
+    consensus->is_granted = field_get_bool(reader, "`is granted` is not a boolean");
+    consensus->promised = ballot_get(reader, "the promised ballot is malformed");
+    consensus->accepted = ballot_get(reader, "the accepted ballot is malformed");
     consensus->descriptor =
-        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the descriptor that was accepted is none, or too long");
+        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the accepted descriptor is malformed or too long");
 }
 
 static void put_adopt(struct bytes_writer *writer, const struct reply *reply)
@@ -135,7 +135,7 @@ static void put_adopt(struct bytes_writer *writer, const struct reply *reply)
 
 static void get_adopt(struct field_reader *reader, struct reply *reply)
 {
-    reply->adopt.is_adopted = field_get_bool(reader, "`is adopted` is no boolean");
+    reply->adopt.is_adopted = field_get_bool(reader, "`is adopted` is not a boolean");
 }
 
 static void put_transfer(struct bytes_writer *writer, const struct reply *reply)
@@ -154,15 +154,15 @@ static void get_transfer(struct field_reader *reader, struct reply *reply)
 {
     struct transfer_progress *progress = &reply->transfer;
     progress->parts_given =
-        (uint32_t)field_get_number(reader, UINT32_MAX, "the slices that were given are no 32-bit number");
+        (uint32_t)field_get_number(reader, UINT32_MAX, "the slices that were given are not a 32-bit number");
     progress->parts_moved =
-        (uint32_t)field_get_number(reader, UINT32_MAX, "the slices that were moved are no 32-bit number");
-    progress->register_count = field_get_number(reader, UINT64_MAX, "the count of registers is no number");
-    progress->bytes = field_get_number(reader, UINT64_MAX, "the bytes that were moved are no number");
-    progress->is_paused = field_get_bool(reader, "`is paused` is no boolean");
-    progress->bytes_per_s = field_get_number(reader, UINT64_MAX, "the bytes a second are no number");
+        (uint32_t)field_get_number(reader, UINT32_MAX, "the slices that were moved are not a 32-bit number");
+    progress->register_count = field_get_number(reader, UINT64_MAX, "the count of registers is not a number");
+    progress->bytes = field_get_number(reader, UINT64_MAX, "the bytes that were moved are not a number");
+    progress->is_paused = field_get_bool(reader, "`is paused` is not a boolean");
+    progress->bytes_per_s = field_get_number(reader, UINT64_MAX, "the rate limit is not a number");
     progress->stuck_count =
-        (uint32_t)field_get_number(reader, UINT32_MAX, "the count of stuck registers is no 32-bit number");
+        (uint32_t)field_get_number(reader, UINT32_MAX, "the count of stuck registers is not a 32-bit number");
 }
 
 /* ---------------------------------------------------------------- the kinds */
@@ -176,7 +176,7 @@ struct reply_kind {
     void (*get_body)(struct field_reader *reader, struct reply *reply);
 };
 
-/* Of replies that are OK; from 1, without gaps. */
+/* The formats of OK replies, indexed by kind from 1, without gaps. */
 static const struct reply_kind kinds[] = {
     [MESSAGE_HELLO] = {CLUSTER_ENCODED_BYTES_MAX, true, 4, hello_problem, put_hello, get_hello},
     [MESSAGE_GET_TAG] = {0, false, 2, NULL, put_tag, get_tag},
@@ -197,7 +197,7 @@ static const struct reply_kind kinds[] = {
     [MESSAGE_REGISTER] = {0},
 };
 
-/* Of all others. */
+/* The formats of replies with any other status. */
 static const struct reply_kind version_kind = {0, false, 4, hello_problem, put_hello, get_hello};
 static const struct reply_kind refusal_kind = {0};
 
@@ -210,7 +210,7 @@ static const struct reply_kind *kind_of(uint64_t number, enum reply_status statu
     return status == REPLY_VERSION ? &version_kind : &refusal_kind;
 }
 
-/* Whatever configuration `next` describes: does one of its status belong there? */
+/* Check that the status of `next` fits the reply. The descriptor's content is not checked. */
 static const char *next_problem(const struct reply *reply)
 {
     const struct link *next = &reply->next;
@@ -221,18 +221,17 @@ static const char *next_problem(const struct reply *reply)
     if ((next->status == LINK_NONE) != (next->descriptor.bytes == 0))
         return "a next without its descriptor, or a descriptor without its next";
     if (reply->status == REPLY_RETIRED && next->status != LINK_FINALIZED)
-        return "retired, but by no finalized configuration";
+        return "retired without a finalized configuration";
     if (reply->status == REPLY_UNKNOWN_CONFIG && next->status == LINK_PENDING)
         return "a pending successor of an unknown configuration";
     if (reply->status != REPLY_OK)
         return NULL;
     if (reply->kind == MESSAGE_HINT)
-        return next->status == LINK_FINALIZED ? NULL : "a hint at no finalized configuration";
+        return next->status == LINK_FINALIZED ? NULL : "a hint without a finalized configuration";
     return next->status == LINK_FINALIZED ? "superseded by a finalized configuration, but not retired" : NULL;
 }
 
-/* Why no correct peer sends such a reply, as a static text; NULL: it is valid. Used before encoding and after decoding.
- */
+/* Why the reply is invalid, as a static text; NULL: it is valid. Used before encoding and after decoding. */
 static const char *reply_problem(const struct reply *reply)
 {
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
@@ -270,15 +269,15 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
 {
     *reply = (struct reply){0};
     *payload_seal = (struct payload_seal){0};
-    field_open_array(reader, "a reply is no array");
-    const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a reply is no number");
-    reply->op = field_get_number(reader, UINT64_MAX, "the operation is no number");
-    reply->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is no 32-bit number");
+    field_open_array(reader, "a reply is not an array");
+    const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a reply is not a number");
+    reply->op = field_get_number(reader, UINT64_MAX, "the operation is not a number");
+    reply->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is not a 32-bit number");
     reply->status = (enum reply_status)field_get_number(reader, REPLY_VERSION, "an unknown status");
     reply->next.status = (enum link_status)field_get_number(reader, LINK_FINALIZED, "an unknown status of next");
     reply->next.descriptor =
-        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "next's descriptor is none, or too long");
-    reply->payload.bytes = field_get_size_or_nil(reader, "the payload's size is none");
+        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "next's descriptor is malformed or too long");
+    reply->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
     const struct reply_kind *kind = kind_of(number, reply->status);
     if (!kind) {
         field_fail(reader, "an unknown kind of reply");
@@ -289,7 +288,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
         kind->get_body(reader, reply);
     payload_seal->is_there = kind->has_payload_seal;
     if (payload_seal->is_there)
-        payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is no number");
+        payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
     field_close_array(reader);
     const char *problem = reader->why ? NULL : reply_problem(reply);
     if (problem)

@@ -15,17 +15,17 @@
 #include "core/message.h"
 #include "wire/field.h"
 
-/** What the header says of a payload's bytes. */
+/** The payload's checksum, as given in the header. */
 struct payload_seal {
-    bool is_there; /* no: it is a fragment, or none belongs there */
-    uint64_t sum;  /* what seal_of() must say of it */
+    bool is_there; /* false: the payload is a fragment, or this kind of reply has none */
+    uint64_t sum;  /* the expected result of seal_of() */
 };
 
 /** The reply must be one that reply_get() accepts. Its payload is read, unless it is a fragment. */
 void reply_put(struct bytes_writer *writer, const struct reply *reply);
 /**
- * Read one; the reader says whether that failed. Slices are borrowed from the reader's bytes. Of the payload only the
- * size is set: the caller finds the frame that has it, and compares it with `*payload_seal`.
+ * Read one reply; errors are kept in the reader. Slices are borrowed from the reader's bytes. Only the payload's size
+ * is set: the caller finds its frame, and checks it against `*payload_seal`.
  */
 void reply_get(struct field_reader *reader, struct reply *reply, struct payload_seal *payload_seal);
 

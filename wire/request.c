@@ -18,12 +18,13 @@ static void put_hello(struct bytes_writer *writer, const struct request *request
 
 static void get_hello(struct field_reader *reader, struct request *request)
 {
-    request->hello.wants_cluster = field_get_bool(reader, "`wants cluster` is no boolean");
+    request->hello.wants_cluster = field_get_bool(reader, "`wants cluster` is not a boolean");
 }
 
 static const char *get_tag_problem(const struct request *request)
 {
-    return request->get_tag.fragment_bytes <= AREG_VALUE_BYTES_MAX ? NULL : "room for more than the largest value";
+    return request->get_tag.fragment_bytes <= AREG_VALUE_BYTES_MAX ? NULL
+                                                                   : "the fragment size exceeds the largest value";
 }
 
 static void put_get_tag(struct bytes_writer *writer, const struct request *request)
@@ -33,7 +34,8 @@ static void put_get_tag(struct bytes_writer *writer, const struct request *reque
 
 static void get_get_tag(struct field_reader *reader, struct request *request)
 {
-    request->get_tag.fragment_bytes = (uint32_t)field_get_number(reader, UINT32_MAX, "a size that is no 32-bit number");
+    request->get_tag.fragment_bytes =
+        (uint32_t)field_get_number(reader, UINT32_MAX, "a size that is not a 32-bit number");
 }
 
 static const char *get_data_problem(const struct request *request)
@@ -41,7 +43,7 @@ static const char *get_data_problem(const struct request *request)
     const struct get_data *get = &request->get_data;
     if (get->want > WANT_TAG)
         return "an unknown kind of want";
-    return get->want == WANT_TAG && tag_is_zero(get->tag) ? "the tag that is wanted is that of no write" : NULL;
+    return get->want == WANT_TAG && tag_is_zero(get->tag) ? "the wanted tag is zero" : NULL;
 }
 
 static void put_get_data(struct bytes_writer *writer, const struct request *request)
@@ -57,9 +59,9 @@ static void get_get_data(struct field_reader *reader, struct request *request)
 {
     request->get_data.want = (enum want)field_get_number(reader, WANT_TAG, "an unknown kind of want");
     if (request->get_data.want == WANT_TAG)
-        request->get_data.tag = field_get_tag(reader, "the tag that is wanted is no tag");
+        request->get_data.tag = field_get_tag(reader, "the wanted tag is malformed");
     else
-        field_get_nil(reader, "a tag where none is wanted");
+        field_get_nil(reader, "an unexpected tag");
 }
 
 static const char *put_data_problem(const struct request *request)
@@ -79,7 +81,7 @@ static void get_put_data(struct field_reader *reader, struct request *request)
 
 static const char *confirm_problem(const struct request *request)
 {
-    return tag_is_zero(request->confirm.tag) ? "the tag that is confirmed is that of no write" : NULL;
+    return tag_is_zero(request->confirm.tag) ? "the confirmed tag is zero" : NULL;
 }
 
 static void put_confirm(struct bytes_writer *writer, const struct request *request)
@@ -89,17 +91,16 @@ static void put_confirm(struct bytes_writer *writer, const struct request *reque
 
 static void get_confirm(struct field_reader *reader, struct request *request)
 {
-    request->confirm.tag = field_get_tag(reader, "the tag that is confirmed is no tag");
+    request->confirm.tag = field_get_tag(reader, "the confirmed tag is malformed");
 }
 
 static const char *list_keys_problem(const struct request *request)
 {
     const struct list_keys *list = &request->list_keys;
     if (list->prefix.bytes > AREG_KEY_BYTES_MAX || list->after.bytes > AREG_KEY_BYTES_MAX)
-        return "a prefix or a place to start after is longer than any key";
-    return list->key_count_max >= 1 && list->key_count_max <= KEY_PAGE_COUNT_MAX
-               ? NULL
-               : "a page of too many keys, or of none";
+        return "the prefix or the start key is too long";
+    return list->key_count_max >= 1 && list->key_count_max <= KEY_PAGE_COUNT_MAX ? NULL
+                                                                                 : "the count of keys is out of range";
 }
 
 static void put_list_keys(struct bytes_writer *writer, const struct request *request)
@@ -112,14 +113,14 @@ static void put_list_keys(struct bytes_writer *writer, const struct request *req
 static void get_list_keys(struct field_reader *reader, struct request *request)
 {
     struct list_keys *list = &request->list_keys;
-    list->prefix = field_get_bin(reader, 0, AREG_KEY_BYTES_MAX, "the prefix is no bytes, or too long");
-    list->after = field_get_bin(reader, 0, AREG_KEY_BYTES_MAX, "the place to start after is no bytes, or too long");
-    list->key_count_max = (uint32_t)field_get_number(reader, UINT32_MAX, "the count of keys is no 32-bit number");
+    list->prefix = field_get_bin(reader, 0, AREG_KEY_BYTES_MAX, "the prefix is malformed or too long");
+    list->after = field_get_bin(reader, 0, AREG_KEY_BYTES_MAX, "the start key is malformed or too long");
+    list->key_count_max = (uint32_t)field_get_number(reader, UINT32_MAX, "the count of keys is not a 32-bit number");
 }
 
 static const char *prepare_problem(const struct request *request)
 {
-    return ballot_is_none(request->prepare.ballot) ? "the ballot to be promised is none" : NULL;
+    return ballot_is_none(request->prepare.ballot) ? "the ballot of a prepare is zero" : NULL;
 }
 
 static void put_prepare(struct bytes_writer *writer, const struct request *request)
@@ -129,12 +130,12 @@ static void put_prepare(struct bytes_writer *writer, const struct request *reque
 
 static void get_prepare(struct field_reader *reader, struct request *request)
 {
-    request->prepare.ballot = ballot_get(reader, "the ballot to be promised is no ballot");
+    request->prepare.ballot = ballot_get(reader, "the ballot of a prepare is malformed");
 }
 
 static const char *accept_problem(const struct request *request)
 {
-    return ballot_is_none(request->accept.ballot) ? "the ballot to accept under is none" : NULL;
+    return ballot_is_none(request->accept.ballot) ? "the ballot of an accept is zero" : NULL;
 }
 
 static void put_accept(struct bytes_writer *writer, const struct request *request)
@@ -144,7 +145,7 @@ static void put_accept(struct bytes_writer *writer, const struct request *reques
 
 static void get_accept(struct field_reader *reader, struct request *request)
 {
-    request->accept.ballot = ballot_get(reader, "the ballot to accept under is no ballot");
+    request->accept.ballot = ballot_get(reader, "the ballot of an accept is malformed");
 }
 
 static const char *adopt_problem(const struct request *request)
@@ -165,7 +166,7 @@ static void get_adopt(struct field_reader *reader, struct request *request)
 static const char *transfer_problem(const struct request *request)
 {
     return request->transfer.parts != 0 && request->descriptor.bytes == 0
-               ? "slices to be moved, but not from which configuration"
+               ? "slices to move without a source configuration"
                : NULL;
 }
 
@@ -180,18 +181,18 @@ static void put_transfer(struct bytes_writer *writer, const struct request *requ
 static void get_transfer(struct field_reader *reader, struct request *request)
 {
     struct transfer *transfer = &request->transfer;
-    transfer->parts = (uint32_t)field_get_number(reader, UINT32_MAX, "the slices to be moved are no 32-bit number");
-    transfer->sets_pace = field_get_bool(reader, "`sets pace` is no boolean");
-    transfer->is_paused = field_get_bool(reader, "`is paused` is no boolean");
-    transfer->bytes_per_s = field_get_number(reader, UINT64_MAX, "the bytes a second are no number");
+    transfer->parts = (uint32_t)field_get_number(reader, UINT32_MAX, "the slices to be moved are not a 32-bit number");
+    transfer->sets_pace = field_get_bool(reader, "`sets pace` is not a boolean");
+    transfer->is_paused = field_get_bool(reader, "`is paused` is not a boolean");
+    transfer->bytes_per_s = field_get_number(reader, UINT64_MAX, "the rate limit is not a number");
 }
 
 static const char *registration_problem(const struct request *request)
 {
     struct host_id parsed;
     if (!host_id_parse(request->registration.host.text, &parsed))
-        return "the host's id is none";
-    return request->registration.incarnation == 0 ? "the incarnation is none" : NULL;
+        return "the host's id is invalid";
+    return request->registration.incarnation == 0 ? "the incarnation is zero" : NULL;
 }
 
 static void put_registration(struct bytes_writer *writer, const struct request *request)
@@ -203,16 +204,16 @@ static void put_registration(struct bytes_writer *writer, const struct request *
 static void get_registration(struct field_reader *reader, struct request *request)
 {
     request->registration.host = field_get_host_id(reader);
-    request->registration.incarnation = field_get_number(reader, UINT64_MAX, "the incarnation is no number");
+    request->registration.incarnation = field_get_number(reader, UINT64_MAX, "the incarnation is not a number");
 }
 
 /* ---------------------------------------------------------------- the kinds */
 
-/* Whether a descriptor of a configuration belongs there. */
+/* Whether a kind of request carries a descriptor. */
 enum descriptor_use {
     DESCRIPTOR_NONE = 0,
     DESCRIPTOR_NEEDED,
-    DESCRIPTOR_OPTIONAL, /* as far as the head is concerned */
+    DESCRIPTOR_OPTIONAL, /* the kind's `problem` function may still require it */
 };
 
 struct request_kind {
@@ -224,7 +225,7 @@ struct request_kind {
     void (*get_body)(struct field_reader *reader, struct request *request);
 };
 
-/* From 1, without gaps. */
+/* Indexed by kind from 1, without gaps. */
 static const struct request_kind kinds[] = {
     [MESSAGE_HELLO] = {.body_field_count = 1, .put_body = put_hello, .get_body = get_hello},
     [MESSAGE_GET_TAG] = {.body_field_count = 1,
@@ -280,8 +281,7 @@ static const struct request_kind *kind_of(uint64_t number)
     return number >= 1 && number < sizeof kinds / sizeof kinds[0] ? &kinds[number] : NULL;
 }
 
-/* Why no correct peer sends such a request, as a static text; NULL: it is valid. Used before encoding and after
- * decoding. */
+/* Why the request is invalid, as a static text; NULL: it is valid. Used before encoding and after decoding. */
 static const char *request_problem(const struct request *request)
 {
     const struct request_kind *kind = kind_of(request->kind);
@@ -291,13 +291,13 @@ static const char *request_problem(const struct request *request)
     if (has_key && !key_is_valid(request->key))
         return "the key is empty or too long";
     if (!has_key && request->key.bytes > 0)
-        return "a key where none belongs";
+        return "an unexpected key";
     if (request->descriptor.bytes > CONFIG_ENCODED_BYTES_MAX)
         return "the descriptor is too long";
     if (kind->descriptor == DESCRIPTOR_NEEDED && request->descriptor.bytes == 0)
         return "the descriptor is missing";
     if (kind->descriptor == DESCRIPTOR_NONE && request->descriptor.bytes > 0)
-        return "a descriptor where none belongs";
+        return "an unexpected descriptor";
     if (request->payload.bytes > kind->payload_bytes_max)
         return "the payload is too large, or does not belong there";
     return kind->problem ? kind->problem(request) : NULL;
@@ -323,7 +323,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
 static void get_config_id(struct field_reader *reader, struct config_id *id)
 {
     const struct slice bytes =
-        field_get_bin(reader, sizeof id->bytes, sizeof id->bytes, "the configuration's id is none");
+        field_get_bin(reader, sizeof id->bytes, sizeof id->bytes, "the configuration's id is malformed");
     if (bytes.bytes)
         memcpy(id->bytes, bytes.at, sizeof id->bytes);
 }
@@ -331,21 +331,22 @@ static void get_config_id(struct field_reader *reader, struct config_id *id)
 void request_get(struct field_reader *reader, struct request *request)
 {
     *request = (struct request){0};
-    field_open_array(reader, "a request is no array");
-    const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a request is no number");
+    field_open_array(reader, "a request is not an array");
+    const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a request is not a number");
     const struct request_kind *kind = kind_of(number);
     if (!kind) {
         field_fail(reader, "an unknown kind of request");
         return;
     }
     request->kind = (enum message_kind)number;
-    request->op = field_get_number(reader, UINT64_MAX, "the operation is no number");
-    request->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is no 32-bit number");
-    request->shard = (uint32_t)field_get_number(reader, UINT32_MAX, "the shard is no 32-bit number");
+    request->op = field_get_number(reader, UINT64_MAX, "the operation is not a number");
+    request->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is not a 32-bit number");
+    request->shard = (uint32_t)field_get_number(reader, UINT32_MAX, "the shard is not a 32-bit number");
     get_config_id(reader, &request->config);
-    request->key = field_get_bin(reader, 0, AREG_KEY_BYTES_MAX, "the key is no bytes, or too long");
-    request->descriptor = field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the descriptor is none, or too long");
-    request->payload.bytes = field_get_size_or_nil(reader, "the payload's size is none");
+    request->key = field_get_bin(reader, 0, AREG_KEY_BYTES_MAX, "the key is malformed or too long");
+    request->descriptor =
+        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the descriptor is malformed or too long");
+    request->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
     if (kind->get_body)
         kind->get_body(reader, request);
     field_close_array(reader);

@@ -18,8 +18,8 @@
 /** The request must be one that request_get() accepts. */
 void request_put(struct bytes_writer *writer, const struct request *request);
 /**
- * Read one; the reader says whether that failed. Slices are borrowed from the reader's bytes. Of the payload only the
- * size is set: the caller finds the frame that has it.
+ * Read one request; errors are kept in the reader. Slices are borrowed from the reader's bytes. Only the payload's size
+ * is set: the caller finds its frame.
  */
 void request_get(struct field_reader *reader, struct request *request);
 

@@ -1,6 +1,6 @@
 #include "wire/seal.h"
 
-/* As in codec/: compiled in, it is faster than Debian's library, and no further library is needed at run time. */
+/* Inlined, as in codec/: that is faster than Debian's library, and avoids a run-time dependency. */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 

@@ -1,9 +1,9 @@
 /*
- * What tells a header, or a payload that is no fragment, from one that was damaged on the way. TCP's own sum lets one
- * damaged segment of some 65,000 pass, and one flipped bit of a tag is enough to lose a write.
+ * The seal: a checksum that detects damage in transit to a header, or to a payload other than a fragment. TCP's own
+ * checksum misses about one damaged segment in 65,000, and one flipped bit of a tag is enough to lose a write.
  *
- * It is XXH3-64 with seed 0: no protection against forgery. Fragments must not be sealed: they carry a checksum from
- * their writer to their readers (struct entry), which covers the way as well.
+ * It is XXH3-64 with seed 0, and does not protect against forgery. Fragments are not sealed: they already carry an
+ * end-to-end checksum (struct entry).
  */
 #ifndef WIRE_SEAL_H
 #define WIRE_SEAL_H
@@ -14,9 +14,9 @@ enum { SEAL_BYTES = 8 };
 
 uint64_t seal_of(struct slice bytes);
 
-/** Seal the header of `bytes` bytes at `at`: the seal is written behind it, big-endian, where there must be room. */
+/** Append the big-endian seal to the `bytes` bytes at `at`. There must be room for SEAL_BYTES more. */
 void seal_put(uint8_t *at, size_t bytes);
-/** Cut the seal off the end of `*header`. NULL if it is right; else static, what is wrong. */
+/** Remove the seal from the end of `*header` and check it. Returns a static error text, or NULL. */
 const char *seal_take(struct slice *header);
 
 #endif

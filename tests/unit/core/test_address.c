@@ -1,4 +1,4 @@
-/* Addresses: whom they lead to, in every spelling that whoever connects would understand. */
+/* The scope of addresses, in every spelling that a connecting program would accept. */
 #include "core/address.h"
 
 #include "core/config.h"

@@ -157,7 +157,7 @@ static void a_reader_past_its_end_fails_once_and_for_all_and_reads_zeroes(void *
         for (unsigned i = 0; i < count; i++)
             put_field(&writer, &fields[i]);
         for (size_t cut_bytes = 0; cut_bytes < writer.used_bytes; cut_bytes++) {
-            uint8_t *exact = malloc(cut_bytes + 1); /* sanitizers see a byte too far */
+            uint8_t *exact = malloc(cut_bytes + 1); /* so that sanitizers catch an overread */
             memcpy(exact, to, cut_bytes);
             struct bytes_reader reader = bytes_reader_on(exact, cut_bytes);
             bool has_failed = false;

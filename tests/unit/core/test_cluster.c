@@ -1,4 +1,4 @@
-/* Clusters: what genesis may say, how its mistakes are named, and which shard takes a key. */
+/* Cluster maps: validation, error messages, encoding, and the shard of a key. */
 #include "core/cluster.h"
 
 #include "core/digest.h"
@@ -154,8 +154,8 @@ static void each_kind_of_mistake_is_named_with_its_host_or_pool(void **state)
     (void)state;
     static const struct {
         change_fn *change;
-        const char *names; /* who is named ... */
-        const char *says;  /* ... and what of it */
+        const char *names; /* the subject of the message */
+        const char *says;  /* the problem in the message */
     } mistakes[] = {
         {no_name, "cluster's name", "not \"\""},
         {no_hosts, "1..256 hosts", "not 0"},
@@ -171,8 +171,8 @@ static void each_kind_of_mistake_is_named_with_its_host_or_pool(void **state)
         {pool_without_name, "pool 2: ", "not \"\""},
         {two_pools_with_one_name, "pool default: ", "name is taken"},
         {two_pools_with_one_prefix, "pool meta: ", "prefix is taken"},
-        {pool_with_impossible_code, "pool meta: ", "code is impossible"},
-        {pool_with_too_large_code, "pool meta: ", "code is impossible"},
+        {pool_with_impossible_code, "pool meta: ", "code is invalid"},
+        {pool_with_too_large_code, "pool meta: ", "code is invalid"},
         {pool_with_large_delta, "pool meta: ", "above 32"},
         {pool_without_shards, "pool meta: ", "1..1024"},
         {pool_with_many_shards, "pool meta: ", "1..1024"},
@@ -304,7 +304,7 @@ static void a_cut_or_prolonged_encoding_is_refused(void **state)
     settle(&cluster);
     const size_t bytes = encode(&cluster, encoded);
     for (size_t cut_bytes = 0; cut_bytes < bytes; cut_bytes++) {
-        uint8_t *exact = malloc(cut_bytes + 1); /* sanitizers see a byte too far */
+        uint8_t *exact = malloc(cut_bytes + 1); /* so that sanitizers catch an overread */
         memcpy(exact, encoded, cut_bytes);
         assert_int_equal(cluster_decode(slice_borrow(exact, cut_bytes), &decoded), AREG_EINVAL);
         free(exact);
@@ -467,7 +467,7 @@ static void a_cluster_is_born_only_with_addresses_that_somebody_can_connect_to(v
     snprintf(cluster.hosts[1].address, sizeof cluster.hosts[1].address, "tcp://[0::0]:7600");
     assert_int_equal(cluster_validate_addresses(&cluster, why), AREG_EINVAL);
     assert_non_null(strstr(why, "host s2: nobody can connect to tcp://[0::0]:7600: write the address or name"));
-    /* One that was born with it before goes on. */
+    /* An existing cluster with such an address stays valid. */
     settle(&cluster);
 }
 

@@ -244,7 +244,7 @@ static void a_cut_or_prolonged_encoding_is_refused(void **state)
         const size_t bytes = config_encode(&config, encoded, CONFIG_ENCODED_BYTES_MAX);
         struct config decoded;
         for (size_t cut_bytes = 0; cut_bytes < bytes; cut_bytes++) {
-            uint8_t *exact = malloc(cut_bytes + 1); /* sanitizers see a byte too far */
+            uint8_t *exact = malloc(cut_bytes + 1); /* so that sanitizers catch an overread */
             memcpy(exact, encoded, cut_bytes);
             assert_int_equal(config_decode(slice_borrow(exact, cut_bytes), &decoded), AREG_EINVAL);
             free(exact);

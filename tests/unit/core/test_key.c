@@ -200,7 +200,8 @@ static void the_hash_of_a_key_is_siphash_everywhere(void **state)
         random_fill(&random, at, bytes);
         assert_true(key_hash(slice_borrow(at, bytes)) == sip_hash(at, bytes));
     }
-    assert_true(key_hash((struct slice){0}) == UINT64_C(0x1e924b9d737700d7)); /* so the twin is no accident */
+    /* A known value, which checks the reference, too. */
+    assert_true(key_hash((struct slice){0}) == UINT64_C(0x1e924b9d737700d7));
 }
 
 static void a_printed_key_fits_a_line_of_a_log(void **state)
@@ -218,7 +219,7 @@ static void a_printed_key_fits_a_line_of_a_log(void **state)
         for (size_t i = 0; i < bytes; i++)
             assert_true(text[i] > 0x20 && text[i] < 0x7F);
     }
-    /* What is cut says so. */
+    /* A truncated key ends in "...". */
     memset(all, 'k', sizeof all);
     assert_non_null(strstr(key_print(slice_borrow(all, sizeof all), text), "k..."));
 }

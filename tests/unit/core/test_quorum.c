@@ -1,4 +1,4 @@
-/* Quorum arithmetic against a twin that enumerates every subset of the members. */
+/* Quorum arithmetic against a reference that enumerates every subset of the members. */
 #include "core/quorum.h"
 
 #include "core/limits.h"

@@ -10,7 +10,7 @@
 
 enum { ROOM_BYTES = 32 << 20, LARGE_BYTES = 3 * PIECE_BYTES_MAX + 1000, OPS_MAX = 64 };
 
-/* What one end has been handed. */
+/* The messages that one end has received. */
 struct inbox {
     unsigned count;
     uint64_t ops[OPS_MAX];
@@ -39,7 +39,7 @@ void pump(struct fixture *fixture);
 void put(struct fixture *fixture, uint64_t op, size_t payload_bytes);
 void answer(struct fixture *fixture, uint64_t op, size_t payload_bytes);
 
-/** Until each end knows what the other one speaks, and the client how much may come unasked. */
+/** Exchange parcels until the version is agreed, and the client knows which sizes need no grant. */
 void get_acquainted(struct fixture *fixture);
 int set_up(void **state);
 int tear_down(void **state);

@@ -1,5 +1,5 @@
 /*
- * Two links that talk to each other over a lossless way, and single ones with peers that are not ours.
+ * Two links over a lossless connection, and single links with foreign peers.
  */
 #include "fixture.h"
 

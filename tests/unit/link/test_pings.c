@@ -1,4 +1,4 @@
-/* What was lost, who is silent, and what is refused: pings and limits of both ends of a connection. */
+/* Pings and limits at both ends of a connection: lost requests, silent hosts, and refused parcels. */
 #include "fixture.h"
 
 #include <setjmp.h>
@@ -96,7 +96,7 @@ static void a_host_that_answers_nothing_is_silent_after_three_seconds(void **sta
     assert_int_equal(verdict, LINK_SILENT);
     assert_true(fixture->now_ns == posted_ns + 3000 * MS);
 
-    /* While bytes leave, somebody takes them. */
+    /* Progress in sending shows that the host is alive. */
     link_note_left(fixture->client, fixture->now_ns);
     assert_int_equal(link_tick(fixture->client, fixture->now_ns, posted_ns, &lost_before_ns), LINK_FINE);
     fixture->now_ns += 2500 * MS;
@@ -285,9 +285,9 @@ static void parcels_that_make_no_sense_are_refused(void **state)
         size_t piece_bytes;
         const char *why;
     } cases[] = {
-        {{.given = 9}, 10, "a piece that is none"},
-        {{.given = 1 << 20}, PIECE_BYTES_MAX + 1, "a piece that is none"},
-        {{.given = 10, .whole = 20}, 0, "a piece that is none"},
+        {{.given = 9}, 10, "a piece with an invalid size or frame count"},
+        {{.given = 1 << 20}, PIECE_BYTES_MAX + 1, "a piece with an invalid size or frame count"},
+        {{.given = 10, .whole = 20}, 0, "a piece with an invalid size or frame count"},
         {{.given = 10, .whole = 20}, 10, "a payload that is too small for pieces, or too large"},
     };
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -1,6 +1,6 @@
 /*
- * A client and a host that talk through two links over a way that loses, doubles and cuts: every request is answered in
- * the end, with what was sent, whatever happens; and when nothing is lost, each is sent once.
+ * A client and a host over a connection that loses and duplicates parcels, and breaks. Every request is eventually
+ * answered with the right payload; without losses, each is sent once.
  */
 #include "link/link.h"
 
@@ -24,12 +24,12 @@ enum {
     ROOM_BYTES = 2 * PAYLOAD_BYTES_MAX,
 };
 
-/* How bad the way is, in thousandths; a cut is a connection that is made anew. */
+/* Fault rates in thousandths; a cut is a reconnect. */
 struct weather {
     unsigned loss;
     unsigned doubling;
     unsigned cut;
-    unsigned silent_cut; /* that nobody tells the client */
+    unsigned silent_cut; /* a cut that the client is not told of */
 };
 
 struct job {

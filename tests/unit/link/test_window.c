@@ -15,7 +15,7 @@
 
 enum { ON_THE_WAY_MAX = 1000 };
 
-/* What pieces without end make of it. */
+/* The result of sending an endless stream of pieces. */
 struct outcome {
     double share;            /* of the rate that is used */
     uint64_t wait_ns;        /* the longest that a small message would have waited, once it has settled */

@@ -96,7 +96,7 @@ static inline void make_stall_packet(struct packet *packet, struct slice payload
     *packet = (struct packet){.header = filled_slice(10, 1), .payload_count = 1, .payloads = {slice_ref(payload)}};
 }
 
-/** Wait until the change of a peer is told; all others are ignored. No packet is on its way. */
+/** Wait for this peer's change of state, ignoring other peers. No packet may be in flight. */
 static inline void await_change(struct dealers *dealers, unsigned awaited_index, bool awaited_up)
 {
     const uint64_t end_ms = now_ms() + PATIENCE_MS;

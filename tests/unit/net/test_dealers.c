@@ -386,7 +386,7 @@ static void only_what_had_to_wait_for_room_is_a_sign_of_life(void **state)
     struct dealers *dealers = dealers_to(router);
     struct packet packet;
     struct peer_id from;
-    for (unsigned i = 0; i < 5; i++) { /* they leave whether anybody is there or not */
+    for (unsigned i = 0; i < 5; i++) { /* the kernel accepts these even if the peer reads nothing */
         make_packet(&packet, 200, 1, 5000);
         assert_true(dealers_send(dealers, 0, &packet));
     }
@@ -424,7 +424,7 @@ static void a_host_is_found_again_after_a_protocol_error(void **state)
     static const char garbage[] = "HTTP/1.1 400 Bad Request: this is no host of areg, whoever asks. Go away, please.";
     char greeting[256];
     assert_int_equal(write(caller, garbage, sizeof garbage), sizeof garbage);
-    ssize_t come; /* until the other end has had enough */
+    ssize_t come; /* until the other end closes */
     while ((come = recv(caller, greeting, sizeof greeting, MSG_DONTWAIT)) > 0 || (come < 0 && errno == EAGAIN))
         dealers_wait(dealers, 1);
     close(caller);

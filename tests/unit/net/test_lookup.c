@@ -1,4 +1,4 @@
-/* Names of hosts to numbers, as the system knows them. */
+/* Resolving host names with the system's resolver. */
 #include "net/lookup.h"
 
 #include <poll.h>

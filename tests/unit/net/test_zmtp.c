@@ -1,4 +1,4 @@
-/* ZeroMQ's frames, in the very bytes of a host. That a real ROUTER says the same is for test_dealers.c. */
+/* ZMTP frames, byte for byte as a host sends them. test_dealers.c tests against a real ROUTER. */
 #include "net/zmtp.h"
 
 #include "core/limits.h"
@@ -14,7 +14,7 @@
 static const char greeting[] = "\377\0\0\0\0\0\0\0\1\177\3\1NULL";
 static const char ready[] = "\4\51\5READY\13Socket-Type\0\0\0\6ROUTER\10Identity\0\0\0\0";
 
-/** Bytes that a host says. */
+/** Bytes that a host sends. */
 struct speech {
     uint8_t *at;
     size_t bytes;

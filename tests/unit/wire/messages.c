@@ -129,7 +129,7 @@ static struct host_id random_host_id(struct message_source *source)
     return id;
 }
 
-/* Of a proposer: not the one that stands for none. */
+/* A valid, non-zero ballot. */
 static struct ballot random_ballot(struct message_source *source)
 {
     return (struct ballot){random_number(source, UINT64_MAX), random_number(source, UINT64_MAX) | 1};

@@ -13,7 +13,7 @@
 #include "core/bytes.h"
 #include "wire/field.h"
 
-/** Fails the running test if the notation is none. */
+/** Fails the running test if the notation is malformed. */
 void notation_put(struct bytes_writer *writer, const char *notation);
 
 /** Reads one message, for the functions below. */

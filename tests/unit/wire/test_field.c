@@ -1,5 +1,5 @@
 /*
- * Fields against msgpack-c: it must read what we write, and we must find our way through whatever it writes.
+ * Fields against msgpack-c: it must read what we write, and we must read or skip whatever it writes.
  */
 #include "wire/field.h"
 
@@ -180,7 +180,7 @@ static void a_number_above_its_limit_is_refused(void **state)
     assert_string_equal(reader.why, "above");
 }
 
-/* One random value of any type, of up to `depth` levels of containers around what is in none. */
+/* One random value of any type, nested up to `depth` levels. */
 static void pack_anything(struct message_source *source, msgpack_packer *packer, unsigned depth)
 {
     const struct slice body = random_slice(source, 0, random_below(&source->random, 50) ? 40 : 70000);

@@ -1,5 +1,5 @@
 /*
- * Packets of version 2: the line there and back, packets without messages, and lines that lie.
+ * Packets of version 2: round trips of the line, packets without messages, and malformed lines.
  */
 #include "wire/packet.h"
 

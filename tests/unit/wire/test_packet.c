@@ -1,5 +1,5 @@
 /*
- * Packets: many messages and their payloads there and back, the limits of a packet, and bytes that lie.
+ * Packets: round trips of many messages and payloads, the limits of a packet, and malformed bytes.
  */
 #include "wire/packet.h"
 
@@ -183,7 +183,7 @@ static void fragments_that_are_answered_fill_a_packet_sooner_than_those_that_are
                           .data = {.entry_count = 1, .has_fragment = true, .fragment_tag = {1, 1}}};
     reply.data.entries[0] = (struct entry){.tag = {1, 1}, .value_bytes = AREG_VALUE_BYTES_MAX};
     for (unsigned round = 0; round < 2; round++) {
-        /* The largest fragment goes along with whatever has none, but with no other. */
+        /* The largest fragment shares a packet only with messages that have no payload. */
         const struct reply empty = {.kind = MESSAGE_GET_DATA};
         assert_int_equal(packet_add_reply(fixture->writer, &empty), AREG_OK);
         reply.payload = slice_of(large, 0, AREG_VALUE_BYTES_MAX);
@@ -304,8 +304,10 @@ static void a_message_for_which_there_is_no_memory_leaves_the_packet_as_it_was(v
 
 /* ---------------------------------------------------------------- bytes that lie */
 
-/* A packet as it arrives: its header is an allocation of exactly its bytes, and its seal. Payloads are those of `like`.
- * What lies here was sealed by a peer that lies; for what was damaged on the way see test_seal.c. */
+/*
+ * A received packet: its sealed header is in an allocation of exactly that size; payloads are those of `like`. These
+ * tests use malformed headers with valid seals. For damage in transit see test_seal.c.
+ */
 struct arrival {
     uint8_t *header;
     struct packet packet;

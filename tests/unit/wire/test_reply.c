@@ -1,5 +1,5 @@
 /*
- * Replies: there and back, against msgpack-c, and what must be refused.
+ * Replies: round trips, comparison with msgpack-c, and invalid ones.
  */
 #include "wire/reply.h"
 
@@ -89,7 +89,7 @@ static void the_layout_is_as_documented(void **state)
     msgpack_unpacked_destroy(&result);
 }
 
-/* Fields of one type that changed places would go there and back unnoticed. */
+/* A round trip alone would not detect two swapped fields of the same type. */
 static void numbers_of_one_body_are_told_apart_by_their_places(void **state)
 {
     struct message_fixture *fixture = *state;
@@ -170,32 +170,32 @@ static void a_head_that_is_not_right_is_refused(void **state)
 {
     (void)state;
     static const struct refused_notation refused[] = {
-        {"7", "a reply is no array"},
+        {"7", "a reply is not an array"},
         {"[]", "a field is missing"},
-        {"[- 1 2 0 0 - -]", "the kind of a reply is no number"},
+        {"[- 1 2 0 0 - -]", "the kind of a reply is not a number"},
         {"[0 1 2 0 0 - -]", "an unknown kind of reply"},
         {"[18 1 2 0 0 - -]", "an unknown kind of reply"},
         {"[255 1 2 0 0 - -]", "an unknown kind of reply"},
         {"[255 1 2 6 0 - -]", "an unknown kind of reply"},
         {"[0x100000004 1 2 0 0 - -]", "an unknown kind of reply"},
-        {"[4 -1 2 0 0 - -]", "the operation is no number"},
-        {"[4 1 0x100000000 0 0 - -]", "the phase is no 32-bit number"},
+        {"[4 -1 2 0 0 - -]", "the operation is not a number"},
+        {"[4 1 0x100000000 0 0 - -]", "the phase is not a 32-bit number"},
         {"[4 1 2 8 0 - -]", "an unknown status"},
         {"[4 1 2 0 3 #1 -]", "an unknown status of next"},
         {"[4 1 2 0 1 - -]", "a next without its descriptor, or a descriptor without its next"},
         {"[4 1 2 0 0 #1 -]", "a next without its descriptor, or a descriptor without its next"},
-        {"[4 1 2 0 1 #8193 -]", "next's descriptor is none, or too long"},
-        {"[4 1 2 0 1 #0 -]", "next's descriptor is none, or too long"},
-        {"[4 1 2 0 1 \"x\" -]", "next's descriptor is none, or too long"},
-        {"[4 1 2 2 0 - -]", "retired, but by no finalized configuration"},
-        {"[4 1 2 2 1 #1 -]", "retired, but by no finalized configuration"},
+        {"[4 1 2 0 1 #8193 -]", "next's descriptor is malformed or too long"},
+        {"[4 1 2 0 1 #0 -]", "next's descriptor is malformed or too long"},
+        {"[4 1 2 0 1 \"x\" -]", "next's descriptor is malformed or too long"},
+        {"[4 1 2 2 0 - -]", "retired without a finalized configuration"},
+        {"[4 1 2 2 1 #1 -]", "retired without a finalized configuration"},
         {"[4 1 2 1 1 #1 -]", "a pending successor of an unknown configuration"},
         {"[4 1 2 0 2 #1 -]", "superseded by a finalized configuration, but not retired"},
         {"[8 1 2 0 2 #1 -]", "superseded by a finalized configuration, but not retired"},
         {"[13 1 2 0 2 #1 -]", "superseded by a finalized configuration, but not retired"},
-        {"[14 1 2 0 0 - -]", "a hint at no finalized configuration"},
-        {"[14 1 2 0 1 #1 -]", "a hint at no finalized configuration"},
-        {"[3 1 2 0 0 - 0 [0 0] [0 0] [] [0 0]]", "the payload's size is none"},
+        {"[14 1 2 0 0 - -]", "a hint without a finalized configuration"},
+        {"[14 1 2 0 1 #1 -]", "a hint without a finalized configuration"},
+        {"[3 1 2 0 0 - 0 [0 0] [0 0] [] [0 0]]", "the payload's size is invalid"},
         {"[3 1 2 0 0 - 16777217 [0 0] [0 0] [] [1 0]]", "the payload is too large, or does not belong there"},
         {"[1 1 2 0 0 - 262145 \"s1\" 0 0 0 9]", "the payload is too large, or does not belong there"},
         {"[2 1 2 0 0 - 1 [0 0] t]", "the payload is too large, or does not belong there"},
@@ -215,55 +215,55 @@ static void a_body_that_is_not_right_is_refused(void **state)
     (void)state;
     static const struct refused_notation refused[] = {
         {"[1 1 2 0 0 - - \"s1\" 0 0]", "a field is missing"},
-        {"[1 1 2 0 0 - - #2 0 0 0 9]", "the host's id is no text, or too long"},
-        {"[1 1 2 0 0 - - \"\" 0 0 0 9]", "the host's id is none"},
-        {"[1 1 2 0 0 - - \"s/1\" 0 0 0 9]", "the host's id is none"},
-        {"[1 1 2 0 0 - - \"01234567890123456789012345678901x\" 0 0 0 9]", "the host's id is no text, or too long"},
-        {"[1 1 2 0 0 - - \"s1\" - 0 0 9]", "the incarnation is no number"},
-        {"[1 1 2 0 0 - - \"s1\" 0 -1 0 9]", "the lowest version is no 32-bit number"},
-        {"[1 1 2 0 0 - - \"s1\" 0 0 0x100000000 9]", "the highest version is no 32-bit number"},
+        {"[1 1 2 0 0 - - #2 0 0 0 9]", "the host's id is malformed or too long"},
+        {"[1 1 2 0 0 - - \"\" 0 0 0 9]", "the host's id is invalid"},
+        {"[1 1 2 0 0 - - \"s/1\" 0 0 0 9]", "the host's id is invalid"},
+        {"[1 1 2 0 0 - - \"01234567890123456789012345678901x\" 0 0 0 9]", "the host's id is malformed or too long"},
+        {"[1 1 2 0 0 - - \"s1\" - 0 0 9]", "the incarnation is not a number"},
+        {"[1 1 2 0 0 - - \"s1\" 0 -1 0 9]", "the lowest version is not a 32-bit number"},
+        {"[1 1 2 0 0 - - \"s1\" 0 0 0x100000000 9]", "the highest version is not a 32-bit number"},
         {"[4 1 2 7 0 - -]", "a field is missing"},
-        {"[2 1 2 0 0 - - - t]", "the newest tag is no tag"},
-        {"[2 1 2 0 0 - - [0 0] 1]", "`is full` is no boolean"},
-        {"[3 1 2 0 0 - - - [0 0] [] -]", "the trimmed tag is no tag"},
-        {"[3 1 2 0 0 - - [0 0] - [] -]", "the confirmed tag is no tag"},
-        {"[3 1 2 0 0 - - [0 0] [0 0] - -]", "the entries are no array"},
-        {"[3 1 2 0 0 - - [0 0] [0 0] {} -]", "the entries are no array"},
-        {"[3 1 2 0 0 - - [0 0] [0 0] [7] -]", "an entry is no array"},
-        {"[3 1 2 0 0 - - [0 0] [0 0] [[[0 0] 0 0 0 0]] -]", "an entry has the tag of no write"},
+        {"[2 1 2 0 0 - - - t]", "the newest tag is malformed"},
+        {"[2 1 2 0 0 - - [0 0] 1]", "`is full` is not a boolean"},
+        {"[3 1 2 0 0 - - - [0 0] [] -]", "the trimmed tag is malformed"},
+        {"[3 1 2 0 0 - - [0 0] - [] -]", "the confirmed tag is malformed"},
+        {"[3 1 2 0 0 - - [0 0] [0 0] - -]", "the entries are not an array"},
+        {"[3 1 2 0 0 - - [0 0] [0 0] {} -]", "the entries are not an array"},
+        {"[3 1 2 0 0 - - [0 0] [0 0] [7] -]", "an entry is not an array"},
+        {"[3 1 2 0 0 - - [0 0] [0 0] [[[0 0] 0 0 0 0]] -]", "an entry's tag is zero"},
         {"[3 1 2 0 0 - - [0 0] [0 0] [[[1 0] 0 0 0 0] [[1 0] 0 0 0 0]] -]",
          "the entries are not in the order of their tags"},
         {"[3 1 2 0 0 - - [0 0] [0 0] [[[1 1] 0 0 0 0] [[2 0] 0 0 0 0] [[1 2] 0 0 0 0]] -]",
          "the entries are not in the order of their tags"},
         {"[3 1 2 0 0 - - [0 0] [0 0] [[[1 0] 0 0 0 0] [[2 0] 0 0 0 8]] -]", "an entry has an unknown flag"},
-        {"[3 1 2 0 0 - - [0 0] [0 0] [] 7]", "the fragment's tag is no tag"},
+        {"[3 1 2 0 0 - - [0 0] [0 0] [] 7]", "the fragment's tag is malformed"},
         {"[3 1 2 0 0 - - [0 0] [0 0] []]", "a field is missing"},
-        {"[3 1 2 0 0 - 1 [0 0] [0 0] [] -]", "a fragment of no tag"},
-        {"[6 1 2 0 0 - - - 9]", "`has more` is no boolean"},
+        {"[3 1 2 0 0 - 1 [0 0] [0 0] [] -]", "a fragment without a tag"},
+        {"[6 1 2 0 0 - - - 9]", "`has more` is not a boolean"},
         {"[1 1 2 0 0 - - \"s1\" 0 0 0]", "a field is missing"},
-        {"[6 1 2 0 0 - - t -]", "the payload's checksum is no number"},
-        {"[7 1 2 0 0 - 1 #8]", "the payload's checksum is no number"},
+        {"[6 1 2 0 0 - - t -]", "the payload's checksum is not a number"},
+        {"[7 1 2 0 0 - 1 #8]", "the payload's checksum is not a number"},
         {"[7 1 2 0 0 - -]", "a field is missing"},
         {"[4 1 2 0 0 - - [[[[[[[[]]]]]]]]]", "nested too deeply"},
         {"[10 1 2 0 0 - -]", "a field is missing"},
-        {"[10 1 2 0 0 - - 1 [0 0] [0 0] -]", "`is granted` is no boolean"},
-        {"[10 1 2 0 0 - - t - [0 0] -]", "what was promised is no ballot"},
-        {"[10 1 2 0 0 - - t [0 0] 0 -]", "what was accepted is no ballot"},
-        {"[10 1 2 0 0 - - t [0 0] [0 1] 0]", "the descriptor that was accepted is none, or too long"},
-        {"[10 1 2 0 0 - - t [0 0] [0 1] #0]", "the descriptor that was accepted is none, or too long"},
-        {"[11 1 2 0 0 - - t [0 0] [0 1] #8193]", "the descriptor that was accepted is none, or too long"},
+        {"[10 1 2 0 0 - - 1 [0 0] [0 0] -]", "`is granted` is not a boolean"},
+        {"[10 1 2 0 0 - - t - [0 0] -]", "the promised ballot is malformed"},
+        {"[10 1 2 0 0 - - t [0 0] 0 -]", "the accepted ballot is malformed"},
+        {"[10 1 2 0 0 - - t [0 0] [0 1] 0]", "the accepted descriptor is malformed or too long"},
+        {"[10 1 2 0 0 - - t [0 0] [0 1] #0]", "the accepted descriptor is malformed or too long"},
+        {"[11 1 2 0 0 - - t [0 0] [0 1] #8193]", "the accepted descriptor is malformed or too long"},
         {"[10 1 2 0 0 - - t [0 0] [0 1] -]",
-         "a descriptor that was accepted under no ballot, or a ballot under which none was"},
+         "an accepted descriptor without a ballot, or an accepted ballot without a descriptor"},
         {"[11 1 2 0 0 - - t [0 0] [0 0] #1]",
-         "a descriptor that was accepted under no ballot, or a ballot under which none was"},
-        {"[15 1 2 0 0 - - 1]", "`is adopted` is no boolean"},
-        {"[16 1 2 0 0 - - 0x100000000 0 0 0 f 0 0]", "the slices that were given are no 32-bit number"},
-        {"[16 1 2 0 0 - - 0 0x100000000 0 0 f 0 0]", "the slices that were moved are no 32-bit number"},
-        {"[16 1 2 0 0 - - 0 0 -1 0 f 0 0]", "the count of registers is no number"},
-        {"[16 1 2 0 0 - - 0 0 0 - f 0 0]", "the bytes that were moved are no number"},
-        {"[16 1 2 0 0 - - 0 0 0 0 0 0 0]", "`is paused` is no boolean"},
-        {"[16 1 2 0 0 - - 0 0 0 0 f - 0]", "the bytes a second are no number"},
-        {"[16 1 2 0 0 - - 0 0 0 0 f 0 0x100000000]", "the count of stuck registers is no 32-bit number"},
+         "an accepted descriptor without a ballot, or an accepted ballot without a descriptor"},
+        {"[15 1 2 0 0 - - 1]", "`is adopted` is not a boolean"},
+        {"[16 1 2 0 0 - - 0x100000000 0 0 0 f 0 0]", "the slices that were given are not a 32-bit number"},
+        {"[16 1 2 0 0 - - 0 0x100000000 0 0 f 0 0]", "the slices that were moved are not a 32-bit number"},
+        {"[16 1 2 0 0 - - 0 0 -1 0 f 0 0]", "the count of registers is not a number"},
+        {"[16 1 2 0 0 - - 0 0 0 - f 0 0]", "the bytes that were moved are not a number"},
+        {"[16 1 2 0 0 - - 0 0 0 0 0 0 0]", "`is paused` is not a boolean"},
+        {"[16 1 2 0 0 - - 0 0 0 0 f - 0]", "the rate limit is not a number"},
+        {"[16 1 2 0 0 - - 0 0 0 0 f 0 0x100000000]", "the count of stuck registers is not a 32-bit number"},
         {"[16 1 2 0 0 - - 0 0 0 0 f 0]", "a field is missing"},
     };
     notation_assert_refused(read_reply, refused, sizeof refused / sizeof refused[0]);
@@ -299,7 +299,7 @@ static void a_host_id_that_hides_letters_behind_a_nul_is_refused(void **state)
     struct reply reply;
     struct payload_seal seal;
     reply_get(&reader, &reply, &seal);
-    assert_string_equal(reader.why, "the host's id is none");
+    assert_string_equal(reader.why, "the host's id is invalid");
 }
 
 int main(void)

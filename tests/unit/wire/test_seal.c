@@ -1,5 +1,5 @@
 /*
- * Damage on the way: whatever bit of a header, or of a payload that is no fragment, is flipped, nobody believes it.
+ * Damage in transit: any flipped bit of a header, or of a payload other than a fragment, is detected.
  */
 #include "wire/seal.h"
 
@@ -253,7 +253,7 @@ static void payloads_that_changed_places_are_refused(void **state)
     packet_fini(&fixture->packet);
 }
 
-/* They are the largest part of all that travels, and whoever uses them compares: hashing them here would be twice. */
+/* Fragments are most of the traffic, and their users check them, so a seal would hash them twice. */
 static void a_fragment_is_left_to_its_own_checksum(void **state)
 {
     struct fixture *fixture = *state;
