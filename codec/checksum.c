@@ -12,8 +12,7 @@ _Static_assert(PACKET_PAYLOAD_BYTES_MAX <= INT_MAX, "whatever a peer sends must 
 uint32_t checksum_fragment(struct slice fragment)
 {
     CHECK(fragment.bytes <= INT_MAX);
-    /* ISA-L leaves the inversions before and after, which belong to CRC32C, to the caller; and it only reads the bytes,
-     * but its declaration is older than const. */
+    /* ISA-L leaves CRC32C's initial and final inversion to the caller. It only reads the bytes, but lacks const. */
     unsigned char *const at = (unsigned char *)(uintptr_t)fragment.at;
     return ~crc32_iscsi(at, (int)fragment.bytes, ~UINT32_C(0));
 }

@@ -1,8 +1,8 @@
 /*
- * What tells an intact fragment or value from a damaged one. Neither sum is any protection against forgery.
+ * Checksums that detect damaged fragments and values. They do not protect against forgery.
  *
- * Both are parts of what is stored and sent, so they are the same on every machine: the standard CRC32C (RFC 3720) and
- * the standard XXH3-64 with seed 0.
+ * Both are stored and sent, so they must be the same on every machine: the standard CRC32C (RFC 3720) and the standard
+ * XXH3-64 with seed 0.
  */
 #ifndef CODEC_CHECKSUM_H
 #define CODEC_CHECKSUM_H

@@ -8,7 +8,7 @@
  * No copy is made that can be avoided: data fragments are windows on the value, except those that need padding; and
  * decoding returns windows on the data fragments that are there, and computes only those that are missing.
  *
- * A code corrects what is missing, not what is wrong: a damaged fragment must be found by its checksum and left out.
+ * The code corrects erasures, not errors: a damaged fragment must be found by its checksum and left out.
  */
 #ifndef CODEC_CODEC_H
 #define CODEC_CODEC_H
@@ -22,7 +22,7 @@ struct codec;
 
 /**
  * 1 <= k <= n <= MEMBER_COUNT_MAX, which the caller has checked. Belongs to one thread, and serves every configuration
- * with this n and k. NULL without memory.
+ * with this n and k. NULL if out of memory.
  */
 struct codec *codec_create(unsigned n, unsigned k);
 /** NULL is allowed. */
@@ -62,8 +62,8 @@ enum areg_error codec_decode(struct codec *codec, const struct slice *fragments,
                              size_t value_bytes, struct slice *pieces) MUST_USE;
 
 /**
- * Compute fragment `index` from at least k others, as codec_decode() takes them. Should it be among those present, it
- * is not looked at. `rebuilt` becomes a counted slice, empty on errors, which are those of codec_decode().
+ * Compute fragment `index` from at least k others, passed as for codec_decode(). If `index` is among those present, it
+ * is ignored. `rebuilt` becomes a counted slice. Errors are those of codec_decode(), and leave it empty.
  */
 enum areg_error codec_rebuild(struct codec *codec, const struct slice *fragments, struct voters present,
                               size_t value_bytes, unsigned index, struct slice *rebuilt) MUST_USE;

@@ -71,8 +71,7 @@ static void multiply(const uint8_t *a, unsigned row_count, const uint8_t *b, uns
     }
 }
 
-/* Whether `rows`, applied to the sources' rows, give the outputs' rows: what it means to compute the one from the
- * other. */
+/* Whether `rows`, applied to the sources' rows of the matrix, give the outputs' rows. */
 static bool rows_lead_to(const struct tables *tables, const uint8_t *rows, struct voters sources, struct voters outputs)
 {
     const unsigned output_count = voters_count(outputs);

@@ -5,7 +5,7 @@
  * (the outputs), so one cache of tables serves all three. It has a fixed number of slots and replaces the oldest:
  * a miss costs 0.4 us for [5,3] and 7 us for [14,10], and a cluster sees few patterns at a time.
  *
- * What a table looks like inside is ISA-L's own affair, and differs between its versions and processors: tables are
+ * The layout of a table is private to ISA-L, and differs between its versions and processors: tables are
  * made whole for one pattern, and never cut or joined.
  */
 #ifndef CODEC_TABLES_H
@@ -16,7 +16,7 @@
 
 struct tables;
 
-/** 1 <= k <= n <= MEMBER_COUNT_MAX. NULL without memory. */
+/** 1 <= k <= n <= MEMBER_COUNT_MAX. NULL if out of memory. */
 struct tables *tables_create(unsigned n, unsigned k);
 void tables_destroy(struct tables *tables);
 

@@ -1,5 +1,5 @@
 /*
- * XXH3-64 for any processor: what the vectorised version must equal.
+ * XXH3-64 for any processor, and the reference for the vectorised version.
  */
 #include "codec/xxh3.h"
 

@@ -1,9 +1,7 @@
 /*
- * What lies below the store: two ordered tables and a heap of numbered fragments, in transactions. store_lmdb.c keeps
- * them on disk, store_memory.c in memory. All that gives the bytes a meaning (registers, entries, counts, room) is
- * above, written once, so the simulator runs the same code on its disk as a host does on a real one.
- *
- * A backend knows nothing of registers.
+ * The store's backend: transactions over two ordered tables and a heap of numbered fragments. store_lmdb.c keeps them
+ * on disk, store_memory.c in memory. Registers, entries, counts and quotas are implemented once, above this interface,
+ * so the simulator runs the same code as a real host.
  */
 #ifndef STORE_BACKEND_H
 #define STORE_BACKEND_H
@@ -15,7 +13,7 @@
 enum table {
     TABLE_HOST,      /* state of the store, host-wide values, configurations (store.c) */
     TABLE_REGISTERS, /* slot and sorted form of the key -> register record (register.c) */
-    TABLE_FRAGMENTS, /* the backend's own: fragment number -> what it needs to find it */
+    TABLE_FRAGMENTS, /* private to the backend: fragment number -> its location */
     TABLE_COUNT,
 };
 
@@ -25,7 +23,7 @@ enum { TABLE_KEY_BYTES_MAX = 511 };
 struct usage {
     uint64_t used_bytes;      /* of the store's files, without what can be reused */
     uint64_t file_bytes;      /* of the store's files */
-    uint64_t reusable_bytes;  /* inside them */
+    uint64_t reusable_bytes;  /* free space inside the files */
     uint64_t disk_free_bytes; /* of the file system, for this process */
     uint64_t growth_bytes;    /* by which the files may grow, however large the disk is */
 };
@@ -46,7 +44,7 @@ struct backend {
                             struct slice *value);
     /** A new fragment, of 1 byte or more, under a number that was never used. */
     enum areg_error (*fragment_put)(struct store_txn *txn, uint64_t number, struct slice fragment);
-    /** AREG_ECORRUPT: it is not there in this size. Whether the bytes are the right ones is not known here. */
+    /** AREG_ECORRUPT: the fragment is missing or has another size. The caller verifies the checksum. */
     enum areg_error (*fragment_get)(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes);
     /** AREG_OK also if there is none. */
     enum areg_error (*fragment_del)(struct store_txn *txn, uint64_t number);
@@ -61,7 +59,7 @@ struct store {
     _Atomic uint64_t reserve_bytes;
 };
 
-/** What the store must know without a scan; one small record, written by every commit that changes it. */
+/** The store's counters, kept so that no scan is needed. One small record, written by every commit that changes it. */
 struct state {
     uint64_t fragment_next; /* fragments are numbered from 1, and a number is never used again */
     uint32_t slot_next;

@@ -29,7 +29,7 @@ void blocks_fini(struct blocks *blocks)
     *blocks = (struct blocks){0};
 }
 
-/** Have `group_count` groups at least. */
+/** Grow to at least `group_count` groups. */
 static enum areg_error grow(struct blocks *blocks, uint64_t group_count)
 {
     if (group_count > blocks->group_room) {

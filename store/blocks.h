@@ -1,10 +1,9 @@
 /*
- * Which blocks of the fragment file are in use: a bitmap, and where in it to look for free ones. Pure: it knows no
- * file and no transaction.
+ * The allocator for blocks of the fragment file, based on a bitmap. It is pure: it uses no file and no transaction.
  *
- * First fit from the front keeps the file compact. A run of blocks in a row is preferred, because a disk takes one
- * long write far better than many short ones; but rather than letting the file grow while much of it is free, a request
- * is met by several runs, each as long as can be had.
+ * First fit keeps the file compact. One contiguous run is preferred, because one long write is much faster than many
+ * short ones. But rather than grow a file that has much free space, a request is split into several runs, each as long
+ * as possible.
  */
 #ifndef STORE_BLOCKS_H
 #define STORE_BLOCKS_H
@@ -13,7 +12,7 @@
 
 enum {
     BLOCK_BYTES = 4096,
-    /* Runs that one request is met by, at most: bounds the record that names them, and the writes for one fragment. */
+    /* The most runs for one request: bounds the size of their record, and the writes for one fragment. */
     EXTENT_COUNT_MAX = 32,
     /* The bitmap's groups of blocks, 128 MiB each; no run crosses them. */
     BLOCK_GROUP_COUNT = 32 << 10,
@@ -39,7 +38,7 @@ struct blocks {
 void blocks_init(struct blocks *blocks);
 void blocks_fini(struct blocks *blocks);
 
-/** Mark blocks as used that are known to be. AREG_ECORRUPT: some are already, or there are no such. AREG_ENOMEM. */
+/** Mark an existing extent as used. AREG_ECORRUPT: it overlaps used blocks, or is out of range. AREG_ENOMEM. */
 enum areg_error blocks_claim(struct blocks *blocks, struct extent extent) MUST_USE;
 /** Find `count` free blocks, 1..BLOCK_GROUP_COUNT, and use them. AREG_ENOMEM: nothing has changed. */
 enum areg_error blocks_allocate(struct blocks *blocks, uint32_t count, struct extent extents[EXTENT_COUNT_MAX],

@@ -45,7 +45,7 @@ void map_fini(struct map *map)
     map->root = NULL;
 }
 
-/** Make `*at` a node that nobody else sees, so that it may be changed. */
+/** Copy the node `*at` if it is shared, so that it may be changed. */
 static bool node_own(struct map_node **at)
 {
     struct map_node *const shared = *at;
@@ -129,7 +129,7 @@ static void rotate_left(struct map_node **at)
     *at = right;
 }
 
-/** The node of `key`, made if need be, owned with all its ancestors; NULL without memory. */
+/** Find or create the node of `key`, unsharing it and its ancestors; NULL if out of memory. */
 static struct map_node *node_insert(struct map_node **at, struct slice key)
 {
     if (!*at) {

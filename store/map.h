@@ -18,7 +18,7 @@ struct map {
     struct map_node *root;
 };
 
-/** One more owner of the same map; each owner calls map_fini() once and changes its own without the others' notice. */
+/** Add an owner of the map. Each owner calls map_fini() once, and its changes are invisible to the others. */
 struct map map_ref(struct map map);
 void map_fini(struct map *map);
 
@@ -26,9 +26,9 @@ void map_fini(struct map *map);
 bool map_get(struct map map, struct slice key, struct slice *value);
 /** The first key that is >= `from`. */
 bool map_seek(struct map map, struct slice from, struct slice *key, struct slice *value);
-/** Insert or replace by `value_bytes` bytes to be filled in before the map is shared; NULL without memory. */
+/** Insert or replace by `value_bytes` bytes to be filled in before the map is shared; NULL if out of memory. */
 uint8_t *map_put(struct map *map, struct slice key, size_t value_bytes);
-/** False without memory. The key must be there. */
+/** False if out of memory. The key must be there. */
 bool map_remove(struct map *map, struct slice key);
 
 #endif

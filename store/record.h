@@ -1,9 +1,9 @@
 /*
- * Records of the store as bytes: encoding and validating, side by side. Pure: no store, no memory of its own.
+ * Encodes and validates the store's records. Pure: it uses no store and allocates nothing.
  *
- * Every record begins with a CRC32C of what follows, so that a rotten one is noticed before it is believed. In a
- * register's record the sum covers the head alone; each fragment has its own (entry.fragment_checksum), so that rot in
- * a fragment costs that fragment and not the register.
+ * Every record begins with a seal, the CRC32C of the rest, so that corruption is detected before use. In a register's
+ * record the seal covers only the head. Each fragment has its own checksum (entry.fragment_checksum), so a corrupt
+ * fragment does not lose the whole register.
  */
 #ifndef STORE_RECORD_H
 #define STORE_RECORD_H
@@ -13,15 +13,15 @@
 
 enum { RECORD_SEAL_BYTES = 4 };
 
-/** Write the seal in front of `body_bytes` bytes that stand behind it. */
+/** Write the seal at the start of `record`, over the `body_bytes` bytes that follow it. */
 void record_seal(uint8_t *record, size_t body_bytes);
 /** The body of an intact record, borrowed from it; AREG_ECORRUPT. */
 enum areg_error record_unseal(struct slice record, struct slice *body) MUST_USE;
 
 enum {
-    /* One LMDB page without its header: a value up to here never needs a run of pages. */
+    /* One LMDB page without its header: a value up to this size never needs a run of pages. */
     RECORD_PAGE_BYTES = 4096 - 16,
-    /* Fragments up to here stand in the register's record, while that fits one page. */
+    /* Fragments up to this size are stored inline in the register's record, as long as that fits one page. */
     FRAGMENT_INLINE_BYTES_MAX = 2048,
 
     REGISTER_FIXED_BYTES = RECORD_SEAL_BYTES + 1 + 2 + 2 + 4 * 8,
@@ -46,12 +46,12 @@ size_t register_head_bytes(struct slice key, uint32_t entry_count);
 size_t register_head_encode(struct slice key, const struct stored_register *from, uint8_t *to, size_t room_bytes);
 
 /**
- * Judge a record. `*key_kept` is borrowed from it: the key if its sorted form is a shortened one, else empty. The
- * payloads of inline entries are borrowed from it too; others are empty. AREG_ECORRUPT.
+ * Decode and validate a record; AREG_ECORRUPT. `*key_kept` is the full key if its sorted form is shortened, else empty.
+ * It is borrowed from the record, as are the payloads of inline entries; other payloads are empty.
  */
 enum areg_error register_decode(struct slice record, struct slice *key_kept, struct stored_register *to) MUST_USE;
 
-/** The same key from a record that does not decode, not validated: its sorted form tells whether it is intact. */
+/** `key_kept` of a corrupt record. It is not validated: compare its sorted form with the table's key. */
 struct slice register_key_kept(struct slice record);
 
 /* ---------------------------------------------------------------- extents */
@@ -60,7 +60,7 @@ enum { EXTENTS_RECORD_BYTES_MAX = RECORD_SEAL_BYTES + EXTENT_COUNT_MAX * (8 + 4)
 
 /** Where a fragment is in the fragment file; returns the record's size. */
 size_t extents_encode(const struct extent *extents, uint32_t extent_count, uint8_t to[EXTENTS_RECORD_BYTES_MAX]);
-/** AREG_ECORRUPT. Whether the blocks exist is not known here. */
+/** AREG_ECORRUPT. Does not check that the blocks exist. */
 enum areg_error extents_decode(struct slice record, struct extent extents[EXTENT_COUNT_MAX],
                                uint32_t *extent_count) MUST_USE;
 

@@ -1,8 +1,8 @@
 /*
  * Registers and their fragments.
  *
- * A register is one record in TABLE_REGISTERS. Small fragments stand in it, as long as it fits one page; the others
- * are given a number, and to the backend. docs/store.md says why, with figures.
+ * A register is one record in TABLE_REGISTERS. Small fragments are inline, as long as the record fits one page; the
+ * backend stores the others under a number. docs/store.md gives the reasons and figures.
  */
 #include "store/store.h"
 
@@ -59,7 +59,7 @@ struct slice fragment_key(uint64_t number, uint8_t at[FRAGMENT_KEY_BYTES])
 
 /* ---------------------------------------------------------------- get */
 
-/** A record decoded together with the key that it stands under. */
+/** Decode a record, and recover its register's key from it and `table_key`. */
 static enum areg_error register_validate(struct slice table_key, struct slice record, struct slice *key,
                                          struct stored_register *found)
 {
@@ -110,7 +110,7 @@ enum areg_error store_register_get(struct store_txn *txn, uint32_t slot, struct 
     return register_find(txn, &table_key, found);
 }
 
-/** The fragment of an entry as the record has it now: the caller's may have lost its inline payload. */
+/** The entry with this tag, or NULL. Look it up again for an inline payload: the caller's copy may be invalid. */
 static const struct stored_entry *entry_in(const struct stored_register *in, struct tag tag)
 {
     for (uint32_t i = 0; i < in->entry_count; i++) {
@@ -155,7 +155,7 @@ enum areg_error store_fragment_get(struct store_txn *txn, uint32_t slot, struct 
 
 /* ---------------------------------------------------------------- put */
 
-/** What store_register_put() is about to do, all decided before the first change. */
+/** The plan of a store_register_put(), made before the first change. */
 struct register_change {
     bool was_there;
     struct stored_register before; /* payloads are in `old_record` */
@@ -197,7 +197,7 @@ static bool plan_inline(struct register_change *change, struct stored_entry *ent
     return true;
 }
 
-/** Give a fragment its place. One outside the record stays there; an inline one may have to leave a longer record. */
+/** Choose a fragment's place. An external fragment stays; an inline one may have to move out if the record grows. */
 static void plan_entry(struct register_change *change, struct stored_entry *entry)
 {
     if (entry->place != 0) {
@@ -355,7 +355,7 @@ static struct register_key scan_start(uint32_t slot, struct slice prefix, struct
 enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct slice prefix, struct slice after,
                                     store_scan_fn *each, void *arg)
 {
-    /* Keys of the slot whose sorted form begins like this are looked at; of longer prefixes, those that have it. */
+    /* Scan the keys whose sorted form begins with `common`. A longer prefix is then checked for each key. */
     struct slice common = prefix;
     if (common.bytes > KEY_SORT_PREFIX_BYTES)
         common.bytes = KEY_SORT_PREFIX_BYTES;

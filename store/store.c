@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-/* Keys of TABLE_HOST: a kind, and the name, id or slot behind it. */
+/* Keys of TABLE_HOST: a kind, followed by a name, id or slot. */
 enum host_key_kind {
     HOST_KEY_STATE = 1,
     HOST_KEY_META = 2,
@@ -46,7 +46,7 @@ static struct host_key host_key(enum host_key_kind kind, const void *rest, size_
     return key;
 }
 
-/** Slots stand big-endian in keys, so that they sort. */
+/** Slots are big-endian in keys, so that they sort numerically. */
 static struct host_key host_key_of_slot(enum host_key_kind kind, uint32_t slot)
 {
     const uint8_t rest[4] = {(uint8_t)(slot >> 24), (uint8_t)(slot >> 16), (uint8_t)(slot >> 8), (uint8_t)slot};
@@ -81,7 +81,7 @@ static enum areg_error host_put(struct store_txn *txn, const struct host_key *ke
     return AREG_OK;
 }
 
-/** Delete a record, or find that there is none. */
+/** Delete a record; AREG_OK also if there is none. */
 static enum areg_error host_del(struct store_txn *txn, const struct host_key *key)
 {
     CHECK(txn->mode == STORE_WRITE);
@@ -214,9 +214,9 @@ void store_abort(struct store_txn *txn)
 /* ---------------------------------------------------------------- room */
 
 /*
- * Quota bounds what is in use; free pages inside the file count as room. Pages freed a moment ago cannot be reused
- * before the next commits, so the file may come to stand a little above the quota, and on a full disk a commit may
- * still meet ENOSPC: that is AREG_EFULL, too.
+ * The quota limits the space in use; free pages inside the file count as room. Recently freed pages cannot be reused
+ * until a few commits later. So the file may grow a little above the quota, and on a full disk a commit may still get
+ * ENOSPC, which is AREG_EFULL, too.
  */
 static bool usage_has_room(const struct store *store, const struct usage *usage, uint64_t more_bytes)
 {

@@ -28,8 +28,8 @@ enum { STORE_FORMAT = 1 };
 
 struct store_options {
     const char *path;       /* an existing directory; locked against a second process while the store is open */
-    uint64_t quota_bytes;   /* of what is in use (store_stats.used_bytes); 0: only the disk limits it */
-    uint64_t reserve_bytes; /* keep that much of the file system free; at least 4 MiB are */
+    uint64_t quota_bytes;   /* limit for store_stats.used_bytes; 0: no limit */
+    uint64_t reserve_bytes; /* keep this much of the file system free, and at least 4 MiB */
     bool sync;              /* false: commits are not durable, for experiments */
 };
 
@@ -42,7 +42,7 @@ enum { STORE_WHY_BYTES = 256 };
  */
 enum areg_error store_lmdb_open(struct store **store, const struct store_options *options,
                                 char why[STORE_WHY_BYTES]) MUST_USE;
-/** The twin in memory, for tests and the simulator; `quota_bytes` and `sync` are the options that it looks at. */
+/** Open a store in memory, for tests and the simulator. Of the options, `quota_bytes` and `sync` matter. */
 enum areg_error store_memory_open(struct store **store, const struct store_options *options) MUST_USE;
 /** No transaction may be open. */
 void store_close(struct store *store);
@@ -65,8 +65,8 @@ enum areg_error store_commit(struct store_txn *txn) MUST_USE;
 void store_abort(struct store_txn *txn);
 
 /**
- * Whether `more_bytes` more would stay within quota and reserve; cheap enough for every put. It is for the caller to
- * ask: the functions that write do not look at the quota, so that whatever makes room always can.
+ * Whether `more_bytes` more would stay within quota and reserve; cheap enough for every put. The caller must check
+ * this: the writing functions ignore the quota, so that deletes always work.
  */
 bool store_has_room(struct store_txn *txn, uint64_t more_bytes);
 
@@ -105,10 +105,10 @@ struct acceptor {
 enum areg_error store_acceptor_get(struct store_txn *txn, uint32_t slot, struct acceptor *acceptor) MUST_USE;
 enum areg_error store_acceptor_put(struct store_txn *txn, uint32_t slot, const struct acceptor *acceptor) MUST_USE;
 
-/** What the worker of this host is to move into a configuration, and how far it is. */
+/** The job and progress of this host's worker for a transfer into one configuration. */
 struct stored_transfer {
     struct transfer_progress progress;
-    uint32_t parts_at_work; /* those that `after` is about; others that were given come after them */
+    uint32_t parts_at_work; /* the parts that `after` refers to; other assigned parts follow later */
     struct slice after;     /* of these, registers up to this key have been moved; empty: none yet; lent */
     struct slice source;    /* the configuration before, canonical encoding; lent */
 };
@@ -135,8 +135,8 @@ enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, 
 struct stored_entry {
     struct entry entry;
     uint32_t fragment_bytes; /* not stored yet: payload.bytes */
-    uint64_t place;          /* the store's own; 0 for an entry that is not stored yet */
-    struct slice payload;    /* not stored yet: the fragment, borrowed; else not looked at */
+    uint64_t place;          /* private to the store; 0 for an entry that is not stored yet */
+    struct slice payload;    /* not stored yet: the fragment, borrowed; else ignored */
 };
 
 struct stored_register {
@@ -151,8 +151,8 @@ struct stored_register {
 enum areg_error store_register_get(struct store_txn *txn, uint32_t slot, struct slice key,
                                    struct stored_register *found) MUST_USE;
 /**
- * Make the register exactly this: entries that came from store_register_get() in this transaction keep their fragments,
- * those with place 0 are stored with their payload, and fragments of entries that are no longer there are deleted.
+ * Replace the register. Entries from store_register_get() in this transaction keep their fragments, entries with place
+ * 0 are stored with their payload, and the fragments of removed entries are deleted.
  */
 enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct slice key,
                                    const struct stored_register *now) MUST_USE;
@@ -169,9 +169,9 @@ enum areg_error store_fragment_get(struct store_txn *txn, uint32_t slot, struct 
                                    const struct stored_entry *entry, struct slice *fragment) MUST_USE;
 
 /**
- * Runs for each register in the order of core/key.h; all lent until it returns; false stops the scan. In a write
- * transaction it may change or delete the register that it was shown, which is lent until then. `found` is NULL for a
- * register whose record does not decode.
+ * Called for each register in the order of core/key.h; returning false stops the scan. `found` is NULL for a corrupt
+ * record. In a write transaction the callback may change or delete this register. The arguments are lent until it does
+ * so, or returns.
  */
 typedef bool store_scan_fn(struct slice key, const struct stored_register *found, void *arg);
 /** Visit the registers of a slot whose key has `prefix` and sorts after `after` (empty: from the start). AREG_ECORRUPT:
@@ -189,7 +189,7 @@ struct store_stats {
     uint64_t file_bytes;     /* of the store's files */
     uint64_t quota_bytes;
     uint64_t disk_free_bytes; /* of the file system, as far as the store's files may grow */
-    bool is_full;             /* store_has_room(1 byte) would say no */
+    bool is_full;             /* there is no room for even one more byte */
 };
 enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats) MUST_USE;
 

@@ -29,7 +29,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* Tried first, and halved while the system refuses so much (valgrind, address-space limits). */
+/* The map size to try first. It is halved until the system accepts it (valgrind, address-space limits). */
 static const size_t MAP_BYTES_MAX = (size_t)8 << 40;
 static const size_t MAP_BYTES_MIN = (size_t)1 << 30;
 
@@ -37,8 +37,10 @@ enum {
     READER_COUNT_MAX = 126,
     LOCK_TEXT_BYTES = 32,
     COMMIT_OVERHEAD_BYTES = 64 << 10,
-    /* LMDB's file has that much of the disk beyond its last page, so that deleting, which takes some pages before it
-     * gives others back, works on a disk that somebody else has filled. */
+    /*
+     * Disk space preallocated beyond LMDB's last page. A delete needs new pages before it frees old ones, and must work
+     * even if another program has filled the disk.
+     */
     HEADROOM_BYTES = 4 << 20,
 };
 
@@ -46,10 +48,10 @@ struct lmdb_txn {
     struct store_txn base;
     MDB_txn *handle;
     uint64_t put_bytes;      /* values of this transaction: about what its commit writes to LMDB's file */
-    uint64_t disk_bytes;     /* free ones of the file system and those of the fragment file; 0: not asked for yet */
-    uint64_t file_bytes_max; /* asked for with them */
+    uint64_t disk_bytes;     /* free space of the file system plus the fragment file's size; 0: not read yet */
+    uint64_t file_bytes_max; /* RLIMIT_FSIZE, read at the same time */
     struct lmdb_txn *next;
-    struct lmdb_txn **link; /* open readers: what points here */
+    struct lmdb_txn **link; /* in `open_readers`: the pointer to this reader */
 };
 
 struct lmdb_store {
@@ -269,7 +271,7 @@ static uint64_t excess(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
-/** The system is asked once in a transaction: every put wants to know. Since then the fragment file may have grown. */
+/** Every put needs the free space, so it is read once per transaction, and adjusted for the fragment file's growth. */
 static enum areg_error disk_free(struct store_txn *txn, uint64_t blocks_end_bytes, uint64_t *free_bytes,
                                  uint64_t *file_bytes_max)
 {
@@ -327,8 +329,8 @@ static enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage)
 }
 
 /**
- * Take space of the disk for a part of a file that nobody uses. Returns 0 or an errno. Where the file system cannot do
- * it (NFS before 4.2, many of FUSE), zeroes are written there; some of those refuse them only when they are flushed.
+ * Preallocate an unused range of a file. Returns 0 or an errno. Without fallocate() (NFS before 4.2, many FUSE file
+ * systems), write zeroes and flush them, since some report a full disk only then.
  */
 static int space_take(int file, uint64_t from, uint64_t bytes)
 {
@@ -377,7 +379,7 @@ static uint64_t commit_seen(struct lmdb_store *store)
     return seen;
 }
 
-/** Without success there is less headroom, or none, and nothing else is wrong. */
+/** Preallocate the headroom. A failure only leaves less of it, and is ignored. */
 static void headroom_keep(struct lmdb_store *store)
 {
     MDB_envinfo info;
@@ -409,7 +411,7 @@ static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **
     return AREG_OK;
 }
 
-/** Renew an idle reader, or make one. Under the lock: what a reader sees must be known before a writer asks. */
+/** Renew an idle reader, or create one. The lock is held, so that commit_seen() cannot miss its snapshot. */
 static int reader_open(struct lmdb_store *store, struct lmdb_txn **opened)
 {
     struct lmdb_txn *reader = store->idle_readers;
@@ -482,7 +484,7 @@ static void lmdb_abort(struct store_txn *txn)
     pthread_mutex_unlock(&store->writer_lock);
 }
 
-/** Fragments first: the commit that names them must not be there without them. */
+/** Flush the fragments first: they must be durable before the commit that refers to them. */
 static enum areg_error lmdb_commit(struct store_txn *txn)
 {
     struct lmdb_store *const store = lmdb_store_of(txn);
@@ -516,7 +518,7 @@ static void lmdb_close(struct store *store)
     if (lmdb->env)
         mdb_env_close(lmdb->env);
     if (lmdb->lock_file >= 0)
-        close(lmdb->lock_file); /* and with it the lock */
+        close(lmdb->lock_file); /* releases the lock */
     if (lmdb->directory >= 0)
         close(lmdb->directory);
     pthread_mutex_destroy(&lmdb->readers_lock);
@@ -539,7 +541,7 @@ static const struct backend LMDB_BACKEND = {
     .usage = lmdb_usage,
 };
 
-/** Take the directory for this process: the lock goes with the process, the text in it says whose it is. */
+/** Lock the directory. The lock ends with the process; the lock file holds the owner's pid. */
 static enum areg_error directory_lock(struct lmdb_store *store, const char *path, char why[STORE_WHY_BYTES])
 {
     char text[LOCK_TEXT_BYTES] = {0};
@@ -560,7 +562,7 @@ static enum areg_error directory_lock(struct lmdb_store *store, const char *path
                  has_text ? strtol(text, NULL, 10) : 0L);
         return AREG_EBUSY;
     }
-    /* Written over what is there: on a full disk, a file that was emptied first would stay empty. */
+    /* Overwrite, then truncate: on a full disk, a file that was emptied first would stay empty. */
     const int text_bytes = snprintf(text, sizeof text, "%ld\n", (long)getpid());
     if (pwrite(store->lock_file, text, (size_t)text_bytes, 0) != text_bytes ||
         ftruncate(store->lock_file, text_bytes) != 0) {
@@ -609,7 +611,9 @@ static int tables_open(struct lmdb_store *store)
     int code = mdb_txn_begin(store->env, NULL, 0, &txn);
     if (code)
         return code;
-    /* The main table holds the records of the others under their names; our keys in it begin with a small byte. */
+    /*
+     * LMDB's main table also holds the names of the other tables. Our keys begin with a small byte, so none collides.
+     */
     code = mdb_dbi_open(txn, NULL, 0, &store->tables[TABLE_HOST]);
     if (code == MDB_SUCCESS)
         code = mdb_dbi_open(txn, "registers", MDB_CREATE, &store->tables[TABLE_REGISTERS]);
@@ -625,11 +629,11 @@ static enum areg_error fragments_open(struct lmdb_store *store, const struct sto
                                       char why[STORE_WHY_BYTES])
 {
     enum areg_error error = fragment_file_open(&store->fragments, store->directory);
-    /* The names of new files are not durable by themselves: a power cut must not leave an empty directory behind. */
+    /* Sync the directory, so that the names of new files survive a power cut. */
     if (error == AREG_OK && options->sync && fsync(store->directory) != 0)
         error = disk_error(errno);
     if (error) {
-        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the file of fragments: %s", options->path, strerror(errno));
+        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the fragment file: %s", options->path, strerror(errno));
         return error;
     }
     struct store_txn *txn;
@@ -656,7 +660,7 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
     if (code == MDB_SUCCESS)
         code = tables_open(store);
     if (code) {
-        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the data base: %s", options->path, mdb_strerror(code));
+        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the database: %s", options->path, mdb_strerror(code));
         return error_of(code) == AREG_ENOTFOUND ? AREG_ECORRUPT : error_of(code);
     }
     error = store_state_settle(&store->base);

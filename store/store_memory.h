@@ -1,7 +1,6 @@
 /*
- * The store in memory: the disk of tests and of the simulator. It forgets what a crash makes a disk forget, and fails
- * when it is told to. Everything that it does depends on its calls alone. For one thread: a second writer would wait
- * for ever, so there must be none; readers may be open meanwhile.
+ * The store in memory, for tests and the simulator. It is deterministic, and can simulate crashes and disk faults. For
+ * one thread: only one write transaction may be open, but read transactions may be open beside it.
  */
 #ifndef STORE_STORE_MEMORY_H
 #define STORE_STORE_MEMORY_H
@@ -9,8 +8,8 @@
 #include "store/store.h"
 
 /**
- * The process dies and starts again: what was not committed is gone (without `sync`: all since the store was opened or
- * store_memory_sync() was called). Faults that were asked for are forgotten. No transaction may be open.
+ * Simulate a crash and restart. Uncommitted changes are lost; without `sync`, so are all commits since the store was
+ * opened or store_memory_sync() was called. Pending faults are cancelled. No transaction may be open.
  */
 void store_memory_crash(struct store *store);
 /** Without the option `sync`: make what was committed survive a crash. */
@@ -18,15 +17,15 @@ void store_memory_sync(struct store *store);
 
 struct store_fault {
     uint32_t commits_before;  /* that many commits succeed first */
-    enum areg_error error;    /* AREG_EFULL: nothing changed. AREG_EIO: the store does nothing any more until a crash */
-    bool is_committed_anyway; /* AREG_EIO: the disk did it, but could not say so */
+    enum areg_error error;    /* AREG_EFULL: nothing changed. AREG_EIO: the store fails until the next crash */
+    bool is_committed_anyway; /* AREG_EIO: the commit takes effect although it reports an error */
 };
-/** Let one commit fail; replaces a fault that is still to come. */
+/** Make one commit fail; replaces a pending fault. */
 void store_memory_fail_commit(struct store *store, struct store_fault fault);
 
 /**
- * Let one bit of a stored fragment rot, on the disk and in what readers see from now on; `bit_index` is taken modulo
- * the fragment's bits. AREG_ENOTFOUND: no such fragment, or one of no bytes. No writer may be open.
+ * Flip one bit of a stored fragment, durably and for all later readers; `bit_index` is taken modulo the fragment's
+ * bits. AREG_ENOTFOUND: the fragment is missing or empty. No write transaction may be open.
  */
 enum areg_error store_memory_rot(struct store *store, uint32_t slot, struct slice key, struct tag tag,
                                  uint64_t bit_index) MUST_USE;

@@ -102,7 +102,7 @@ static void encode_all(struct codec *codec, unsigned n, struct slice value, stru
     assert_int_equal(codec_encode(codec, value, voters_all(n), fragments), AREG_OK);
 }
 
-/* The fragments of `present`; whoever looks at one of the others crashes. */
+/* Copy the fragments in `present`; any access to the others crashes. */
 static void hide_absent(const struct slice *fragments, struct voters present, struct slice *seen)
 {
     for (unsigned i = 0; i < MEMBER_COUNT_MAX; i++) {

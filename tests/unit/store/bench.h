@@ -1,5 +1,5 @@
 /*
- * Both stores behind one face, so that one test body runs on each: on a directory of its own, and in memory.
+ * A common fixture for both stores, so that each test runs on LMDB (in its own directory) and in memory.
  */
 #ifndef TESTS_UNIT_STORE_BENCH_H
 #define TESTS_UNIT_STORE_BENCH_H

@@ -369,7 +369,7 @@ static void a_quota_bounds_what_is_stored_and_can_be_changed_at_any_time(void **
     store_set_quota(bench->store, 500000, 0);
     assert_false(has_room(bench, 1));
 
-    /* What makes room is never refused. */
+    /* Deletes are never refused. */
     for (uint64_t i = 0; i < count; i++) {
         struct store_txn *const txn = bench_begin(bench, STORE_WRITE);
         assert_int_equal(store_register_delete(txn, 1, slice_borrow(&i, sizeof i)), AREG_OK);

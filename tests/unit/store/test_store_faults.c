@@ -36,7 +36,7 @@ struct undo {
 
 enum { UNDO_COUNT_MAX = 256 };
 
-/* What the replaced functions look at: they have no other way to learn it. */
+/* Global, because the replaced functions take no context. */
 static struct {
     enum fault fault;
     int full_code;         /* the errno of a full disk */
@@ -238,7 +238,7 @@ static void run(const char *path, enum fault fault, void (*judge)(struct store *
     struct store *store = open_store(path);
     uint64_t z = 1;
     assert_int_equal(write_generation(store, z), AREG_OK);
-    /* Fill the free blocks and pages with what was there before. */
+    /* Fill the free blocks and pages with stale data. */
     assert_int_equal(write_generation(store, ++z), AREG_OK);
     for (unsigned n = 0; n < 1000; n++) {
         disk.fault = fault;

@@ -1,5 +1,5 @@
 /*
- * What only a disk can do: be locked, be in another format, rot, fill up, lose its process, and serve threads.
+ * Tests specific to the store on disk: locking, other formats, corruption, a full disk, crashes, and threads.
  */
 #include "bench.h"
 #include "model.h"
@@ -182,7 +182,7 @@ static void a_file_that_is_no_data_base_is_refused(void **state)
     FILE *const file = fopen(name, "w");
     assert_int_equal(fwrite(garbage, sizeof garbage, 1, file), 1);
     fclose(file);
-    expect_refusal(path, AREG_ECORRUPT, "data base");
+    expect_refusal(path, AREG_ECORRUPT, "database");
 }
 
 static void fragments_that_claim_each_others_blocks_are_refused(void **state)
