@@ -109,8 +109,10 @@ uint64_t outgoing_oldest_ns(const struct peer_link *link, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- posting */
 
-/* Up to so many bytes of requests stay queued in either queue although no operation needs them any more: it is good if
- * the host gets the fragments that they write. */
+/*
+ * Up to this many bytes stay in each of the medium and large queues although no operation needs them any more, so that
+ * a slow host still gets its fragments.
+ */
 static uint64_t unneeded_bytes_max(const struct peer_link *link)
 {
     enum { PIECE_COUNT = 16 };
@@ -122,7 +124,7 @@ bool link_is_crowded(const struct peer_link *link)
     return link->queued_bytes > link->client.kept_bytes + 2 * unneeded_bytes_max(link);
 }
 
-/* Drop requests that were posted before. The first in the queue stays, because the host may keep room for it. */
+/* Drop excess requests posted before `before_ns`. The first stays, because the host may have reserved room for it. */
 static void drop_before(struct peer_link *link, struct batches *batches, uint64_t before_ns)
 {
     struct batch *first = batches->first;
@@ -138,7 +140,7 @@ static void drop_before(struct peer_link *link, struct batches *batches, uint64_
             batches->last = first;
         batch_destroy(dropped);
     }
-    /* Nobody else may need the values that these are fragments of. */
+    /* Copy the remaining fragments, so that they do not keep their whole values in memory. */
     for (struct batch *batch = first; batch && batch->posted_ns < before_ns; batch = batch->next)
         packet_detach(batch->writer);
 }
@@ -315,7 +317,7 @@ static void begin_large(struct peer_link *link, uint64_t now_ns, struct packet *
     slice_ref(parcel->payloads[0]);
 }
 
-/* Without memory for it the message is lost, like any piece that does not arrive. */
+/* Send the next piece. If out of memory, the message is lost, as when a piece does not arrive. */
 static bool go_on_large(struct peer_link *link, uint64_t now_ns, struct packet *parcel)
 {
     struct slice piece = link->leaving.payload;
@@ -351,7 +353,7 @@ static bool send_paced(struct peer_link *link, uint64_t now_ns, struct packet *p
     return true;
 }
 
-/* See struct host_end. */
+/* Advance the handling of a ping; see struct host_end. */
 static void settle(struct peer_link *link)
 {
     struct host_end *host = &link->host;
@@ -383,7 +385,7 @@ static bool must_tell(const struct peer_link *link)
     return link_has_grant(link);
 }
 
-/* Without memory: the next time. */
+/* If out of memory, the next call tries again. */
 static bool send_greeting(struct peer_link *link, struct packet *parcel)
 {
     const struct request greeting = {.kind = MESSAGE_HELLO, .phase = GREETING_PHASE};
