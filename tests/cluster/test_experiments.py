@@ -115,7 +115,7 @@ class Measured(unittest.TestCase):
             file.write_text(text.replace("replace s2 s4", "replace s4 s2"))
             result = exp("run", file, "-o", workspace.dir / "run", "--repeats", 1)
             self.assertEqual(result.returncode, 1)
-            self.assertIn(b"and an event: reconfigure replace s4 s2: ", result.stderr)
+            self.assertIn(b"and an event failed: reconfigure replace s4 s2: ", result.stderr)
             for before, after in (('"sim"', '"local"'), ('processing = "0"; ', ""), ('run = "300ms"', "ops = 50"),
                                   ('at = "100ms"; do = "reconfigure"; words = "replace s2 s4"',
                                    'at = "200ms"; do = "kill"; host = "s1"')):
@@ -124,7 +124,7 @@ class Measured(unittest.TestCase):
             result = exp("run", file, "-o", workspace.dir / "local", "--repeats", 1, "--set", "cluster.code=repl:3",
                          "--set", "cluster.delay=0ms", "--set", "cluster.delay_max=0ms")
             self.assertEqual(result.returncode, 1)
-            self.assertIn(b"and an event: kill s1: failed: the load had ended before", result.stderr)
+            self.assertIn(b"and an event failed: kill s1: failed: the load had ended before", result.stderr)
 
     def test_a_run_that_is_refused_stays_as_it_was(self):
         with harness.Workspace("exp-refused") as workspace:
