@@ -208,6 +208,19 @@ static void leave_out(struct value_order *order, const struct group *group)
     }
 }
 
+/* No read may end before the first write of its value begins. */
+static bool check_future_reads(const struct value_order *order, const struct group *group)
+{
+    uint32_t write_index = group->writes[0].op_index;
+    for (size_t i = 1; i < group->write_count; i++)
+        if (op_at(order, group->writes[i].op_index)->start_ns < op_at(order, write_index)->start_ns)
+            write_index = group->writes[i].op_index;
+    for (size_t i = 0; i < group->read_count; i++)
+        if (op_at(order, group->reads[i].op_index)->end_ns < op_at(order, write_index)->start_ns)
+            return accuse(order, VIOLATION_FUTURE_READ, group->reads[i].op_index, write_index);
+    return true;
+}
+
 static bool check_group(struct value_order *order, const struct group *group)
 {
     if (group->read_count == 0) {
@@ -222,12 +235,11 @@ static bool check_group(struct value_order *order, const struct group *group)
     }
     if (group->write_count > 1) {
         leave_out(order, group);
-        return true;
+        /* A value that repeats may also have been written before a partial history began. */
+        return order->history->is_partial || check_future_reads(order, group);
     }
-    const uint32_t write_index = group->writes->op_index;
-    for (size_t i = 0; i < group->read_count; i++)
-        if (op_at(order, group->reads[i].op_index)->end_ns < op_at(order, write_index)->start_ns)
-            return accuse(order, VIOLATION_FUTURE_READ, group->reads[i].op_index, write_index);
+    if (!check_future_reads(order, group))
+        return false;
     add_zone(order, group->writes, 1 + group->read_count); /* the reads follow the write in the array */
     return true;
 }

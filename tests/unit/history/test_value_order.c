@@ -312,6 +312,27 @@ static void it_agrees_with_the_search_on_all_small_histories_of_equal_values(voi
     assert_true(tally.left_out_count > 0 && tally.left_out_count < tally.history_count / 20);
 }
 
+static void expect_verdict_for_one_value(void *arg, struct history_op *ops, unsigned op_count)
+{
+    for (unsigned i = 1; i < op_count; i++)
+        if (ops[i].has_value && ops[i].value_hash != ops[0].value_hash)
+            return;
+    const struct register_finding finding = check(ops, op_count);
+    if (finding.violation.kind == VIOLATION_NONE && finding.left_out_count > 0) {
+        search_print(ops, op_count);
+        fail_msg("%u operations were left out", finding.left_out_count);
+    }
+    compare_with_search(arg, ops, op_count);
+}
+
+static void a_history_of_one_value_without_deletes_always_gets_a_verdict(void **state)
+{
+    (void)state;
+    struct tally tally = {0};
+    search_visit_all(4, 4, SEARCH_EQUAL_VALUES, expect_verdict_for_one_value, &tally);
+    assert_true(tally.order_count > 0 && tally.order_count < tally.history_count);
+}
+
 /* Change one operation at random. Values and deletes may become ambiguous. */
 static void spoil(struct random_source *random, struct history_op *ops, unsigned op_count)
 {
@@ -525,6 +546,7 @@ int main(void)
         cmocka_unit_test(a_partial_history_may_read_what_was_there_before),
         cmocka_unit_test(it_agrees_with_the_search_on_all_small_histories),
         cmocka_unit_test(it_agrees_with_the_search_on_all_small_histories_of_equal_values),
+        cmocka_unit_test(a_history_of_one_value_without_deletes_always_gets_a_verdict),
         cmocka_unit_test(it_agrees_with_the_search_on_random_histories),
         cmocka_unit_test(whatever_breaks_a_good_history_is_caught),
     };
