@@ -1,19 +1,20 @@
-# The simulator itself, and what it shows of the protocol.
+# Tests of the simulator, and tests of the protocol that use it.
 foreach(name events world sequence invariants nemesis reconfigurer run plant plant_reconfig costs latency
-        latency_reconfig ldr operations outages study)
+        latency_reconfig ldr operations outages quorums study)
     areg_unit_test(sim ${name} LIBRARIES areg_sim)
 endforeach()
-foreach(name world sequence invariants nemesis costs latency latency_reconfig ldr operations outages)
+foreach(name world sequence invariants nemesis costs latency latency_reconfig ldr operations outages quorums)
     target_sources(test_sim_${name} PRIVATE calm.c)
 endforeach()
+target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)
 foreach(name plant plant_reconfig)
     target_sources(test_sim_${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/history/search.c plant_find.c)
 endforeach()
-# What these find is found in any build, and with sanitizers in much more time; the same code runs there in the others.
+# Sanitizers make these much slower and add nothing, because the other tests cover the same code.
 foreach(name plant plant_reconfig costs latency latency_reconfig nemesis reconfigurer)
     set_property(TEST unit.sim.${name} APPEND PROPERTY LABELS repeats)
 endforeach()
 
-# Conversations given message by message, in files.
+# The scenario files and their parser.
 areg_unit_test(sim scenario LIBRARIES areg_sim)
 target_compile_definitions(test_sim_scenario PRIVATE SCENARIO_FOLDER="${PROJECT_SOURCE_DIR}/tests/sim/scenarios")
