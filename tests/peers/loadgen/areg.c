@@ -1,0 +1,95 @@
+/*
+ * areg, through the public library.
+ *
+ *   -x seeds=SEEDS
+ *   -x copy=1      let the library copy values that are written (default: wrap them)
+ *   -x pieces=1    leave values that are read in pieces (default: join them)
+ *   -x counters=1  print each handle's counters at the end
+ */
+#include "backend.h"
+
+#include <areg.h>
+#include <inttypes.h>
+#include <string.h>
+
+static bool copies, keeps_pieces;
+
+static void *open_handle(unsigned thread_index)
+{
+    (void)thread_index;
+    copies = atoi(backend_option("copy", "0"));
+    keeps_pieces = atoi(backend_option("pieces", "0"));
+    char detail[256] = "";
+    const struct areg_options options = {
+        .timeout_ms = 20000, .inflight_max = CONCURRENCY_MAX, .detail = detail, .detail_bytes = sizeof detail};
+    struct areg_client *client;
+    if (areg_open(&client, backend_option("seeds", NULL), &options) != AREG_OK)
+        errx(2, "%s", detail);
+    return client;
+}
+
+static void close_handle(void *client)
+{
+    if (atoi(backend_option("counters", "0")))
+        for (enum areg_counter i = 0; i < AREG_COUNT_END; i++)
+            warnx("%s=%" PRIu64, areg_counter_name(i), areg_counter(client, i));
+    areg_close(client);
+}
+
+/* Takes the value that was read; true if it has the expected size. */
+static bool consume(struct areg_value *value, const struct operation *operation)
+{
+    const bool is_right = (keeps_pieces || areg_value_data(value)) && areg_value_bytes(value) == operation->value_bytes;
+    areg_value_free(value);
+    return is_right;
+}
+
+static bool put(void *client, const struct operation *operation)
+{
+    const char *key = operation->key;
+    if (copies)
+        return areg_put(client, key, strlen(key), operation->value, operation->value_bytes, NULL, NULL) == AREG_OK;
+    struct areg_value *value = allocated(areg_value_wrap(operation->value, operation->value_bytes, NULL, NULL));
+    const enum areg_error error = areg_put_value(client, key, strlen(key), value, NULL, NULL);
+    areg_value_free(value);
+    return error == AREG_OK;
+}
+
+static bool get(void *client, const struct operation *operation)
+{
+    struct areg_value *value;
+    return areg_get(client, operation->key, strlen(operation->key), NULL, &value, NULL) == AREG_OK &&
+           consume(value, operation);
+}
+
+static void on_done(const struct areg_result *result, void *arg)
+{
+    struct operation *operation = arg;
+    operation_end(operation, result->error == AREG_OK && (operation->is_put || consume(result->value, operation)));
+}
+
+static bool begin(void *client, struct operation *operation)
+{
+    struct areg_request request = {.op = operation->is_put ? AREG_PUT : AREG_GET,
+                                   .key = operation->key,
+                                   .key_bytes = strlen(operation->key),
+                                   .done = on_done,
+                                   .arg = operation};
+    if (operation->is_put && copies) {
+        request.data = operation->value;
+        request.data_bytes = operation->value_bytes;
+    } else if (operation->is_put) {
+        request.value = allocated(areg_value_wrap(operation->value, operation->value_bytes, NULL, NULL));
+    }
+    const enum areg_error error = areg_submit(client, &request, 1, NULL);
+    areg_value_free(request.value);
+    return error == AREG_OK;
+}
+
+static void run(void *client)
+{
+    areg_run(client, 1000);
+}
+
+const struct backend backend = {
+    .open = open_handle, .close = close_handle, .put = put, .get = get, .begin = begin, .poll = run};

@@ -1,0 +1,50 @@
+/* The interface between the load generator and a store. Each store's file defines `backend`. */
+#ifndef TESTS_PEERS_BACKEND_H
+#define TESTS_PEERS_BACKEND_H
+
+#include <err.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+enum {
+    KEY_BYTES_MAX = 64, /* with the final NUL */
+    CONCURRENCY_MAX = 4096,
+    SPARE_BYTES = 65536, /* after each value, for a protocol's framing or a code's padding */
+};
+
+struct operation {
+    bool is_put;
+    char key[KEY_BYTES_MAX];
+    uint8_t *value;     /* a put's bytes, which stay valid and unchanged; or space for a blocking get */
+    size_t value_bytes; /* a get of another size has failed */
+};
+
+struct backend {
+    /* Connect one thread, or exit. All calls come from the main thread, as do those of close(). */
+    void *(*open)(unsigned thread_index);
+    void (*close)(void *connection);
+    /* Blocking calls; false on failure. */
+    bool (*put)(void *connection, const struct operation *operation);
+    bool (*get)(void *connection, const struct operation *operation);
+    /* Optional, for many operations on one thread: poll() waits, and calls operation_end() for those that ended. */
+    bool (*begin)(void *connection, struct operation *operation);
+    void (*poll)(void *connection);
+};
+
+extern const struct backend backend;
+
+void operation_end(struct operation *operation, bool has_succeeded);
+/** The value of "-x NAME=VALUE", or `fallback`. Without a fallback, the option is required. */
+const char *backend_option(const char *name, const char *fallback);
+
+/** Exit if an allocation has failed. */
+static inline void *allocated(void *memory)
+{
+    if (!memory)
+        errx(2, "out of memory");
+    return memory;
+}
+
+#endif

@@ -1,0 +1,326 @@
+/*
+ * The closed-loop load generator for all stores. It measures one point, and prints it as a line of JSON. Each simulated
+ * user has its own keys and one operation in progress. Exit code 1: operations failed; 2: nothing was measured.
+ */
+#include "backend.h"
+#include "usage.h"
+
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+enum { ERROR_COUNT_MAX = 50, BACKEND_OPTION_COUNT_MAX = 16, VALUE_OFFSET_MAX = 4096, WARM_UP_US = 300000 };
+/* A slow store gets up to this long to complete enough operations for a median. */
+enum { EXTENDED_RUN_S = 8 };
+
+static struct {
+    const char *op;          /* -o: put, get, or fill, which writes each key once */
+    long value_bytes;        /* -s */
+    long user_count;         /* -c */
+    long depth;              /* -a: users per thread, if the backend has begin(); 0: blocking calls */
+    long key_count;          /* -k */
+    const char *key_prefix;  /* -K */
+    double run_s;            /* -t */
+    long written_mib_max;    /* -b: stop early after writing this much, or reading 8 times as much */
+    double quiet_wait_s;     /* -q: the longest wait for other processes to become idle */
+    const char *server_pids; /* -P */
+    const char *data_dir;    /* -d */
+    const char *label;       /* -L: JSON members that begin the output, each followed by a comma */
+    const char *for_backend[BACKEND_OPTION_COUNT_MAX]; /* -x NAME=VALUE */
+    unsigned for_backend_count;
+} options = {.op = "", .key_prefix = "k", .server_pids = "", .data_dir = "", .label = ""};
+
+struct user {
+    struct operation operation; /* first, so that operation_end() finds the user */
+    struct thread *thread;
+    long index, begun_count;
+    unsigned random;
+    double begin_s;
+    float *latencies_ms;
+    size_t latency_count, latency_count_max;
+};
+
+struct thread {
+    pthread_t id;
+    void *connection;
+    struct user *users;
+    long user_count, active_count;
+};
+
+static _Atomic enum { WARMING_UP, MEASURING, STOPPING } phase;
+static atomic_long done_count, error_count;
+static bool is_fill, is_get;
+static uint8_t *random_bytes; /* values are slices of it, so they differ and cannot be compressed */
+
+/* ---------------------------------------------------------------- options */
+
+const char *backend_option(const char *name, const char *fallback)
+{
+    const size_t name_bytes = strlen(name);
+    for (unsigned i = 0; i < options.for_backend_count; i++)
+        if (strncmp(options.for_backend[i], name, name_bytes) == 0 && options.for_backend[i][name_bytes] == '=')
+            return options.for_backend[i] + name_bytes + 1;
+    if (!fallback)
+        errx(2, "-x %s=... is required", name);
+    return fallback;
+}
+
+static void set_option(int flag, const char *text)
+{
+    switch (flag) {
+    case 'o':
+        options.op = text;
+        break;
+    case 's':
+        options.value_bytes = atol(text);
+        break;
+    case 'c':
+        options.user_count = atol(text);
+        break;
+    case 'a':
+        options.depth = backend.begin ? atol(text) : 0;
+        break;
+    case 'k':
+        options.key_count = atol(text);
+        break;
+    case 'K':
+        options.key_prefix = text;
+        break;
+    case 't':
+        options.run_s = atof(text);
+        break;
+    case 'b':
+        options.written_mib_max = atol(text);
+        break;
+    case 'q':
+        options.quiet_wait_s = atof(text);
+        break;
+    case 'P':
+        options.server_pids = text;
+        break;
+    case 'd':
+        options.data_dir = text;
+        break;
+    case 'L':
+        options.label = text;
+        break;
+    case 'x':
+        if (options.for_backend_count == BACKEND_OPTION_COUNT_MAX)
+            errx(2, "too many -x options");
+        options.for_backend[options.for_backend_count++] = text;
+        break;
+    default:
+        exit(2);
+    }
+}
+
+static void parse_options(int argument_count, char **arguments)
+{
+    for (int flag; (flag = getopt(argument_count, arguments, "o:s:c:a:k:K:t:b:q:P:d:L:x:")) != -1;)
+        set_option(flag, optarg);
+    is_fill = strcmp(options.op, "fill") == 0;
+    is_get = strcmp(options.op, "get") == 0;
+    if (!is_fill && !is_get && strcmp(options.op, "put") != 0)
+        errx(2, "the operation (-o) must be put, get or fill");
+    if (options.value_bytes < 1 || options.key_count < 1 || options.written_mib_max < 1)
+        errx(2, "the value size (-s), the number of keys (-k) and the limit in MiB (-b) must be at least 1");
+    if (options.user_count < 1 || options.user_count > CONCURRENCY_MAX)
+        errx(2, "the concurrency (-c) must be 1 to %d", CONCURRENCY_MAX);
+}
+
+/* ---------------------------------------------------------------- users */
+
+/* Choose the user's next operation; false if the run is over. Users share keys only if there are fewer keys than users.
+ */
+static bool prepare(struct user *user)
+{
+    const long own_key_count = MAX(1, options.key_count / options.user_count);
+    const long own_index = is_fill ? user->begun_count++ : rand_r(&user->random) % own_key_count;
+    const long key_index = user->index + own_index * options.user_count;
+    if (phase == STOPPING || error_count > ERROR_COUNT_MAX || (is_fill && key_index >= options.key_count))
+        return false;
+    snprintf(user->operation.key, KEY_BYTES_MAX, "%s%ld-%ld", options.key_prefix, options.value_bytes,
+             key_index % options.key_count);
+    if (!is_get)
+        user->operation.value = random_bytes + rand_r(&user->random) % VALUE_OFFSET_MAX;
+    user->begin_s = usage_now_s();
+    return true;
+}
+
+static void record(struct user *user, bool has_succeeded)
+{
+    const double latency_s = usage_now_s() - user->begin_s;
+    if (!has_succeeded && error_count++ == 0)
+        warnx("%s of %s failed", options.op, user->operation.key);
+    if (!has_succeeded || phase != MEASURING)
+        return;
+    if (user->latency_count == user->latency_count_max) {
+        user->latency_count_max = MAX(4096, 2 * user->latency_count_max);
+        user->latencies_ms = allocated(reallocarray(user->latencies_ms, user->latency_count_max, sizeof(float)));
+    }
+    user->latencies_ms[user->latency_count++] = latency_s * 1e3;
+    done_count++;
+}
+
+static void begin_next(struct user *user)
+{
+    if (!prepare(user))
+        return;
+    if (backend.begin(user->thread->connection, &user->operation))
+        user->thread->active_count++;
+    else
+        record(user, false);
+}
+
+void operation_end(struct operation *operation, bool has_succeeded)
+{
+    struct user *user = (struct user *)operation;
+    user->thread->active_count--;
+    record(user, has_succeeded);
+    begin_next(user);
+}
+
+static void *run_many_users(void *arg)
+{
+    struct thread *thread = arg;
+    for (long i = 0; i < thread->user_count; i++)
+        begin_next(&thread->users[i]);
+    while (thread->active_count > 0)
+        backend.poll(thread->connection);
+    return NULL;
+}
+
+static void *run_one_user(void *arg)
+{
+    struct thread *thread = arg;
+    struct user *user = thread->users;
+    uint8_t *space = allocated(malloc(options.value_bytes + SPARE_BYTES));
+    user->operation.value = space;
+    while (prepare(user))
+        record(user, (is_get ? backend.get : backend.put)(thread->connection, &user->operation));
+    free(space);
+    return NULL;
+}
+
+/* ---------------------------------------------------------------- the measurement */
+
+static struct usage measure(void)
+{
+    return usage_read(options.server_pids, options.data_dir);
+}
+
+static void await_quiet_machine(void)
+{
+    const double busy_cores_max = 0.15;
+    for (const double end_s = usage_now_s() + options.quiet_wait_s; usage_now_s() < end_s;) {
+        const struct usage before = measure();
+        usleep(250000);
+        const struct usage after = measure();
+        if (after.foreign_s - before.foreign_s < busy_cores_max * (after.at_s - before.at_s))
+            return;
+    }
+}
+
+static bool is_over(double elapsed_s)
+{
+    const long count_min = MAX(30, 3 * options.user_count);
+    const long count_max = (options.written_mib_max << 20) * (is_get ? 8 : 1) / options.value_bytes;
+    if (error_count > ERROR_COUNT_MAX || elapsed_s >= MAX(options.run_s, EXTENDED_RUN_S))
+        return true;
+    return done_count >= count_min && (elapsed_s >= options.run_s || done_count >= count_max);
+}
+
+static void run(struct thread *threads, long thread_count, struct usage *before, struct usage *after)
+{
+    phase = is_fill ? MEASURING : WARMING_UP;
+    *before = measure();
+    for (long i = 0; i < thread_count; i++)
+        if (pthread_create(&threads[i].id, NULL, options.depth ? run_many_users : run_one_user, &threads[i]) != 0)
+            errx(2, "cannot start a thread");
+    if (!is_fill) {
+        usleep(WARM_UP_US);
+        phase = MEASURING;
+        *before = measure();
+        while (!is_over(usage_now_s() - before->at_s))
+            usleep(5000);
+        phase = STOPPING;
+        *after = measure();
+    }
+    for (long i = 0; i < thread_count; i++)
+        pthread_join(threads[i].id, NULL);
+    if (is_fill)
+        *after = measure();
+}
+
+static int compare_floats(const void *left, const void *right)
+{
+    const float a = *(const float *)left, b = *(const float *)right;
+    return (a > b) - (a < b);
+}
+
+static void print_latencies(const struct user *users)
+{
+    float *all_ms = allocated(calloc(done_count + 1, sizeof *all_ms));
+    long count = 0;
+    double sum_ms = 0;
+    for (long i = 0; i < options.user_count; i++)
+        for (size_t j = 0; j < users[i].latency_count; j++) {
+            all_ms[count++] = users[i].latencies_ms[j];
+            sum_ms += users[i].latencies_ms[j];
+        }
+    qsort(all_ms, count, sizeof *all_ms, compare_floats);
+    const long last = MAX(count - 1, 0);
+    printf("\"mean_ms\":%.4f,\"p50_ms\":%.4f,\"p90_ms\":%.4f,\"p99_ms\":%.4f,\"max_ms\":%.3f,", sum_ms / (last + 1),
+           all_ms[last / 2], all_ms[last * 9 / 10], all_ms[last * 99 / 100], all_ms[last]);
+    free(all_ms);
+}
+
+static void print_point(const struct user *users, const struct usage *before, const struct usage *after)
+{
+    const long count = done_count;
+    const double elapsed_s = after->at_s - before->at_s;
+    printf("{%s\"op\":\"%s\",\"size\":%ld,\"conc\":%ld,", options.label, options.op, options.value_bytes,
+           options.user_count);
+    printf("\"ops\":%ld,\"secs\":%.3f,\"ops_s\":%.2f,\"mb_s\":%.3f,", count, elapsed_s, count / elapsed_s,
+           count / elapsed_s * options.value_bytes / 1e6);
+    print_latencies(users);
+    usage_print(before, after, MAX(count, 1));
+    printf("\"errors\":%ld}\n", (long)error_count);
+}
+
+int main(int argument_count, char **arguments)
+{
+    static struct user users[CONCURRENCY_MAX];
+    static struct thread threads[CONCURRENCY_MAX];
+    signal(SIGPIPE, SIG_IGN);
+    parse_options(argument_count, arguments);
+
+    unsigned seed = getpid();
+    const size_t pool_bytes = VALUE_OFFSET_MAX + options.value_bytes + SPARE_BYTES;
+    random_bytes = allocated(malloc(pool_bytes));
+    for (size_t i = 0; i < pool_bytes; i++)
+        random_bytes[i] = rand_r(&seed);
+
+    long thread_count = 0;
+    for (long i = 0; i < options.user_count; i++) {
+        if (i % MAX(options.depth, 1) == 0) {
+            threads[thread_count] = (struct thread){.connection = backend.open(thread_count), .users = &users[i]};
+            thread_count++;
+        }
+        users[i] = (struct user){.thread = &threads[thread_count - 1], .index = i, .random = rand_r(&seed)};
+        users[i].operation = (struct operation){.is_put = !is_get, .value_bytes = options.value_bytes};
+        users[i].thread->user_count++;
+    }
+
+    struct usage before, after;
+    await_quiet_machine();
+    run(threads, thread_count, &before, &after);
+    for (long i = 0; i < thread_count; i++)
+        backend.close(threads[i].connection);
+    print_point(users, &before, &after);
+    return error_count > 0;
+}
