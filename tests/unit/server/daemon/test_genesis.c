@@ -130,7 +130,7 @@ static void mistakes_about_pools_are_told_with_their_line(void **state)
         {"name = \"p\"; code = \"rs:3,1\"; cod = 1;", "unknown setting \"cod\" (did you mean \"code\"?)"},
         {"name = \"first\"; prefix = \"x\"; code = \"rs:3,1\";", "its name is taken"},
         {"name = \"p\"; code = \"rs:3,1\";", "its prefix is taken"},
-        {"name = \"p\"; prefix = \"x\"; code = \"rs:3,1\"; shards = 1024;", "up to 1024 shards in all, not 1025"},
+        {"name = \"p\"; prefix = \"x\"; code = \"rs:3,1\"; shards = 1024;", "at most 1024 shards in all, not 1025"},
     };
     for (unsigned i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         char text[1024];
