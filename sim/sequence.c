@@ -697,8 +697,8 @@ void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_
     if (!is_kept(sim, shadow, host, item)) {
         const bool is_consensus = request->kind == MESSAGE_PREPARE || request->kind == MESSAGE_ACCEPT;
         broken(sim, is_consensus ? "I9" : "I8",
-               "host %s acknowledged a message of kind %u, but its effect is not on disk", host->id.text,
-               request->kind);
+               "host %s acknowledged the request \"%s\", but its effect is not on disk", host->id.text,
+               trace_message_name(request->kind));
         return;
     }
     if (request->kind == MESSAGE_ACCEPT && item->is_granted && shadow)

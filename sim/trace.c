@@ -12,7 +12,7 @@ static uint64_t mix(uint64_t digest, uint64_t with)
     return digest ^ digest >> 32;
 }
 
-static const char *message_name(uint64_t kind)
+const char *trace_message_name(uint64_t kind)
 {
     static const char *const names[] = {
         [0] = "(line)",
@@ -50,9 +50,9 @@ static void print_packet(const struct sim *sim, const char *what, uint64_t clien
     char name[PROCESS_NAME_BYTES];
     process_name(sim, (uint32_t)client, name);
     if (to_host)
-        fprintf(sim->options.log, "%-8s %s > %s  %s\n", what, name, host_id, message_name(kind));
+        fprintf(sim->options.log, "%-8s %s > %s  %s\n", what, name, host_id, trace_message_name(kind));
     else
-        fprintf(sim->options.log, "%-8s %s > %s  %s reply\n", what, host_id, name, message_name(kind));
+        fprintf(sim->options.log, "%-8s %s > %s  %s reply\n", what, host_id, name, trace_message_name(kind));
 }
 
 static void print_op(const struct sim *sim, uint64_t client, uint64_t op_index)
