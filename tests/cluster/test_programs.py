@@ -1,10 +1,11 @@
 """
-Programs that know nothing of areg but its library (tests/programs/): each is built as its users would build it, and run
-on a cluster of its own, also under valgrind and with the thread sanitizer.
+Applications that use only the public library (tests/programs/). Each is built against an installed release build, and
+runs on its own cluster; some also run under valgrind and with the thread sanitizer.
 """
 
 import pathlib
 import re
+import shutil
 import socket
 import threading
 import unittest
@@ -13,12 +14,18 @@ import harness
 
 SOURCE_DIR = pathlib.Path(__file__).parents[2]
 PROGRAMS_DIR = SOURCE_DIR / "tests" / "programs"
-LIBRARY_DIR = harness.BIN_DIR.parent / "lib"
+PREFIX = harness.WORK_DIR / "programs-prefix"
+LIBRARY_DIR = PREFIX / "lib"
 
-
-# What a host of ZeroMQ says first.
+# The handshake of a ZeroMQ ROUTER socket.
 READY = b"\5READY\13Socket-Type\0\0\0\6ROUTER\10Identity\0\0\0\0"
 GREETING = b"\xff\0\0\0\0\0\0\0\1\x7f\3\1NULL".ljust(64, b"\0") + bytes([4, len(READY)]) + READY
+
+
+def setUpModule():
+    unittest.addModuleCleanup(shutil.rmtree, PREFIX, ignore_errors=True)
+    harness.must(harness.run([SOURCE_DIR / "scripts" / "build.sh", "release"], seconds_max=400))
+    harness.must(harness.run(["cmake", "--install", SOURCE_DIR / "build" / "release", "--prefix", PREFIX]))
 
 
 class Programs(unittest.TestCase):
@@ -26,21 +33,21 @@ class Programs(unittest.TestCase):
         self.cluster = self.enterContext(harness.Cluster())
 
     def build(self, source, *flags):
-        """The program that a compiler makes of one source and the library."""
+        """Compile one source file against the installed library; returns the program's path."""
         source = pathlib.Path(source)
         program = self.cluster.dir / source.stem
         compiler = ["c++", "-std=c++17"] if source.suffix == ".cc" else ["cc", "-std=gnu11"]
         strict = ["-Wall", "-Wextra", "-Werror", "-O1", "-g"]
         harness.must(
             harness.run(
-                [*compiler, *strict, f"-I{SOURCE_DIR}/include", f"-I{PROGRAMS_DIR}", "-o", program, source, *flags,
+                [*compiler, *strict, f"-I{PREFIX}/include", f"-I{PROGRAMS_DIR}", "-o", program, source, *flags,
                  f"-L{LIBRARY_DIR}", f"-Wl,-rpath,{LIBRARY_DIR}", "-lareg", "-lpthread"]
             )
         )  # fmt: skip
         return program
 
     def use(self, command, seconds_max=120):
-        """Run a program to its end, which must be a good one; returns what it has printed."""
+        """Run a program, which must succeed; returns the finished process."""
         failed = self.cluster.dir / "failed"
         result = harness.run(command, self.cluster.seeds, seconds_max=seconds_max, cwd=self.cluster.dir)
         said = result.stderr.decode(errors="replace")
@@ -66,7 +73,7 @@ class Programs(unittest.TestCase):
         self.cluster.seeds = ",".join(f"tcp://127.0.0.1:{host.getsockname()[1]}" for host in hosts)
         self.use([self.build(PROGRAMS_DIR / "hosts.c")])
         for thread in threads:
-            thread.join(10)  # each has been connected to, and let go
+            thread.join(10)  # it ends when the program has connected and disconnected
 
     def test_waiting_threads_can_be_interrupted_and_ended(self):
         self.use([self.build(PROGRAMS_DIR / "signals.c")])
@@ -83,16 +90,18 @@ class Programs(unittest.TestCase):
     def test_the_thread_sanitizer_finds_nothing(self):
         for source, *arguments in (["plain.c"], ["handles.c", "300"], ["signals.c"], ["children.c"], ["callbacks.cc"]):
             with self.subTest(source):
-                self.use([self.build(PROGRAMS_DIR / source, "-fsanitize=thread"), *arguments])
+                result = self.use([self.build(PROGRAMS_DIR / source, "-fsanitize=thread"), *arguments])
+                self.assertEqual(result.stderr.decode(), "")
 
     def test_valgrind_finds_nothing(self):
         valgrind = ["valgrind", "--quiet", "--leak-check=full", "--error-exitcode=9"]
         for source, *arguments in (["plain.c"], ["handles.c", "30"], ["callbacks.cc"]):
             with self.subTest(source):
-                self.use([*valgrind, self.build(PROGRAMS_DIR / source), *arguments])
+                result = self.use([*valgrind, self.build(PROGRAMS_DIR / source), *arguments])
+                self.assertEqual(result.stderr.decode(), "")
 
     def test_functions_of_the_program_replace_none_of_ours(self):
-        """Whatever our libraries export, the program has, too, and it ends the program."""
+        """The program exports every function name of libareg's dependencies, as a call of abort()."""
         names = set()
         listed = harness.must(harness.run(["ldd", LIBRARY_DIR / "libareg.so"])).stdout.decode()
         libraries = re.findall(r"(lib(?!c\.so|m\.so|areg)\S+) => (/\S+)", listed)

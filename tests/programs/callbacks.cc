@@ -1,4 +1,4 @@
-// Callbacks that do what they should not, or what C does not know.
+// Callbacks that close their handle, block, or throw exceptions; and areg_next(), which needs no callback.
 #include "program.h"
 
 #include <clocale>
@@ -132,7 +132,7 @@ static void throw_in_any(struct areg_client *client, unsigned which)
     }
 }
 
-// Closing ends what is under way, and leaves no descriptor open.
+// Closing ends the operations in progress, and leaves no descriptor open.
 static void a_handle_can_be_closed_after_an_exception()
 {
     for (unsigned i = 0; i < 3; i++) {
@@ -197,13 +197,13 @@ static void outcomes_are_told_one_by_one()
     MUST(!areg_next(client, AREG_FOREVER, &result));
     MUST(!areg_next(client, AREG_NO_WAIT, &result));
 
-    // What can never be admitted, and what can not be now.
+    // A batch above inflight_max is invalid; a full handle is only busy.
     requests.push_back(requests[0]);
     MUST(areg_submit(client, requests.data(), requests.size(), nullptr) == AREG_EINVAL);
     requests.pop_back();
     MUST(areg_submit(client, requests.data(), requests.size(), nullptr) == AREG_OK);
     MUST(areg_submit(client, requests.data(), 1, nullptr) == AREG_EBUSY);
-    areg_close(client); // with outcomes that nobody has taken
+    areg_close(client); // with outcomes that were never collected
 }
 
 static void the_locale_of_a_thread_stays()

@@ -29,6 +29,8 @@ static void everything_is_refused_at_once(struct areg_client *client)
     struct areg_result result;
     MUST(areg_get(client, "k", 1, NULL, &value, NULL) == AREG_EINVAL && !value);
     MUST(put_text(client, "k", "v") == AREG_EINVAL);
+    MUST(areg_del(client, "k", 1, NULL, NULL) == AREG_EINVAL);
+    MUST(areg_stat(client, "k", 1, NULL, NULL, NULL) == AREG_EINVAL);
     MUST(strstr(areg_detail(client), "parent") != NULL);
     MUST(areg_submit(client, &get, 1, NULL) == AREG_EINVAL);
     MUST(areg_run(client, AREG_FOREVER) == 0);
@@ -85,7 +87,7 @@ static void count_done(const struct areg_result *result, void *arg)
     ++*(unsigned *)arg;
 }
 
-/* The operations are the parent's: nobody in the child hears of them, and they go on. */
+/* The parent's operations continue, and their callbacks do not run in the child. */
 static void closing_in_a_child_only_frees_memory(void)
 {
     unsigned done_count = 0;

@@ -22,14 +22,15 @@ struct use {
 
 static struct use measure(void)
 {
-    return (struct use){count_own("task"), count_own("fd"), mallinfo2().uordblks};
+    const struct mallinfo2 heap = mallinfo2();
+    return (struct use){count_own("task"), count_own("fd"), heap.uordblks + heap.hblkhd};
 }
 
 static void use_handles(unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         struct areg_client *client = open_cluster();
-        MUST(i % 10 != 0 || works(client));
+        MUST(i % 10 == 0 ? works(client) : has_text(client, "program", "works"));
         areg_close(client);
     }
 }
@@ -51,7 +52,7 @@ int main(int argument_count, char **arguments)
     sigaction(SIGALRM, &action, NULL);
     setitimer(ITIMER_REAL, &often, NULL);
 
-    /* Alone: each of them makes all connections, and ends them. */
+    /* Without other handles, each one opens and closes all connections. */
     use_handles(100);
     struct use before = measure();
     use_handles(handle_count / 10);

@@ -1,4 +1,4 @@
-/* A program that is at its limits, or has closed what others take for granted. */
+/* A program that runs out of threads, descriptors or memory, has a small stack, or closes descriptors 0 to 2. */
 #define _GNU_SOURCE
 #include "program.h"
 
@@ -99,7 +99,7 @@ static void assert_few_descriptors_are_enough_or_an_error(const char *where)
         MUST(error == AREG_EIO || error == AREG_OK);
         good_count += error == AREG_OK;
         MUST(setrlimit(RLIMIT_NOFILE, &before) == 0);
-        MUST(!client || works(client)); /* as soon as there are some */
+        MUST(!client || works(client)); /* descriptors are available again */
         areg_close(client);
     }
     MUST(good_count > 0);
@@ -270,7 +270,7 @@ static void a_stack_of_64_kib_is_enough(void)
 
 int main(void)
 {
-    a_value_without_memory_for_it_is_an_error(); /* first: each thread sets memory aside, which others may use */
+    a_value_without_memory_for_it_is_an_error(); /* first, before threads leave malloc arenas with free memory */
     too_few_threads_are_an_error();
     threads_may_run_out_later();
     too_few_descriptors_are_an_error();

@@ -129,7 +129,7 @@ static void *wait_for_ever(void *arg)
     return NULL;
 }
 
-/* On a cluster this is always amid something. */
+/* Keeps calling, so that cancellation arrives in the middle of a call. */
 static void *call_for_ever(void *arg)
 {
     for (;;) {
@@ -143,15 +143,15 @@ static void *call_for_ever(void *arg)
     return NULL;
 }
 
-/* The thread sanitizer does not see the locks of a thread that was cancelled in a system call, and takes for a race
- * what they protect. */
+/* The thread sanitizer does not see the locks of a thread that was cancelled in a system call, and reports false
+ * races on the data that they protect. */
 #ifdef __SANITIZE_THREAD__
 enum { CAN_BE_AT_WORK = false };
 #else
 enum { CAN_BE_AT_WORK = true };
 #endif
 
-/* One of the waiting threads works for all, the others wait for it: whichever is ended, the rest goes on. */
+/* One waiting thread drives the connections for all. The others must continue, whichever thread is cancelled. */
 static void threads_are_cancelled_and_others_go_on(void)
 {
     enum { THREAD_COUNT = 6 };
@@ -185,7 +185,7 @@ static void threads_are_cancelled_and_others_go_on(void)
     MUST(count_own("fd") == before_count); /* all handles are closed */
 }
 
-/* A thread that waits for another one, which works for it, is interrupted, too. */
+/* A thread can also be interrupted while another thread drives the connections. */
 static void who_waits_for_another_thread_is_interrupted(void)
 {
     pthread_t threads[3];
