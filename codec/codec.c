@@ -162,7 +162,8 @@ enum areg_error codec_encode(struct codec *codec, struct slice value, struct vot
         return AREG_OK;
 
     const size_t fragment_bytes = codec_fragment_bytes(value.bytes, codec->k);
-    const unsigned whole_count = (unsigned)(value.bytes / fragment_bytes);
+    const bool is_padded = slice_is_padded(value, codec->k * fragment_bytes - value.bytes);
+    const unsigned whole_count = is_padded ? codec->k : (unsigned)(value.bytes / fragment_bytes);
     const struct voters all_data = voters_all(codec->k);
     const struct voters parity = voters_minus(wanted, all_data);
     const struct voters needed = parity.bits != 0 ? all_data : wanted;

@@ -5,7 +5,6 @@
 
 #include <sanitizer/asan_interface.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,10 +24,10 @@ static size_t round_up(size_t bytes)
     return (bytes + BUFFER_ALIGNMENT - 1) / BUFFER_ALIGNMENT * BUFFER_ALIGNMENT;
 }
 
-/* ---------------------------------------------------------------- freed ones */
+/* ---------------------------------------------------------------- freed buffers */
 
-/* Smaller ones stay in malloc's heap anyway. */
-enum { LARGE_BYTES = 64 * 1024, KEPT_COUNT_MAX = 32 };
+/* Smaller buffers are not kept: they stay in malloc's heap anyway. */
+enum { LARGE_BYTES = 64 * 1024, KEPT_COUNT_MAX = 64 };
 
 static struct {
     struct buffer *_Atomic places[KEPT_COUNT_MAX];
@@ -61,7 +60,16 @@ static unsigned oldest_place(void)
     return atomic_fetch_add(&kept.next_place, 1) % KEPT_COUNT_MAX;
 }
 
-/* False: it is to be freed. */
+/* The first empty place; if there is none, the place of a buffer to evict. */
+static unsigned place_to_fill(void)
+{
+    for (unsigned i = 0; i < KEPT_COUNT_MAX; i++)
+        if (!atomic_load(&kept.places[i]))
+            return i;
+    return oldest_place();
+}
+
+/* False: the caller frees the buffer. */
 static bool keep(struct buffer *buffer)
 {
     const size_t bytes_max = atomic_load(&kept.bytes_max);
@@ -70,18 +78,18 @@ static bool keep(struct buffer *buffer)
     while (atomic_load(&kept.bytes) + buffer->room_bytes > bytes_max)
         drop(exchange(oldest_place(), NULL));
     ASAN_POISON_MEMORY_REGION(buffer->memory, buffer->room_bytes);
-    drop(exchange(oldest_place(), buffer));
+    drop(exchange(place_to_fill(), buffer));
     return true;
 }
 
-/* One that is not much too large; NULL: there is none. */
+/* Take a kept buffer that fits `bytes` with at most a quarter to spare; NULL if none does. */
 static struct buffer *find_kept(size_t bytes)
 {
     if (bytes < LARGE_BYTES || atomic_load(&kept.bytes) < bytes)
         return NULL;
     for (unsigned i = 0; i < KEPT_COUNT_MAX; i++) {
-        struct buffer *buffer = exchange(i, NULL);
-        if (buffer && buffer->room_bytes >= bytes && buffer->room_bytes / 2 <= bytes) {
+        struct buffer *buffer = atomic_load(&kept.places[i]) ? exchange(i, NULL) : NULL;
+        if (buffer && buffer->room_bytes >= bytes && buffer->room_bytes / 4 * 3 <= bytes) {
             counted_acquire(buffer);
             ASAN_UNPOISON_MEMORY_REGION(buffer->memory, buffer->room_bytes);
             return buffer;
@@ -101,18 +109,26 @@ void buffer_keep_freed(size_t bytes_max)
 
 /* ---------------------------------------------------------------- buffers */
 
+/* Zeroes that follow a large buffer, for slice_is_padded(). */
+static size_t padding_bytes(size_t bytes)
+{
+    return bytes >= LARGE_BYTES ? BUFFER_ALIGNMENT : 0;
+}
+
 struct buffer *buffer_create(size_t bytes)
 {
     const size_t head_bytes = round_up(sizeof(struct buffer));
     if (bytes > SIZE_MAX / 2)
         return NULL;
-    struct buffer *buffer = find_kept(bytes);
-    const size_t room_bytes = buffer ? buffer->room_bytes : round_up(bytes);
+    const size_t padded_bytes = bytes + padding_bytes(bytes);
+    struct buffer *buffer = find_kept(padded_bytes);
+    const size_t room_bytes = buffer ? buffer->room_bytes : round_up(padded_bytes);
     if (!buffer)
         buffer = aligned_alloc(BUFFER_ALIGNMENT, head_bytes + room_bytes);
     if (!buffer)
         return NULL;
     *buffer = (struct buffer){.memory = (uint8_t *)buffer + head_bytes, .bytes = bytes, .room_bytes = room_bytes};
+    memset(buffer->memory + bytes, 0, padding_bytes(bytes));
     atomic_init(&buffer->reference_count, 1);
     return buffer;
 }
@@ -192,6 +208,13 @@ struct slice slice_copy(struct slice slice)
         return (struct slice){0};
     memcpy(buffer_at(buffer), slice.at, slice.bytes);
     return slice_of(buffer, 0, slice.bytes);
+}
+
+bool slice_is_padded(struct slice slice, size_t zero_count)
+{
+    const struct buffer *owner = slice.owner;
+    return owner && !owner->free_fn && slice.at + slice.bytes == owner->memory + owner->bytes &&
+           zero_count <= padding_bytes(owner->bytes);
 }
 
 int slice_compare(struct slice a, struct slice b)

@@ -7,6 +7,7 @@
 #ifndef CORE_BUFFER_H
 #define CORE_BUFFER_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -46,6 +47,9 @@ struct slice slice_ref(struct slice slice);
 void slice_unref(struct slice *slice);
 /** A counted copy of the bytes; its owner is NULL if there is no memory (or nothing to copy). */
 struct slice slice_copy(struct slice slice);
+/** Whether `zero_count` zeroes follow the slice, and live as long as its owner. A large buffer of buffer_create() ends
+ * in some, so the last fragment of a value needs no padded copy. */
+bool slice_is_padded(struct slice slice, size_t zero_count);
 
 /** <0, 0, >0 as memcmp; a prefix is smaller. */
 int slice_compare(struct slice a, struct slice b);

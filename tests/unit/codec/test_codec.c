@@ -356,6 +356,31 @@ static void data_fragments_without_padding_are_windows_on_the_value(void **state
     codec_destroy(codec);
 }
 
+static void the_last_fragment_of_a_large_value_is_padded_without_a_copy(void **state)
+{
+    struct fixture *fixture = *state;
+    enum { FRAGMENT_BYTES = 30000 };
+    struct codec *codec = make_codec(5, 3);
+    struct slice fragments[5];
+    buffer_keep_freed(1 << 20); /* so each value gets the memory of the longer one before it */
+    for (size_t zero_count = 0; zero_count < 3; zero_count++) {
+        const size_t value_bytes = 3 * FRAGMENT_BYTES - zero_count;
+        struct slice value = slice_of(buffer_create(value_bytes), 0, value_bytes);
+        memset(buffer_at(value.owner), 1 + (int)random_below(&fixture->random, 255), value_bytes);
+        encode_all(codec, 5, value, fragments);
+        assert_ptr_equal(fragments[2].at, value.at + 2 * FRAGMENT_BYTES);
+        assert_memory_equal(fragments[2].at + FRAGMENT_BYTES - zero_count, "\0\0", zero_count);
+        drop_all(fragments, 5);
+        /* Other bytes follow a part of the buffer. */
+        encode_all(codec, 5, slice_of(value.owner, 0, 3 * FRAGMENT_BYTES - 4), fragments);
+        assert_int_equal(fragments[2].at[fragments[2].bytes - 1], 0);
+        drop_all(fragments, 5);
+        slice_unref(&value);
+    }
+    buffer_keep_freed(0);
+    codec_destroy(codec);
+}
+
 static void with_k_1_every_fragment_is_the_value_itself(void **state)
 {
     struct fixture *fixture = *state;
@@ -578,6 +603,7 @@ int main(void)
         cmocka_unit_test(a_fragment_has_the_size_of_the_value_divided_by_k_rounded_up),
         cmocka_unit_test(an_empty_value_has_empty_fragments),
         cmocka_unit_test_prestate(data_fragments_without_padding_are_windows_on_the_value, &fixture),
+        cmocka_unit_test_prestate(the_last_fragment_of_a_large_value_is_padded_without_a_copy, &fixture),
         cmocka_unit_test_prestate(with_k_1_every_fragment_is_the_value_itself, &fixture),
         cmocka_unit_test_prestate(decoding_returns_windows_on_the_data_fragments_that_are_there, &fixture),
         cmocka_unit_test(fragments_and_pieces_outlive_what_they_are_windows_on),
