@@ -70,6 +70,8 @@ enum {
     PIECE_BYTES_MAX = 256 << 10,
     /* Bytes in flight to one peer: enough for 10 Gbit/s with a round trip of a few milliseconds. */
     LINK_WINDOW_BYTES_MAX = 8 << 20,
+    /* A host joins pieces at a multiple of this address, so that the disk can take them from there without a copy. */
+    DIRECT_ALIGNMENT_BYTES = 4096,
     /* Bytes of replies queued for one peer; above this, the host reads no more fragments for it. */
     LINK_CLOG_BYTES = 8 << 20,
     /* Peers that one host tracks; above this, it evicts the peer that has been silent longest. */

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-/* What was granted, or has begun to come, and has not moved for so long is taken back when others wait. */
+/* A client loses its room if no piece arrives for this long while other clients wait. */
 #define IDLE_NS UINT64_C(5000000000)
 
 struct room {
@@ -20,13 +20,11 @@ struct room {
     struct batch *spare;
 };
 
-/* In front of a payload's bytes, which stay aligned. */
+/* Stands in front of a payload's bytes. */
 struct block {
     struct room *room;
     uint64_t bytes;
 };
-
-enum { BLOCK_HEAD_BYTES = 64 };
 
 struct room *room_create(uint64_t total_bytes)
 {
@@ -105,7 +103,7 @@ static struct room_seat *seat_holding(struct room_place *place)
 
 /* ---------------------------------------------------------------- bytes */
 
-/* Only this thread takes; others give back. */
+/* Only the network thread takes room. Other threads only free it, so check and addition need not be one step. */
 static bool occupy(struct room *room, uint64_t bytes)
 {
     if (room_used_bytes(room) + bytes > room->total_bytes)
@@ -210,7 +208,7 @@ static void take_back_idle(struct room *room, uint64_t now_ns)
     }
 }
 
-/* A client that waits is heard every few seconds. One that is gone would keep its room from others for as long. */
+/* Waiting clients send pings. Skip the silent ones: each dead client would block its room for IDLE_NS. */
 static void drop_silent(struct room *room, uint64_t now_ns)
 {
     while (room->first_waiting && seat_waiting(room->first_waiting)->heard_ns + IDLE_NS <= now_ns) {
@@ -254,11 +252,16 @@ static void give_back(void *memory, void *arg)
     unref(room);
 }
 
+static uint8_t *aligned_after(struct block *block)
+{
+    uint8_t *after = (uint8_t *)(block + 1);
+    return after + -(uintptr_t)after % DIRECT_ALIGNMENT_BYTES;
+}
+
 struct buffer *room_buffer(struct room *room, size_t bytes)
 {
-    const size_t rounded_bytes = (bytes + BLOCK_HEAD_BYTES - 1) / BLOCK_HEAD_BYTES * BLOCK_HEAD_BYTES;
-    struct block *block = aligned_alloc(BLOCK_HEAD_BYTES, BLOCK_HEAD_BYTES + rounded_bytes);
-    struct buffer *buffer = block ? buffer_wrap((char *)block + BLOCK_HEAD_BYTES, bytes, give_back, block) : NULL;
+    struct block *block = malloc(sizeof *block + DIRECT_ALIGNMENT_BYTES + bytes);
+    struct buffer *buffer = block ? buffer_wrap(aligned_after(block), bytes, give_back, block) : NULL;
     if (!buffer) {
         free(block);
         vacate(room, bytes);

@@ -1,6 +1,7 @@
 #include "store/fragment_file.h"
 
 #include "core/check.h"
+#include "core/limits.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,14 +30,21 @@ enum areg_error disk_error(int code)
 
 enum areg_error fragment_file_open(struct fragment_file *file, int directory)
 {
-    *file = (struct fragment_file){.descriptor = -1};
+    *file = (struct fragment_file){.descriptor = -1, .direct_descriptor = -1};
     blocks_init(&file->blocks);
     file->descriptor = openat(directory, "fragments", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     return file->descriptor >= 0 ? AREG_OK : disk_error(errno);
 }
 
+void fragment_file_allow_direct(struct fragment_file *file, int directory)
+{
+    file->direct_descriptor = openat(directory, "fragments", O_RDWR | O_DIRECT | O_CLOEXEC);
+}
+
 void fragment_file_close(struct fragment_file *file)
 {
+    if (file->direct_descriptor >= 0)
+        close(file->direct_descriptor);
     if (file->descriptor >= 0)
         close(file->descriptor);
     blocks_fini(&file->blocks);
@@ -116,15 +124,15 @@ void fragment_file_end(struct fragment_file *file, bool is_committed)
 
 /* ---------------------------------------------------------------- write, read */
 
-/** Write all of two pieces of memory; the kernel may take them in parts. */
-static enum areg_error write_fully(int descriptor, uint64_t offset, struct iovec parts[2])
+/** Write all of two pieces of memory; the kernel may take them in parts. Returns 0 or an errno. */
+static int write_fully(int descriptor, uint64_t offset, struct iovec parts[2])
 {
     while (parts[0].iov_len + parts[1].iov_len > 0) {
         const ssize_t written = pwritev(descriptor, parts, 2, (off_t)offset);
         if (written < 0 && errno == EINTR)
             continue;
         if (written <= 0)
-            return written < 0 ? disk_error(errno) : AREG_EIO;
+            return written < 0 ? errno : EIO;
         offset += (uint64_t)written;
         size_t left = (size_t)written;
         for (int i = 0; i < 2; i++) {
@@ -134,22 +142,41 @@ static enum areg_error write_fully(int descriptor, uint64_t offset, struct iovec
             left -= taken;
         }
     }
-    return AREG_OK;
+    return 0;
 }
 
-/** The last block is filled up with zeroes: so the kernel need not read what was there before. */
-static enum areg_error write_extent(const struct fragment_file *file, struct extent extent, struct slice part)
+/** Zeroes fill the last block, so the kernel need not read its old content. Returns 0 or an errno. */
+static int write_cached(const struct fragment_file *file, struct extent extent, struct slice part)
 {
     static const uint8_t zeroes[BLOCK_BYTES];
-    union {
-        const void *from;
-        void *to;
-    } payload = {.from = part.at}, padding = {.from = zeroes}; /* struct iovec has no const */
     struct iovec parts[2] = {
-        {.iov_base = payload.to, .iov_len = part.bytes},
-        {.iov_base = padding.to, .iov_len = (size_t)extent.count * BLOCK_BYTES - part.bytes},
+        {.iov_base = (void *)(uintptr_t)part.at, .iov_len = part.bytes}, /* struct iovec has no const */
+        {.iov_base = (void *)(uintptr_t)zeroes, .iov_len = (size_t)extent.count * BLOCK_BYTES - part.bytes},
     };
     return write_fully(file->descriptor, extent.block * BLOCK_BYTES, parts);
+}
+
+/** Each direct write waits for the disk, so smaller writes are faster when one flush takes them all. */
+static bool is_large(size_t bytes)
+{
+    return bytes > PIECE_BYTES_MAX;
+}
+
+/** As write_cached(), but without the copy into the page cache where that is possible. */
+static int write_streamed(const struct fragment_file *file, struct extent extent, struct slice part)
+{
+    if (file->direct_descriptor < 0 || !is_large(part.bytes) || (uintptr_t)part.at % DIRECT_ALIGNMENT_BYTES != 0)
+        return write_cached(file, extent, part);
+    _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t last[BLOCK_BYTES] = {0};
+    const size_t whole_bytes = (size_t)(extent.count - 1) * BLOCK_BYTES;
+    memcpy(last, part.at + whole_bytes, part.bytes - whole_bytes);
+    struct iovec parts[2] = {
+        {.iov_base = (void *)(uintptr_t)part.at, .iov_len = whole_bytes},
+        {.iov_base = last, .iov_len = sizeof last},
+    };
+    const int code = write_fully(file->direct_descriptor, extent.block * BLOCK_BYTES, parts);
+    /* EINVAL: the device needs a larger alignment, or a write was cut short in the middle of a block. */
+    return code == EINVAL ? write_cached(file, extent, part) : code;
 }
 
 /** Room in the list of what the transaction wrote. */
@@ -180,12 +207,16 @@ enum areg_error fragment_file_write(struct fragment_file *file, struct slice fra
     file->written_count += *extent_count;
     publish(file);
 
+    const bool is_streamed =
+        is_large(fragment.bytes) && atomic_fetch_add(&file->unread_bytes, fragment.bytes) >= STREAM_BYTES_MIN;
     size_t offset = 0;
     for (uint32_t i = 0; i < *extent_count && error == AREG_OK; i++) {
         const size_t extent_bytes = (size_t)extents[i].count * BLOCK_BYTES;
         const size_t left_bytes = fragment.bytes - offset;
         const size_t bytes = extent_bytes < left_bytes ? extent_bytes : left_bytes;
-        error = write_extent(file, extents[i], slice_borrow(fragment.at + offset, bytes));
+        const struct slice part = slice_borrow(fragment.at + offset, bytes);
+        const int code = is_streamed ? write_streamed(file, extents[i], part) : write_cached(file, extents[i], part);
+        error = code ? disk_error(code) : AREG_OK;
         offset += bytes;
     }
     return error;
@@ -206,9 +237,11 @@ static enum areg_error read_fully(int descriptor, uint64_t offset, uint8_t *to, 
     return AREG_OK;
 }
 
-enum areg_error fragment_file_read(const struct fragment_file *file, const struct extent *extents,
-                                   uint32_t extent_count, uint8_t *to, size_t bytes)
+enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
+                                   uint8_t *to, size_t bytes)
 {
+    if (is_large(bytes))
+        atomic_store(&file->unread_bytes, 0);
     size_t offset = 0;
     for (uint32_t i = 0; i < extent_count && offset < bytes; i++) {
         const size_t extent_bytes = (size_t)extents[i].count * BLOCK_BYTES;

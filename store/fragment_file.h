@@ -1,12 +1,12 @@
 /*
- * The file that holds the large fragments, in blocks that blocks.h gives out. Which fragment is where, and so which
- * blocks are in use, is for the tables to record and to commit; this file writes only to blocks that no commit names.
+ * The file that holds the large fragments, in blocks that blocks.h gives out. The tables in LMDB record which
+ * blocks each fragment uses. Writes go only to blocks that no commit refers to.
  *
  * So a crash leaves nothing to clean up: blocks that were written by a transaction that did not commit are free again
  * when the file is opened. Blocks of deleted fragments may still be read by transactions that began before: they are
  * given out again only when the last of those has ended.
  *
- * All functions belong to the one writer, but fragment_file_read().
+ * Only the writer thread calls these functions, except for fragment_file_read().
  */
 #ifndef STORE_FRAGMENT_FILE_H
 #define STORE_FRAGMENT_FILE_H
@@ -16,13 +16,18 @@
 
 #include <stdatomic.h>
 
+/** After so many bytes of large fragments were written and none was read, more of them bypass the page cache. */
+enum { STREAM_BYTES_MIN = 64 << 20 };
+
 struct dropped_extent {
     struct extent extent;
-    uint64_t commit; /* the first commit that does without it */
+    uint64_t commit; /* the first commit that no longer uses the extent */
 };
 
 struct fragment_file {
     int descriptor;
+    int direct_descriptor;             /* the same file with O_DIRECT; -1: all writes use the page cache */
+    atomic_uint_fast64_t unread_bytes; /* of large fragments, written since the last read of one */
     struct blocks blocks;
 
     /* Of the open transaction: to be freed if it does not commit. */
@@ -48,8 +53,11 @@ enum areg_error disk_error(int code) MUST_USE;
 
 /** Open or make the file "fragments" of a directory. AREG_EFULL, AREG_EIO. */
 enum areg_error fragment_file_open(struct fragment_file *file, int directory) MUST_USE;
+/** Let streams of large fragments bypass the page cache, if the file system allows it. Such writes wait for the disk,
+ * so this suits only a store that flushes its commits. */
+void fragment_file_allow_direct(struct fragment_file *file, int directory);
 void fragment_file_close(struct fragment_file *file);
-/** Before the first transaction: blocks that a committed fragment has. AREG_ECORRUPT: another has them, too. */
+/** Before the first transaction: mark a stored fragment's blocks as used. AREG_ECORRUPT: they already are. */
 enum areg_error fragment_file_claim(struct fragment_file *file, struct extent extent) MUST_USE;
 
 /** A write transaction begins, and all readers that are open see `commit_seen` or later. */
@@ -65,6 +73,6 @@ enum areg_error fragment_file_flush(struct fragment_file *file) MUST_USE;
 void fragment_file_end(struct fragment_file *file, bool is_committed);
 
 /** Any thread, in a transaction that sees the fragment. AREG_ECORRUPT: the bytes are not there, or cannot be read. */
-enum areg_error fragment_file_read(const struct fragment_file *file, const struct extent *extents,
-                                   uint32_t extent_count, uint8_t *to, size_t bytes) MUST_USE;
+enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
+                                   uint8_t *to, size_t bytes) MUST_USE;
 #endif

@@ -636,6 +636,8 @@ static enum areg_error fragments_open(struct lmdb_store *store, const struct sto
         snprintf(why, STORE_WHY_BYTES, "%s: cannot open the fragment file: %s", options->path, strerror(errno));
         return error;
     }
+    if (options->sync)
+        fragment_file_allow_direct(&store->fragments, store->directory);
     struct store_txn *txn;
     error = begin_read(store, &txn);
     if (error == AREG_OK) {
@@ -685,7 +687,7 @@ enum areg_error store_lmdb_open(struct store **store, const struct store_options
     store_set_quota(&lmdb->base, options->quota_bytes, options->reserve_bytes);
     lmdb->directory = -1;
     lmdb->lock_file = -1;
-    lmdb->fragments.descriptor = -1;
+    lmdb->fragments.descriptor = lmdb->fragments.direct_descriptor = -1;
     lmdb->sync = options->sync;
     pthread_mutex_init(&lmdb->readers_lock, NULL);
     pthread_mutex_init(&lmdb->writer_lock, NULL);

@@ -1,16 +1,16 @@
 /*
- * aregd: one host of a cluster. Reads flags and settings, starts the threads, and does what signals ask for.
+ * aregd: one host of a cluster. Reads flags and settings, starts the threads, and handles signals.
  */
 #include "cli/command_line.h"
 #include "cli/exit_code.h"
 #include "cli/standard_fds.h"
 #include "core/check.h"
 #include "server/daemon/genesis.h"
+#include "server/daemon/heap.h"
 #include "server/daemon/service.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <malloc.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -62,7 +62,7 @@ static const char EXAMPLES[] =
 
 enum { OWN_FLAG_COUNT = 7 };
 
-/** The flags of the program, then those of the settings, then an end. */
+/** The flags of the program, then those of the settings, then a terminating entry. */
 static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT + SETTING_COUNT + 1])
 {
     const struct flag own[OWN_FLAG_COUNT] = {
@@ -141,7 +141,7 @@ static void print_cluster(const struct cluster *cluster, const char *path)
 
 /* ---------------------------------------------------------------- running */
 
-/** Everything from the start to the end of the process. */
+/** The state of the process. */
 struct host_program {
     struct options options;
     struct settings settings;
@@ -151,10 +151,10 @@ struct host_program {
     struct service *service;
 };
 
-/* What a host opens before anybody connects to it. ZeroMQ ends the process when it starts without. */
+/* Descriptors that a host needs before any client connects. With fewer, ZeroMQ aborts the process. */
 enum { DESCRIPTORS_MIN = 32 };
 
-/** Every connection needs a descriptor: raise the limit as far as we may. Whether the host can start with it. */
+/** Every connection needs a descriptor: raise the limit to its maximum. False: it is still too low to start. */
 static bool raise_descriptor_limit(const struct log *log)
 {
     struct rlimit limit;
@@ -173,7 +173,7 @@ static bool raise_descriptor_limit(const struct log *log)
     return false;
 }
 
-/** Blocked in every thread, to be awaited by the first one. */
+/** Block the signals in every thread; the main thread waits for them. */
 static void block_signals(sigset_t *awaited)
 {
     sigemptyset(awaited);
@@ -183,20 +183,7 @@ static void block_signals(sigset_t *awaited)
     sigaddset(awaited, SIGUSR1);
     CHECK(pthread_sigmask(SIG_BLOCK, awaited, NULL) == 0);
     signal(SIGPIPE, SIG_IGN);
-    signal(SIGXFSZ, SIG_IGN); /* a file at its size limit is a full disk: the write that meets it says so */
-}
-
-/* Memory of large fragments stays with the process from one to the next: the kernel would clear each page anew. What is
- * free at the end of the heap beyond this goes back all the same. All threads share one heap: what one of them has
- * freed fills the gaps for the others. */
-static void keep_memory(uint64_t memory_bytes)
-{
-    enum { KEPT_BYTES_MAX = 32 << 20 }; /* malloc takes no larger threshold */
-    const int kept_bytes = memory_bytes / 16 < KEPT_BYTES_MAX ? (int)(memory_bytes / 16) : KEPT_BYTES_MAX;
-    mallopt(M_MMAP_THRESHOLD, kept_bytes);
-    mallopt(M_TRIM_THRESHOLD, kept_bytes);
-    mallopt(M_TOP_PAD, 1 << 20);
-    mallopt(M_ARENA_MAX, 1);
+    signal(SIGXFSZ, SIG_IGN); /* a write past the file size limit then fails, and counts as a full disk */
 }
 
 static void say_ready(const struct host_program *program)
@@ -207,7 +194,7 @@ static void say_ready(const struct host_program *program)
         return;
     const int fd = (int)program->options.ready_fd;
     struct pollfd ready_poll = {.fd = fd, .events = POLLOUT};
-    if (poll(&ready_poll, 1, 0) == 0) /* writing would wait, and signals with it */
+    if (poll(&ready_poll, 1, 0) == 0) /* a write would block, and delay signals */
         log_write(&program->log, LOG_WARN, "can not write to descriptor %d: nobody reads it", fd);
     else if (write(fd, READY, strlen(READY)) < 0)
         log_write(&program->log, LOG_WARN, "can not write to descriptor %d: %s", fd, strerror(errno));
@@ -235,7 +222,7 @@ static void reload(struct host_program *program)
     settings_fini(&after);
 }
 
-/** Until one of them ends the process. */
+/** Handle signals until one stops the host. */
 static void await_signals(struct host_program *program, const sigset_t *awaited)
 {
     for (;;) {
@@ -254,7 +241,7 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
     }
 }
 
-/** From opening the data to the signal that ends the host. */
+/** Open the data directory, and serve until a signal stops the host. */
 static enum exit_code serve_until_told(struct host_program *program, const sigset_t *awaited)
 {
     char why[HOST_WHY_BYTES];
@@ -290,7 +277,7 @@ static enum exit_code serve(struct host_program *program)
 {
     sigset_t awaited;
     block_signals(&awaited); /* before there is any other thread */
-    keep_memory(program->settings.limits.memory_bytes);
+    heap_tune(program->settings.limits.memory_bytes);
     if (!raise_descriptor_limit(&program->log))
         return EXIT_CODE_ERROR;
     if (log_start(&program->log) != AREG_OK) {
@@ -302,7 +289,7 @@ static enum exit_code serve(struct host_program *program)
     return code;
 }
 
-/** With the settings loaded. */
+/** Run the host; the settings are loaded. */
 static enum exit_code run(struct host_program *program)
 {
     char why[CONF_WHY_BYTES];

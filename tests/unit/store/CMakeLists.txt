@@ -1,7 +1,7 @@
 foreach(test blocks map record)
     areg_unit_test(store ${test} LIBRARIES areg_store)
 endforeach()
-foreach(test register store store_faults store_lmdb store_memory)
+foreach(test fragment_file register store store_faults store_lmdb store_memory)
     areg_unit_test(store ${test} LIBRARIES areg_store)
     target_sources(test_store_${test} PRIVATE bench.c model.c)
 endforeach()
