@@ -296,6 +296,18 @@ static void submit(struct load_client *client, unsigned batch_count)
     }
 }
 
+/* Submit a large value as an application would: right after making it, while it is still in the CPU's cache. Returns
+ * the number of requests that remain in the batch. */
+static unsigned submit_if_large(struct load_client *client, unsigned batch_count)
+{
+    enum { LARGE_BYTES = 256 << 10 };
+    const struct areg_value *value = client->requests[batch_count - 1].value;
+    if (!value || areg_value_bytes(value) < LARGE_BYTES)
+        return batch_count;
+    submit(client, batch_count);
+    return 0;
+}
+
 void load_client_fill(struct load_client *client)
 {
     const struct load_options *options = &client->shared->options;
@@ -407,7 +419,7 @@ static void run(struct load_client *client)
             const enum load_kind kind = choose_kind(client);
             if (!prepare(client, batch_count, kind, choose_key(client, kind), is_open ? due_ns : 0))
                 break;
-            batch_count++;
+            batch_count = submit_if_large(client, batch_count + 1);
             due_ns += is_open ? interval_ns : 0;
         }
         submit(client, batch_count);

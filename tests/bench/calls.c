@@ -27,6 +27,7 @@ struct options {
     uint64_t run_ns;
     const char *operation;
     struct bulk bulk;
+    const char *bulk_calls; /* "put" or "get": one blocking call after the other; NULL: all puts at once */
     bool json;
     bool help;
 };
@@ -177,15 +178,42 @@ static void put_bulk(struct crowd_member *member, const struct options *options)
     areg_close(load.handle);
 }
 
+static void call_bulk(struct crowd_member *member, const struct options *options)
+{
+    static const char key[] = "bulk";
+    struct areg_client *handle = open_handle(options);
+    struct areg_value *value = areg_value_create(options->bulk.value_bytes);
+    CHECK(value);
+    memset(areg_value_data_mutable(value), 'b', options->bulk.value_bytes);
+    member->failed_count += areg_put_value(handle, key, strlen(key), value, NULL, NULL) != AREG_OK;
+    const bool is_put = strcmp(options->bulk_calls, "put") == 0;
+    crowd_begin(member);
+    for (uint64_t i = 0; i < options->bulk.put_count; i++) {
+        struct areg_value *read = NULL;
+        const uint64_t begin_ns = crowd_now_ns();
+        const enum areg_error error = is_put ? areg_put_value(handle, key, strlen(key), value, NULL, NULL)
+                                             : areg_get(handle, key, strlen(key), NULL, &read, NULL);
+        latencies_add(&member->latencies, crowd_now_ns() - begin_ns);
+        member->failed_count += error != AREG_OK;
+        areg_value_free(read);
+    }
+    crowd_stop(member);
+    crowd_end(member);
+    areg_value_free(value);
+    areg_close(handle);
+}
+
 /* ---------------------------------------------------------------- the program */
 
 static void run_thread(struct crowd_member *member, void *arg)
 {
     const struct options *options = arg;
-    if (options->bulk.put_count > 0 && member->index == 0)
-        put_bulk(member, options);
-    else
+    if (options->bulk.put_count == 0 || member->index > 0)
         make_calls(member, options);
+    else if (options->bulk_calls)
+        call_bulk(member, options);
+    else
+        put_bulk(member, options);
 }
 
 static void run_process(struct crowd *crowd, unsigned process_index, void *arg)
@@ -235,6 +263,8 @@ static const char *validate(const struct options *options)
         return "--bulk takes a thread: give --threads 2";
     if (strcmp(options->operation, "put") != 0 && strcmp(options->operation, "get") != 0)
         return "--op is put or get";
+    if (options->bulk_calls && strcmp(options->bulk_calls, "put") != 0 && strcmp(options->bulk_calls, "get") != 0)
+        return "--bulk-calls is put or get";
     return NULL;
 }
 
@@ -263,6 +293,7 @@ int main(int argc, char **argv)
         {"value", 0, FLAG_BYTES, &options.value_bytes, "SIZE", "of a value (default: 256)", 1, AREG_VALUE_BYTES_MAX},
         {"run", 0, FLAG_DURATION, &options.run_ns, "TIME", "how long (default: 2 s)", 1, 0},
         BULK_FLAGS(&options.bulk),
+        {"bulk-calls", 0, FLAG_TEXT, &options.bulk_calls, "OP", "put or get the large values one at a time", 0, 0},
         {"json", 0, FLAG_SWITCH, &options.json, NULL, "print a line of JSON", 0, 0},
         {"help", 'h', FLAG_SWITCH, &options.help, NULL, "show this help and exit", 0, 0},
         {0},

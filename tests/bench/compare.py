@@ -10,6 +10,7 @@ cases:
   threads    64 threads, each with a handle and one blocking call at a time, beside one handle with 64 outstanding
   processes  the same with 64 processes
   large      16 large puts at once on one handle, beside a bare loop that keeps its memory
+  beside     small operations of one thread while another thread puts or gets large values
   slow       large puts over slow links, and small gets of the same process meanwhile
   python     small puts of the Python package with asyncio, beside the C library's
 """
@@ -23,10 +24,11 @@ import statistics
 import sys
 
 import revision
+import side_by_side
 import slow_links
 from sides import Areg, Bare, Load, bytes_of, run_json
 
-CASES = ("matrix", "threads", "processes", "large", "slow", "python")
+CASES = ("matrix", "threads", "processes", "large", "beside", "slow", "python")
 CROWD = 64  # clients of the cases with many
 FIGURES = ("ops_per_s", "p50_us", "p99_us", "client_cpu_us", "hosts_cpu_us")
 
@@ -121,6 +123,18 @@ def open_sides(options, sync):
         yield sides
 
 
+def measure_side_by_side(options, results):
+    runs = {name: [] for name in options.builds}
+    with open_sides(options, "batch") as sides:
+        for name in runs:
+            sides[name].warm_up("256")
+        for _ in range(options.repeat):
+            for name in runs:
+                runs[name].append(side_by_side.measure(sides[name], 1 if options.quick else 20, 4 * options.run))
+    side_by_side.print_table(runs)
+    results.write(json.dumps({"case": "beside"} | runs) + "\n")
+
+
 def measure_slow_links(options, results):
     case = slow_links.Case(2, "4MiB", options.run) if options.quick else slow_links.Case(8, "16MiB", 2)
     runs = {name: [] for name in (*options.builds, "bare")}
@@ -193,7 +207,7 @@ def main():
     options.builds = {"areg": options.bin}
     if options.against:
         options.builds["before"] = revision.programs_of(options.against, options.dir)
-    on_clusters = [case for case in options.cases if case not in ("slow", "python")]
+    on_clusters = [case for case in options.cases if case not in ("beside", "slow", "python")]
     if on_clusters:
         print("put and get of rs:5,3, 5 hosts on loopback; times in us; CPU of clients and all hosts; "
               "sync none: no flush; 64thr, 64proc: threads, processes with one operation each")
@@ -205,6 +219,8 @@ def main():
                 # Flushing is nothing that a get does, and what else there is does not depend on it: one mode will do.
                 for case in on_clusters if is_first else {"matrix"} & set(on_clusters):
                     measure_case(options, case, sides, results, ("put", "get") if is_first else ("put",))
+        if "beside" in options.cases:
+            measure_side_by_side(options, results)
         if "slow" in options.cases:
             measure_slow_links(options, results)
         if "python" in options.cases:

@@ -234,6 +234,14 @@ class Comparison(unittest.TestCase):
                 self.assertGreater(run["client_cpu_us"], 0)
                 self.assertGreater(run["hosts_cpu_us"], 0)
 
+    def test_small_and_large_operations_of_one_process_both_make_progress(self):
+        with harness.Workspace("beside") as workspace:
+            _, (row,) = self.compare(workspace, "--cases", "beside")
+        (run,) = row["areg"]
+        self.assertEqual(len(run), 10)
+        for title, figure in run.items():
+            self.assertGreater(figure, 0, title)
+
     def test_what_large_puts_send_over_slow_links_is_counted(self):
         with harness.Workspace("links") as workspace:
             _, (row,) = self.compare(workspace, "--cases", "slow")
