@@ -265,6 +265,7 @@ enum areg_error client_submit(struct client *client, uint64_t now_ns, const stru
     operation->again_ns = UINT64_MAX;
     operation->is_queued = false;
     reset_outcome(operation, op);
+    operation->outcome.begin_ns = now_ns;
     *id = operation->id;
     error = submit_kind(client, operation, op, now_ns);
     if (error == AREG_OK)

@@ -20,6 +20,7 @@
 #include "core/quorum.h"
 
 struct client;
+struct throttle;
 
 /* Clients may share connections. The operation id in a reply contains the number of the client it is for. */
 enum { CLIENT_NUMBER_MAX = (1 << 15) - 1 };
@@ -153,6 +154,8 @@ void client_peer_lost(struct client *client, uint64_t now_ns, unsigned peer_inde
 uint64_t client_awaited_since(const struct client *client, unsigned peer_index);
 /** The same, for requests of operations that have not ended. */
 uint64_t client_needed_since(const struct client *client, unsigned peer_index);
+/** When the first of the running operations has used a quarter of the time to its deadline; UINT64_MAX: none runs. */
+uint64_t client_hurry_ns(const struct client *client);
 /** Time has passed. Call it at client_wake_ns() or later; earlier is harmless. */
 void client_tick(struct client *client, uint64_t now_ns);
 
@@ -174,7 +177,8 @@ struct client_done {
     void *context;
     enum client_op_kind kind;
     enum areg_error error;
-    struct tag tag; /* as in struct areg_result */
+    struct tag tag;    /* as in struct areg_result */
+    uint64_t begin_ns; /* when it was submitted */
     uint32_t value_bytes;
     unsigned piece_count; /* GET, AREG_OK: the value; the driver takes over one reference of each piece */
     struct slice pieces[MEMBER_COUNT_MAX];
@@ -199,6 +203,8 @@ struct client_done {
 bool client_next_done(struct client *client, struct client_done *done);
 /** Whether client_next_done() would return true. */
 bool client_has_done(const struct client *client);
+/** Report an outcome to the throttle if the operation was small. Returns as throttle_note_small() does. */
+bool client_note_latency(struct throttle *throttle, const struct client_done *done, uint64_t now_ns);
 /** How many operations were begun, by this client and by earlier ones with its number. */
 uint64_t client_generation(const struct client *client);
 

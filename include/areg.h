@@ -9,6 +9,8 @@
  *
  * Threads     Only one thread at a time may use a client handle. Open one handle for each thread: all
  *             handles of a process share its connections. Values may be read and freed on any thread.
+ * Priority    While large values delay the small operations of a process, the library slows the large values down,
+ *             until one has used a quarter of its timeout. AREG_THROTTLE=off in the environment turns this off.
  * Time        Relative, in milliseconds. 0 means the default; see AREG_NO_WAIT and AREG_FOREVER.
  * Ownership   "borrowed": used until the call returns. "copied": the caller keeps its own. "taken": the
  *             library frees it, also if the call fails. "lent": valid until the stated event.

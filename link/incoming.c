@@ -218,8 +218,13 @@ static enum areg_error receive_with_line(struct peer_link *link, uint64_t now_ns
     if (is_ours && line->paced > 1)
         pass(link, line);
     const bool is_whole = is_piece ? is_ours && take_piece(link, packet, line, now_ns) : has_messages;
-    if (is_ours && line->given > link->taken)
+    if (is_piece)
+        throttle_note_piece(link->throttle, now_ns);
+    if (is_ours && line->given > link->taken) {
+        if (is_piece && throttle_is_on(link->throttle, now_ns))
+            link->throttled.held_bytes += line->given - link->taken;
         link->taken = line->given;
+    }
     if (link->come < link->taken)
         incoming_drop(link); /* a piece is missing, so the payload is lost */
     return is_whole ? AREG_OK : AREG_ENOTFOUND;

@@ -6,6 +6,7 @@
  *   incoming.c  parcels to packets: reassembly of pieces
  *   pulse.c     the client's end: pings and loss detection
  *   window.c    the limit of bytes in flight
+ *   throttle.c  how fast a client process moves pieces
  *   room.c      a host's memory budget for incoming payloads
  */
 #ifndef LINK_INSIDE_H
@@ -99,6 +100,13 @@ struct host_end {
     struct tally large;
 };
 
+/** In each slot of the throttle, a link may send one piece of the smallest size, and acknowledge as many bytes. */
+struct throttled {
+    uint64_t slot_ns;    /* the reserved slot; 0: none */
+    bool may_send;       /* the piece of the last slot has not been sent yet */
+    uint64_t held_bytes; /* of received pieces, left out of acknowledgements so that the host's window stays full */
+};
+
 struct peer_link {
     struct room *room; /* NULL: this is a client's end */
     void *context;
@@ -125,10 +133,13 @@ struct peer_link {
 
     uint64_t come;       /* the position at which the last piece ended */
     uint64_t taken;      /* all bytes before this position have arrived or are lost */
+    uint64_t asked;      /* the peer waits for an acknowledgement up to here */
     uint64_t told_taken; /* the last `taken` sent to the peer */
     struct gathering gathering;
     uint64_t lacked_memory_ns; /* client: when the last large payload began, if allocating it failed; else 0 */
 
+    struct throttle *throttle; /* NULL: none, as at a host */
+    struct throttled throttled;
     struct client_end client;
     struct host_end host;
 };
@@ -136,6 +147,12 @@ struct peer_link {
 static inline bool is_client(const struct peer_link *link)
 {
     return link->room == NULL;
+}
+
+/** The position that the next line acknowledges. */
+static inline uint64_t link_acknowledged(const struct peer_link *link)
+{
+    return link->taken - link->throttled.held_bytes;
 }
 
 /* outgoing.c */

@@ -18,7 +18,8 @@ void link_restart(struct peer_link *link)
     window_init(&link->window, link->piece_bytes);
     link->must_tell = link->peer_paces = false;
     link->lacked_memory_ns = 0;
-    link->come = link->taken = link->told_taken = 0;
+    link->come = link->taken = link->asked = link->told_taken = 0;
+    link->throttled = (struct throttled){0};
     link->old_id = link->id ? link->id : link->old_id;
     link->id = 0;
     link->client.granted = link->client.unasked_bytes = link->client.told_want = 0;
@@ -52,6 +53,12 @@ static struct peer_link *create(struct room *room, uint64_t random_seed)
 struct peer_link *link_create_client(void)
 {
     return create(NULL, 0);
+}
+
+void link_set_throttle(struct peer_link *link, struct throttle *throttle)
+{
+    CHECK(is_client(link));
+    link->throttle = throttle;
 }
 
 struct peer_link *link_create_host(struct room *room, void *context, uint64_t random_seed)
@@ -116,8 +123,9 @@ uint64_t link_wanted_end(const struct peer_link *link)
 
 struct packet_line link_make_line(struct peer_link *link, uint64_t now_ns)
 {
-    struct packet_line line = {.id = link->id, .given = link->window.given, .taken = link->taken, .paced = 1};
-    link->told_taken = link->taken;
+    struct packet_line line = {
+        .id = link->id, .given = link->window.given, .taken = link_acknowledged(link), .paced = 1};
+    link->told_taken = line.taken;
     link->must_tell = false;
     if (is_client(link)) {
         struct client_end *client = &link->client;
@@ -202,6 +210,8 @@ bool link_note_line(struct peer_link *link, const struct packet_line *line, uint
         note_host_line(link, line, now_ns);
     else
         note_client_line(link, line, now_ns);
+    if (!line->more && line->given > link->asked)
+        link->asked = line->given;
     link->peer_paces = line->paced > 0;
     window_take(&link->window, line->taken, now_ns);
     return true;
@@ -214,7 +224,7 @@ void link_check(const struct peer_link *link)
     CHECK(window->given - window->taken < LINK_WINDOW_BYTES_MAX + link->piece_bytes);
     CHECK(link->leaving.sent_bytes <= link->leaving.payload.bytes);
     CHECK(link->gathering.come_bytes <= link->gathering.whole_bytes);
-    CHECK(link->told_taken <= link->taken);
+    CHECK(link->told_taken + link->throttled.held_bytes <= link->taken);
     uint64_t queued_bytes = link->leaving.payload.bytes;
     for (const struct batch *batch = link->small.first; batch; batch = batch->next)
         queued_bytes += packet_payload_bytes(batch->writer);

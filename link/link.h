@@ -33,6 +33,7 @@
 #define LINK_LINK_H
 
 #include "link/room.h"
+#include "link/throttle.h"
 #include "wire/packet.h"
 
 /** An idle link takes less than 1 KiB. */
@@ -40,6 +41,8 @@ struct peer_link;
 
 /** A client's end, for one host; link_connect() comes first. NULL if out of memory. */
 struct peer_link *link_create_client(void);
+/** Let a client's end obey the throttle of its process, which outlives the link. */
+void link_set_throttle(struct peer_link *link, struct throttle *throttle);
 /**
  * A host's end, for one peer. NULL if out of memory.
  * @room     Shared by all links of the host, and outlives them.

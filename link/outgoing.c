@@ -290,14 +290,27 @@ static void send_batch(struct peer_link *link, uint64_t now_ns, struct batches *
     give_batch(link, batch);
 }
 
-/* Move on to the next piece of the large payload that is leaving. Returns its size. */
-static size_t take_window(struct peer_link *link, uint64_t now_ns)
+static bool may_begin_large(const struct peer_link *link)
+{
+    return link->large.first && !(is_client(link) && link_wanted_end(link) > 0);
+}
+
+/* Move on to the next piece of the large payload that is leaving, and make its line. Returns its size. */
+static size_t take_window(struct peer_link *link, uint64_t now_ns, struct packet_line *line)
 {
     struct leaving *leaving = &link->leaving;
     const size_t left_bytes = leaving->payload.bytes - leaving->sent_bytes;
-    const size_t bytes = left_bytes < link->window.piece_bytes ? left_bytes : link->window.piece_bytes;
+    const size_t piece_bytes =
+        throttle_is_on(link->throttle, now_ns) ? window_piece_bytes_min(link->piece_bytes) : link->window.piece_bytes;
+    const size_t bytes = left_bytes < piece_bytes ? left_bytes : piece_bytes;
+    link->throttled.may_send = false;
+    throttle_note_piece(link->throttle, now_ns);
+    const bool has_more = (bytes < left_bytes || may_begin_large(link)) && window_give_more(&link->window, bytes);
+    if (!has_more)
+        window_give(&link->window, bytes, now_ns);
     leaving->sent_bytes += bytes;
-    window_give(&link->window, bytes, now_ns);
+    *line = link_make_line(link, now_ns);
+    line->more = has_more;
     return bytes;
 }
 
@@ -307,8 +320,8 @@ static void begin_large(struct peer_link *link, uint64_t now_ns, struct packet *
     struct batch *batch = take_first(&link->large);
     struct leaving *leaving = &link->leaving;
     *leaving = (struct leaving){.payload.bytes = packet_payload_bytes(batch->writer), .posted_ns = batch->posted_ns};
-    const size_t piece_bytes = take_window(link, now_ns);
-    struct packet_line line = link_make_line(link, now_ns);
+    struct packet_line line;
+    const size_t piece_bytes = take_window(link, now_ns, &line);
     line.whole = leaving->payload.bytes;
     packet_take_with_line(batch->writer, &line, parcel);
     give_batch(link, batch);
@@ -322,8 +335,8 @@ static bool go_on_large(struct peer_link *link, uint64_t now_ns, struct packet *
 {
     struct slice piece = link->leaving.payload;
     piece.at += link->leaving.sent_bytes;
-    piece.bytes = take_window(link, now_ns);
-    const struct packet_line line = link_make_line(link, now_ns);
+    struct packet_line line;
+    piece.bytes = take_window(link, now_ns, &line);
     const bool is_made = packet_make_piece(&line, piece, parcel) == AREG_OK;
     if (!is_made || link->leaving.sent_bytes == link->leaving.payload.bytes)
         end_leaving(link);
@@ -332,13 +345,13 @@ static bool go_on_large(struct peer_link *link, uint64_t now_ns, struct packet *
 
 static bool has_piece(const struct peer_link *link)
 {
-    return link->leaving.payload.bytes > 0 || (link->large.first && !(is_client(link) && link_wanted_end(link) > 0));
+    return link->leaving.payload.bytes > 0 || may_begin_large(link);
 }
 
 /* Send what waits for the window: medium and large payloads take turns. */
 static bool send_paced(struct peer_link *link, uint64_t now_ns, struct packet *parcel)
 {
-    const bool has_large = has_piece(link);
+    const bool has_large = has_piece(link) && (link->throttled.may_send || !throttle_is_on(link->throttle, now_ns));
     if ((!link->medium.first && !has_large) || !window_is_open(&link->window))
         return false;
     link->is_medium_next = !link->is_medium_next;
@@ -378,7 +391,9 @@ static void settle(struct peer_link *link)
 
 static bool must_tell(const struct peer_link *link)
 {
-    if (link->must_tell || link->taken - link->told_taken >= window_piece_bytes_min(link->piece_bytes))
+    const bool must_acknowledge = link->asked > link->told_taken && link_acknowledged(link) - link->told_taken >=
+                                                                        window_piece_bytes_min(link->piece_bytes);
+    if (link->must_tell || must_acknowledge)
         return true;
     if (is_client(link))
         return link->client.wants_ping || link_wanted_end(link) > link->client.told_want;
@@ -401,8 +416,28 @@ static bool send_greeting(struct peer_link *link, struct packet *parcel)
     return is_made;
 }
 
+/* Reserve a slot if pieces or acknowledgements wait for one, and use the slot when its time has come. */
+static void obey_throttle(struct peer_link *link, uint64_t now_ns)
+{
+    struct throttled *throttled = &link->throttled;
+    window_set_bulk(&link->window, !link->window.is_shared && throttle_allows_bulk(link->throttle, now_ns));
+    if (!throttle_is_on(link->throttle, now_ns)) {
+        *throttled = (struct throttled){0};
+        return;
+    }
+    const size_t slot_bytes = window_piece_bytes_min(link->piece_bytes);
+    if (throttled->slot_ns != 0 && throttled->slot_ns <= now_ns) {
+        throttled->slot_ns = 0;
+        throttled->may_send = true;
+        throttled->held_bytes -= throttled->held_bytes < slot_bytes ? throttled->held_bytes : slot_bytes;
+    }
+    if (throttled->slot_ns == 0 && (throttled->held_bytes > 0 || (has_piece(link) && !throttled->may_send)))
+        throttled->slot_ns = throttle_reserve(link->throttle, now_ns);
+}
+
 bool link_next_parcel(struct peer_link *link, uint64_t now_ns, struct packet *parcel)
 {
+    obey_throttle(link, now_ns);
     if (link->client.wants_greeting && send_greeting(link, parcel))
         return true;
     if (link->small.first) {

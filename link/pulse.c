@@ -54,7 +54,7 @@ void link_note_left(struct peer_link *link, uint64_t now_ns)
 
 uint64_t link_wake_ns(const struct peer_link *link)
 {
-    return link->client.wake_ns;
+    return earliest(link->client.wake_ns, link->throttled.slot_ns ? link->throttled.slot_ns : UINT64_MAX);
 }
 
 /* ---------------------------------------------------------------- greetings */

@@ -6,6 +6,7 @@
 /* Pieces may queue up for a quarter of the time that one takes alone, within these bounds: on a slow link one leaves
  * while one waits, and no more. */
 #define QUEUE_NS_MIN UINT64_C(1000000)
+#define QUEUE_NS_MIN_BULK UINT64_C(15000000)
 #define QUEUE_NS_MAX UINT64_C(20000000)
 
 /* The window shrinks only after so many late answers in a row. A single one may be late because the peer was busy. */
@@ -42,7 +43,7 @@ bool window_is_open(struct window *window)
 void window_give(struct window *window, size_t bytes, uint64_t now_ns)
 {
     CHECK(bytes <= window->piece_bytes_max);
-    window->given += bytes;
+    window->asked = window->given += bytes;
     if (window->sample_ns != 0)
         return;
     window->sample_ns = now_ns;
@@ -51,16 +52,39 @@ void window_give(struct window *window, size_t bytes, uint64_t now_ns)
     window->was_full = false;
 }
 
+bool window_give_more(struct window *window, size_t bytes)
+{
+    const uint64_t end = window->given + bytes;
+    if (!window->is_bulk || end - window->asked >= window->bytes / 2 ||
+        end + window->piece_bytes > window->taken + window->bytes)
+        return false;
+    window->given = end;
+    return true;
+}
+
 static uint64_t wanted_queue_ns(const struct window *window)
 {
     const uint64_t quarter_ns = window->delay_min_ns / 4;
-    if (quarter_ns < QUEUE_NS_MIN)
-        return QUEUE_NS_MIN;
+    const uint64_t least_ns = window->is_bulk ? QUEUE_NS_MIN_BULK : QUEUE_NS_MIN;
+    if (quarter_ns < least_ns)
+        return least_ns;
     return quarter_ns < QUEUE_NS_MAX ? quarter_ns : QUEUE_NS_MAX;
 }
 
-/* In proportion to how far the delay is from the one that we want. Each step is seen after a round trip only, so growth
- * is slow: a quarter more at most. */
+void window_set_bulk(struct window *window, bool is_bulk)
+{
+    const uint64_t before_ns = window->delay_min_ns + wanted_queue_ns(window);
+    window->is_bulk = is_bulk;
+    const uint64_t after_ns = window->delay_min_ns + wanted_queue_ns(window);
+    if (after_ns >= before_ns)
+        return;
+    /* Small operations have begun, and adapt() would need many round trips to shorten the queue. */
+    const uint64_t bytes = window->bytes * after_ns / before_ns;
+    window->bytes = bytes > 2 * window->piece_bytes ? bytes : 2 * window->piece_bytes;
+}
+
+/* Resize the window in proportion to the distance from the wanted delay. A step shows its effect only after a round
+ * trip, so the window grows by a quarter at most. */
 static void adapt(struct window *window, uint64_t queue_ns, uint64_t taken_bytes)
 {
     const uint64_t wanted_ns = wanted_queue_ns(window);
@@ -100,7 +124,7 @@ void window_take(struct window *window, uint64_t position, uint64_t now_ns)
         return;
     const uint64_t delay_ns = now_ns > window->sample_ns ? now_ns - window->sample_ns : 1;
     window->sample_ns = 0;
-    /* A way that has become longer is believed after some thousand samples. */
+    /* The minimum creeps up, so a route that has become slower is accepted after some thousand samples. */
     window->delay_min_ns += window->delay_min_ns / 1024;
     if (window->delay_min_ns == 0 || delay_ns < window->delay_min_ns)
         window->delay_min_ns = delay_ns;

@@ -13,10 +13,12 @@
 struct window {
     uint64_t given; /* position up to which pieces were sent */
     uint64_t taken; /* position up to which the peer has acknowledged */
+    uint64_t asked; /* position of the last piece that asked for an acknowledgement */
     uint64_t bytes; /* the limit of given - taken */
     size_t piece_bytes_max;
     size_t piece_bytes; /* of the next ones */
     bool is_shared;     /* many small messages pass between the pieces */
+    bool is_bulk;       /* see window_set_bulk() */
     /* The delay is measured for one piece at a time. */
     uint64_t sample_ns; /* when it was sent; 0: none */
     uint64_t sample_end;
@@ -35,7 +37,14 @@ size_t window_piece_bytes_min(size_t piece_bytes_max);
 bool window_is_open(struct window *window);
 /** Whether so much may be sent at once. */
 bool window_has_room(struct window *window, size_t bytes);
+/** Count bytes that are sent now, and that the peer acknowledges at once. */
 void window_give(struct window *window, size_t bytes, uint64_t now_ns);
+/** Count a piece that needs no acknowledgement, because the caller sends the next one at once. False: it does need one,
+ * and nothing was counted. */
+bool window_give_more(struct window *window, size_t bytes);
+/** Bulk mode is for a process without small operations. Pieces then queue for longer and travel in bursts, with two
+ * acknowledgements for each window, so threads at both ends wake less often. */
+void window_set_bulk(struct window *window, bool is_bulk);
 /** Handle the peer's acknowledgement. Stale and impossible positions are ignored. */
 void window_take(struct window *window, uint64_t position, uint64_t now_ns);
 

@@ -60,6 +60,7 @@ void connection_up(struct sim *sim, uint32_t client_index, uint32_t host_index)
         link->asks = link_create_client();
         CHECK(link->asks != NULL);
         link_set_piece_bytes(link->asks, sim->piece_bytes);
+        link_set_throttle(link->asks, &sim->clients[client_index].throttle);
     }
     link->connection++;
     link_connect(link->asks, process_now(sim, client_index));
@@ -67,6 +68,7 @@ void connection_up(struct sim *sim, uint32_t client_index, uint32_t host_index)
 
 void connection_drop(struct sim *sim, uint32_t client_index)
 {
+    sim->clients[client_index].throttle = (struct throttle){0};
     for (uint32_t i = 0; i < sim->host_count; i++) {
         struct sim_link *link = link_of(sim, client_index, i);
         link_destroy(link->asks);

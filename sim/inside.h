@@ -405,6 +405,7 @@ struct sim_client {
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns;
+    struct throttle throttle;
     unsigned peers_told;
     uint32_t peer_hosts[2 * SIM_HOST_MAX];
     uint32_t outstanding_count;

@@ -125,8 +125,12 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
     const enum process_role role = process_role(sim, client_index);
     struct client_done done;
     bool has_ended = false;
-    while (client_next_done(sim->clients[client_index].engine, &done)) {
+    struct sim_client *client = &sim->clients[client_index];
+    const uint64_t now_ns = process_now(sim, client_index);
+    while (client_next_done(client->engine, &done)) {
         has_ended = true;
+        if (client_note_latency(&client->throttle, &done, now_ns))
+            throttle_renew(&client->throttle, now_ns, client_hurry_ns(client->engine));
         if (role == ROLE_CLIENT)
             workload_done(sim, client_index, &done);
         else if (role == ROLE_RECONFIGURER)

@@ -1,10 +1,11 @@
 #include "wire/line.h"
 
+/* Without `more`. */
 enum { FIELD_COUNT = 10 };
 
 void line_put(struct bytes_writer *writer, const struct packet_line *line)
 {
-    field_put_array(writer, FIELD_COUNT);
+    field_put_array(writer, FIELD_COUNT + line->more);
     field_put_number(writer, line->id);
     field_put_number(writer, line->given);
     field_put_number(writer, line->taken);
@@ -15,6 +16,8 @@ void line_put(struct bytes_writer *writer, const struct packet_line *line)
     field_put_number(writer, line->room);
     field_put_number(writer, line->whole);
     field_put_number(writer, line->paced);
+    if (line->more)
+        field_put_number(writer, 1);
 }
 
 void line_get(struct field_reader *reader, struct packet_line *line)
@@ -31,5 +34,6 @@ void line_get(struct field_reader *reader, struct packet_line *line)
     line->room = field_get_number(reader, UINT64_MAX, why);
     line->whole = field_get_number(reader, UINT64_MAX, why);
     line->paced = field_count >= FIELD_COUNT ? field_get_number(reader, UINT64_MAX, why) : 0;
+    line->more = field_count > FIELD_COUNT && field_get_number(reader, UINT64_MAX, why) != 0;
     field_close_array(reader);
 }

@@ -36,6 +36,7 @@ static size_t end_operations(struct areg_client *client)
     while (done_count < INFLIGHT_MAX && client_next_done(client->engine, &done)) {
         done_count++;
         blame_limits(client, &done);
+        hub_note_latency(client, &done);
         hub_unlock(client);
         ticket_end(client, &done);
         hub_lock(client);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/random.h>
 
 enum { TIMEOUT_MS_DEFAULT = 5000 };
@@ -57,6 +58,12 @@ static void handle_destroy(struct areg_client *client)
     free(client);
 }
 
+static bool throttle_is(const char *setting)
+{
+    const char *text = getenv("AREG_THROTTLE");
+    return strcasecmp(text && *text ? text : "on", setting) == 0;
+}
+
 static enum areg_error handle_create(struct areg_client **client, const struct where *where,
                                      const struct areg_options *options)
 {
@@ -66,6 +73,7 @@ static enum areg_error handle_create(struct areg_client **client, const struct w
     made->timeout_ms = options->timeout_ms ? options->timeout_ms
                        : where->timeout_ms ? where->timeout_ms
                                            : TIMEOUT_MS_DEFAULT;
+    made->may_throttle = throttle_is("on");
     enum areg_error error = make_tickets(made, options->inflight_max ? options->inflight_max : INFLIGHT_DEFAULT);
     if (!error)
         error = hub_join(made);
@@ -91,6 +99,10 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
     enum areg_error error = parsed ? where_parse(where, parsed, why) : AREG_ENOMEM;
     if (!error && options->inflight_max > INFLIGHT_MAX) {
         snprintf(why, sizeof why, "inflight_max must be 1..%d", INFLIGHT_MAX);
+        error = AREG_EINVAL;
+    }
+    if (!error && !throttle_is("on") && !throttle_is("off")) {
+        snprintf(why, sizeof why, "the environment variable AREG_THROTTLE must be \"on\" or \"off\"");
         error = AREG_EINVAL;
     }
     if (!error)

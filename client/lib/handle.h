@@ -53,6 +53,7 @@ struct areg_client {
     struct codec *codec; /* encodes large values outside the lock; NULL: not needed yet */
     struct code code;    /* of `codec` */
     uint32_t timeout_ms;
+    bool may_throttle; /* its small operations may slow down the large values of the process */
 
     uint32_t ticket_max;
     uint32_t ticket_count; /* in use */

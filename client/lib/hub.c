@@ -198,12 +198,23 @@ void hub_leave(struct areg_client *client, uint32_t linger_ms)
     pthread_cond_destroy(&seat->woken);
 }
 
+/* A mutex is not fair. The count tells a driver that never runs out of work to let this thread in. */
+static void take_lock(struct hub *hub)
+{
+    if (pthread_mutex_trylock(&hub->lock) == 0)
+        return;
+    atomic_fetch_add(&hub->waking_count, 1);
+    hub->has_gathered = false;
+    pthread_mutex_lock(&hub->lock);
+    atomic_fetch_sub(&hub->waking_count, 1);
+}
+
 void hub_lock(struct areg_client *client)
 {
     int cancel_state;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     value_hold();
-    pthread_mutex_lock(&client->seat.hub->lock);
+    take_lock(client->seat.hub);
     client->seat.cancel_state = cancel_state;
 }
 

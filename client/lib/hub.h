@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 struct areg_client;
+struct client_done;
 struct hub;
 
 enum { LINE_NONE = UINT16_MAX };
@@ -82,6 +83,8 @@ bool hub_take_interrupt(struct areg_client *client);
 
 /** Queue the engine's requests for their hosts. */
 void hub_post(struct areg_client *client);
+/** An operation has ended. If large values make small operations slow, they are throttled. */
+void hub_note_latency(struct areg_client *client, const struct client_done *done);
 /** Send what was queued, and give replies to the engines. */
 void hub_work(struct areg_client *client);
 /** The same, and look at the sockets first. For callers that do not sleep. */

@@ -9,8 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Packets to read before checking the timers again. */
-enum { TURN_PACKET_COUNT_MAX = 256 };
+/* A turn ends after so many packets were read, or so many bytes were read and sent. Finished operations are delivered
+ * only at its end, and other threads wait for the lock until then. Without small operations, longer turns
+ * delay little, and let more requests share a packet. */
+enum { TURN_PACKET_COUNT_MAX = 256, TURN_BYTES_MAX = 64 << 10, TURN_BYTES_MAX_BULK = 8 << 20 };
 
 /* Note that its engine may have requests to send, or outcomes for the application. */
 static void touch(struct hub *hub, struct areg_client *client)
@@ -41,6 +43,7 @@ uint16_t hub_take_line(struct areg_client *client, const char *address)
         link_destroy(link);
         return LINE_NONE;
     }
+    link_set_throttle(link, &hub->throttle);
     struct line *line = &hub->lines[free_line]; /* dealers_add() also takes the lowest free number */
     *line = (struct line){.user_count = 1, .link = link};
     snprintf(line->address, sizeof line->address, "%s", address);
@@ -235,17 +238,27 @@ static void take_change(struct hub *hub, unsigned line_index, bool is_up)
         send_parcels(hub, (uint16_t)line_index);
 }
 
+static uint64_t moved_bytes(const struct hub *hub)
+{
+    const struct dealers_counters *counters = dealers_counters(hub->dealers);
+    return counters->bytes_sent + counters->bytes_received;
+}
+
 bool hub_take_events(struct hub *hub)
 {
     unsigned line_index;
     bool is_up;
     while (dealers_next_change(hub->dealers, &line_index, &is_up))
         take_change(hub, line_index, is_up);
-    struct packet packet;
-    unsigned packet_count = 0;
-    for (; packet_count < TURN_PACKET_COUNT_MAX && dealers_receive(hub->dealers, &line_index, &packet); packet_count++)
+    const bool is_bulk = throttle_allows_bulk(&hub->throttle, handle_now_ns());
+    const uint64_t end_bytes = moved_bytes(hub) + (is_bulk ? TURN_BYTES_MAX_BULK : TURN_BYTES_MAX);
+    for (unsigned i = 0; i < TURN_PACKET_COUNT_MAX && moved_bytes(hub) < end_bytes; i++) {
+        struct packet packet;
+        if (!dealers_receive(hub->dealers, &line_index, &packet))
+            return false;
         take_packet(hub, (uint16_t)line_index, &packet);
-    return packet_count == TURN_PACKET_COUNT_MAX;
+    }
+    return true;
 }
 
 /* ---------------------------------------------------------------- time */
@@ -338,6 +351,21 @@ static void tick_lines(struct hub *hub, uint64_t now_ns)
     }
     if (is_one_pinged)
         ping_lines(hub, now_ns);
+}
+
+void hub_note_latency(struct areg_client *client, const struct client_done *done)
+{
+    struct hub *hub = client->seat.hub;
+    const uint64_t now_ns = handle_now_ns();
+    if (hub->is_inherited || !client_note_latency(&hub->throttle, done, now_ns) || !client->may_throttle)
+        return;
+    uint64_t hurry_ns = UINT64_MAX;
+    for (unsigned i = 0; i < hub->number_end; i++) {
+        const struct areg_client *other = find_client(hub, i);
+        const uint64_t one_ns = other ? client_hurry_ns(other->engine) : UINT64_MAX;
+        hurry_ns = one_ns < hurry_ns ? one_ns : hurry_ns;
+    }
+    throttle_renew(&hub->throttle, now_ns, hurry_ns);
 }
 
 void hub_tick(struct hub *hub)

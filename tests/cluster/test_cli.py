@@ -187,6 +187,17 @@ class OnCluster(unittest.TestCase):
         self.assertRegex(result.stderr.decode(), r"2 rounds, \d+ messages, .* of values sent")
         self.assertEqual(self.areg("put", "verbose", "x").stderr, b"")
 
+    def test_the_throttle_is_on_or_off_and_a_typo_is_refused(self):
+        def put(setting):
+            command = ["env", f"AREG_THROTTLE={setting}", harness.program("areg"), "put", "throttle", "x"]
+            return harness.run(command, seeds=self.cluster.seeds)
+
+        for setting in ("", "on", "OFF"):
+            harness.must(put(setting))
+        result = put("of")
+        self.assertEqual(result.returncode, 2)
+        self.assertIn(b'AREG_THROTTLE must be "on" or "off"', result.stderr)
+
     def test_the_cluster_is_found_by_flag_then_environment_then_file(self):
         nowhere = "tcp://127.0.0.1:1"
         config = self.cluster.dir / "client.conf"

@@ -25,6 +25,7 @@ struct world {
     uint64_t op;
     struct room *room; /* NULL: the link is a client's */
     struct peer_link *link;
+    struct throttle throttle;
     struct buffer *zeroes;
     struct packet_line heard; /* what the link has said last, */
     struct packet_line told;  /* and the fuzzer */
@@ -131,6 +132,7 @@ static struct packet_line draw_line(struct world *world, size_t payload_bytes)
         line.room = draw_field(world);
     if (which & 128)
         line.paced = which & 2 ? draw_field(world) : 1 + payload_bytes;
+    line.more = payload_bytes % 2;
     world->told = line;
     return line;
 }
@@ -240,6 +242,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
     struct world world = {
         .input = bytes_reader_on(at, bytes),
         .now_ns = MS,
+        .throttle = {.gap_ns = MS, .until_ns = bytes % 2 * 100000 * MS},
         .zeroes = buffer_create(PAYLOAD_BYTES_MAX),
     };
     CHECK(world.zeroes != NULL);
@@ -248,8 +251,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
         world.room = room_create(ROOM_BYTES);
     world.link = world.room ? link_create_host(world.room, NULL, 1) : link_create_client();
     CHECK(world.link != NULL);
-    if (!world.room)
+    if (!world.room) {
+        link_set_throttle(world.link, &world.throttle);
         link_connect(world.link, world.now_ns);
+    }
     for (unsigned i = 0; i < STEP_COUNT_MAX && world.input.left_bytes > 0; i++)
         step(&world);
     link_destroy(world.link);

@@ -1,7 +1,7 @@
 foreach(test client confirm listing timers)
     areg_unit_test(client ${test} LIBRARIES areg_client)
 endforeach()
-foreach(test sequence retired reconfigure move move_roles)
+foreach(test sequence retired reconfigure move move_roles latency)
     areg_unit_test(client ${test} LIBRARIES areg_client areg_store)
     target_sources(test_client_${test} PRIVATE stand_in.c)
 endforeach()

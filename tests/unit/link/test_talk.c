@@ -43,6 +43,7 @@ struct talk {
     struct weather weather;
     uint64_t now_ns;
     struct room *room;
+    struct throttle throttle;
     struct peer_link *client;
     struct peer_link *host;
     struct pipe to_client;
@@ -236,6 +237,10 @@ static void step(struct talk *talk)
     const unsigned index = (unsigned)random_below(&talk->random, REQUEST_COUNT);
     if (!talk->posted_ns[index])
         post(talk, index);
+    if (happens(talk, 2)) { /* a slow small operation ends bulk mode, and turns the throttle on */
+        throttle_note_small(&talk->throttle, THROTTLE_READ, talk->now_ns - 100 * MS, talk->now_ns);
+        throttle_renew(&talk->throttle, talk->now_ns, UINT64_MAX);
+    }
     tick(talk);
     pipe_fill(&talk->to_host, talk->client, talk->now_ns);
     carry(talk, &talk->to_host, talk->host);
@@ -262,6 +267,7 @@ static void talk_until_all_is_answered(struct talk *talk)
     talk->client = link_create_client();
     assert_true(talk->room && talk->client);
     link_set_piece_bytes(talk->client, PIECE_BYTES);
+    link_set_throttle(talk->client, &talk->throttle);
     connect_anew(talk, true);
     unsigned step_count = 0;
     while (answered_count(talk) < REQUEST_COUNT) {
