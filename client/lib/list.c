@@ -115,15 +115,17 @@ static void listing_wait(struct listing *listing)
         listing_fail(listing, error, listing->client->detail);
 }
 
-/* Make sure that every stream that has not ended has a head. */
-static void fetch_heads(struct listing *listing)
+/* Fetch the next page of each stream that has no head and has not ended. False: there was no such stream. */
+static bool fetch_pages(struct listing *listing)
 {
+    bool has_asked = false;
     for (unsigned i = 0; i < listing->stream_count && !listing->error;) {
         struct key_stream *stream = &listing->streams[i];
         if (stream->has_head || stream->asked_id || !stream->has_more) {
             i++;
             continue;
         }
+        has_asked = true;
         const bool is_busy = listing->asked_count == LIST_ASKED_COUNT_MAX;
         const enum areg_error error = is_busy ? AREG_EBUSY : stream_ask(stream);
         if (error == AREG_EBUSY)
@@ -133,6 +135,14 @@ static void fetch_heads(struct listing *listing)
     }
     while (listing->asked_count > 0 && !listing->error)
         listing_wait(listing);
+    return has_asked;
+}
+
+/* Give a head to every stream that has not ended. A page of deleted keys is empty, so one page may not be enough. */
+static void fetch_heads(struct listing *listing)
+{
+    while (fetch_pages(listing))
+        continue;
 }
 
 /* ---------------------------------------------------------------- merge */

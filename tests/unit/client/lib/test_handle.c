@@ -344,6 +344,20 @@ static bool take_key(const void *key, size_t key_bytes, struct areg_tag tag, voi
     return ++listed->count != listed->stop_after;
 }
 
+static void a_listing_continues_after_a_page_of_deleted_keys(void **state)
+{
+    struct setting *setting = *state;
+    for (unsigned i = 0; i < 3600; i++) { /* more than a page for each of the three shards */
+        char key[16];
+        snprintf(key, sizeof key, "a/%u", i);
+        assert_int_equal(areg_del(setting->client, key, strlen(key), NULL, NULL), AREG_OK);
+    }
+    put_text(setting->client, "z", "v");
+    struct listed all = {0};
+    assert_int_equal(areg_list(setting->client, NULL, 0, NULL, take_key, &all), AREG_OK);
+    assert_int_equal(all.count, 1);
+}
+
 static void keys_of_all_shards_are_listed_once_and_in_order(void **state)
 {
     struct setting *setting = *state;
@@ -489,6 +503,7 @@ int main(void)
         IN_SETTING(full_hosts_are_said_to_be_full),
         cmocka_unit_test(with_no_host_at_all_operations_end_in_time),
         IN_SETTING(any_one_live_seed_is_enough),
+        IN_SETTING(a_listing_continues_after_a_page_of_deleted_keys),
         IN_SETTING(keys_of_all_shards_are_listed_once_and_in_order),
         IN_SETTING(a_listing_without_a_quorum_fails_in_time),
         IN_SETTING(a_ping_tells_of_every_host_in_order),
