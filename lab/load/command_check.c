@@ -142,10 +142,14 @@ static void print_reservations(const struct check *check, enum checker checker)
     int used = snprintf(example, sizeof example, "%.400s:%u", first.path, first.line_number);
     if (opinion->left_out[1] != opinion->left_out[0])
         snprintf(example + used, sizeof example - (size_t)used, " and %.400s:%u", second.path, second.line_number);
+    const struct history_op *op = atomicity_op(check->atomicity, opinion->left_out[0]);
+    char value[48] = "";
+    if (checker == CHECKER_VALUES && op->has_value)
+        snprintf(value, sizeof value, ", which both write %016" PRIx64, op->value_hash);
     printf("%s %" PRIu64 " of %" PRIu64 " registers are linearizable; of the others, %" PRIu64
-           " operations could not be checked (%s), the first because of %s\n",
+           " operations could not be checked (%s), the first because of %s%s\n",
            checker_name(checker), opinion->registers_passed, register_count, opinion->ops_left_out, reasons[checker],
-           example);
+           example, value);
 }
 
 static void print_text(const struct check *check)

@@ -292,7 +292,8 @@ class Check(unittest.TestCase):
             history.write_text("\n".join(lines) + "\n")
             result = lab("check", history)
             self.assertEqual(result.returncode, 10)
-            self.assertIn(f"the first because of {history}:1 and {history}:4\n", result.stdout.decode())
+            reason = f"the first because of {history}:1 and {history}:4, which both write 00000000000000a1\n"
+            self.assertIn(reason, result.stdout.decode())
             self.assertIs(json.loads(lab("check", "--json", history).stdout)["linearizable"], None)
 
     def test_a_read_of_a_failed_version_is_a_violation_and_unknown_reads_are_ignored(self):
