@@ -265,9 +265,10 @@ void stream_write(struct stream *stream)
 /** Copy a borrowed slice, since queued slices need an owner. */
 static bool own(struct slice *slice)
 {
-    if (slice->bytes > 0 && !slice->owner)
-        *slice = slice_copy(*slice);
-    return slice->bytes == 0 || slice->owner;
+    if (slice->bytes == 0 || slice->owner)
+        return true;
+    *slice = slice_copy(*slice);
+    return slice->owner != NULL;
 }
 
 bool stream_send(struct stream *stream, struct packet *packet)

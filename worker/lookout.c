@@ -103,7 +103,9 @@ static bool add_all_shards(struct lookout *lookout, const struct cluster *cluste
 uint64_t lookout_step(struct lookout *lookout, struct client *client, uint64_t now_ns, void *context)
 {
     uint64_t wake_ns = UINT64_MAX;
-    if (lookout->is_blank && lookout->item_count == 0 && !add_all_shards(lookout, client_cluster(client)))
+    const struct cluster *cluster = client_cluster(client);
+    const bool lacks_shards = !cluster || lookout->item_count < cluster->shard_count;
+    if (lookout->is_blank && lacks_shards && !add_all_shards(lookout, cluster))
         wake_ns = now_ns + FIRST_NS;
     for (unsigned i = 0; i < lookout->item_count; i++) {
         struct lookout_item *item = &lookout->items[i];
