@@ -625,6 +625,12 @@ static int tables_open(struct lmdb_store *store)
     return code;
 }
 
+/** The usual sentence for AREG_ECORRUPT is about a client's read. */
+static const char *open_problem(enum areg_error error)
+{
+    return error == AREG_ECORRUPT ? "data.mdb is damaged" : error_sentence(error);
+}
+
 static enum areg_error fragments_open(struct lmdb_store *store, const struct store_options *options,
                                       char why[STORE_WHY_BYTES])
 {
@@ -645,7 +651,7 @@ static enum areg_error fragments_open(struct lmdb_store *store, const struct sto
         lmdb_abort(txn);
     }
     if (error)
-        snprintf(why, STORE_WHY_BYTES, "%s: cannot find the fragments: %s", options->path, error_sentence(error));
+        snprintf(why, STORE_WHY_BYTES, "%s: cannot find the fragments: %s", options->path, open_problem(error));
     return error;
 }
 
@@ -670,7 +676,7 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
         snprintf(why, STORE_WHY_BYTES, "%s: not in the format %d that this program reads", options->path, STORE_FORMAT);
     else if (error)
         snprintf(why, STORE_WHY_BYTES, "%s: cannot read the state of the store: %s", options->path,
-                 error_sentence(error));
+                 open_problem(error));
     return error ? error : fragments_open(store, options, why);
 }
 
