@@ -6,12 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct code_rules *const table[] = {
-    [DAP_ABD] = &code_repl,
-    [DAP_TREAS] = &code_rs,
-    [DAP_LDR] = &code_ldr,
-    [DAP_GRID] = &code_grid,
-};
+#define ROW(kind, number, rules, form) [kind] = &rules,
+static const struct code_rules *const table[] = {CODE_KINDS(ROW)};
 enum { KIND_COUNT = sizeof table / sizeof table[0] };
 
 static const struct code_rules *find_rules(struct code code)

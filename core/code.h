@@ -1,7 +1,7 @@
 /*
  * Codes: how a value is spread over the members of a configuration, and which sets of members are quorums.
  *
- * Each kind of code has a file in core/codes/ and a line in the table in code.c. Other modules call these functions
+ * Each kind of code has a file in core/codes/ and a line in CODE_KINDS. Other modules call these functions
  * instead of testing for a kind.
  */
 #ifndef CORE_CODE_H
@@ -15,16 +15,21 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/** The data-access primitives. The numbers are part of the encoding. */
-enum dap_kind {
-    DAP_ABD = 1,   /* whole copies, "repl:n" */
-    DAP_TREAS = 2, /* coded fragments, "rs:n,k" */
-    DAP_LDR = 3,   /* replicas hold whole copies, and directories record where they are, "ldr:d,r" */
-    DAP_GRID = 4,  /* whole copies on rows and columns, "grid:rxc" */
-};
+/**
+ * The table of all kinds: constant, number in the encoding, descriptor, and text in the list that help and messages
+ * show. The file of each descriptor explains its kind.
+ */
+#define CODE_KINDS(KIND)                                                                                               \
+    KIND(DAP_TREAS, 2, code_rs, "rs:N,K")                                                                              \
+    KIND(DAP_ABD, 1, code_repl, ", repl:N")                                                                            \
+    KIND(DAP_LDR, 3, code_ldr, ", ldr:D,R")                                                                            \
+    KIND(DAP_GRID, 4, code_grid, " or grid:RxC")
 
-/** For messages and help. */
-#define CODE_FORMS "rs:N,K, repl:N, ldr:D,R or grid:RxC"
+#define CODE_KIND_CONSTANT(kind, number, rules, form) kind = number,
+enum dap_kind { CODE_KINDS(CODE_KIND_CONSTANT) };
+
+#define CODE_KIND_FORM(kind, number, rules, form) form
+#define CODE_FORMS CODE_KINDS(CODE_KIND_FORM)
 
 struct code {
     enum dap_kind dap;

@@ -25,9 +25,7 @@ struct code_rules {
     struct code (*like)(struct code code, unsigned n);
 };
 
-extern const struct code_rules code_repl;
-extern const struct code_rules code_rs;
-extern const struct code_rules code_ldr;
-extern const struct code_rules code_grid;
+#define CODE_KIND_DECLARATION(kind, number, rules, form) extern const struct code_rules rules;
+CODE_KINDS(CODE_KIND_DECLARATION)
 
 #endif
