@@ -394,7 +394,7 @@ static void resend(struct client *client, unsigned peer_index, uint64_t before_n
 void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
 {
     CHECK(peer_index < client->peer_count);
-    struct peer *peer = &client->peers[peer_index];
+    struct client_peer *peer = &client->peers[peer_index];
     peer->is_up = true;
     peer->absent_since_ns = 0;
     peer->speaks_other_version = false;
@@ -407,7 +407,7 @@ void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
 void client_peer_lost(struct client *client, uint64_t now_ns, unsigned peer_index, uint64_t before_ns)
 {
     CHECK(peer_index < client->peer_count);
-    struct peer *peer = &client->peers[peer_index];
+    struct client_peer *peer = &client->peers[peer_index];
     if (peer->awaited_since_ns < before_ns) {
         peer->awaited_since_ns = 0;
         peer->hello_ns = now_ns;

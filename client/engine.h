@@ -29,7 +29,7 @@
 
 /* ---------------------------------------------------------------- peers */
 
-struct peer {
+struct client_peer {
     char address[ADDRESS_BYTES_MAX + 1];
     bool is_up; /* as reported by the transport */
     bool speaks_other_version;
@@ -243,10 +243,10 @@ struct client {
 
     unsigned peer_count;
     unsigned seed_count;
-    struct peer *peers;     /* room for HOST_COUNT_MAX seeds and as many hosts */
-    uint64_t greet_ns;      /* the last client_greet(); 0: there was none */
-    uint64_t round_trip_ns; /* moving average of get replies without a large payload */
-    uint64_t kib_ns;        /* moving average of the time per KiB of a large payload */
+    struct client_peer *peers; /* room for HOST_COUNT_MAX seeds and as many hosts */
+    uint64_t greet_ns;         /* the last client_greet(); 0: there was none */
+    uint64_t round_trip_ns;    /* moving average of get replies without a large payload */
+    uint64_t kib_ns;           /* moving average of the time per KiB of a large payload */
 
     struct cluster *cluster; /* NULL: not known yet */
     struct view **current;   /* by shard: the last configuration that is known to be finalized; NULL: not used yet */

@@ -17,8 +17,8 @@ int peer_add(struct client *client, const char *address)
     if (client->peer_count == 2 * HOST_COUNT_MAX)
         return -1;
     CHECK(strlen(address) <= ADDRESS_BYTES_MAX);
-    struct peer *peer = &client->peers[client->peer_count];
-    *peer = (struct peer){.hello_ns = UINT64_MAX};
+    struct client_peer *peer = &client->peers[client->peer_count];
+    *peer = (struct client_peer){.hello_ns = UINT64_MAX};
     memcpy(peer->address, address, strlen(address) + 1);
     return (int)client->peer_count++;
 }
@@ -30,7 +30,7 @@ uint64_t peer_hedge_ns(const struct client *client)
 
 bool peer_is_slow(const struct client *client, unsigned peer_index, uint64_t now_ns)
 {
-    const struct peer *peer = &client->peers[peer_index];
+    const struct client_peer *peer = &client->peers[peer_index];
     if (!peer->is_up)
         return true;
     return peer->silent_since_ns && now_ns > peer->silent_since_ns + peer_hedge_ns(client);
@@ -38,7 +38,7 @@ bool peer_is_slow(const struct client *client, unsigned peer_index, uint64_t now
 
 bool peer_is_absent(struct client *client, unsigned peer_index, uint64_t now_ns)
 {
-    struct peer *peer = &client->peers[peer_index];
+    struct client_peer *peer = &client->peers[peer_index];
     if (!peer->is_up && peer->absent_since_ns == 0)
         peer->absent_since_ns = now_ns;
     const uint64_t since_ns = peer->is_up ? peer->silent_since_ns : peer->absent_since_ns;
@@ -47,7 +47,7 @@ bool peer_is_absent(struct client *client, unsigned peer_index, uint64_t now_ns)
 
 void peer_note_sent(struct client *client, unsigned peer_index, uint64_t now_ns)
 {
-    struct peer *peer = &client->peers[peer_index];
+    struct client_peer *peer = &client->peers[peer_index];
     if (peer->silent_since_ns == 0)
         peer->silent_since_ns = now_ns;
     if (peer->awaited_since_ns == 0)
@@ -116,7 +116,7 @@ bool peer_learn_cluster(struct client *client, struct slice encoded)
 bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send *send)
 {
     for (unsigned i = 0; !client->cluster && i < client->seed_count; i++) {
-        struct peer *peer = &client->peers[i];
+        struct client_peer *peer = &client->peers[i];
         if (!peer->is_up || peer->hello_ns > now_ns)
             continue;
         peer->hello_ns = now_ns + HELLO_RETRY_NS;
@@ -134,7 +134,7 @@ bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send 
 bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_send *send)
 {
     for (unsigned i = 0; client->greet_ns != 0 && i < client->peer_count; i++) {
-        struct peer *peer = &client->peers[i];
+        struct client_peer *peer = &client->peers[i];
         if (!peer->is_up || peer->greeted_ns >= client->greet_ns)
             continue;
         peer->greeted_ns = now_ns;

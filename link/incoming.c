@@ -125,7 +125,7 @@ static bool add_piece(struct peer_link *link, struct packet *packet, uint64_t no
     if (is_whole) {
         packet_fini(packet);
         packet->header = slice_ref(gathering->header);
-        packet->judged_bytes = gathering->judged_bytes;
+        packet->validated_bytes = gathering->validated_bytes;
         packet->payload_count = 1;
         packet->payloads[0] = slice_of(buffer_ref(gathering->memory), 0, gathering->whole_bytes);
     }
@@ -141,7 +141,7 @@ static void begin_gathering(struct peer_link *link, struct packet *parcel, size_
     link->gathering = (struct gathering){
         .is_on = true,
         .header = slice_ref(parcel->header),
-        .judged_bytes = parcel->judged_bytes,
+        .validated_bytes = parcel->validated_bytes,
         .whole_bytes = whole_bytes,
         .memory = find_room(link, whole_bytes, now_ns),
     };
@@ -203,7 +203,7 @@ static void pass(struct peer_link *link, const struct packet_line *line)
 static enum areg_error receive_with_line(struct peer_link *link, uint64_t now_ns, struct packet *packet,
                                          const struct packet_line *line)
 {
-    const bool has_messages = packet->judged_bytes + SEAL_BYTES < packet->header.bytes;
+    const bool has_messages = packet->validated_bytes + SEAL_BYTES < packet->header.bytes;
     const bool is_piece = line->whole > 0 || (!has_messages && packet->payload_count > 0);
     const char *problem = is_piece ? piece_problem(link, packet, line, has_messages) : NULL;
     if (!is_piece && payload_bytes(packet) > PIECE_BYTES_MAX)
@@ -247,7 +247,7 @@ enum areg_error link_receive(struct peer_link *link, uint64_t now_ns, struct pac
 {
     struct packet_line line;
     uint32_t version;
-    enum areg_error error = packet_judge(packet, &version, &line, &link->why);
+    enum areg_error error = packet_validate(packet, &version, &line, &link->why);
     if (error == AREG_OK) {
         if (version == PROTOCOL_VERSION_LINES && link->version != version) {
             link->version = version;

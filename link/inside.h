@@ -53,7 +53,7 @@ struct leaving {
 struct gathering {
     bool is_on;
     struct slice header; /* of the packet that it began in; counted */
-    unsigned judged_bytes;
+    unsigned validated_bytes;
     size_t whole_bytes;
     size_t come_bytes;
     struct buffer *memory; /* NULL: there was no room, and all of it is dropped */

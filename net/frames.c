@@ -214,7 +214,7 @@ enum frames_outcome frames_receive(void *socket, struct packet *packet, struct n
     if (!receive_part(socket, &part, &has_more))
         return FRAMES_NONE;
     packet->payload_count = 0;
-    packet->judged_bytes = 0;
+    packet->validated_bytes = 0;
     packet->header = (struct slice){0};
     uint64_t payload_bytes = 0;
     bool ok = zmq_msg_size(&part) <= PACKET_HEADER_BYTES_MAX;

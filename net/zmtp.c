@@ -72,7 +72,7 @@ void zmtp_reader_init(struct zmtp_reader *reader)
     reader->place = (struct slice){0};
     reader->body = NULL;
     reader->packet.header = (struct slice){0};
-    reader->packet.payload_count = reader->packet.judged_bytes = 0;
+    reader->packet.payload_count = reader->packet.validated_bytes = 0;
 }
 
 void zmtp_reader_fini(struct zmtp_reader *reader)
@@ -207,7 +207,7 @@ static enum zmtp_news hand_over(struct zmtp_reader *reader, struct packet *packe
 {
     struct packet *from = &reader->packet;
     packet->header = from->header;
-    packet->judged_bytes = 0;
+    packet->validated_bytes = 0;
     packet->payload_count = from->payload_count;
     memcpy(packet->payloads, from->payloads, from->payload_count * sizeof from->payloads[0]);
     from->header = (struct slice){0};

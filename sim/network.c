@@ -69,7 +69,7 @@ static void look_into(const struct sim *sim, struct packet *packet, struct trans
     struct packet_line line;
     uint32_t version;
     const char *why;
-    enum areg_error error = packet_judge(packet, &version, &line, &why);
+    enum areg_error error = packet_validate(packet, &version, &line, &why);
     if (error == AREG_OK)
         error = packet_open(&reader, packet, &version);
     while (error == AREG_OK && (transit->message_count == 0 || sim->capacity.processing_ns > 0)) {

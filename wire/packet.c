@@ -185,7 +185,7 @@ static void take(struct packet_writer *writer, const uint8_t *prefix, size_t pre
     memcpy(header, prefix, prefix_bytes);
     seal_put(header, writer->header_bytes - begin);
     packet->header = slice_of(writer->header, begin, writer->header_bytes - begin + SEAL_BYTES);
-    packet->judged_bytes = 0;
+    packet->validated_bytes = 0;
     packet->payload_count = writer->payload_count;
     for (unsigned i = 0; i < writer->payload_count; i++)
         packet->payloads[i] = writer->payloads[i];
@@ -227,7 +227,7 @@ enum areg_error packet_make_piece(const struct packet_line *line, struct slice p
     CHECK(!bytes.failed);
     seal_put(buffer_at(header), bytes.used_bytes);
     packet->header = slice_of(header, 0, bytes.used_bytes + SEAL_BYTES);
-    packet->judged_bytes = 0;
+    packet->validated_bytes = 0;
     packet->payload_count = piece.bytes > 0;
     if (piece.bytes > 0)
         packet->payloads[0] = slice_ref(piece);
@@ -292,11 +292,11 @@ static bool take_greeting(struct packet_reader *reader, uint32_t *version)
     return !fields->why;
 }
 
-enum areg_error packet_judge(struct packet *packet, uint32_t *version, struct packet_line *line, const char **why)
+enum areg_error packet_validate(struct packet *packet, uint32_t *version, struct packet_line *line, const char **why)
 {
     struct packet_reader reader = {.packet = packet};
     struct field_reader *fields = &reader.fields;
-    packet->judged_bytes = 0;
+    packet->validated_bytes = 0;
     *line = (struct packet_line){0};
     if (!take_greeting(&reader, version)) {
         *why = packet_why(&reader);
@@ -312,7 +312,7 @@ enum areg_error packet_judge(struct packet *packet, uint32_t *version, struct pa
     *why = packet_why(&reader);
     if (fields->why)
         return AREG_EINVAL;
-    packet->judged_bytes = (unsigned)(fields->at - packet->header.at);
+    packet->validated_bytes = (unsigned)(fields->at - packet->header.at);
     return AREG_OK;
 }
 
@@ -320,9 +320,9 @@ enum areg_error packet_open(struct packet_reader *reader, const struct packet *p
 {
     *reader = (struct packet_reader){.packet = packet};
     struct field_reader *fields = &reader->fields;
-    if (packet->judged_bytes > 0) {
-        const size_t bytes = packet->header.bytes - SEAL_BYTES - packet->judged_bytes;
-        *fields = field_reader_on(slice_borrow(packet->header.at + packet->judged_bytes, bytes));
+    if (packet->validated_bytes > 0) {
+        const size_t bytes = packet->header.bytes - SEAL_BYTES - packet->validated_bytes;
+        *fields = field_reader_on(slice_borrow(packet->header.at + packet->validated_bytes, bytes));
         *version = PROTOCOL_VERSION; /* the messages are the same in all supported versions */
         return AREG_OK;
     }

@@ -52,7 +52,7 @@ void packet_detach(struct packet_writer *writer);
 struct packet {
     struct slice header;
     unsigned payload_count;
-    unsigned judged_bytes; /* header bytes that packet_judge() has validated; 0: not validated */
+    unsigned validated_bytes; /* header bytes that packet_validate() has validated; 0: not validated */
     struct slice payloads[PACKET_MESSAGE_COUNT_MAX];
 };
 /** Finish the packet and empty the writer, which must hold at least one message. The header is not copied. */
@@ -76,8 +76,8 @@ void packet_fini(struct packet *packet);
  * recorded in the packet, so packet_open() does not repeat the work. Errors as for packet_open(); `*why` is a static
  * description.
  */
-enum areg_error packet_judge(struct packet *packet, uint32_t *version, struct packet_line *line,
-                             const char **why) MUST_USE;
+enum areg_error packet_validate(struct packet *packet, uint32_t *version, struct packet_line *line,
+                                const char **why) MUST_USE;
 
 /** In the caller's memory; set up by packet_open(), with nothing to release. Its fields are private. */
 struct packet_reader {
@@ -89,7 +89,7 @@ struct packet_reader {
 
 /**
  * Begin to read a packet, which is borrowed until its last message has been handled. A version 2 packet must have
- * passed packet_judge() first.
+ * passed packet_validate() first.
  * AREG_EVERSION: the greeting names another protocol version (`*version` is set). AREG_EINVAL: the greeting is missing,
  * the header does not match its checksum, or frames exceed the limits. After an error no message can be read.
  */

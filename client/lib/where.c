@@ -121,7 +121,7 @@ static enum areg_error read_settings(const char *path, const config_t *config, s
 }
 
 /* Classify errno after a failed open or read: a problem with the file, or a limit of this process. */
-static enum areg_error judge_errno(void)
+static enum areg_error error_of_errno(void)
 {
     return errno == EMFILE || errno == ENFILE ? AREG_EIO : errno == ENOMEM ? AREG_ENOMEM : AREG_EINVAL;
 }
@@ -133,7 +133,7 @@ static enum areg_error read_file(const char *path, char *text, char why[WHERE_WH
     const size_t bytes = file ? fread(text, 1, SETTINGS_BYTES_MAX + 1, file) : 0;
     enum areg_error error = AREG_EINVAL;
     if (!file || ferror(file)) {
-        error = judge_errno();
+        error = error_of_errno();
         snprintf(why, WHERE_WHY_BYTES, "%s: %s (expected a settings file, or seeds of the form tcp://HOST:PORT)", path,
                  strerror(errno));
     } else if (bytes > SETTINGS_BYTES_MAX || memchr(text, 0, bytes)) {
@@ -191,7 +191,7 @@ static enum areg_error parse_text(const char *path, const char *text, struct whe
     if (config_read_string(&config, text) == CONFIG_TRUE) {
         error = read_settings(path, &config, where, why);
     } else {
-        error = judge_errno(); /* nested includes may have exhausted the descriptors */
+        error = error_of_errno(); /* nested includes may have exhausted the descriptors */
         snprintf(why, WHERE_WHY_BYTES, "%s:%d: %s", path, config_error_line(&config), config_error_text(&config));
     }
     config_destroy(&config);

@@ -29,11 +29,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
     uint32_t version;
     const char *why;
     fuzz_packet(at, bytes, &packet);
-    const enum areg_error error = packet_judge(&packet, &version, &line, &why);
+    const enum areg_error error = packet_validate(&packet, &version, &line, &why);
     if (error == AREG_OK) {
         check_goes_on(&packet);
         CHECK(packet_make_piece(&line, (struct slice){0}, &again) == AREG_OK);
-        CHECK(packet_judge(&again, &version, &line_again, &why) == AREG_OK);
+        CHECK(packet_validate(&again, &version, &line_again, &why) == AREG_OK);
         CHECK(memcmp(&line, &line_again, sizeof line) == 0);
         packet_fini(&again);
     }

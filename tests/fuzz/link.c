@@ -49,7 +49,7 @@ static void hear(struct world *world)
         continue;
     for (unsigned i = 0; link_next_parcel(world->link, world->now_ns, &parcel); i++) {
         CHECK(i < PARCEL_COUNT_MAX);
-        CHECK(packet_judge(&parcel, &version, &world->heard, &why) == AREG_OK);
+        CHECK(packet_validate(&parcel, &version, &world->heard, &why) == AREG_OK);
         packet_fini(&parcel);
     }
     link_check(world->link);

@@ -18,7 +18,7 @@ static uint32_t version_of(const struct packet *parcel, struct packet_line *line
     uint32_t version;
     const char *why;
     copy = *parcel;
-    assert_int_equal(packet_judge(&copy, &version, line, &why), AREG_OK);
+    assert_int_equal(packet_validate(&copy, &version, line, &why), AREG_OK);
     return version;
 }
 

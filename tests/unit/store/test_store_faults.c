@@ -233,7 +233,7 @@ static uint64_t expect_whole(struct store *store)
 /* ---------------------------------------------------------------- cases */
 
 /** Let the n-th call fail for n = 0, 1, ... until a transaction makes fewer calls than that. */
-static void run(const char *path, enum fault fault, void (*judge)(struct store **, const char *, uint64_t))
+static void run(const char *path, enum fault fault, void (*expect)(struct store **, const char *, uint64_t))
 {
     struct store *store = open_store(path);
     uint64_t z = 1;
@@ -262,14 +262,14 @@ static void run(const char *path, enum fault fault, void (*judge)(struct store *
             assert_int_equal(error, fault == FAULT_FULL ? AREG_EFULL : AREG_EIO);
         else
             assert_int_equal(expect_whole(store), z + 1); /* only headroom was refused */
-        judge(&store, path, error ? z : z + 1);
+        expect(&store, path, error ? z : z + 1);
         z = expect_whole(store);
     }
     fail();
 }
 
 /** Nothing has changed, and the same transaction works as soon as there is room: at the latest after a restart. */
-static void judge_full(struct store **store, const char *path, uint64_t expected)
+static void expect_full(struct store **store, const char *path, uint64_t expected)
 {
     struct store_txn *txn;
     const enum areg_error error = store_begin(*store, STORE_WRITE, &txn);
@@ -285,7 +285,7 @@ static void judge_full(struct store **store, const char *path, uint64_t expected
 }
 
 /** The process stops, as it must; after the restart the transaction has happened, or not, as a whole. */
-static void judge_broken(struct store **store, const char *path, uint64_t expected)
+static void expect_broken(struct store **store, const char *path, uint64_t expected)
 {
     store_close(*store);
     *store = open_store(path);
@@ -294,37 +294,37 @@ static void judge_broken(struct store **store, const char *path, uint64_t expect
 
 static void a_full_disk_in_any_place_changes_nothing_and_passes(void **state)
 {
-    run(*state, FAULT_FULL, judge_full);
+    run(*state, FAULT_FULL, expect_full);
 }
 
 static void a_quota_that_is_used_up_is_a_full_disk(void **state)
 {
     disk.full_code = EDQUOT;
-    run(*state, FAULT_FULL, judge_full);
+    run(*state, FAULT_FULL, expect_full);
 }
 
 static void a_file_that_may_not_grow_is_a_full_disk(void **state)
 {
     disk.full_code = EFBIG;
-    run(*state, FAULT_FULL, judge_full);
+    run(*state, FAULT_FULL, expect_full);
 }
 
 static void a_full_disk_is_known_on_file_systems_without_fallocate(void **state)
 {
     disk.has_no_fallocate = true;
-    run(*state, FAULT_FULL, judge_full);
+    run(*state, FAULT_FULL, expect_full);
 }
 
 static void a_broken_disk_in_any_place_leaves_all_of_a_transaction_or_nothing(void **state)
 {
-    run(*state, FAULT_BROKEN, judge_broken);
+    run(*state, FAULT_BROKEN, expect_broken);
 }
 
 static void a_power_cut_in_any_place_leaves_all_of_a_transaction_or_nothing(void **state)
 {
     disk.random = test_random();
     for (int i = 0; i < 10; i++)
-        run(*state, FAULT_CUT, judge_broken);
+        run(*state, FAULT_CUT, expect_broken);
 }
 
 static int setup(void **state)

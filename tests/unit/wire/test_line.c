@@ -48,12 +48,12 @@ static void assert_line_equal(const struct packet_line *actual, const struct pac
     assert_true(actual->whole == expected->whole && actual->paced == expected->paced && actual->more == expected->more);
 }
 
-static void assert_judged(struct packet *packet, uint32_t expected_version, const struct packet_line *expected)
+static void assert_valid(struct packet *packet, uint32_t expected_version, const struct packet_line *expected)
 {
     uint32_t version;
     struct packet_line line;
     const char *why;
-    assert_int_equal(packet_judge(packet, &version, &line, &why), AREG_OK);
+    assert_int_equal(packet_validate(packet, &version, &line, &why), AREG_OK);
     assert_int_equal(version, expected_version);
     assert_line_equal(&line, expected);
 }
@@ -91,7 +91,7 @@ static void messages_with_a_line_read_like_those_without(void **state)
             packet_take_with_line(fixture->writer, &line, &fixture->packet);
         else
             packet_take(fixture->writer, &fixture->packet);
-        assert_judged(&fixture->packet, has_line ? 2 : 1, has_line ? &line : &none);
+        assert_valid(&fixture->packet, has_line ? 2 : 1, has_line ? &line : &none);
         assert_int_equal(packet_open(&reader, &fixture->packet, &version), AREG_OK);
         for (unsigned i = 0; i < 3; i++) {
             assert_int_equal(packet_next_request(&reader, &received), AREG_OK);
@@ -114,7 +114,7 @@ static void a_piece_is_a_payload_that_belongs_to_no_message(void **state)
         assert_int_equal(packet_make_piece(&line, piece, &fixture->packet), AREG_OK);
         assert_int_equal(fixture->packet.payload_count, round % 2);
         assert_ptr_equal(round % 2 ? fixture->packet.payloads[0].at : NULL, piece.at);
-        assert_judged(&fixture->packet, 2, &line);
+        assert_valid(&fixture->packet, 2, &line);
         assert_int_equal(packet_open(&reader, &fixture->packet, &version), AREG_OK);
         assert_int_equal(packet_next_request(&reader, &request), round % 2 ? AREG_EINVAL : AREG_ENOTFOUND);
         packet_fini(&fixture->packet);
@@ -143,7 +143,7 @@ static void what_was_not_judged_is_read_in_version_1_only(void **state)
 }
 
 /* Its header is an allocation of exactly its bytes. */
-static enum areg_error judge_notation(const char *notation, uint32_t *version, const char **why)
+static enum areg_error validate_notation(const char *notation, uint32_t *version, const char **why)
 {
     uint8_t room[ROOM_BYTES];
     struct packet_line line;
@@ -153,9 +153,9 @@ static enum areg_error judge_notation(const char *notation, uint32_t *version, c
     uint8_t *header = malloc(writer.used_bytes + SEAL_BYTES);
     assert_non_null(header);
     memcpy(header, room, writer.used_bytes + SEAL_BYTES);
-    struct packet packet = {.header = slice_borrow(header, writer.used_bytes + SEAL_BYTES), .judged_bytes = 1};
-    const enum areg_error error = packet_judge(&packet, version, &line, why);
-    assert_true((error == AREG_OK) == (packet.judged_bytes > 0));
+    struct packet packet = {.header = slice_borrow(header, writer.used_bytes + SEAL_BYTES), .validated_bytes = 1};
+    const enum areg_error error = packet_validate(&packet, version, &line, why);
+    assert_true((error == AREG_OK) == (packet.validated_bytes > 0));
     free(header);
     return error;
 }
@@ -176,7 +176,7 @@ static void a_line_that_is_none_is_refused(void **state)
     for (size_t i = 0; i < sizeof notations / sizeof notations[0]; i++) {
         uint32_t version;
         const char *why = NULL;
-        assert_int_equal(judge_notation(notations[i], &version, &why), AREG_EINVAL);
+        assert_int_equal(validate_notation(notations[i], &version, &why), AREG_EINVAL);
         assert_non_null(why);
         assert_string_not_equal(why, "nothing is wrong");
     }
@@ -187,8 +187,8 @@ static void a_later_line_may_have_more_fields_and_a_later_version_is_told(void *
     (void)state;
     uint32_t version;
     const char *why;
-    assert_int_equal(judge_notation("[\"areg\" 2 \"new\"] [1 2 3 4 5 6 7 8 9 10 1 {}]", &version, &why), AREG_OK);
-    assert_int_equal(judge_notation("[\"areg\" 3] 7", &version, &why), AREG_EVERSION);
+    assert_int_equal(validate_notation("[\"areg\" 2 \"new\"] [1 2 3 4 5 6 7 8 9 10 1 {}]", &version, &why), AREG_OK);
+    assert_int_equal(validate_notation("[\"areg\" 3] 7", &version, &why), AREG_EVERSION);
     assert_int_equal(version, 3);
     assert_string_equal(why, "another version of the protocol");
 }
@@ -205,7 +205,7 @@ static void a_damaged_line_is_not_believed(void **state)
             struct packet_line received;
             const char *why;
             header[bit / 8] ^= (uint8_t)(1 << bit % 8);
-            assert_int_equal(packet_judge(&fixture->packet, &version, &received, &why), AREG_EINVAL);
+            assert_int_equal(packet_validate(&fixture->packet, &version, &received, &why), AREG_EINVAL);
             assert_string_equal(why, "the header does not match its checksum");
             header[bit / 8] ^= (uint8_t)(1 << bit % 8);
         }

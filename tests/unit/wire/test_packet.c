@@ -321,7 +321,7 @@ static void arrive(struct arrival *arrival, const uint8_t *header, size_t bytes,
         memcpy(arrival->header, header, bytes);
     seal_put(arrival->header, bytes);
     arrival->packet.header = slice_borrow(arrival->header, bytes + SEAL_BYTES);
-    arrival->packet.judged_bytes = 0;
+    arrival->packet.validated_bytes = 0;
     arrival->packet.payload_count = like ? like->payload_count : 0;
     for (unsigned i = 0; i < arrival->packet.payload_count; i++)
         arrival->packet.payloads[i] = like->payloads[i];
