@@ -9,6 +9,7 @@ areg_folder(lib
 target_compile_options(areg_lib PRIVATE -fexceptions)
 
 set(export_map ${CMAKE_CURRENT_SOURCE_DIR}/areg.map)
-areg_public_library(SOURCES bindings.c version.c LIBRARIES "$<LINK_LIBRARY:WHOLE_ARCHIVE,areg_lib>")
+areg_public_library(SOURCES allocations.c bindings.c version.c LIBRARIES "$<LINK_LIBRARY:WHOLE_ARCHIVE,areg_lib>")
 target_link_options(libareg PRIVATE -Wl,--version-script=${export_map})
+target_link_options(libareg PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc)
 set_property(TARGET libareg APPEND PROPERTY LINK_DEPENDS ${export_map})

@@ -224,20 +224,9 @@ enum areg_error handle_step(struct areg_client *client)
     return hub_take_interrupt(client) ? handle_interrupted(client) : AREG_OK;
 }
 
-/* Whether there is memory for a request and for a piece of a value. Without it, messages appear to be lost. */
-static bool has_memory(void)
-{
-    struct buffer *request = buffer_create(REQUEST_BYTES);
-    struct buffer *piece = buffer_create(PIECE_BYTES_MAX);
-    const bool has_both = request && piece;
-    buffer_unref(request);
-    buffer_unref(piece);
-    return has_both;
-}
-
 enum areg_error handle_limit(const struct areg_client *client)
 {
-    if (!has_memory() || hub_lacked_memory(client))
+    if (hub_lacked_memory())
         return AREG_ENOMEM;
     return hub_is_starved(client) ? AREG_EIO : AREG_OK;
 }

@@ -32,6 +32,7 @@
  */
 static pthread_mutex_t process_lock = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP;
 static struct hub *process_hub;
+static _Atomic uint64_t failed_allocation_ns; /* the last one since the hub was created; or 0 */
 
 static void init_lock(struct hub *hub)
 {
@@ -90,6 +91,7 @@ static enum areg_error hub_create(struct hub **hub)
         return error;
     }
     buffer_keep_freed(KEPT_BYTES_MAX);
+    atomic_store(&failed_allocation_ns, 0);
     made->wake_ns = made->timer_ns = UINT64_MAX;
     init_lock(made);
     *hub = made;
@@ -611,16 +613,15 @@ bool hub_is_starved(const struct areg_client *client)
     return dealers_are_starved(client->seat.hub->dealers);
 }
 
-bool hub_lacked_memory(const struct areg_client *client)
+void hub_note_failed_allocation(void)
 {
-    const struct hub_seat *seat = &client->seat;
-    const uint64_t now_ns = handle_now_ns();
-    const uint64_t since_ns = now_ns > LACKED_NS ? now_ns - LACKED_NS : 0;
-    for (unsigned i = 0; i < seat->line_count; i++)
-        if (seat->lines[i] != LINE_NONE && hub_line_is_up(client, seat->lines[i]) &&
-            link_lacked_memory(seat->hub->lines[seat->lines[i]].link, since_ns))
-            return true;
-    return false;
+    atomic_store(&failed_allocation_ns, handle_now_ns());
+}
+
+bool hub_lacked_memory(void)
+{
+    const uint64_t failed_ns = atomic_load(&failed_allocation_ns);
+    return failed_ns > 0 && handle_now_ns() < failed_ns + LACKED_NS;
 }
 
 /* ---------------------------------------------------------------- areg_fd() */

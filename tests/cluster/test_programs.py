@@ -57,6 +57,9 @@ class Programs(unittest.TestCase):
     def test_a_program_at_its_limits_gets_errors(self):
         self.use([self.build(PROGRAMS_DIR / "limits.c")])
 
+    def test_one_failed_allocation_is_not_blamed_on_the_hosts(self):
+        self.use([self.build(PROGRAMS_DIR / "allocations.c")])
+
     def test_a_program_with_256_hosts_has_descriptors_left(self):
         hosts = [self.enterContext(socket.create_server(("127.0.0.1", 0))) for _ in range(256)]
 
