@@ -12,10 +12,8 @@ uint64_t client_hurry_ns(const struct client *client)
         const struct operation *operation = client->operations[i];
         if (operation->state == OP_FREE || operation->state == OP_ENDED)
             continue;
-        const uint64_t begin_ns = operation->outcome.begin_ns;
-        const uint64_t allowed_ns = operation->deadline_ns > begin_ns ? operation->deadline_ns - begin_ns : 0;
-        if (begin_ns + allowed_ns / 4 < hurry_ns)
-            hurry_ns = begin_ns + allowed_ns / 4;
+        const uint64_t one_ns = throttle_hurry_ns(operation->outcome.begin_ns, operation->deadline_ns);
+        hurry_ns = one_ns < hurry_ns ? one_ns : hurry_ns;
     }
     return hurry_ns;
 }

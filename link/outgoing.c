@@ -416,11 +416,16 @@ static bool send_greeting(struct peer_link *link, struct packet *parcel)
     return is_made;
 }
 
+/* A program that misses a slot by this much calls the library rarely, and must move more than a piece in each call. */
+#define SLOT_LATE_NS UINT64_C(10000000)
+
 /* Reserve a slot if pieces or acknowledgements wait for one, and use the slot when its time has come. */
 static void obey_throttle(struct peer_link *link, uint64_t now_ns)
 {
     struct throttled *throttled = &link->throttled;
     window_set_bulk(&link->window, !link->window.is_shared && throttle_allows_bulk(link->throttle, now_ns));
+    if (throttled->slot_ns != 0 && now_ns >= throttled->slot_ns + SLOT_LATE_NS)
+        throttle_end_by(link->throttle, now_ns);
     if (!throttle_is_on(link->throttle, now_ns)) {
         *throttled = (struct throttled){0};
         return;

@@ -5,7 +5,8 @@
 #define LINGER_NS UINT64_C(25000000)
 #define RENEW_NS UINT64_C(5000000)
 
-#define BULK_AFTER_NS UINT64_C(1000000000)
+/* For so long, what a program has done counts as its present behaviour. */
+#define RECENT_NS UINT64_C(1000000000)
 
 /* A slow operation widens the gap as much as 200 fast ones narrow it, so the gap settles where one in 200 is slow. */
 #define WIDEN_NS UINT64_C(160000)
@@ -37,6 +38,7 @@ bool throttle_note_small(struct throttle *throttle, enum throttle_kind kind, uin
     uint64_t *usual_ns = &throttle->usual_ns[kind];
     const uint64_t latency_ns = now_ns - begin_ns;
     throttle->small_ns = now_ns;
+    throttle->has_met_piece |= throttle->piece_ns >= begin_ns;
     if (throttle->piece_ns == 0 || throttle->piece_ns + LINGER_NS < begin_ns) {
         learn(usual_ns, latency_ns);
         /* The first pieces of the next large value must find the throttle on. */
@@ -54,10 +56,26 @@ bool throttle_note_small(struct throttle *throttle, enum throttle_kind kind, uin
     return is_renewal_due(throttle, now_ns);
 }
 
+uint64_t throttle_hurry_ns(uint64_t begin_ns, uint64_t deadline_ns)
+{
+    return deadline_ns > begin_ns ? begin_ns + (deadline_ns - begin_ns) / 4 : begin_ns;
+}
+
 void throttle_renew(struct throttle *throttle, uint64_t now_ns, uint64_t hurry_ns)
 {
     throttle->renewed_ns = now_ns;
-    throttle->until_ns = least(now_ns + LINGER_NS, hurry_ns);
+    if (throttle->has_met_piece && hurry_ns != UINT64_MAX)
+        throttle->overlap_ns = now_ns;
+    throttle->has_met_piece = false;
+    /* A program that runs its small and large operations one after the other would only slow itself down. */
+    if (throttle->overlap_ns > 0 && now_ns < throttle->overlap_ns + RECENT_NS)
+        throttle->until_ns = now_ns + LINGER_NS;
+    throttle_end_by(throttle, hurry_ns);
+}
+
+void throttle_end_by(struct throttle *throttle, uint64_t end_ns)
+{
+    throttle->until_ns = least(throttle->until_ns, end_ns);
 }
 
 void throttle_note_piece(struct throttle *throttle, uint64_t now_ns)
@@ -73,7 +91,7 @@ bool throttle_is_on(const struct throttle *throttle, uint64_t now_ns)
 
 bool throttle_allows_bulk(const struct throttle *throttle, uint64_t now_ns)
 {
-    return throttle && (throttle->small_ns == 0 || now_ns >= throttle->small_ns + BULK_AFTER_NS);
+    return throttle && (throttle->small_ns == 0 || now_ns >= throttle->small_ns + RECENT_NS);
 }
 
 uint64_t throttle_reserve(struct throttle *throttle, uint64_t now_ns)

@@ -26,6 +26,8 @@ struct throttle {
     uint64_t gap_ns;
     uint64_t small_ns;   /* when the last small operation ended; 0: none has */
     uint64_t piece_ns;   /* when the last piece was sent or received; 0: none was */
+    bool has_met_piece;  /* since the last renewal, a piece has passed during a small operation */
+    uint64_t overlap_ns; /* when a small and a large operation last ran together; 0: never */
     uint64_t renewed_ns; /* the last throttle_renew() */
     uint64_t until_ns;   /* the throttle is on before this time */
     uint64_t free_ns;    /* the first slot that no link has reserved */
@@ -35,9 +37,13 @@ struct throttle {
 
 /** A small operation that began at `begin_ns` has succeeded. True: the driver calls throttle_renew() next. */
 bool throttle_note_small(struct throttle *throttle, enum throttle_kind kind, uint64_t begin_ns, uint64_t now_ns);
-/** Keep the throttle on for a short time, but not beyond `hurry_ns`, when an operation needs full speed to meet its
- * deadline. */
+/** From when an operation needs full speed to meet its deadline: after a quarter of its time. */
+uint64_t throttle_hurry_ns(uint64_t begin_ns, uint64_t deadline_ns);
+/** Keep the throttle on for a short time. `hurry_ns` is the earliest throttle_hurry_ns() of all running operations, or
+ * UINT64_MAX if none runs. */
 void throttle_renew(struct throttle *throttle, uint64_t now_ns, uint64_t hurry_ns);
+/** Turn the throttle off at `end_ns` at the latest, until it is renewed. */
+void throttle_end_by(struct throttle *throttle, uint64_t end_ns);
 
 /* ---------------------------------------------------------------- for links; with NULL, all answers are false */
 

@@ -13,7 +13,6 @@
 #include <sys/random.h>
 
 enum { TIMEOUT_MS_DEFAULT = 5000 };
-enum { REQUEST_BYTES = 4096 }; /* the memory that one request needs in all */
 
 /* ---------------------------------------------------------------- open */
 

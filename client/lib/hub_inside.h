@@ -47,10 +47,12 @@ struct hub {
     struct areg_client *waiting;
     struct areg_client *woken;  /* to be signalled when the lock is released */
     atomic_bool has_interrupts; /* some handle was interrupted, and may need waking */
-    atomic_uint waking_count;   /* threads that were woken, and have not got the lock yet */
+    atomic_uint waking_count;   /* threads that were woken or have entered a call, and wait for the lock */
     atomic_bool has_gathered;   /* a driver has already waited for these threads */
 
     struct throttle throttle;
+    uint64_t turn_end_ns; /* of the last hub_take_events() */
+
     unsigned due_count;
     uint16_t due[DEALER_COUNT_MAX]; /* lines with something to send, in the order of their first request */
     struct line lines[DEALER_COUNT_MAX];

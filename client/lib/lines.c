@@ -9,10 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A turn ends after so many packets were read, or so many bytes were read and sent. Finished operations are delivered
- * only at its end, and other threads wait for the lock until then. Without small operations, longer turns
- * delay little, and let more requests share a packet. */
-enum { TURN_PACKET_COUNT_MAX = 256, TURN_BYTES_MAX = 64 << 10, TURN_BYTES_MAX_BULK = 8 << 20 };
+/* A turn reads no further packet after so many packets, or after so many bytes were read and sent. Finished operations
+ * are delivered only at its end, and other threads wait for the lock until then. */
+enum { TURN_PACKET_COUNT_MAX = 256, TURN_BYTES_MAX = 64 << 10 };
 
 /* Note that its engine may have requests to send, or outcomes for the application. */
 static void touch(struct hub *hub, struct areg_client *client)
@@ -244,21 +243,33 @@ static uint64_t moved_bytes(const struct hub *hub)
     return counters->bytes_sent + counters->bytes_received;
 }
 
+/* Turns are short only for the sake of small operations. A program that calls the library rarely needs a turn that is
+ * long enough for everything that has arrived since the last one. */
+static uint64_t turn_bytes(const struct hub *hub, uint64_t now_ns)
+{
+    enum { PAUSE_NS_PER_BYTE = 2 };
+    if (throttle_allows_bulk(&hub->throttle, now_ns))
+        return UINT64_MAX;
+    return TURN_BYTES_MAX + (now_ns - hub->turn_end_ns) / PAUSE_NS_PER_BYTE;
+}
+
 bool hub_take_events(struct hub *hub)
 {
     unsigned line_index;
     bool is_up;
     while (dealers_next_change(hub->dealers, &line_index, &is_up))
         take_change(hub, line_index, is_up);
-    const bool is_bulk = throttle_allows_bulk(&hub->throttle, handle_now_ns());
-    const uint64_t end_bytes = moved_bytes(hub) + (is_bulk ? TURN_BYTES_MAX_BULK : TURN_BYTES_MAX);
-    for (unsigned i = 0; i < TURN_PACKET_COUNT_MAX && moved_bytes(hub) < end_bytes; i++) {
+    const uint64_t begin_bytes = moved_bytes(hub);
+    const uint64_t bytes_max = turn_bytes(hub, handle_now_ns());
+    bool has_more = true;
+    for (unsigned i = 0; has_more && i < TURN_PACKET_COUNT_MAX && moved_bytes(hub) - begin_bytes < bytes_max; i++) {
         struct packet packet;
-        if (!dealers_receive(hub->dealers, &line_index, &packet))
-            return false;
-        take_packet(hub, (uint16_t)line_index, &packet);
+        has_more = dealers_receive(hub->dealers, &line_index, &packet);
+        if (has_more)
+            take_packet(hub, (uint16_t)line_index, &packet);
     }
-    return true;
+    hub->turn_end_ns = handle_now_ns();
+    return has_more;
 }
 
 /* ---------------------------------------------------------------- time */
@@ -351,6 +362,11 @@ static void tick_lines(struct hub *hub, uint64_t now_ns)
     }
     if (is_one_pinged)
         ping_lines(hub, now_ns);
+}
+
+void hub_note_deadline(struct areg_client *client, uint64_t now_ns, uint64_t deadline_ns)
+{
+    throttle_end_by(&client->seat.hub->throttle, throttle_hurry_ns(now_ns, deadline_ns));
 }
 
 void hub_note_latency(struct areg_client *client, const struct client_done *done)

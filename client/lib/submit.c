@@ -37,7 +37,9 @@ enum areg_error ticket_begin(struct areg_client *client, const struct client_op 
     with_context.context = ticket;
     uint64_t engine_id;
     hub_lock(client);
-    const enum areg_error error = client_submit(client->engine, handle_now_ns(), &with_context, &engine_id);
+    const uint64_t now_ns = handle_now_ns();
+    hub_note_deadline(client, now_ns, op->deadline_ns);
+    const enum areg_error error = client_submit(client->engine, now_ns, &with_context, &engine_id);
     hub_unlock(client);
     if (error)
         return error;

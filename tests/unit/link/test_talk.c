@@ -239,7 +239,7 @@ static void step(struct talk *talk)
         post(talk, index);
     if (happens(talk, 2)) { /* a slow small operation ends bulk mode, and turns the throttle on */
         throttle_note_small(&talk->throttle, THROTTLE_READ, talk->now_ns - 100 * MS, talk->now_ns);
-        throttle_renew(&talk->throttle, talk->now_ns, UINT64_MAX);
+        throttle_renew(&talk->throttle, talk->now_ns, talk->now_ns + 1000 * MS);
     }
     tick(talk);
     pipe_fill(&talk->to_host, talk->client, talk->now_ns);

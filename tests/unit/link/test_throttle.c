@@ -17,6 +17,7 @@ struct model {
     uint64_t usual_ns;
     uint64_t needed_gap_ns; /* with a smaller gap, pieces make small operations ten times as slow */
     bool has_pieces;
+    bool is_sequential; /* no other operation runs: the pieces are for a slow host */
 };
 
 /* Returns how many of the operations were slow. */
@@ -33,7 +34,7 @@ static unsigned run_small(struct model *model, enum throttle_kind kind, unsigned
         if (model->has_pieces)
             throttle_note_piece(throttle, model->now_ns);
         if (throttle_note_small(throttle, kind, begin_ns, model->now_ns))
-            throttle_renew(throttle, model->now_ns, UINT64_MAX);
+            throttle_renew(throttle, model->now_ns, model->is_sequential ? UINT64_MAX : model->now_ns + 1000 * MS);
     }
     return slow_count;
 }
@@ -62,6 +63,15 @@ static void pieces_that_delay_nothing_are_not_throttled(void **state)
     (void)state;
     struct model model = warm_model(0);
     run_small(&model, THROTTLE_READ, 10000);
+    assert_int_equal(model.throttle.until_ns, 0);
+}
+
+static void a_program_with_one_operation_at_a_time_is_never_throttled(void **state)
+{
+    (void)state;
+    struct model model = warm_model(500 * US);
+    model.is_sequential = true;
+    run_small(&model, THROTTLE_READ, 1000);
     assert_int_equal(model.throttle.until_ns, 0);
 }
 
@@ -148,6 +158,19 @@ static void when_the_throttle_ends_all_that_waited_moves_at_once(void **state)
     assert_int_equal(fixture->at_client.count, 1);
 }
 
+static void a_program_that_calls_rarely_is_not_held_to_one_piece_for_each_call(void **state)
+{
+    struct fixture *fixture = *state;
+    struct throttle throttle;
+    turn_on(fixture, &throttle, 1000 * MS);
+    put(fixture, 1, PAYLOAD_BYTES);
+    pump(fixture);
+    assert_int_equal(fixture->at_host.count, 0);
+    fixture->now_ns += 16 * MS;
+    pump(fixture);
+    assert_int_equal(fixture->at_host.count, 1);
+}
+
 /* Returns the number of parcels that the host sends during a large put. */
 static unsigned count_acknowledgements(struct fixture *fixture)
 {
@@ -184,11 +207,13 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_gap_grows_until_99_of_100_small_operations_are_fast_and_no_further),
         cmocka_unit_test(pieces_that_delay_nothing_are_not_throttled),
+        cmocka_unit_test(a_program_with_one_operation_at_a_time_is_never_throttled),
         cmocka_unit_test(a_latency_that_pieces_do_not_cause_becomes_the_usual_one),
         cmocka_unit_test(the_throttle_ends_with_the_small_operations_and_before_a_deadline),
         WITH_FIXTURE(a_throttled_put_sends_a_piece_in_each_slot_and_small_requests_at_once),
         WITH_FIXTURE(a_throttled_get_slows_the_host_by_late_acknowledgements),
         WITH_FIXTURE(when_the_throttle_ends_all_that_waited_moves_at_once),
+        WITH_FIXTURE(a_program_that_calls_rarely_is_not_held_to_one_piece_for_each_call),
         WITH_FIXTURE(without_small_operations_few_pieces_are_acknowledged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
