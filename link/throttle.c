@@ -18,10 +18,13 @@ static uint64_t least(uint64_t a, uint64_t b)
 }
 
 /* The estimate rises 32 times as fast as it falls, so it settles where one sample in 33 is above it. */
-static void learn(uint64_t *usual_ns, uint64_t latency_ns)
+static void learn(struct throttle *throttle, enum throttle_kind kind, uint64_t latency_ns)
 {
-    if (*usual_ns == 0)
-        *usual_ns = latency_ns;
+    enum { FIRST_COUNT = 8 };
+    uint64_t *usual_ns = &throttle->usual_ns[kind];
+    /* It starts from the fastest of the first samples, because the very first includes the time to connect. */
+    if (throttle->first_count[kind] < FIRST_COUNT)
+        *usual_ns = throttle->first_count[kind]++ == 0 ? latency_ns : least(*usual_ns, latency_ns);
     else if (latency_ns > *usual_ns)
         *usual_ns += *usual_ns / 8 + 1;
     else
@@ -35,20 +38,19 @@ static bool is_renewal_due(const struct throttle *throttle, uint64_t now_ns)
 
 bool throttle_note_small(struct throttle *throttle, enum throttle_kind kind, uint64_t begin_ns, uint64_t now_ns)
 {
-    uint64_t *usual_ns = &throttle->usual_ns[kind];
     const uint64_t latency_ns = now_ns - begin_ns;
     throttle->small_ns = now_ns;
     throttle->has_met_piece |= throttle->piece_ns >= begin_ns;
     if (throttle->piece_ns == 0 || throttle->piece_ns + LINGER_NS < begin_ns) {
-        learn(usual_ns, latency_ns);
+        learn(throttle, kind, latency_ns);
         /* The first pieces of the next large value must find the throttle on. */
         return is_renewal_due(throttle, now_ns);
     }
     /* If operations are slow even with the widest gap, pieces are not the cause: the usual latency has changed. */
     const bool is_widest = throttle->gap_ns == THROTTLE_GAP_NS_MAX && throttle_is_on(throttle, begin_ns);
-    const bool is_slow = latency_ns > 2 * *usual_ns;
+    const bool is_slow = latency_ns > 2 * throttle->usual_ns[kind];
     if (is_widest || (!is_slow && throttle->piece_ns < begin_ns))
-        learn(usual_ns, latency_ns);
+        learn(throttle, kind, latency_ns);
     if (is_slow)
         throttle->gap_ns = least(throttle->gap_ns + WIDEN_NS, THROTTLE_GAP_NS_MAX);
     else

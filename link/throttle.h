@@ -22,7 +22,8 @@ enum throttle_kind { THROTTLE_READ, THROTTLE_WRITE, THROTTLE_KIND_COUNT };
 
 /** All zeroes at first. */
 struct throttle {
-    uint64_t usual_ns[THROTTLE_KIND_COUNT]; /* about the 97th percentile of the latency without pieces; 0: unknown */
+    uint64_t usual_ns[THROTTLE_KIND_COUNT];    /* about the 97th percentile of the latency without pieces; 0: unknown */
+    unsigned first_count[THROTTLE_KIND_COUNT]; /* counts the first few samples of it */
     uint64_t gap_ns;
     uint64_t small_ns;   /* when the last small operation ended; 0: none has */
     uint64_t piece_ns;   /* when the last piece was sent or received; 0: none was */
