@@ -45,8 +45,11 @@ static void refuse(struct peer_link *link, struct packet *start, size_t whole_by
 
 static struct buffer *find_room(struct peer_link *link, size_t bytes, uint64_t now_ns)
 {
-    if (is_client(link))
-        return buffer_create(bytes);
+    if (is_client(link)) {
+        struct buffer *created = buffer_create(bytes);
+        link->lacked_memory_ns = created ? 0 : now_ns;
+        return created;
+    }
     if (!room_take(link->room, &link->host.seat, bytes, now_ns))
         return NULL;
     struct buffer *memory = room_buffer(link->room, bytes);
@@ -99,6 +102,11 @@ static bool move_out(const struct gathering *gathering, struct packet *packet)
         packet->payloads[i] = own;
     }
     return true;
+}
+
+bool link_lacked_memory(const struct peer_link *link, uint64_t since_ns)
+{
+    return link->lacked_memory_ns > since_ns;
 }
 
 /* False: more pieces are to come, or there was no room for the payload. True: the packet is complete. */

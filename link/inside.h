@@ -136,6 +136,7 @@ struct peer_link {
     uint64_t asked;      /* the peer waits for an acknowledgement up to here */
     uint64_t told_taken; /* the last `taken` sent to the peer */
     struct gathering gathering;
+    uint64_t lacked_memory_ns; /* client: when the last large payload began, if allocating it failed; else 0 */
 
     struct throttle *throttle; /* NULL: none, as at a host */
     struct throttled throttled;

@@ -17,6 +17,7 @@ void link_restart(struct peer_link *link)
     incoming_drop(link);
     window_init(&link->window, link->piece_bytes);
     link->must_tell = link->peer_paces = false;
+    link->lacked_memory_ns = 0;
     link->come = link->taken = link->asked = link->told_taken = 0;
     link->throttled = (struct throttled){0};
     link->old_id = link->id ? link->id : link->old_id;

@@ -129,6 +129,8 @@ bool link_is_crowded(const struct peer_link *link);
 void link_drop_before(struct peer_link *link, uint64_t before_ns);
 /** Whether the host has been pinged, and nothing has come from it since. */
 bool link_is_pinged(const struct peer_link *link);
+/** A client's end: whether the last large payload came after `since_ns`, and there was no memory for it. */
+bool link_lacked_memory(const struct peer_link *link, uint64_t since_ns);
 /**
  * Ping the host although no request waits for it, because another host was pinged. The same fault may have broken both
  * connections, and an operation would otherwise notice only in its next phase.

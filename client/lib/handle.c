@@ -13,6 +13,7 @@
 #include <sys/random.h>
 
 enum { TIMEOUT_MS_DEFAULT = 5000 };
+enum { REQUEST_BYTES = 4096 }; /* the memory that one request needs in all */
 
 /* ---------------------------------------------------------------- open */
 
@@ -223,9 +224,20 @@ enum areg_error handle_step(struct areg_client *client)
     return hub_take_interrupt(client) ? handle_interrupted(client) : AREG_OK;
 }
 
+/* Whether there is memory for a request and for a piece of a value. Without it, messages appear to be lost. */
+static bool has_memory(void)
+{
+    struct buffer *request = buffer_create(REQUEST_BYTES);
+    struct buffer *piece = buffer_create(PIECE_BYTES_MAX);
+    const bool has_both = request && piece;
+    buffer_unref(request);
+    buffer_unref(piece);
+    return has_both;
+}
+
 enum areg_error handle_limit(const struct areg_client *client)
 {
-    if (hub_lacked_memory())
+    if (!has_memory() || hub_lacked_memory(client))
         return AREG_ENOMEM;
     return hub_is_starved(client) ? AREG_EIO : AREG_OK;
 }

@@ -618,10 +618,19 @@ void hub_note_failed_allocation(void)
     atomic_store(&failed_allocation_ns, handle_now_ns());
 }
 
-bool hub_lacked_memory(void)
+bool hub_lacked_memory(const struct areg_client *client)
 {
-    const uint64_t failed_ns = atomic_load(&failed_allocation_ns);
-    return failed_ns > 0 && handle_now_ns() < failed_ns + LACKED_NS;
+    const struct hub_seat *seat = &client->seat;
+    const uint64_t now_ns = handle_now_ns();
+    const uint64_t since_ns = now_ns > LACKED_NS ? now_ns - LACKED_NS : 0;
+    if (atomic_load(&failed_allocation_ns) > since_ns)
+        return true;
+    /* Programs that link the library statically do without allocations.c. */
+    for (unsigned i = 0; i < seat->line_count; i++)
+        if (seat->lines[i] != LINE_NONE && hub_line_is_up(client, seat->lines[i]) &&
+            link_lacked_memory(seat->hub->lines[seat->lines[i]].link, since_ns))
+            return true;
+    return false;
 }
 
 /* ---------------------------------------------------------------- areg_fd() */

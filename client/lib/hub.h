@@ -106,7 +106,7 @@ bool hub_ask(struct areg_client *client, uint16_t line, const struct request *re
 /** Whether connections are missing because the process is at a limit. */
 bool hub_is_starved(const struct areg_client *client);
 /** Whether an allocation has failed in the last seconds, so that a message may have been dropped. */
-bool hub_lacked_memory(void);
+bool hub_lacked_memory(const struct areg_client *client);
 /** May be called on any thread, with or without the lock. */
 void hub_note_failed_allocation(void);
 
