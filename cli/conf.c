@@ -174,7 +174,7 @@ enum areg_error conf_get_text(const config_setting_t *group, struct conf_text wa
         return conf_blame(setting, why, "\"%s\" must be a text in double quotes", wanted.name);
     const char *value = setting ? config_setting_get_string(setting) : wanted.fallback;
     if (strlen(value) > wanted.text_bytes_max)
-        return conf_blame(setting ? setting : group, why, "\"%s\" has up to %zu bytes, not %zu", wanted.name,
+        return conf_blame(setting ? setting : group, why, "\"%s\" can have at most %zu bytes, not %zu", wanted.name,
                           wanted.text_bytes_max, strlen(value));
     memcpy(text, value, strlen(value) + 1);
     return AREG_OK;

@@ -221,7 +221,7 @@ static const char *next_problem(const struct reply *reply)
     if ((next->status == LINK_NONE) != (next->descriptor.bytes == 0))
         return "a next without its descriptor, or a descriptor without its next";
     if (reply->status == REPLY_RETIRED && next->status != LINK_FINALIZED)
-        return "retired without a finalized configuration";
+        return "a RETIRED reply lacks the finalized configuration";
     if (reply->status == REPLY_UNKNOWN_CONFIG && next->status == LINK_PENDING)
         return "a pending successor of an unknown configuration";
     if (reply->status != REPLY_OK)

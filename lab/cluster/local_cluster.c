@@ -466,7 +466,7 @@ enum areg_error local_cluster_add(struct local_cluster *cluster, const char *id,
         return AREG_EINVAL;
     }
     if (cluster->host_count == HOST_COUNT_MAX) {
-        snprintf(why, LOCAL_WHY_BYTES, "there are %u hosts already", cluster->host_count);
+        snprintf(why, LOCAL_WHY_BYTES, "the cluster is at its limit of %u hosts", cluster->host_count);
         return AREG_EINVAL;
     }
     if (is_in_the_way(cluster, id, why))

@@ -179,7 +179,7 @@ static enum exit_code run(struct apply *apply, bool is_undo)
 }
 
 #define APPLY_FLAGS(apply)                                                                                             \
-    {"message", 'm', FLAG_TEXT, &(apply)->reason, "WHY", "the reason, shown by history", 0, 0},                        \
+    {"message", 'm', FLAG_TEXT, &(apply)->reason, "WHY", "a note for areg-reconfig history", 0, 0},                    \
         {"rate",    0,                                                                                                 \
          FLAG_TEXT, &(apply)->rate,                                                                                    \
          "RATE",    "limit each host's transfer rate, as in \"20 MiB/s\" (default: no limit)",                         \

@@ -28,7 +28,7 @@ struct host_asked {
     struct request request;
     bool is_awaited; /* wait for the answer even if it is late */
     unsigned probe_count;
-    struct host_probe *probes; /* heap, added by host_probe_add(); or NULL */
+    struct host_probe *probes; /* allocated by host_probe_add(); NULL: no probes */
 
     bool is_up; /* the host answered HELLO */
     struct hello_reply hello;

@@ -100,7 +100,7 @@ static void mistakes_about_hosts_are_told_with_their_line(void **state)
     assert_refused(state,
                    "cluster = \"c\";\nhosts = (\n{ id = \"s12345678901234567890123456789012\"; addr = "
                    "\"tcp://h:1\"; });\n" POOLS,
-                   ":3: ", "\"id\" has up to 32 bytes, not 33");
+                   ":3: ", "\"id\" can have at most 32 bytes, not 33");
     assert_refused(state, HOSTS POOLS "host = 1;", ":6: ", "unknown setting \"host\" (did you mean \"hosts\"?)");
 }
 
