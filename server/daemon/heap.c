@@ -35,7 +35,7 @@ static bool is_limited(int resource)
 void heap_tune(uint64_t memory_bytes)
 {
     /* Freed memory is kept for the next fragments: the kernel would clear every page that it hands out again. */
-    const int kept_bytes = memory_bytes / 16 < KEPT_BYTES_MAX ? (int)(memory_bytes / 16) : KEPT_BYTES_MAX;
+    const int kept_bytes = memory_bytes / 8 < KEPT_BYTES_MAX ? (int)(memory_bytes / 8) : KEPT_BYTES_MAX;
     mallopt(M_MMAP_THRESHOLD, kept_bytes < MMAP_THRESHOLD_BYTES_MAX ? kept_bytes : MMAP_THRESHOLD_BYTES_MAX);
     /* malloc fails if the heap cannot grow by the whole pad. */
     mallopt(M_TOP_PAD, is_limited(RLIMIT_AS) || is_limited(RLIMIT_DATA) ? 1 << 20 : kept_bytes);

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-/** Call once, before the host serves. `memory_bytes` is the setting limits.memory; a sixteenth of it may stay with the
+/** Call once, before the host serves. `memory_bytes` is the setting limits.memory; an eighth of it may stay with the
  * process while it is free. */
 void heap_tune(uint64_t memory_bytes);
 
