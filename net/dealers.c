@@ -442,7 +442,7 @@ static void watch_room(struct dealers *dealers, unsigned peer_index)
     peer->awaits_room = awaits_room;
 }
 
-bool dealers_send(struct dealers *dealers, unsigned peer_index, struct packet *packet)
+bool dealers_queue(struct dealers *dealers, unsigned peer_index, struct packet *packet)
 {
     CHECK(peer_index < dealers->count);
     struct dealer *peer = &dealers->peers[peer_index];
@@ -451,16 +451,31 @@ bool dealers_send(struct dealers *dealers, unsigned peer_index, struct packet *p
     const bool can_take = peer->is_up && peer->is_told_up && !peer->was_lost &&
                           stream_queued_bytes(peer->stream) + bytes <= PEER_QUEUE_BYTES_MAX;
     bool sent = false;
-    if (can_take) {
-        sent = stream_send(peer->stream, packet);
-        watch_room(dealers, peer_index);
-    } else {
+    if (can_take)
+        sent = stream_queue(peer->stream, packet);
+    else
         packet_fini(packet);
-    }
     dealers->counters.packets_sent += sent;
     dealers->counters.bytes_sent += sent ? bytes : 0;
     dealers->counters.packets_unsent += !sent;
     return sent;
+}
+
+void dealers_flush(struct dealers *dealers, unsigned peer_index)
+{
+    CHECK(peer_index < dealers->count);
+    const struct dealer *peer = &dealers->peers[peer_index];
+    if (!peer->is_up || peer->awaits_room)
+        return;
+    stream_write(peer->stream);
+    watch_room(dealers, peer_index);
+}
+
+bool dealers_send(struct dealers *dealers, unsigned peer_index, struct packet *packet)
+{
+    const bool is_queued = dealers_queue(dealers, peer_index, packet);
+    dealers_flush(dealers, peer_index);
+    return is_queued;
 }
 
 /** Read the greeting. A host sends nothing after it before it is asked, so more bytes are an error. */

@@ -62,6 +62,9 @@ bool dealers_is_up(const struct dealers *dealers, unsigned peer_index);
 
 /** Send a packet, which is taken in any case. False: dropped (not connected, or PEER_QUEUE_BYTES_MAX reached). */
 bool dealers_send(struct dealers *dealers, unsigned peer_index, struct packet *packet);
+/** As dealers_send(), but the packet waits for dealers_flush(), so that several leave in one system call. */
+bool dealers_queue(struct dealers *dealers, unsigned peer_index, struct packet *packet);
+void dealers_flush(struct dealers *dealers, unsigned peer_index);
 /** The next packet of any peer; the caller owns it (packet_fini). False: there is none at present. */
 bool dealers_receive(struct dealers *dealers, unsigned *peer_index, struct packet *packet);
 /**

@@ -271,7 +271,7 @@ static bool own(struct slice *slice)
     return slice->owner != NULL;
 }
 
-bool stream_send(struct stream *stream, struct packet *packet)
+bool stream_queue(struct stream *stream, struct packet *packet)
 {
     bool ok = make_room(stream, 1 + packet->payload_count) && own(&packet->header);
     for (unsigned i = 0; ok && i < packet->payload_count; i++)
@@ -280,12 +280,9 @@ bool stream_send(struct stream *stream, struct packet *packet)
         packet_fini(packet);
         return false;
     }
-    const bool was_empty = stream->part_count == 0;
     add_part(stream, packet->header, packet->payload_count > 0);
     for (unsigned i = 0; i < packet->payload_count; i++)
         add_part(stream, packet->payloads[i], i + 1 < packet->payload_count);
-    if (was_empty)
-        stream_write(stream);
     return true;
 }
 

@@ -34,10 +34,9 @@ bool stream_end(struct stream *stream);
 
 int stream_fd(const struct stream *stream);
 
-/** Queue a packet, which is taken in any case, and send what the kernel takes. False: it is lost, and so is the
- * connection, or there is no memory. */
-bool stream_send(struct stream *stream, struct packet *packet);
-/** The descriptor is writable: send more. */
+/** Queue a packet, which is taken in any case. False: dropped, because the connection is lost or memory is short. */
+bool stream_queue(struct stream *stream, struct packet *packet);
+/** Send as much of the queue as the kernel takes. */
 void stream_write(struct stream *stream);
 /** Bytes that the kernel has not accepted yet. If there are any, wait until the descriptor is writable. */
 uint64_t stream_queued_bytes(const struct stream *stream);

@@ -94,11 +94,12 @@ static void send_parcels(struct hub *hub, uint16_t line_index)
     struct packet parcel;
     while (link_next_parcel(line->link, handle_now_ns(), &parcel)) {
         const size_t header_bytes = parcel.header.bytes;
-        if (dealers_send(hub->dealers, line_index, &parcel) && line->opener) {
+        if (dealers_queue(hub->dealers, line_index, &parcel) && line->opener) {
             line->opener->seat.packets_sent++;
             line->opener->seat.overhead_sent += header_bytes;
         }
     }
+    dealers_flush(hub->dealers, line_index);
     line->opener = NULL;
     if (link_wake_ns(line->link) < hub->wake_ns)
         hub->wake_ns = link_wake_ns(line->link);
