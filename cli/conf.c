@@ -85,7 +85,7 @@ static const char *skip_opaque(const char *at)
 static const char *find_trap(const char *at)
 {
     if (strncmp(at, "@include", strlen("@include")) == 0)
-        return "a file can not include another one";
+        return "a file cannot include another one";
     if (!isdigit((unsigned char)*at))
         return NULL;
     char *end;

@@ -63,7 +63,7 @@ enum areg_error codec_decode(struct codec *codec, const struct slice *fragments,
 
 /**
  * Compute fragment `index` from at least k others, passed as for codec_decode(). If `index` is among those present, it
- * is ignored. `rebuilt` becomes a counted slice. Errors are those of codec_decode(), and leave it empty.
+ * is ignored. `rebuilt` becomes a counted slice. It is empty after an error (as for codec_decode()).
  */
 enum areg_error codec_rebuild(struct codec *codec, const struct slice *fragments, struct voters present,
                               size_t value_bytes, unsigned index, struct slice *rebuilt) MUST_USE;

@@ -49,7 +49,7 @@ struct register_finding {
     struct violation violation;
 };
 
-/** Record that `count` operations can not be checked because of the operations `a` and `b`. */
+/** Record that `count` operations cannot be checked because of the operations `a` and `b`. */
 void register_finding_leave_out(struct register_finding *finding, size_t count, uint32_t a, uint32_t b);
 
 /** Record a violation by `a` and `b`, which may be equal. Always returns false, so that callers can stop with it. */

@@ -24,7 +24,7 @@
  *   - The writes and reads of a value that was read and has two or more writes that did not fail, unless an order
  *     exists in which all of them are contiguous. A read that precedes all these writes is still a violation, except
  *     in a partial history.
- *   - A read that found no value, if its delete can not be identified. The read's version identifies the delete, and
+ *   - A read that found no value, if its delete cannot be identified. The read's version identifies the delete, and
  *     0.0 is the initial state; this is the only use of versions here. Without a matching version, the read saw the
  *     initial state if it ended before any delete began, and is left out otherwise. So for deletes without versions,
  *     the checker verifies only their place in time, not that the value is gone.

@@ -1,11 +1,11 @@
 #include "link/throttle.h"
 
-/* The throttle stays on for so long after a small operation. Renewing makes the driver look at all operations, so it is
+/* How long the throttle stays on after a small operation. Renewing makes the driver look at all operations, so it is
  * not done after each one. */
 #define LINGER_NS UINT64_C(25000000)
 #define RENEW_NS UINT64_C(5000000)
 
-/* For so long, what a program has done counts as its present behaviour. */
+/* How long the throttle remembers what a program has done. */
 #define RECENT_NS UINT64_C(1000000000)
 
 /* A slow operation widens the gap as much as 200 fast ones narrow it, so the gap settles where one in 200 is slow. */

@@ -61,7 +61,7 @@ static enum areg_error bind_socket(struct router *router, const char *address, c
         snprintf(why, NET_WHY_BYTES, "the address %s does not belong to this machine", address);
         return AREG_EINVAL;
     }
-    snprintf(why, NET_WHY_BYTES, "can not listen on %s: %s", address, zmq_strerror(errno));
+    snprintf(why, NET_WHY_BYTES, "cannot listen on %s: %s", address, zmq_strerror(errno));
     return AREG_EIO;
 }
 
@@ -72,7 +72,7 @@ static enum areg_error open_parts(struct router *router, const char *address, ch
     if (router->wake_fd >= 0 && router->context)
         router->socket = socket_open(router->context, ZMQ_ROUTER, address);
     if (!router->socket) {
-        snprintf(why, NET_WHY_BYTES, "can not create a socket: %s", zmq_strerror(errno));
+        snprintf(why, NET_WHY_BYTES, "cannot create a socket: %s", zmq_strerror(errno));
         return AREG_EIO;
     }
     const int on = 1;

@@ -551,7 +551,7 @@ void nemesis_strike(struct sim *sim, enum fault fault)
         break;
     case FAULT_ROT:
         if (!strike_rot(sim)) {
-            /* The store can not be corrupted during a write transaction, so retry shortly. */
+            /* The store cannot be corrupted during a write transaction, so retry shortly. */
             sim_push(sim, sim->now_ns + draw_between(sim, 1 * US, 100 * US),
                      (struct event){.kind = EVENT_FAULT, .a = fault});
             return;

@@ -328,7 +328,7 @@ static void check_error(struct sim *sim, const struct sim_change *change)
         is_possible = change->goal == RECONFIGURE_CHANGE;
         break;
     case AREG_EMAYBE:
-        /* A change can also be overtaken by so many others that its outcome can not be determined. */
+        /* A change can also be overtaken by so many others that its outcome cannot be determined. */
         is_possible = change->is_limited || change->goal == RECONFIGURE_CHANGE;
         break;
     case AREG_EUNAVAIL:

@@ -78,7 +78,7 @@ static void read_all(struct sim *sim)
             check_liveness(sim, "final reads");
             const enum areg_error error = sim->ops[op_index].error;
             if (!sim->is_broken && error != AREG_OK && error != AREG_ENOTFOUND)
-                broken(sim, "liveness", "%s can not be read after the faults ended: %s", sim->keys[j].text,
+                broken(sim, "liveness", "%s cannot be read after the faults ended: %s", sim->keys[j].text,
                        error_name(error));
         }
     }
@@ -94,7 +94,7 @@ static void write_all(struct sim *sim)
         run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
         check_liveness(sim, "final writes");
         if (!sim->is_broken && sim->ops[op_index].error != AREG_OK)
-            broken(sim, "liveness", "%s can not be written after the faults ended: %s", sim->keys[i].text,
+            broken(sim, "liveness", "%s cannot be written after the faults ended: %s", sim->keys[i].text,
                    error_name(sim->ops[op_index].error));
     }
 }
@@ -119,7 +119,7 @@ static void finish_configurations(struct sim *sim)
     /* AREG_ESTALE is valid: an earlier change may have been decided but never installed. */
     const enum areg_error error = sim->changes.items[change_index]->error;
     if (!sim->is_broken && error != AREG_OK && error != AREG_ESTALE)
-        broken(sim, "liveness", "the configuration can not be changed after the faults ended: %s", error_name(error));
+        broken(sim, "liveness", "the configuration cannot be changed after the faults ended: %s", error_name(error));
 }
 
 /* Time for hosts to find out that a configuration is retired and to delete it: several LOOKOUT_NS at half clock

@@ -14,7 +14,7 @@
 enum scenario_verdict {
     SCENARIO_PASSED,
     SCENARIO_FAILED,     /* a step or an expectation failed, or an invariant was violated */
-    SCENARIO_UNREADABLE, /* the file can not be read or parsed */
+    SCENARIO_UNREADABLE, /* the file cannot be read or parsed */
 };
 
 enum { SCENARIO_WHY_BYTES = 900 };

@@ -159,7 +159,7 @@ static enum areg_error read_source(struct script_reader *reader, size_t *source_
 {
     FILE *file = fopen(reader->path, "r");
     if (!file) {
-        script_complain(reader, "can not be read: %m");
+        script_complain(reader, "cannot be read: %m");
         return AREG_ENOTFOUND;
     }
     reader->script->source = malloc(SCRIPT_BYTES_MAX + 1);
@@ -171,7 +171,7 @@ static enum areg_error read_source(struct script_reader *reader, size_t *source_
     const bool has_failed = ferror(file);
     fclose(file);
     if (has_failed || *source_bytes > SCRIPT_BYTES_MAX) {
-        script_complain(reader, has_failed ? "can not be read" : "the file is too long (maximum: %d bytes)",
+        script_complain(reader, has_failed ? "cannot be read" : "the file is too long (maximum: %d bytes)",
                         SCRIPT_BYTES_MAX);
         return has_failed ? AREG_ENOTFOUND : AREG_EINVAL;
     }

@@ -227,7 +227,7 @@ static void vote(struct sim *sim, uint32_t host_index, uint32_t number, struct b
     const int member_index = sequence_member(config, host_index);
     CHECK(member_index >= 0);
     if (successor == CONFIG_NONE) {
-        broken(sim, "I9", "host %s accepted a configuration that can not be decoded", host_name(sim, host_index));
+        broken(sim, "I9", "host %s accepted a configuration that cannot be decoded", host_name(sim, host_index));
         return;
     }
     struct votes *votes = votes_under(config, ballot, successor);
@@ -254,7 +254,7 @@ static void watch_acceptor(struct sim *sim, uint32_t host_index, uint32_t number
     else if (ballot_order(now.accepted, shadow->accepted) > 0 && ballot_order(now.accepted, shadow->promised) < 0)
         what = "accepted a ballot below its promise";
     if (what)
-        broken(sim, "I9", "host %s %s for the successor of %s: accepted round %llu, previously promised round %llu",
+        broken(sim, "I9", "host %s %s while voting in %s (it accepted round %llu and had promised round %llu)",
                host_name(sim, host_index), what, describe(sim, number).text, (unsigned long long)now.accepted.round,
                (unsigned long long)shadow->promised.round);
     if (ballot_order(now.accepted, shadow->accepted) > 0)
@@ -379,7 +379,7 @@ static void watch_link(struct sim *sim, uint32_t host_index, uint32_t number, st
         broken(sim, "I2", "host %s reverted the successor of %s to an earlier state", host_name(sim, host_index),
                describe(sim, number).text);
     } else if (next == CONFIG_NONE) {
-        broken(sim, "I1", "host %s stores a successor of %s that can not be decoded", host_name(sim, host_index),
+        broken(sim, "I1", "host %s stores a successor of %s that cannot be decoded", host_name(sim, host_index),
                describe(sim, number).text);
     } else if (link.status == LINK_PENDING && shadow->link == LINK_PENDING) {
         broken(sim, "I1", "host %s stored %s as the successor of c%u, but now stores %s", host_name(sim, host_index),

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* These can not be switched off for a code with directories: its replicas drop values only after a confirmation, and
+/* These cannot be switched off for a code with directories: its replicas drop values only after a confirmation, and
  * its directories hold no fragments. */
 #define LISTS_ALONE (1u << ABLATION_CONFIRM | 1u << ABLATION_TWO_STEP_GET_DATA)
 
@@ -164,7 +164,7 @@ enum areg_error study_check(const struct study_options *options, char why[STUDY_
         {options->commit_min_ns > options->commit_max_ns, "the minimum commit time is above the maximum"},
         {options->event_count > STUDY_EVENT_MAX, "there are too many events"},
         {has_directories(options->code) && options->switched_off & LISTS_ALONE,
-         "confirm and two-step-get-data can not be switched off for a code with directories"},
+         "confirm and two-step-get-data cannot be switched off for a code with directories"},
     };
     for (unsigned i = 0; i < sizeof rules / sizeof rules[0]; i++) {
         if (rules[i].is_wrong) {
@@ -637,7 +637,7 @@ static void fill(struct study *study)
             return;
     for (uint32_t i = 0; i < study->sim->op_count; i++)
         if (study->sim->ops[i].error != AREG_OK)
-            broken(study->sim, "liveness", "a register can not be written before the load begins: %s",
+            broken(study->sim, "liveness", "a register cannot be written before the load begins: %s",
                    error_name(study->sim->ops[i].error));
 }
 

@@ -149,7 +149,7 @@ static enum areg_error run_scale_trial(struct running *running, unsigned point, 
     trial.scale.seed = order->seed + repeat;
     const struct finished_trial finished = {
         .point = point, .repeat = repeat, .backend = order->experiment->backend, .trial = &trial, .scale = result};
-    char why[RUN_WHY_BYTES] = "the model can not be run";
+    char why[RUN_WHY_BYTES] = "the model cannot be run";
     enum areg_error error = result ? scale_run(&trial.scale, result) : AREG_ENOMEM;
     hide_bar(running);
     if (!error)

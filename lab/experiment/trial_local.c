@@ -255,7 +255,7 @@ static enum areg_error begin_change(struct local_trial *run, const struct trial_
     begin_note(run, event);
     print_change_log(run, log);
     if (process_spawn(arguments, log, PROCESS_ENDS_WITH_US, &run->change, &run->change_fd) != AREG_OK)
-        return fail(run, AREG_EIO, "areg-reconfig can not be started");
+        return fail(run, AREG_EIO, "areg-reconfig cannot be started");
     return AREG_OK;
 }
 

@@ -251,7 +251,7 @@ enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struc
     if (report.is_canceled)
         return AREG_ECANCELED;
     if (!is_written) {
-        snprintf(why, TRIAL_WHY_BYTES, "%.400s: it can not be written", trial->history_path);
+        snprintf(why, TRIAL_WHY_BYTES, "%.400s: it cannot be written", trial->history_path);
         return AREG_EIO;
     }
     if (report.broken[0]) {

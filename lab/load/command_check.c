@@ -306,7 +306,7 @@ const struct command command_check = {
             "   0  linearizable, and at least one checker checked every register in full\n"
             "   1  a violation\n"
             "  10  no violation, but not everything could be checked\n"
-            "  11  a file can not be read\n\n"
+            "  11  a file cannot be read\n\n"
             "With --json, a document is printed in every case.",
     .examples = "  areg-lab check load.jsonl\n"
                 "  areg-lab check --expect-no-failures load-*.jsonl\n",

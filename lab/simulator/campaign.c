@@ -190,7 +190,7 @@ static bool give_order(struct campaign *campaign, struct campaign_worker *worker
     if (is_over(campaign))
         return true;
     if (!worker->pid && !start_worker(campaign, worker)) {
-        snprintf(campaign->why, SIM_WHY_BYTES, "can not start a process: %s", strerror(errno));
+        snprintf(campaign->why, SIM_WHY_BYTES, "cannot start a process: %s", strerror(errno));
         return false;
     }
     worker->seed = campaign->next_seed++;
@@ -359,7 +359,7 @@ static bool turn(struct campaign *campaign)
         return false;
     fds[busy_count] = (struct pollfd){.fd = campaign->signal_fd, .events = POLLIN};
     if (poll(fds, busy_count + 1, 500) < 0 && errno != EINTR) {
-        snprintf(campaign->why, SIM_WHY_BYTES, "can not wait for the child processes: %s", strerror(errno));
+        snprintf(campaign->why, SIM_WHY_BYTES, "cannot wait for the child processes: %s", strerror(errno));
         return false;
     }
     for (unsigned i = 0; i < busy_count; i++) {

@@ -49,7 +49,7 @@ struct campaign_result {
     struct sim_reconfigurations reconfigurations;
 };
 
-/** Returns AREG_EIO if a process can not be started or the state file can not be accessed, and AREG_ECANCELED after a
+/** Returns AREG_EIO if a process cannot be started or the state file cannot be accessed, and AREG_ECANCELED after a
  * timeout or a signal. In both cases `why` holds a message, and `*result` the results so far. */
 enum areg_error campaign_run(const struct campaign_options *options, struct campaign_result *result,
                              char why[SIM_WHY_BYTES]) MUST_USE;

@@ -216,7 +216,7 @@ static int run_one(const struct sim_flags *flags, struct sim_options *options)
     if (flags->history && !(options->history = fopen(flags->history, "we")))
         return program_fail(AREG_EIO, "%s: %s", flags->history, strerror(errno));
     if (flags->diff && !(options->log = tmpfile()))
-        return program_fail(AREG_EIO, "can not create a temporary file: %s", strerror(errno));
+        return program_fail(AREG_EIO, "cannot create a temporary file: %s", strerror(errno));
     if (flags->logs && !flags->diff)
         options->log = stdout;
     options->timeline = flags->common.json ? NULL : talk;

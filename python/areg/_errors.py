@@ -42,7 +42,7 @@ class Stale(NoEffect):
 
 
 class InvalidArgument(NoEffect, ValueError):
-    """A key, a value, an address or an option that can not be used; or a client of the parent process."""
+    """A key, a value, an address or an option that cannot be used; or a client of the parent process."""
 
 
 class TooBig(NoEffect, ValueError):

@@ -134,7 +134,7 @@ def _load() -> ctypes.CDLL:
         library = ctypes.CDLL(path)
     except OSError as error:
         raise ImportError(
-            f"areg's C library can not be loaded ({error}): install it, or name its path in $AREG_LIBRARY"
+            f"areg's C library cannot be loaded ({error}): install it, or name its path in $AREG_LIBRARY"
         ) from None
     for name, (result, arguments) in FUNCTIONS.items():
         function = getattr(library, name)

@@ -259,7 +259,7 @@ def _facts(run: Run) -> str:
 
 def _figure(drawn: Drawn, number: int, name: str) -> str:
     if drawn.problem:
-        return f'<p class="problem">Plot {number} ({drawn.kind}) can not be drawn: {escape(drawn.problem)}.</p>'
+        return f'<p class="problem">Plot {number} ({drawn.kind}) cannot be drawn: {escape(drawn.problem)}.</p>'
     return (f"<figure>\n{inline(drawn.files['svg'], name, drawn.title)}\n<figcaption><b>{escape(drawn.title)}.</b> "
             f"{escape(drawn.note)}</figcaption></figure>")  # fmt: skip
 

@@ -39,7 +39,7 @@ bool admin_open(struct admin *admin, enum exit_code *code)
     admin->cluster = handle_await_cluster(admin->client, admin_deadline_ns(admin));
     if (!admin->cluster) {
         const enum areg_error error = handle_no_cluster(admin->client);
-        *code = call_fail_error(admin->call, error, "the cluster can not be reached: %s", areg_detail(admin->client));
+        *code = call_fail_error(admin->call, error, "the cluster cannot be reached: %s", areg_detail(admin->client));
     }
     if (admin->cluster && find_pool(admin, code))
         return true;

@@ -121,7 +121,7 @@ static void describe(const struct watch *watch, const struct sum *sum, double sh
                                    units_print_bytes(sum->bytes, bytes),
                                    units_print_bytes((uint64_t)((double)sum->bytes / (seconds + 0.001)), rate));
     if (sum->stuck_count > 0)
-        snprintf(to + used_bytes, room_bytes - used_bytes, "; %" PRIu64 " can not be moved: see areg-reconfig progress",
+        snprintf(to + used_bytes, room_bytes - used_bytes, "; %" PRIu64 " cannot be moved: see areg-reconfig progress",
                  sum->stuck_count);
     else if (share > 0.01 && share < 1 && seconds > 1)
         snprintf(to + used_bytes, room_bytes - used_bytes, ", about %s left",

@@ -101,7 +101,7 @@ void workers_list_stuck(const struct workers *workers, char *to, size_t room_byt
         const uint32_t stuck_count = has_told(host) ? host->transfer.stuck_count : 0;
         if (stuck_count > 0)
             used_bytes += (size_t)snprintf(
-                to + used_bytes, room_bytes - used_bytes, "%s%s: %" PRIu32 " register%s can not be moved: see its log",
+                to + used_bytes, room_bytes - used_bytes, "%s%s: %" PRIu32 " register%s cannot be moved: see its log",
                 used_bytes > 0 ? ", " : "", host->id.text, stuck_count, stuck_count == 1 ? "" : "s");
     }
 }

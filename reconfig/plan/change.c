@@ -376,7 +376,7 @@ static enum change_verdict validate_addresses(const struct places *places, char 
     for (unsigned i = 0; i < places->member_count; i++)
         for (unsigned j = 0; j < i; j++)
             if (strcmp(places->at[i].member.address, places->at[j].member.address) == 0)
-                return refuse(why, "%s and %s can not both be at %s", places->at[j].member.id.text,
+                return refuse(why, "%s and %s cannot both be at %s", places->at[j].member.id.text,
                               places->at[i].member.id.text, places->at[i].member.address);
     return CHANGE_POSSIBLE;
 }

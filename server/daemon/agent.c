@@ -86,7 +86,7 @@ static void load(struct agent *agent)
     atomic_store(&agent->has_news, true);
     if (log_limit_take(&agent->trouble, clock_now_ns(), &hidden_count))
         log_write(agent->host->log, LOG_ERROR,
-                  "can not read which registers to transfer: %s (similar messages suppressed: %" PRIu64 ")",
+                  "cannot read which registers to transfer: %s (similar messages suppressed: %" PRIu64 ")",
                   error_name(error), hidden_count);
 }
 
@@ -157,7 +157,7 @@ static void tell_stuck(struct agent *agent)
     while (worker_next_stuck(agent->worker, &stuck))
         log_write(agent->host->log, LOG_ERROR,
                   "%" PRIu32 " register%s of shard %" PRIu32
-                  " can not be moved; the first is \"%s\": %s%s%s. The transfer keeps trying; to let it end, write "
+                  " cannot be moved; the first is \"%s\": %s%s%s. The transfer keeps trying; to let it end, write "
                   "such registers anew or delete them",
                   stuck.count, stuck.count == 1 ? "" : "s", stuck.shard, stuck.key, error_name(stuck.error),
                   stuck.detail[0] ? ", " : "", stuck.detail);

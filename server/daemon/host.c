@@ -118,7 +118,7 @@ static enum areg_error settle_identity(struct host *host, struct store_txn *txn,
 static enum areg_error open_store(struct host *host, const struct settings *settings, char why[HOST_WHY_BYTES])
 {
     if (mkdir(settings->data, 0700) != 0 && errno != EEXIST) {
-        snprintf(why, HOST_WHY_BYTES, "%s: can not create this directory: %s", settings->data, strerror(errno));
+        snprintf(why, HOST_WHY_BYTES, "%s: cannot create this directory: %s", settings->data, strerror(errno));
         return AREG_EIO;
     }
     const struct store_options options = {

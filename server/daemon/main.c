@@ -195,9 +195,9 @@ static void say_ready(const struct host_program *program)
     const int fd = (int)program->options.ready_fd;
     struct pollfd ready_poll = {.fd = fd, .events = POLLOUT};
     if (poll(&ready_poll, 1, 0) == 0) /* a write would block, and delay signals */
-        log_write(&program->log, LOG_WARN, "can not write to descriptor %d: nobody reads it", fd);
+        log_write(&program->log, LOG_WARN, "cannot write to descriptor %d: nobody reads it", fd);
     else if (write(fd, READY, strlen(READY)) < 0)
-        log_write(&program->log, LOG_WARN, "can not write to descriptor %d: %s", fd, strerror(errno));
+        log_write(&program->log, LOG_WARN, "cannot write to descriptor %d: %s", fd, strerror(errno));
     if (fd > STDERR_FILENO)
         close(fd);
 }
@@ -281,7 +281,7 @@ static enum exit_code serve(struct host_program *program)
     if (!raise_descriptor_limit(&program->log))
         return EXIT_CODE_ERROR;
     if (log_start(&program->log) != AREG_OK) {
-        log_write(&program->log, LOG_ERROR, "can not start the thread that writes the log: out of memory or threads");
+        log_write(&program->log, LOG_ERROR, "cannot start the thread that writes the log: out of memory or threads");
         return EXIT_CODE_ERROR;
     }
     const enum exit_code code = serve_until_told(program, &awaited);

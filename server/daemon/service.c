@@ -99,7 +99,7 @@ static struct slice print_status(struct service *service, struct store_txn *txn)
     struct work_figures queue;
     struct writer_figures writer;
     if (store_stats_get(txn, &store) != AREG_OK)
-        complain(service, "can not read the figures of the store", AREG_EIO);
+        complain(service, "cannot read the figures of the store", AREG_EIO);
     work_queue_figures(service->jobs, &queue);
     writer_figures(service->writer, &writer);
     char heard[STATUS_BYTES_MAX / 2];

@@ -34,7 +34,7 @@ def programs_of(against, directory):
         built = subprocess.run([os.path.join(tree, "scripts", "build.sh"), "release", "areg-lab", "aregd"],
                                stdout=sys.stderr, check=False)
         if built.returncode != 0:
-            sys.exit(f"bench: {revision} can not be built")
+            sys.exit(f"bench: {revision} cannot be built")
         with open(is_whole, "w", encoding="ascii"):
             pass
     return programs

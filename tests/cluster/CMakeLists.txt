@@ -55,5 +55,5 @@ areg_cluster_test(demo LABELS install)
 # Others' programs, which are built without a sanitizer, or with one that the library knows nothing of.
 areg_cluster_test(programs LABELS install)
 areg_cluster_test(languages LABELS install)
-# Its example is a plain program, which can not load a library with a sanitizer in it.
+# Its example is a plain program, which cannot load a library with a sanitizer in it.
 areg_cluster_test(readme WAITS LABELS install)

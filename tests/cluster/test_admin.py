@@ -362,7 +362,7 @@ class Refusals(AdminTest):
             result = self.admin(*words, "--timeout", 1500, exit_code=6)
             self.assertRegex(
                 result.stderr,
-                b": s[124]: 1 register can not be moved: see its log; the change is decided, and hosts "
+                b": s[124]: 1 register cannot be moved: see its log; the change is decided, and hosts "
                 b"continue it: run \"areg-reconfig resume\" to complete it",
             )
         harness.must(self.current.areg("put", "lost", "-", stdin=b"anew"))

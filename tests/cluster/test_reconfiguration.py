@@ -142,10 +142,10 @@ class LostValues(unittest.TestCase):
                     harness.must(cluster.areg("put", f"sound{i}", "a value"))
                 self.lose_value(cluster, "lost")
                 admin = cluster.reconfig_begin("apply", "replace", "s5", *cluster.add_hosts("s6"))
-                told = '1 register of shard 0 can not be moved; the first is "lost": AREG_ECORRUPT'
+                told = '1 register of shard 0 cannot be moved; the first is "lost": AREG_ECORRUPT'
                 harness.wait_until(lambda: told in cluster.log("s6"), 20, "the log names the register")
                 harness.wait_until(
-                    lambda: b"1 register can not be moved: see its log" in cluster.reconfig("progress").stdout,
+                    lambda: b"1 register cannot be moved: see its log" in cluster.reconfig("progress").stdout,
                     10,
                     "progress tells of it",
                 )

@@ -305,7 +305,7 @@ class Reports(WithRuns):
 
     def test_every_run_has_its_title_its_plots_its_tables_and_its_manifest(self):
         self.assertEqual(self.page.tags.count("svg"), 5 + 2 + 2 + 1 + 1)
-        self.assertIn("Plot 3 (timeline) can not be drawn: timeline.csv has no column nothing_us.", self.page.text)
+        self.assertIn("Plot 3 (timeline) cannot be drawn: timeline.csv has no column nothing_us.", self.page.text)
         self.assertEqual(self.page.text.count('"revision": "0123abcd"'), 5)
         self.assertIn("median", self.page.text)
         self.assertIn("points.csv (140 rows)", self.page.text)

@@ -296,7 +296,7 @@ def rule_citations(tree):
     for path in tree.files(TEXT_NAMES):
         text = tree.text[path] if path != "tests/tidy/selftest.py" else ""  # which plants what is refused
         for match in NUMBER_CITED.finditer(text):
-            yield path, line_of(text, match), f"{match.group(0)!r} can not be looked up: docs/protocol.md has the forms"
+            yield path, line_of(text, match), f"{match.group(0)!r} cannot be looked up: docs/protocol.md has the forms"
         for match in PAPER_CITED.finditer(text):
             for name in re.split(rf",{GAP}", match.group(1).strip()):
                 if name not in paper and not NUMBER_CITED.search(match.group(0)):

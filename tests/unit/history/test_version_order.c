@@ -222,7 +222,7 @@ static bool twin_is_too_early(const struct twin *twin, unsigned index)
     return false;
 }
 
-/* Whether any write has this version. A write without a version can not be assigned such a version. */
+/* Whether any write has this version. A write without a version cannot be assigned such a version. */
 static bool twin_is_claimed(const struct twin *twin, struct tag version)
 {
     for (unsigned i = 0; i < twin->op_count; i++)

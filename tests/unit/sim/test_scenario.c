@@ -305,7 +305,7 @@ static void a_file_that_is_not_there_is_named(void **state)
     struct scenario_report report;
     scenario_run(&options, &report);
     assert_int_equal(report.verdict, SCENARIO_UNREADABLE);
-    assert_string_equal(report.why, "/nowhere/at-all.scenario: can not be read: No such file or directory");
+    assert_string_equal(report.why, "/nowhere/at-all.scenario: cannot be read: No such file or directory");
 }
 
 static void everything_has_a_limit(void **state)

@@ -21,7 +21,7 @@ enum local_fault {
     LOCAL_FUTURE = 1 << 5,     /* answers as a host of another protocol version */
 };
 
-/** Start `code.n` hosts with one pool of that code, "rs:5,3"; fails the test if it can not. */
+/** Start `code.n` hosts with one pool of that code, "rs:5,3"; fails the test if it cannot. */
 struct local_hosts *local_hosts_start(const char *code, unsigned shard_count);
 void local_hosts_stop(struct local_hosts *hosts);
 

@@ -28,8 +28,8 @@ static void hosts_that_tell_of_stuck_registers_are_named_with_how_many(void **st
     char text[256];
     make_workers(&workers, (uint32_t[]){0, 3, 0, 1}, 4);
     workers_list_stuck(&workers, text, sizeof text);
-    assert_string_equal(text, "s2: 3 registers can not be moved: see its log, "
-                              "s4: 1 register can not be moved: see its log");
+    assert_string_equal(text, "s2: 3 registers cannot be moved: see its log, "
+                              "s4: 1 register cannot be moved: see its log");
     make_workers(&workers, (uint32_t[]){0, 0}, 2);
     workers_list_stuck(&workers, text, sizeof text);
     assert_string_equal(text, "");
@@ -44,7 +44,7 @@ static void what_a_host_has_not_told_now_is_not_counted(void **state)
     workers.hosts[0].has_answered = false;
     workers.hosts[2].status = REPLY_INVALID;
     workers_list_stuck(&workers, text, sizeof text);
-    assert_string_equal(text, "s2: 2 registers can not be moved: see its log");
+    assert_string_equal(text, "s2: 2 registers cannot be moved: see its log");
 }
 
 static void a_list_without_room_is_cut(void **state)

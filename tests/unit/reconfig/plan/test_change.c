@@ -246,7 +246,7 @@ static void a_new_host_may_take_the_address_of_the_one_it_replaces(void **state)
 {
     (void)state;
     assert_makes("rs:5,3", "replace s2 s6@tcp://127.0.0.1:7602", "rs:5,3", "s1 s6 s3 s4 s5");
-    assert_refused("rs:5,3", "replace s2 s6@tcp://127.0.0.1:7601", "s1 and s6 can not both be at tcp://127.0.0.1:7601");
+    assert_refused("rs:5,3", "replace s2 s6@tcp://127.0.0.1:7601", "s1 and s6 cannot both be at tcp://127.0.0.1:7601");
 }
 
 static void the_address_of_a_host_of_the_cluster_need_not_be_said(void **state)

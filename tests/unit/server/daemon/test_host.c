@@ -106,7 +106,7 @@ static void a_host_that_genesis_does_not_know_is_refused(void **state)
     assert_int_equal(incarnation_of(state, "s3", "data", 8, why), 0);
     assert_contains(why, "genesis.conf: there is no host \"s3\" in it");
     assert_int_equal(incarnation_of(state, "s1", "no/such/place", 8, why), 0);
-    assert_contains(why, "no/such/place: can not create this directory: No such file or directory");
+    assert_contains(why, "no/such/place: cannot create this directory: No such file or directory");
 }
 
 /* A directory as left by an earlier release, which accepted any address. */

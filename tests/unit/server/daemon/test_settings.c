@@ -197,7 +197,7 @@ static void broken_files_are_told_with_their_line(void **state)
 {
     assert_refused(state, "listen = ;", "syntax error");
     assert_refused(state, "id = \"again\";", "duplicate setting name");
-    assert_refused(state, "@include \"other.conf\"", "can not include");
+    assert_refused(state, "@include \"other.conf\"", "cannot include");
     struct settings settings;
     char why[CONF_WHY_BYTES];
     const struct settings_sources missing = {.file = "/nonexistent/aregd.conf"};
