@@ -25,6 +25,41 @@ void carried_take(struct carried *carried, struct view *view, struct coded_value
     carried->is_complete = false;
 }
 
+void carried_take_chosen(struct operation *operation)
+{
+    struct ask *ask = &operation->ask;
+    struct client_done *outcome = &operation->outcome;
+    carried_take(&operation->carried, operation->view, &ask->candidates[ask->chosen].value);
+    operation->carried.holders = ask_chosen_holders(ask);
+    operation->carried.unconfirmed = ask_unconfirmed(ask);
+    if (operation->kind != CLIENT_GET)
+        return;
+    for (unsigned i = 0; i < outcome->piece_count; i++)
+        slice_unref(&outcome->pieces[i]);
+    memcpy(outcome->pieces, ask->pieces, ask->piece_count * sizeof ask->pieces[0]);
+    outcome->piece_count = ask->piece_count;
+    ask->piece_count = 0;
+}
+
+enum areg_error carried_cut(struct operation *operation, const struct view *view, struct coded_value *value)
+{
+    struct client_cut *cut = &operation->write.cut;
+    *value = (struct coded_value){
+        .entry.value_digest = cut->value_digest,
+        .entry.value_bytes = (uint32_t)operation->write.value.bytes,
+        .entry.flags = operation->kind == CLIENT_DEL ? ENTRY_TOMBSTONE : 0,
+        .present = voters_all(view->config.member_count),
+    };
+    /* Fragments from the caller are used only if the code has not changed since. */
+    if (cut->code.n != view->config.code.n || cut->code.k != view->config.code.k)
+        return codec_encode(view->codec, operation->write.value, value->present, value->fragments);
+    memcpy(value->fragments, cut->fragments, cut->code.n * sizeof cut->fragments[0]);
+    memcpy(value->checksums, cut->checksums, cut->code.n * sizeof cut->checksums[0]);
+    value->summed = value->present;
+    cut->code.n = 0;
+    return AREG_OK;
+}
+
 /* Concatenate the pieces of a value. A single piece is referenced instead of copied. */
 static enum areg_error join(struct slice *pieces, unsigned piece_count, size_t value_bytes, struct slice *value)
 {
@@ -73,6 +108,7 @@ enum areg_error carried_give(struct carried *carried, const struct view *view, s
 {
     CHECK(carried->view != NULL);
     value->entry = carried->value.entry;
+    lineage_set(&value->lineage, lineage_slice(&carried->value.lineage));
     value->present = value->summed = (struct voters){0};
     if (carried->view->codec == view->codec) {
         coded_value_move(value, &carried->value);

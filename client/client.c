@@ -264,6 +264,7 @@ enum areg_error client_submit(struct client *client, uint64_t now_ns, const stru
     operation->lost_floor = TAG_ZERO;
     operation->again_ns = UINT64_MAX;
     operation->is_queued = false;
+    operation->needs_decided = op->needs_decided;
     reset_outcome(operation, op);
     operation->outcome.begin_ns = now_ns;
     *id = operation->id;

@@ -94,6 +94,7 @@ struct client_op {
     const struct client_cut *cut; /* PUT: the encoded value, or NULL; its fragments are referenced while needed */
     bool is_conditional;          /* PUT, DEL */
     struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
+    bool needs_decided;           /* GET, STAT, PUT, DEL: AREG_EINVAL unless the key's pool is decided */
     uint64_t deadline_ns;         /* UINT64_MAX: none */
     uint32_t shard;               /* LIST, RECONFIGURE */
     struct slice after;           /* LIST: copied */

@@ -165,7 +165,7 @@ bool dispatch_next_send(struct client *client, struct operation *operation, uint
         send->peer_index = peer_index;
         send->request.op = operation->id;
         send->request.key = message_has_key(send->request.kind) ? operation->key : (struct slice){0};
-        if (operation->state == OP_PUTTING && operation_has_new_value(operation))
+        if (ask->is_new_value)
             operation->write.may_have_effect = true;
         count_moved(operation, member_index, send->request.payload);
         peer_note_sent(client, peer_index, now_ns);

@@ -8,6 +8,7 @@
  *     phases.c       reads, writes and listings, across configurations
  *     reconfigure.c  a change of a shard's configuration, from proposal to finalization
  *     move.c         a worker's move of one register from a configuration to its successor
+ *   decide.c       reads, writes and moves inside one decided configuration
  *   operation.c    common parts of all operations: states, timers, completion
  *   carried.c      the value that an operation carries from one configuration to the next
  *   chain.c        runs writes to one key in order
@@ -76,6 +77,7 @@ struct hint {
  *                 `--> GETTING_DATA --^               a conditional write, if a host has a newer tag
  *   WAITING --> GETTING_DATA --------------> ENDED    a read in one round
  *                 `--> PUTTING ----------------^      a read that writes back, and a move
+ *   any phase --> DECIDING ----------------> ENDED    a read, write or move that has reached a decided configuration
  *   WAITING --> LISTING -------------------> ENDED
  *   WAITING --> RECONFIGURING -------------> ENDED
  *   WAITING --> REGISTERING ---------------> ENDED
@@ -91,6 +93,7 @@ enum operation_state {
     OP_GETTING_TAG,
     OP_GETTING_DATA,
     OP_PUTTING,
+    OP_DECIDING,
     OP_LISTING,
     OP_LINKING,
     OP_READING_NEXT, /* one more round before the first phase and after the last: see read_next() in phases.c */
@@ -108,6 +111,42 @@ struct carried {
     bool is_complete;          /* an operation with this tag has completed */
 };
 
+enum decision_step { DECISION_LOOK, DECISION_CLAIM, DECISION_INHERIT, DECISION_PUT };
+
+/** The puts of a write's own value. Each of them may take effect later, but at most one does. Zero: there was none. */
+struct attempts {
+    struct tag plain;    /* its tag in a plain configuration, if the pool became decided during the write */
+    struct tag first;    /* its first version; all have the same `w` */
+    struct tag version;  /* its last version, */
+    struct tag parent;   /* and the version that this one replaces */
+    struct tag last_tag; /* of its last put in the present configuration */
+};
+
+/** The state of an operation in decided configurations. The value that it has found is in `carried`. */
+struct decision {
+    struct view *view;       /* one reference; NULL: none was reached yet, and no other field is valid */
+    struct view *parent;     /* the predecessor, if `view` may be pending; one reference; else NULL */
+    enum decision_step step; /* during a pause: the next step */
+    struct tag ballot;       /* of the last claim */
+    struct tag promised;     /* the largest promise that the last get-data has shown */
+    struct tag newest;       /* the largest tag of an entry that was seen */
+    struct attempts attempts;
+    bool is_granted;   /* the last step was a claim that a quorum has granted */
+    bool is_inherited; /* `carried` is the predecessor's value, or shows that it has none */
+    bool wants_value;  /* get-data fetches the fragments */
+    bool has_value;    /* `carried` has them */
+    bool will_write;   /* as far as is known, the operation's own value has yet to be put */
+    unsigned denied_count;
+    unsigned pause_count;
+    uint64_t step_ns;  /* when the step began */
+    uint64_t round_ns; /* the longest step so far */
+};
+
+struct seen_tag {
+    uint64_t key_hash;
+    struct tag tag;
+};
+
 struct listing_page {
     struct slice page; /* counted */
     bool has_more;
@@ -122,16 +161,18 @@ struct operation {
     struct slice key; /* counted */
     uint32_t shard;
     uint64_t deadline_ns;
+    bool needs_decided;
 
     /* The question that is under way. */
     struct view *view; /* the configuration that is asked; one reference; NULL: the cluster is not known yet */
     struct ask ask;
     uint32_t phase;
     uint64_t hint_ns;  /* when to ask whether the configuration is still in use */
-    uint64_t again_ns; /* RECONFIGURE, while nothing is asked: when to try again; UINT64_MAX: never */
+    uint64_t again_ns; /* while nothing is asked: when to try again; UINT64_MAX: never */
 
     /* Results so far, and the next step. */
     struct carried carried;
+    struct decision decision;
     struct tag lost_floor;        /* tag of a value lost in an earlier configuration; the result must not be older */
     enum operation_state resumed; /* LINKING, READING_NEXT: the phase to continue with */
     struct slice next;            /* LINKING: the encoded successor, counted */
@@ -144,7 +185,7 @@ struct operation {
     union {
         /* PUT, DEL. */
         struct {
-            struct slice value;    /* counted, until it has been encoded */
+            struct slice value;    /* counted */
             struct client_cut cut; /* the value's digest, and its fragments if the caller encoded it */
             bool is_conditional;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
@@ -270,6 +311,7 @@ struct client {
     struct timers timers;
     struct confirmations confirmations;
     struct client_counters counters;
+    struct seen_tag seen_tags[SEEN_TAG_COUNT]; /* by the hash of the key */
 };
 
 /* timers.c */
@@ -337,6 +379,10 @@ struct view *sequence_receive_hint(struct client *client, const struct reply *re
 void carried_fini(struct carried *carried);
 /** Take the value of a put-data or get-data before its ask is closed; `view` is referenced. */
 void carried_take(struct carried *carried, struct view *view, struct coded_value *value);
+/** Take the value that the operation's get-data has chosen. A GET also keeps it as its result. */
+void carried_take_chosen(struct operation *operation);
+/** Encode a write's own value for `view`, without a tag. AREG_ENOMEM only. */
+enum areg_error carried_cut(struct operation *operation, const struct view *view, struct coded_value *value) MUST_USE;
 /** The carried value encoded for `view`; moved out if the code is the same. AREG_ENOMEM changes nothing. */
 enum areg_error carried_give(struct carried *carried, const struct view *view, struct coded_value *value) MUST_USE;
 
@@ -369,6 +415,8 @@ void operation_settle(struct client *client, struct operation *operation);
 void operation_close_ask(struct client *client, struct operation *operation);
 /** The peer's member index in the configuration being asked; -1: not a member. */
 int operation_member_of_peer(const struct operation *operation, unsigned peer_index);
+/** Remember which members were not among the first to answer the ask. */
+void operation_note_slow(struct operation *operation);
 /** Record that get-data could not decode the newest value. A value found elsewhere must be at least as new. */
 void operation_note_lost(struct operation *operation);
 /** End the operation. Every operation ends through this function. */
@@ -377,6 +425,12 @@ void operation_end(struct client *client, struct operation *operation, enum areg
 void operation_give_up(struct client *client, struct operation *operation, enum areg_error error);
 /** Release the operation's resources, except the ask's memory and a reconfiguration. */
 void operation_release(struct operation *operation);
+
+/* decide.c */
+/** Start or continue in operation->view, which is decided. `parent` is its predecessor; NULL if it is finalized. */
+void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns);
+/** Take the next step after a reply or a tick, if no later configuration has appeared. */
+void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
 
 /*
  * phases.c, move.c and reconfigure.c each run some kinds of operations, with the same set of functions:

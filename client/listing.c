@@ -38,6 +38,12 @@ static int smallest_of(const struct page_cursor *cursors, unsigned cursor_count)
     return smallest;
 }
 
+static bool is_newer(const struct listed_key *a, const struct listed_key *b)
+{
+    const int order = tag_compare(a->stored_tag, b->stored_tag);
+    return order != 0 ? order > 0 : tag_compare(a->tag, b->tag) > 0;
+}
+
 /* Take the smallest key off all pages that list it, with the newest of their tags. */
 static struct listed_key take(struct page_cursor *cursors, unsigned cursor_count, int smallest)
 {
@@ -47,10 +53,8 @@ static struct listed_key take(struct page_cursor *cursors, unsigned cursor_count
         if (!cursors[i].has_current || slice_compare(slice_borrow(form.at, form.bytes),
                                                      slice_borrow(cursors[i].form.at, cursors[i].form.bytes)) != 0)
             continue;
-        if (tag_compare(cursors[i].current.tag, merged.tag) > 0) {
-            merged.tag = cursors[i].current.tag;
-            merged.is_tombstone = cursors[i].current.is_tombstone;
-        }
+        if (is_newer(&cursors[i].current, &merged))
+            merged = cursors[i].current;
         advance(&cursors[i]);
     }
     return merged;

@@ -18,6 +18,8 @@
 static struct voters adopters_of(const struct config *source, const struct config *target)
 {
     struct voters adopters = {0};
+    if (target->is_decided)
+        return adopters; /* The value gets a new tag there. */
     for (unsigned i = 0; i < target->member_count && !SWITCHED_OFF(ABLATION_ADOPT); i++) {
         const int before = config_member_index(source, &target->members[i].id);
         if (before < 0 || !code_same_fragment(source->code, (unsigned)before, target->code, i))
@@ -93,6 +95,11 @@ void move_begin(struct client *client, struct operation *operation, uint64_t now
 {
     static const enum operation_state states[] = {
         [CLIENT_LIST] = OP_LISTING, [CLIENT_REGISTER] = OP_REGISTERING, [CLIENT_MOVE] = OP_GETTING_DATA};
+    if (operation->kind == CLIENT_MOVE && operation->target->config.is_decided) {
+        view_set(&operation->view, view_ref(operation->target));
+        decide_begin(client, operation, operation->source, now_ns);
+        return;
+    }
     ask_members(client, operation, states[operation->kind], now_ns);
 }
 
@@ -201,6 +208,8 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         /* The change that this move belongs to has been finished by others: nothing is left to move. */
         operation->outcome.current = slice_ref(later_finalized(client, operation));
         operation_end(client, operation, AREG_ESTALE);
+    } else if (operation->state == OP_DECIDING) {
+        decide_proceed(client, operation, now_ns);
     } else if (ask->state == ASK_WAITING) {
         operation_settle(client, operation);
     } else if (ask->state == ASK_FAILED && ask->error == AREG_EBUSY && !operation->move.needs_value) {

@@ -21,14 +21,16 @@ static void change_state(struct operation *operation, enum operation_state to)
         [OP_GETTING_TAG] = 1 << OP_PUTTING | 1 << OP_GETTING_DATA | 1 << OP_LINKING,
         [OP_GETTING_DATA] = 1 << OP_PUTTING | 1 << OP_LINKING | 1 << OP_READING_NEXT,
         [OP_PUTTING] = 1 << OP_LINKING | 1 << OP_GETTING_DATA | 1 << OP_READING_NEXT,
+        [OP_DECIDING] = 1 << OP_LINKING,
         [OP_LISTING] = 1 << OP_LINKING,
         [OP_LINKING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_PUTTING | 1 << OP_LISTING,
         [OP_READING_NEXT] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_LISTING,
         [OP_ENDED] = 1 << OP_FREE,
     };
     const bool is_active = operation->state != OP_FREE && operation->state != OP_ENDED;
-    /* An active operation may also repeat its phase (in the next configuration), or end. */
-    CHECK(allowed[operation->state] & 1 << to || (is_active && (to == operation->state || to == OP_ENDED)));
+    /* An active operation may also repeat its phase (in the next configuration), reach a decided one, or end. */
+    CHECK(allowed[operation->state] & 1 << to ||
+          (is_active && (to == operation->state || to == OP_DECIDING || to == OP_ENDED)));
     operation->state = to;
 }
 
@@ -72,6 +74,13 @@ struct ask_options operation_ask_options(struct client *client, struct operation
             voters_add(&options.absent, i);
     }
     return options;
+}
+
+void operation_note_slow(struct operation *operation)
+{
+    const struct code code = operation->view->config.code;
+    operation->view->slow =
+        voters_minus(code_deciders(code), code_least_quorum(code, QUORUM_READ, operation->ask.first));
 }
 
 void operation_close_ask(struct client *client, struct operation *operation)
@@ -125,7 +134,7 @@ void operation_enter(struct client *client, struct operation *operation, enum op
 int operation_member_of_peer(const struct operation *operation, unsigned peer_index)
 {
     if (!operation_is_asking(operation) || !operation->ask.config)
-        return -1; /* A reconfiguration may be waiting before it tries again. */
+        return -1; /* The operation may be waiting before it tries again. */
     for (unsigned i = 0; i < operation->view->config.member_count; i++)
         if (operation->view->peers[i] == peer_index)
             return (int)i;
@@ -151,6 +160,8 @@ static const char *silence_of(enum reply_status status)
         return "rejected the request as invalid, or sent an invalid reply";
     case REPLY_VERSION:
         return "speaks another protocol version";
+    case REPLY_OVERTAKEN:
+        return "has promised the register to another writer";
     case REPLY_OK:
         break;
     }
@@ -194,6 +205,8 @@ static void describe_missing(struct client *client, struct operation *operation)
         return;
     }
     const struct ask *ask = &operation->ask;
+    if (operation->state == OP_DECIDING && operation->decision.pause_count > 0)
+        used_bytes = (size_t)snprintf(text, room_bytes, "other writers competed for the register");
     for (unsigned i = 0; ask->config && i < ask->config->member_count && used_bytes < room_bytes; i++) {
         if (voters_has(ask->replied, i) || ask->members[i].sent_count == 0)
             continue;
@@ -239,6 +252,8 @@ static void release_means(struct operation *operation)
     carried_fini(&operation->carried);
     free(operation->question);
     operation->question = NULL;
+    view_set(&operation->decision.view, NULL);
+    view_set(&operation->decision.parent, NULL);
     view_unref(operation->view);
     view_unref(operation->source);
     view_unref(operation->target);

@@ -8,8 +8,8 @@
 #include "core/check.h"
 #include "core/plant.h"
 
+#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* ---------------------------------------------------------------- questions */
 
@@ -94,21 +94,6 @@ static void write_back(struct client *client, struct operation *operation, uint6
     put_carried(client, operation, now_ns);
 }
 
-/* Encode the value. Fragments from the caller are used only if the code has not changed since. */
-static enum areg_error cut_value(struct operation *operation, struct coded_value *value)
-{
-    const struct view *view = operation->view;
-    struct client_cut *cut = &operation->write.cut;
-    if (cut->code.n != view->config.code.n || cut->code.k != view->config.code.k)
-        return codec_encode(view->codec, operation->write.value, voters_all(view->config.member_count),
-                            value->fragments);
-    memcpy(value->fragments, cut->fragments, cut->code.n * sizeof cut->fragments[0]);
-    memcpy(value->checksums, cut->checksums, cut->code.n * sizeof cut->checksums[0]);
-    value->summed = voters_all(cut->code.n);
-    cut->code.n = 0;
-    return AREG_OK;
-}
-
 /* Choose the write's final tag, larger than all tags seen, and begin put-data. */
 static void put_new_value(struct client *client, struct operation *operation, uint64_t now_ns)
 {
@@ -119,23 +104,17 @@ static void put_new_value(struct client *client, struct operation *operation, ui
         newest = tag_max(newest, client->tag_floor);
     if (tag_source_is_spent(&client->tags))
         tag_source_init(&client->tags, random_next(&client->random));
-    struct coded_value value = {
-        .entry.tag = tag_source_next(&client->tags, newest),
-        .entry.value_digest = operation->write.cut.value_digest,
-        .entry.value_bytes = (uint32_t)operation->write.value.bytes,
-        .entry.flags = operation->kind == CLIENT_DEL ? ENTRY_TOMBSTONE : 0,
-    };
-    const enum areg_error error = cut_value(operation, &value);
+    struct coded_value value;
+    const enum areg_error error = carried_cut(operation, view, &value);
     if (error != AREG_OK) {
         operation_end(client, operation, error);
         return;
     }
-    value.present = voters_all(n);
+    value.entry.tag = tag_source_next(&client->tags, newest);
     if (PLANTED(PLANT_TAG_REUSE))
         value.entry.tag.w = client->tags.random40;
     operation->outcome.tag = value.entry.tag;
     operation->outcome.value_bytes = value.entry.value_bytes;
-    slice_unref(&operation->write.value);
     if (PLANTED(PLANT_EARLY_CONFIRM))
         confirm_later(client, view, operation->key, value.entry.tag, voters_all(n), now_ns);
     carried_take(&operation->carried, view, &value);
@@ -147,6 +126,11 @@ static void put_new_value(struct client *client, struct operation *operation, ui
 /* Begin a phase in the present configuration. */
 static void begin(struct client *client, struct operation *operation, enum operation_state phase, uint64_t now_ns)
 {
+    if (operation->view->config.is_decided && phase != OP_LISTING) {
+        struct view *current = client->current[operation->shard];
+        decide_begin(client, operation, current->config.index < operation->view->config.index ? current : NULL, now_ns);
+        return;
+    }
     if (phase == OP_PUTTING) {
         put_carried(client, operation, now_ns);
         return;
@@ -268,19 +252,6 @@ static void after_listing(struct client *client, struct operation *operation)
 
 /* ---------------------------------------------------------------- results of a phase */
 
-static void take_pieces(struct operation *operation)
-{
-    struct ask *ask = &operation->ask;
-    struct client_done *outcome = &operation->outcome;
-    if (operation->kind != CLIENT_GET)
-        return;
-    for (unsigned i = 0; i < outcome->piece_count; i++)
-        slice_unref(&outcome->pieces[i]);
-    memcpy(outcome->pieces, ask->pieces, ask->piece_count * sizeof ask->pieces[0]);
-    outcome->piece_count = ask->piece_count;
-    ask->piece_count = 0;
-}
-
 /* Keep the value that a get-data has found, if it is the newest so far. */
 static void keep_found(struct operation *operation)
 {
@@ -293,10 +264,7 @@ static void keep_found(struct operation *operation)
         return;
     /* For equal tags, prefer the later configuration's copy: it may need no write-back. */
     const bool was_complete = order == 0 && carried->is_complete;
-    take_pieces(operation);
-    carried_take(carried, operation->view, &ask->candidates[ask->chosen].value);
-    carried->holders = ask_chosen_holders(ask);
-    carried->unconfirmed = ask_unconfirmed(ask);
+    carried_take_chosen(operation);
     carried->is_complete = ask->is_complete || was_complete;
 }
 
@@ -320,8 +288,7 @@ static enum areg_error keep_pages(struct operation *operation)
 static enum areg_error keep(struct operation *operation)
 {
     struct ask *ask = &operation->ask;
-    const struct voters first = code_least_quorum(ask->config->code, QUORUM_READ, ask->first);
-    operation->view->slow = voters_minus(code_deciders(ask->config->code), first);
+    operation_note_slow(operation);
     switch (operation->state) {
     case OP_GETTING_TAG:
         operation->write.tag_floor = tag_max(operation->write.tag_floor, ask->tag);
@@ -393,7 +360,8 @@ static void leave_for_next(struct client *client, struct operation *operation, u
     operation->next = slice_ref(ask->next);
     enum areg_error error = keep(operation);
     operation_close_ask(client, operation);
-    if (error == AREG_OK && (is_known || PLANTED(PLANT_SKIP_PUT_CONFIG))) {
+    if (error == AREG_OK &&
+        (is_known || PLANTED(PLANT_SKIP_PUT_CONFIG) || (PLANTED(PLANT_CAS_OPEN_PARENT) && phase == OP_DECIDING))) {
         begin_in_next(client, operation, phase, now_ns);
         return;
     }
@@ -412,6 +380,16 @@ static void end_reading(struct client *client, struct operation *operation, uint
     complete(client, operation, operation->carried.unconfirmed, now_ns);
 }
 
+static void refuse_plain_pool(struct client *client, struct operation *operation)
+{
+    const char *name = cluster_pool_of_shard(client->cluster, operation->shard)->name;
+    snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+             "pool %s is not decided, so it has no compare-and-set; to change that, run: areg-reconfig apply --pool %s "
+             "decided",
+             name, name);
+    operation_end(client, operation, AREG_EINVAL);
+}
+
 /* The phase is over in the last configuration. */
 static void finish_phase(struct client *client, struct operation *operation, uint64_t now_ns)
 {
@@ -421,6 +399,10 @@ static void finish_phase(struct client *client, struct operation *operation, uin
     operation_close_ask(client, operation);
     if (error != AREG_OK) {
         operation_give_up(client, operation, error);
+        return;
+    }
+    if (operation->needs_decided && phase == first_phase(operation)) {
+        refuse_plain_pool(client, operation);
         return;
     }
     switch (phase) {
@@ -461,6 +443,17 @@ static bool jump_if_retired(struct client *client, struct operation *operation, 
     return true;
 }
 
+/* A closed configuration decides nothing more. The answers of a quorum only show whether the successor is stored. */
+static void proceed_deciding(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct ask *ask = &operation->ask;
+    const bool is_closed = ask->next.bytes > 0 && operation->decision.step != DECISION_INHERIT;
+    if (is_closed && (ask->state != ASK_WAITING || ask->first.bits))
+        leave_for_next(client, operation, now_ns);
+    else
+        decide_proceed(client, operation, now_ns);
+}
+
 void phase_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
@@ -473,6 +466,10 @@ void phase_proceed(struct client *client, struct operation *operation, uint64_t 
     }
     if (jump_if_retired(client, operation, now_ns))
         return;
+    if (operation->state == OP_DECIDING) {
+        proceed_deciding(client, operation, now_ns);
+        return;
+    }
     const bool is_lost = ask->state == ASK_FAILED && ask->error == AREG_ECORRUPT && ask->next.bytes > 0;
     if (ask->state == ASK_FAILED && !is_lost) {
         operation_give_up(client, operation, ask->error);

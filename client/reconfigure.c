@@ -287,6 +287,13 @@ static struct view *make_target(struct client *client, struct operation *operati
 static void greet(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const struct config *wanted = &reconfiguration->wanted;
+    if (wanted->is_decided ? !code_can_decide(wanted->code) : reconfiguration->current->config.is_decided) {
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "a decided pool stays decided, and needs a repl or rs code");
+        end(client, operation, AREG_EINVAL);
+        return;
+    }
     reconfiguration->question.cluster = client->cluster->digest;
     view_set(&reconfiguration->target, make_target(client, operation, NULL));
     begin(client, operation, STEP_GREET, now_ns);

@@ -9,11 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CLUSTER_FORMAT = 1 };
+/* The second format adds a flag to each pool. Only a map with a decided pool uses it, so others keep their digest. */
+enum { CLUSTER_FORMAT = 1, CLUSTER_FORMAT_DECIDED = 2 };
 
 enum {
     HOST_ENCODED_BYTES_MAX = 2 + HOST_ID_BYTES_MAX + 2 + ADDRESS_BYTES_MAX + 2 + HOST_ID_BYTES_MAX,
-    POOL_ENCODED_BYTES_MAX = 2 + POOL_NAME_BYTES_MAX + 2 + POOL_PREFIX_BYTES_MAX + 4 + 2 + 2 + MEMBER_COUNT_MAX,
+    POOL_ENCODED_BYTES_MAX = 2 + POOL_NAME_BYTES_MAX + 2 + POOL_PREFIX_BYTES_MAX + 4 + 2 + 2 + MEMBER_COUNT_MAX + 1,
 };
 _Static_assert(1 + 2 + CLUSTER_NAME_BYTES_MAX + 2 + HOST_COUNT_MAX * HOST_ENCODED_BYTES_MAX + 2 +
                        POOL_COUNT_MAX * POOL_ENCODED_BYTES_MAX <=
@@ -21,10 +22,19 @@ _Static_assert(1 + 2 + CLUSTER_NAME_BYTES_MAX + 2 + HOST_COUNT_MAX * HOST_ENCODE
                "every possible cluster must fit");
 _Static_assert(HOST_COUNT_MAX - 1 <= UINT8_MAX, "a pool names its members' positions in one byte each");
 
+static uint8_t format_of(const struct cluster *cluster)
+{
+    for (unsigned i = 0; i < cluster->pool_count; i++)
+        if (cluster->pools[i].is_decided)
+            return CLUSTER_FORMAT_DECIDED;
+    return CLUSTER_FORMAT;
+}
+
 size_t cluster_encode(const struct cluster *cluster, uint8_t *to, size_t room_bytes)
 {
     struct bytes_writer writer = bytes_writer_on(to, room_bytes);
-    bytes_put_u8(&writer, CLUSTER_FORMAT);
+    const uint8_t format = format_of(cluster);
+    bytes_put_u8(&writer, format);
     bytes_put_text(&writer, cluster->name, strlen(cluster->name));
     bytes_put_u16(&writer, cluster->host_count);
     for (unsigned i = 0; i < cluster->host_count; i++) {
@@ -42,6 +52,8 @@ size_t cluster_encode(const struct cluster *cluster, uint8_t *to, size_t room_by
         bytes_put_u16(&writer, pool->delta);
         bytes_put_u16(&writer, pool->shard_count);
         bytes_put_raw(&writer, pool->member_hosts, pool->code.n);
+        if (format == CLUSTER_FORMAT_DECIDED)
+            bytes_put_u8(&writer, pool->is_decided);
     }
     CHECK(!writer.failed);
     return writer.used_bytes;
@@ -118,6 +130,8 @@ static enum areg_error settle_pool(const struct cluster *cluster, unsigned pool_
     const char *problem = NULL;
     if (!code_is_possible(pool->code))
         problem = "its code is invalid";
+    else if (pool->is_decided && !code_can_decide(pool->code))
+        problem = "a decided pool needs a repl or rs code";
     else if (pool->delta > DELTA_MAX)
         problem = "delta is above 32";
     else if (pool->shard_count < 1 || pool->shard_count > SHARD_COUNT_MAX)
@@ -201,7 +215,8 @@ enum areg_error cluster_decode(struct slice encoded, struct cluster *cluster)
 {
     memset(cluster, 0, sizeof *cluster);
     struct bytes_reader reader = bytes_reader_on(encoded.at, encoded.bytes);
-    if (encoded.bytes > CLUSTER_ENCODED_BYTES_MAX || bytes_get_u8(&reader) != CLUSTER_FORMAT)
+    const uint8_t format = bytes_get_u8(&reader);
+    if (encoded.bytes > CLUSTER_ENCODED_BYTES_MAX)
         return AREG_EINVAL;
     bytes_get_string(&reader, cluster->name, CLUSTER_NAME_BYTES_MAX);
     cluster->host_count = bytes_get_u16(&reader);
@@ -225,9 +240,13 @@ enum areg_error cluster_decode(struct slice encoded, struct cluster *cluster)
         if (reader.failed || pool->code.n > MEMBER_COUNT_MAX)
             return AREG_EINVAL;
         bytes_get_raw(&reader, pool->member_hosts, pool->code.n);
+        const uint8_t flag = format == CLUSTER_FORMAT_DECIDED ? bytes_get_u8(&reader) : 0;
+        if (flag > 1)
+            return AREG_EINVAL;
+        pool->is_decided = flag;
     }
     char why[CLUSTER_WHY_BYTES];
-    return bytes_reader_is_done(&reader) ? cluster_settle(cluster, why) : AREG_EINVAL;
+    return bytes_reader_is_done(&reader) && format == format_of(cluster) ? cluster_settle(cluster, why) : AREG_EINVAL;
 }
 
 int64_t cluster_shard_of_key(const struct cluster *cluster, struct slice key)
@@ -270,6 +289,7 @@ void cluster_genesis_config(const struct cluster *cluster, uint32_t shard, struc
     config->cluster = cluster->digest;
     config->code = pool->code;
     config->delta = pool->delta;
+    config->is_decided = pool->is_decided;
     config->member_count = pool->code.n;
     for (unsigned i = 0; i < pool->code.n; i++) {
         const struct cluster_host *host = &cluster->hosts[pool->member_hosts[i]];

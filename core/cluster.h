@@ -18,6 +18,7 @@ struct pool {
     char prefix[POOL_PREFIX_BYTES_MAX + 1];
     struct code code;
     uint16_t delta;
+    bool is_decided; /* from the start; a later switch shows only in the configurations */
     uint16_t shard_count;
     uint32_t shard_first;                   /* derived: shards are numbered through the pools, in order */
     uint8_t member_hosts[MEMBER_COUNT_MAX]; /* code.n positions in cluster.hosts */

@@ -161,6 +161,11 @@ bool code_counts(struct code code)
            quorum + code_tolerance(code) == code.n;
 }
 
+bool code_can_decide(struct code code)
+{
+    return code_counts(code);
+}
+
 int code_spare_count(struct code code, struct voters members)
 {
     const int spare_count = rules_of(code)->spare_count(code, members);

@@ -89,6 +89,8 @@ struct voters code_least_quorum(struct code code, enum quorum quorum, struct vot
 unsigned code_quorum(struct code code);
 /** Whether quorums depend only on size: all members hold data, and any code_quorum() of them can read and write. */
 bool code_counts(struct code code);
+/** Whether a decided pool can have this code. A claim is a get-data that must also reach a write quorum. */
+bool code_can_decide(struct code code);
 /** How many of `members` may fail, in the worst case, while operations still complete; -1: they are no write quorum. */
 int code_spare_count(struct code code, struct voters members);
 /** How many failed members the code tolerates in the worst case. */

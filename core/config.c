@@ -6,7 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { CONFIG_FORMAT = 1 };
+/* Both formats have the same fields. Releases without claims reject the second, and so cannot write there. */
+enum { CONFIG_FORMAT = 1, CONFIG_FORMAT_DECIDED = 2 };
 
 enum {
     MEMBER_ENCODED_BYTES_MAX = 2 + HOST_ID_BYTES_MAX + 2 + ADDRESS_BYTES_MAX + 32 + 8,
@@ -142,7 +143,7 @@ size_t config_encode(struct config *config, uint8_t *to, size_t room_bytes)
     CHECK(config->delta <= DELTA_MAX);
     CHECK_SLOW(members_are_possible(config));
     struct bytes_writer writer = bytes_writer_on(to, room_bytes);
-    bytes_put_u8(&writer, CONFIG_FORMAT);
+    bytes_put_u8(&writer, config->is_decided ? CONFIG_FORMAT_DECIDED : CONFIG_FORMAT);
     bytes_put_raw(&writer, config->cluster.bytes, sizeof config->cluster.bytes);
     bytes_put_u32(&writer, config->shard);
     bytes_put_u32(&writer, config->index);
@@ -165,7 +166,9 @@ enum areg_error config_decode(struct slice encoded, struct config *config)
         return AREG_EINVAL;
     memset(config, 0, sizeof *config);
     struct bytes_reader reader = bytes_reader_on(encoded.at, encoded.bytes);
-    if (bytes_get_u8(&reader) != CONFIG_FORMAT)
+    const uint8_t format = bytes_get_u8(&reader);
+    config->is_decided = format == CONFIG_FORMAT_DECIDED;
+    if (format != CONFIG_FORMAT && !config->is_decided)
         return AREG_EINVAL;
     bytes_get_raw(&reader, config->cluster.bytes, sizeof config->cluster.bytes);
     config->shard = bytes_get_u32(&reader);
@@ -173,7 +176,8 @@ enum areg_error config_decode(struct slice encoded, struct config *config)
     bytes_get_raw(&reader, config->parent.bytes, sizeof config->parent.bytes);
     config->code = code_get(&reader);
     config->delta = bytes_get_u16(&reader);
-    if (reader.failed || !code_is_possible(config->code) || config->delta > DELTA_MAX)
+    if (reader.failed || !code_is_possible(config->code) || config->delta > DELTA_MAX ||
+        (config->is_decided && !code_can_decide(config->code)))
         return AREG_EINVAL;
     config->member_count = config->code.n;
     for (unsigned i = 0; i < config->member_count; i++)

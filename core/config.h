@@ -33,6 +33,7 @@ struct config {
     struct config_id parent; /* the configuration before; of c0: zeroes */
     struct code code;
     uint16_t delta;
+    bool is_decided;      /* writes claim their register first; all successors are decided, too */
     uint8_t member_count; /* = code.n */
     struct member members[MEMBER_COUNT_MAX];
     uint64_t time_ns; /* since 1970; of c0: 0 */

@@ -13,6 +13,7 @@ struct listed_key {
     struct slice key; /* borrowed from the page */
     struct tag tag;
     bool is_tombstone;
+    struct tag stored_tag; /* decided registers: the entry's tag, while `tag` is its version; else zero */
 };
 
 /** False if there is no room, and then nothing was written. */

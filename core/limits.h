@@ -36,6 +36,9 @@ enum {
     /* The same limit in bytes of fragments. */
     ENTRY_FRAGMENT_BYTES_MAX = 256 << 20,
 
+    /* Handles whose last write a decided register remembers. With more at once, a write may end with AREG_EMAYBE. */
+    LINEAGE_WRITER_COUNT_MAX = 32,
+
     /* A key in its sorted form (core/key.h) and 4 bytes of a slot stay below LMDB's key limit of 511 bytes. */
     KEY_SORT_RAW_BYTES_MAX = 463,
     KEY_SORT_PREFIX_BYTES = 448,
@@ -103,6 +106,8 @@ enum {
     INFLIGHT_DEFAULT = 1024,
     INFLIGHT_MAX = 4096,
     CONFIRM_PENDING_MAX = 1024,
+    /* Decided registers whose latest tag a handle remembers, which saves their next write a round. */
+    SEEN_TAG_COUNT = 1024,
 
     /* Mutating messages queued for a host's writer; further ones are answered BUSY. */
     QUEUE_MESSAGE_COUNT_MAX = 4096,

@@ -13,6 +13,7 @@
 #include "core/buffer.h"
 #include "core/config.h"
 #include "core/limits.h"
+#include "core/lineage.h"
 #include "core/tag.h"
 
 /* Every connection begins in version 1. Version 2 has the same messages, and adds a line (wire/line.h) to packets. */
@@ -38,6 +39,8 @@ enum message_kind {
     MESSAGE_ADOPT = 15,       /* copy the host's own fragment of this entry from the predecessor of `config` */
     MESSAGE_TRANSFER = 16,    /* move parts of the shard's registers into `config`, and report progress */
     MESSAGE_REGISTER = 17,    /* record a member's incarnation, before that member serves `config` */
+    /* Only in decided configurations. */
+    MESSAGE_CLAIM = 18, /* promise to refuse smaller tags; the reply is that of a GET_DATA without a fragment */
     /* Never on the wire: a worker reports a completed registration, or transfer progress, to its own host. */
     MESSAGE_REGISTERED = 254,
     MESSAGE_TRANSFERRED = 255,
@@ -57,6 +60,7 @@ struct entry {
     uint32_t value_bytes;       /* of the whole value */
     uint32_t fragment_checksum; /* CRC32C of this host's fragment */
     uint32_t flags;
+    struct slice lineage; /* borrowed from a packet, or lent by the store; empty in plain configurations */
 };
 
 struct get_tag {
@@ -78,6 +82,13 @@ struct get_data {
 /** The payload is the member's own fragment. */
 struct put_data {
     struct entry entry;
+};
+
+/** The claim is granted if the reply shows `ballot` as promised. */
+struct claim {
+    struct tag ballot;
+    struct tag newest_max; /* promise only if no listed tag is larger: a stale writer must not hinder the others */
+    uint32_t needed_bytes; /* room that the put will need; 0: do not check */
 };
 
 struct confirm {
@@ -151,7 +162,7 @@ struct request {
     uint32_t phase;
     uint32_t shard;
     struct config_id config;
-    struct slice key; /* GET_TAG, GET_DATA, PUT_DATA, CONFIRM, ADOPT */
+    struct slice key; /* GET_TAG, GET_DATA, PUT_DATA, CONFIRM, ADOPT, CLAIM */
     struct slice
         descriptor; /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE; TRANSFER: of the configuration before; else empty */
     union {
@@ -161,6 +172,7 @@ struct request {
         struct get_tag get_tag;
         struct get_data get_data;
         struct put_data put_data;
+        struct claim claim;
         struct confirm confirm;
         struct list_keys list_keys;
         struct prepare prepare;
@@ -181,8 +193,9 @@ enum reply_status {
     REPLY_BUSY = 3,           /* queues are full: nothing was done, ask again later */
     REPLY_FULL = 4,           /* no room: nothing was stored */
     REPLY_DENIED = 5,
-    REPLY_INVALID = 6, /* a request that no correct client sends */
-    REPLY_VERSION = 7, /* the host speaks the versions in `hello` only */
+    REPLY_INVALID = 6,   /* a request that no correct client sends */
+    REPLY_VERSION = 7,   /* the host speaks the versions in `hello` only */
+    REPLY_OVERTAKEN = 8, /* PUT_DATA: a larger tag is promised, or the decided configuration has a successor */
 };
 
 struct hello_reply {
@@ -201,6 +214,7 @@ struct tag_reply {
 struct data_reply {
     struct tag trimmed;   /* the largest tag whose entry was dropped */
     struct tag confirmed; /* the largest tag of an operation that is known to have completed here */
+    struct tag promised;  /* decided configurations: smaller tags are refused; else zero */
     uint32_t entry_count; /* ascending by tag */
     struct entry entries[ENTRY_COUNT_MAX];
     bool has_fragment;
@@ -268,6 +282,7 @@ static inline bool message_has_key(enum message_kind kind)
     case MESSAGE_PUT_DATA:
     case MESSAGE_CONFIRM:
     case MESSAGE_ADOPT:
+    case MESSAGE_CLAIM:
         return true;
     default:
         return false;

@@ -11,6 +11,7 @@
 void coded_value_move(struct coded_value *to, struct coded_value *from)
 {
     to->entry = from->entry;
+    lineage_set(&to->lineage, lineage_slice(&from->lineage));
     to->present = from->present;
     to->summed = from->summed;
     for (uint32_t bits = from->present.bits; bits; bits &= bits - 1) {
@@ -229,6 +230,9 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->chosen = -1;
     ask->is_complete = false;
     ask->writes_back = false;
+    ask->is_claim = ask->is_denied = false;
+    ask->promised = TAG_ZERO;
+    ask->value.lineage.bytes = 0;
     ask->value.entry = (struct entry){0};
     ask->value.summed = (struct voters){0};
 }
@@ -247,6 +251,17 @@ enum areg_error ask_begin_get_data(struct ask *ask, const struct ask_options *op
     begin(ask, ASK_GET_DATA, options);
     ask->wants_value = wants_value;
     return begin_with_quorum(ask, now_ns);
+}
+
+enum areg_error ask_begin_claim(struct ask *ask, const struct ask_options *options, const struct claim *claim,
+                                bool wants_value, uint64_t now_ns)
+{
+    CHECK(options->config->is_decided);
+    begin(ask, ASK_GET_DATA, options);
+    ask->wants_value = wants_value;
+    ask->is_claim = true;
+    ask->claim = *claim;
+    return ask->dap->begin(ask, now_ns);
 }
 
 enum areg_error ask_begin_put_data(struct ask *ask, const struct ask_options *options, struct coded_value *value,
@@ -320,7 +335,8 @@ enum message_kind ask_message_kind(enum ask_kind kind)
 bool ask_expects(const struct ask *ask, enum message_kind kind)
 {
     return kind == ask_message_kind(ask->kind) || (kind == MESSAGE_WRITE_CONFIG && ask->link.bytes > 0) ||
-           (kind == MESSAGE_ADOPT && ask->kind == ASK_PUT_DATA) || (kind == MESSAGE_PUT_DATA && ask->writes_back);
+           (kind == MESSAGE_ADOPT && ask->kind == ASK_PUT_DATA) || (kind == MESSAGE_PUT_DATA && ask->writes_back) ||
+           (kind == MESSAGE_CLAIM && ask->is_claim);
 }
 
 /* Fill in the request's body. Some members get a WRITE_CONFIG or ADOPT instead of the ask's own message. */
@@ -363,8 +379,8 @@ enum areg_error ask_request(struct ask *ask, unsigned member_index, uint64_t now
     member->retry_ns = UINT64_MAX;
     member->sent_count++;
     member->is_awaited = true;
-    /* The member may store now what it refused before. A worker's put fails instead, and is tried again later. */
-    if (!ask->is_move)
+    /* The member may store now what it refused before. A worker's put and a claim fail instead. */
+    if (!ask->is_move && !ask->is_claim)
         voters_remove(&ask->refused, member_index);
     if (ask->has_floor)
         ask_wake_at(ask, now_ns + ask->hedge_ns);
@@ -421,7 +437,7 @@ static void fail_if_shut_out(struct ask *ask)
         ask_fail(ask, speaks_other_version ? AREG_EVERSION : AREG_EACCES);
 }
 
-/* Whether so many members have refused a worker's put that no quorum is left. */
+/* Whether so many members have refused a worker's put or a claim that no quorum is left. */
 static bool has_no_room(const struct ask *ask)
 {
     const struct voters refused = voters_minus(ask->refused, ask->replied);
@@ -443,7 +459,7 @@ static enum areg_error decide(struct ask *ask, uint64_t now_ns)
     }
     if (error == AREG_OK && ask->state == ASK_WAITING)
         fail_if_shut_out(ask);
-    if (error == AREG_OK && ask->state == ASK_WAITING && ask->is_move && has_no_room(ask))
+    if (error == AREG_OK && ask->state == ASK_WAITING && (ask->is_move || ask->is_claim) && has_no_room(ask))
         ask_fail(ask, AREG_EFULL);
     return error;
 }
@@ -487,6 +503,8 @@ static bool next_is_sound(const struct ask *ask, const struct reply *reply)
         return true;
     if (config_decode(reply->next.descriptor, &next) != AREG_OK || !config_same_shard(&next, ask->config) ||
         !dap_of(next.code))
+        return false;
+    if (ask->config->is_decided && !next.is_decided && next.index > ask->config->index && ask->kind != ASK_JOIN)
         return false;
     if (reply->next.status == LINK_FINALIZED)
         return reply->status == REPLY_UNKNOWN_CONFIG || is_news(ask, next.index);
@@ -576,7 +594,9 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     enum areg_error error = is_sound ? note_next(ask, member_index, reply) : AREG_OK;
     if (error != AREG_OK)
         return error;
-    if (status != REPLY_OK) {
+    if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->is_decided) {
+        ask_fail(ask, AREG_ESTALE);
+    } else if (status != REPLY_OK) {
         receive_refusal(ask, now_ns, member_index, status);
     } else if (is_answer(ask, now_ns, member_index, reply)) {
         /* The request arrived twice, and the second one found room. */
@@ -617,6 +637,11 @@ bool ask_sees_next(const struct ask *ask)
 struct voters ask_missing(const struct ask *ask)
 {
     return voters_minus(voters_all(ask->config->member_count), ask->replied);
+}
+
+struct tag ask_newest_listed(const struct ask *ask)
+{
+    return ask->candidate_count ? ask->candidates[ask->candidate_count - 1].value.entry.tag : TAG_ZERO;
 }
 
 struct voters ask_chosen_holders(const struct ask *ask)

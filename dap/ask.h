@@ -66,11 +66,12 @@ enum ask_state {
 
 /** An encoded value, with some or all of its fragments. */
 struct coded_value {
-    struct entry entry;                       /* fragment_checksum is not used */
+    struct entry entry;                       /* its fragment_checksum and lineage are not used */
     struct voters present;                    /* the fragments that are available */
     struct slice fragments[MEMBER_COUNT_MAX]; /* counted; of those in `present` only */
     struct voters summed;                     /* fragments whose checksums are known */
     uint32_t checksums[MEMBER_COUNT_MAX];     /* of those in `summed` only */
+    struct lineage lineage;
 };
 
 /** `to` must be empty; `from` is empty afterwards. */
@@ -176,6 +177,12 @@ struct ask {
     bool is_complete; /* an operation with this tag has completed: no write-back is needed */
     bool writes_back; /* the DAP does the write-back itself (LDR) */
 
+    /* GET_DATA in a decided configuration. */
+    bool is_claim;
+    struct claim claim;
+    bool is_denied;      /* some reply has not shown the claim as promised: the result is only that of a get-data */
+    struct tag promised; /* the largest in any reply */
+
     /* PUT_DATA: the value (moved in), and the members that copy their fragment from the previous configuration. */
     struct coded_value value;
     struct voters adopters;
@@ -235,10 +242,14 @@ void ask_destroy(struct ask *ask);
 /** `value_bytes` is the size of the value to be put; members reply whether they have room for its fragments. */
 enum areg_error ask_begin_get_tag(struct ask *ask, const struct ask_options *options, size_t value_bytes,
                                   uint64_t now_ns) MUST_USE;
-/** `wants_value` false: tag and size suffice, and the value is fetched only if it must be written back. */
+/** `wants_value` false: tag and size suffice. Plain configurations still fetch a value that must be written back. */
 enum areg_error ask_begin_get_data(struct ask *ask, const struct ask_options *options, bool wants_value,
                                    uint64_t now_ns) MUST_USE;
-/** `value` is moved into the ask; members in `holders` count as having acknowledged. */
+/** A get-data that also claims the register. It fails with AREG_EFULL if no quorum has the room that is needed. */
+enum areg_error ask_begin_claim(struct ask *ask, const struct ask_options *options, const struct claim *claim,
+                                bool wants_value, uint64_t now_ns) MUST_USE;
+/** `value` is moved into the ask; members in `holders` count as having acknowledged. In a decided configuration, the
+ * ask fails with AREG_ESTALE if it is overtaken. */
 enum areg_error ask_begin_put_data(struct ask *ask, const struct ask_options *options, struct coded_value *value,
                                    struct voters holders, uint64_t now_ns) MUST_USE;
 /**
@@ -277,6 +288,8 @@ bool ask_expects(const struct ask *ask, enum message_kind kind);
 bool ask_sees_next(const struct ask *ask);
 /** Members that may still be awaited: those that have not answered OK. */
 struct voters ask_missing(const struct ask *ask);
+/** GET_DATA: the largest tag that any member has listed. */
+struct tag ask_newest_listed(const struct ask *ask);
 /** For the holders to skip in a write-back: members that listed the chosen tag. */
 struct voters ask_chosen_holders(const struct ask *ask);
 /** The members that should be sent a confirmation of the chosen tag. */

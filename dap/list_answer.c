@@ -4,6 +4,7 @@
 #include "codec/checksum.h"
 #include "codec/codec.h"
 #include "core/ablation.h"
+#include "dap/claim_answer.h"
 #include "dap/list.h"
 
 #include <string.h>
@@ -72,7 +73,7 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
                               struct data_reply *reply, struct slice *payload)
 {
     struct stored_register found;
-    reply->trimmed = reply->confirmed = reply->fragment_tag = TAG_ZERO;
+    reply->trimmed = reply->confirmed = reply->promised = reply->fragment_tag = TAG_ZERO;
     reply->entry_count = 0;
     reply->has_fragment = false;
     *payload = (struct slice){0};
@@ -81,6 +82,7 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     reply->trimmed = found.trimmed;
     reply->confirmed = found.confirmed;
+    reply->promised = seat->config->is_decided ? claim_promised(&found) : TAG_ZERO;
     reply->entry_count = found.entry_count;
     for (unsigned i = 0; i < found.entry_count; i++)
         reply->entries[i] = found.entries[i].entry;

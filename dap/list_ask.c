@@ -63,7 +63,7 @@ bool list_is_sound(const struct data_reply *data)
         if (entry->tag.z >= TAG_Z_MAX || tag_is_zero(entry->tag) || entry->value_bytes > AREG_VALUE_BYTES_MAX)
             return false;
     }
-    return data->trimmed.z < TAG_Z_MAX && data->confirmed.z < TAG_Z_MAX;
+    return data->trimmed.z < TAG_Z_MAX && data->confirmed.z < TAG_Z_MAX && data->promised.z < TAG_Z_MAX;
 }
 
 bool list_is_candidate_of(const struct candidate *candidate, const struct entry *entry)
@@ -116,6 +116,8 @@ enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, st
     memmove(added + 1, added, (ask->candidate_count - position) * sizeof *added);
     ask->candidate_count++;
     added->value.entry = *entry;
+    added->value.entry.lineage = (struct slice){0};
+    lineage_set(&added->value.lineage, entry->lineage);
     added->value.entry.flags &= ENTRY_TOMBSTONE;
     added->value.present = added->value.summed = added->listed = added->gone = (struct voters){0};
     added->damaged = added->bent = (struct voters){0};
@@ -211,6 +213,7 @@ enum areg_error list_request_put(struct ask *ask, unsigned member_index, struct 
     }
     request->payload = is_empty ? (struct slice){0} : value->fragments[member_index];
     request->put_data.entry = value->entry;
+    request->put_data.entry.lineage = lineage_slice(&value->lineage);
     if (!voters_has(value->summed, member_index)) {
         value->checksums[member_index] = checksum_fragment(request->payload);
         voters_add(&value->summed, member_index);

@@ -46,6 +46,8 @@ static void ask_all(struct ask *ask)
     struct voters fragment_from = ask->wants_value ? preferred(ask) : (struct voters){0};
     if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && ask->wants_value)
         fragment_from = voters_all(ask->config->member_count);
+    if (ask->is_claim)
+        fragment_from = (struct voters){0}; /* A host's writer answers a claim, and reads no fragments. */
     for (unsigned i = 0; i < ask->config->member_count; i++) {
         ask->members[i].wanted = (struct get_data){.want = voters_has(fragment_from, i) ? WANT_NEWEST : WANT_TAGS};
         ask_want(ask, i);
@@ -88,6 +90,10 @@ static enum areg_error treas_request(struct ask *ask, unsigned member_index, str
         return AREG_OK;
     case ASK_GET_DATA:
         request->get_data = ask->members[member_index].wanted;
+        if (ask->is_claim && request->get_data.want == WANT_TAGS) {
+            request->kind = MESSAGE_CLAIM;
+            request->claim = ask->claim;
+        }
         return AREG_OK;
     case ASK_PUT_DATA:
         return list_request_put(ask, member_index, request);
@@ -172,6 +178,8 @@ static enum areg_error reply_get_data(struct ask *ask, unsigned member_index, co
     }
     member->trimmed = tag_max(member->trimmed, data->trimmed);
     member->confirmed = tag_max(member->confirmed, data->confirmed);
+    ask->promised = tag_max(ask->promised, data->promised);
+    ask->is_denied |= ask->is_claim && !tag_equal(data->promised, ask->claim.ballot);
     if (member->wanted.want == WANT_TAG)
         note_absence(ask, member_index, member->wanted.tag, data);
     voters_add(&ask->replied, member_index);
@@ -273,13 +281,16 @@ static int target_of(const struct ask *ask)
 
 /*
  * Whether this tag is complete: either a member shows it as confirmed, or a write quorum lists it and no member shows a
- * successor, which equals a completed put-data.
+ * successor, which equals a completed put-data. A larger confirmed tag covers it only in a plain configuration: in a
+ * decided one, this tag may belong to a write that lost.
  */
 static bool is_complete(const struct ask *ask, const struct candidate *candidate)
 {
-    for (unsigned i = 0; i < ask->config->member_count; i++)
-        if (voters_has(ask->replied, i) && tag_compare(ask->members[i].confirmed, candidate->value.entry.tag) >= 0)
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        const int order = tag_compare(ask->members[i].confirmed, candidate->value.entry.tag);
+        if (voters_has(ask->replied, i) && (order == 0 || (order > 0 && !ask->config->is_decided)))
             return true;
+    }
     return !ask_sees_next(ask) && is_quorum(ask, QUORUM_WRITE, candidate->listed, PLANTED(PLANT_HOLDER_SHORT));
 }
 
@@ -542,9 +553,10 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
     if (ask->decoded_ns == 0)
         ask->decoded_ns = now_ns;
     const bool complete = is_complete(ask, candidate);
-    const bool is_moving = ask->link.bytes > 0; /* then the value is put into another configuration in any case */
+    /* After a move's get-data, and after a granted claim, a put follows anyway. */
+    const bool will_put = ask->link.bytes > 0 || (ask->is_claim && !ask->is_denied);
     const bool may_become = !complete && !ask_sees_next(ask) && !SWITCHED_OFF(ABLATION_ONE_ROUND_READ);
-    if (may_become && !is_moving && ask_missing(ask).bits && !list_is_late(ask, ask->decoded_ns, now_ns)) {
+    if (may_become && !will_put && ask_missing(ask).bits && !list_is_late(ask, ask->decoded_ns, now_ns)) {
         /* Where reads ask fewer members than writes, their replies alone cannot show that a write is complete. */
         if (!code_is_quorum(ask->config->code, QUORUM_WRITE,
                             voters_minus(voters_all(ask->config->member_count), ask->spared)))
@@ -552,7 +564,7 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
         ask_wake_at(ask, ask->decoded_ns + ask->hedge_ns);
         return AREG_OK;
     }
-    if (complete || ask->wants_value || is_moving) {
+    if (complete || ask->wants_value || will_put || ask->config->is_decided) {
         finish_get_data(ask, target, complete);
         return AREG_OK;
     }

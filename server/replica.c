@@ -2,6 +2,7 @@
 
 #include "core/key_page.h"
 #include "core/plant.h"
+#include "dap/claim_answer.h"
 #include "reconfig/config_answer.h"
 #include "reconfig/transfer_answer.h"
 #include "server/engine.h"
@@ -157,7 +158,8 @@ static bool list_one_key(struct slice key, const struct stored_register *found, 
         if (found->entry_count == 0)
             return true; /* All its entries were trimmed: nothing to list. */
         const struct entry *newest = &found->entries[found->entry_count - 1].entry;
-        listed.tag = newest->tag;
+        listed.tag = lineage_version(newest->lineage, newest->tag);
+        listed.stored_tag = newest->lineage.bytes ? newest->tag : TAG_ZERO;
         listed.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
     }
     if (listing->room_count == 0 || !key_page_put(&listing->page, &listed)) {
@@ -247,14 +249,19 @@ static enum areg_error put_data(struct replica *replica, const struct membership
 {
     struct seat seat = seat_of(membership, txn);
     const struct entry *entry = &request->put_data.entry;
-    if (!membership->answer->fragment_fits(&seat, entry, request->payload)) {
+    const bool is_decided = membership->config.is_decided;
+    if (is_decided != (entry->lineage.bytes > 0) ||
+        !membership->answer->fragment_fits(&seat, entry, request->payload)) {
         replica->counters->uncommitted.invalid++;
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
+    enum areg_error error = is_decided ? claim_guard_put(&seat, request, reply) : AREG_OK;
+    if (error != AREG_OK || reply->status != REPLY_OK)
+        return error;
     struct answer_effect effect;
     seat.confirmed = sweep_confirmed(&replica->sweep, membership->index, request->key);
-    const enum areg_error error = membership->answer->put_data(&seat, request->key, entry, request->payload, &effect);
+    error = membership->answer->put_data(&seat, request->key, entry, request->payload, &effect);
     if (error != AREG_OK)
         return error;
     if (effect.is_refused) {
@@ -267,6 +274,19 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     replica->counters->uncommitted.puts_stale += effect.is_stale;
     note_effect(replica, membership, request->key, &effect, now_ns);
     return AREG_OK;
+}
+
+static enum areg_error claim(struct replica *replica, const struct membership *membership, struct store_txn *txn,
+                             const struct request *request, struct reply *reply)
+{
+    const struct seat seat = seat_of(membership, txn);
+    const enum areg_error error = claim_promise(&seat, request, reply);
+    replica->counters->uncommitted.full += reply->status == REPLY_FULL;
+    replica->counters->uncommitted.invalid += reply->status == REPLY_INVALID;
+    if (error != AREG_OK || reply->status != REPLY_OK)
+        return error;
+    const struct get_data tags = {.want = WANT_TAGS};
+    return membership->answer->get_data(&seat, request->key, &tags, &reply->data, &reply->payload);
 }
 
 static void confirm(struct replica *replica, const struct membership *membership, uint64_t now_ns,
@@ -285,6 +305,11 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
                              uint64_t now_ns, const struct request *request, struct reply *reply)
 {
     struct replica_counters *counters = &replica->counters->uncommitted;
+    if (membership->config.is_decided || request->adopt.entry.lineage.bytes > 0) {
+        counters->invalid++; /* It would store an entry without a claim. */
+        reply->status = REPLY_INVALID;
+        return AREG_OK;
+    }
     struct seat seat = seat_of(membership, txn);
     const struct membership *parent =
         memberships_find(&replica->memberships, membership->config.shard, membership->config.parent);
@@ -325,6 +350,9 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
     switch (request->kind) {
     case MESSAGE_PUT_DATA:
         error = put_data(replica, membership, txn, now_ns, request, reply);
+        break;
+    case MESSAGE_CLAIM:
+        error = claim(replica, membership, txn, request, reply);
         break;
     case MESSAGE_ADOPT:
         error = adopt(replica, membership, txn, now_ns, request, reply);

@@ -56,6 +56,13 @@ static const struct {
     [PLANT_SPEAKS_UNREGISTERED] = {"speaks-unregistered",
                                    "a host that lost its disk replies as its old incarnation (S4)", true},
     [PLANT_UNSECURED] = {"unsecured", "a read returns a replica's value before the directories list it"},
+    [PLANT_CAS_COVERS] = {"cas-covers", "a conditional write compares and puts, without regard to claims"},
+    [PLANT_CLAIM_FORGOTTEN] = {"claim-forgotten", "a host grants a claim without storing it"},
+    [PLANT_PUT_BELOW_CLAIM] = {"put-below-claim", "a host stores a put below its promise"},
+    [PLANT_CAS_NO_FINISH] = {"cas-no-finish", "a read of a decided register returns a value that no quorum has"},
+    [PLANT_CAS_HASTY] = {"cas-hasty", "an overtaken write succeeds without completing the value that it finds"},
+    [PLANT_CAS_OPEN_PARENT] = {"cas-open-parent", "the old configuration is read without closing it"},
+    [PLANT_CAS_PLAIN_MOVE] = {"cas-plain-move", "a worker's put ignores promises"},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");

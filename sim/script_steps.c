@@ -26,6 +26,7 @@ const char *script_message_name(enum message_kind kind)
         [MESSAGE_FINALIZE] = "finalize",
         [MESSAGE_HINT] = "hint",
         [MESSAGE_ADOPT] = "adopt",
+        [MESSAGE_CLAIM] = "claim",
         [MESSAGE_TRANSFER] = "transfer",
         [MESSAGE_REGISTER] = "register",
     };

@@ -31,6 +31,7 @@ const char *trace_message_name(uint64_t kind)
         [MESSAGE_FINALIZE] = "finalize",
         [MESSAGE_HINT] = "hint",
         [MESSAGE_ADOPT] = "adopt",
+        [MESSAGE_CLAIM] = "claim",
         [MESSAGE_TRANSFER] = "transfer",
         [MESSAGE_REGISTER] = "register",
     };

@@ -4,7 +4,8 @@
 #include "core/bytes.h"
 #include "core/check.h"
 
-enum { REGISTER_VERSION = 1 };
+/* In the second version, the entries are followed by the promise and by the lineage of each entry. */
+enum { REGISTER_VERSION = 1, REGISTER_VERSION_DECIDED = 2 };
 
 _Static_assert(ENTRY_FLAGS_ALL <= UINT8_MAX, "flags are kept in one byte");
 
@@ -31,9 +32,22 @@ static size_t key_kept_bytes(struct slice key)
     return key.bytes > KEY_SORT_RAW_BYTES_MAX ? key.bytes : 0;
 }
 
-size_t register_head_bytes(struct slice key, uint32_t entry_count)
+static bool is_decided(const struct stored_register *of)
 {
-    return REGISTER_FIXED_BYTES + key_kept_bytes(key) + entry_count * (size_t)REGISTER_ENTRY_BYTES;
+    bool has_lineage = false;
+    for (uint32_t i = 0; i < of->entry_count; i++)
+        has_lineage = has_lineage || of->entries[i].entry.lineage.bytes > 0;
+    return has_lineage || !tag_is_zero(of->promised);
+}
+
+size_t register_head_bytes(struct slice key, const struct stored_register *of)
+{
+    size_t bytes = REGISTER_FIXED_BYTES + key_kept_bytes(key) + of->entry_count * (size_t)REGISTER_ENTRY_BYTES;
+    if (!is_decided(of))
+        return bytes;
+    for (uint32_t i = 0; i < of->entry_count; i++)
+        bytes += 2 + of->entries[i].entry.lineage.bytes;
+    return bytes + REGISTER_PROMISE_BYTES;
 }
 
 static void tag_put(struct bytes_writer *writer, struct tag tag)
@@ -66,16 +80,21 @@ size_t register_head_encode(struct slice key, const struct stored_register *from
 {
     struct bytes_writer writer = bytes_writer_on(to, room_bytes);
     bytes_put_u32(&writer, 0);
-    bytes_put_u8(&writer, REGISTER_VERSION);
+    bytes_put_u8(&writer, is_decided(from) ? REGISTER_VERSION_DECIDED : REGISTER_VERSION);
     bytes_put_text(&writer, key.at, key_kept_bytes(key));
     tag_put(&writer, from->trimmed);
     tag_put(&writer, from->confirmed);
     bytes_put_u16(&writer, (uint16_t)from->entry_count);
     for (uint32_t i = 0; i < from->entry_count; i++)
         entry_put(&writer, &from->entries[i]);
+    if (is_decided(from)) {
+        tag_put(&writer, from->promised);
+        for (uint32_t i = 0; i < from->entry_count; i++)
+            bytes_put_text(&writer, from->entries[i].entry.lineage.at, from->entries[i].entry.lineage.bytes);
+    }
 
     CHECK(!writer.failed);
-    CHECK(writer.used_bytes == register_head_bytes(key, from->entry_count));
+    CHECK(writer.used_bytes == register_head_bytes(key, from));
     record_seal(to, writer.used_bytes - RECORD_SEAL_BYTES);
     return writer.used_bytes;
 }
@@ -89,14 +108,27 @@ static bool entry_get(struct bytes_reader *reader, struct stored_entry *to)
     to->entry.flags = bytes_get_u8(reader);
     to->fragment_bytes = bytes_get_u32(reader);
     to->place = bytes_get_u64(reader);
-    to->payload = (struct slice){0};
+    to->payload = to->entry.lineage = (struct slice){0};
     return !reader->failed && to->place != 0 && (to->entry.flags & ~(uint32_t)ENTRY_FLAGS_ALL) == 0 &&
            to->entry.value_bytes <= AREG_VALUE_BYTES_MAX && to->fragment_bytes <= AREG_VALUE_BYTES_MAX;
 }
 
+static bool decided_get(struct bytes_reader *reader, struct stored_register *to)
+{
+    to->promised = tag_get(reader);
+    for (uint32_t i = 0; i < to->entry_count; i++) {
+        struct entry *entry = &to->entries[i].entry;
+        entry->lineage = bytes_get_text(reader);
+        if (!lineage_is_valid(entry->lineage, entry->tag))
+            return false;
+    }
+    return !reader->failed && is_decided(to);
+}
+
 static bool head_get(struct bytes_reader *reader, struct slice *key_kept, struct stored_register *to)
 {
-    if (bytes_get_u8(reader) != REGISTER_VERSION)
+    const uint8_t version = bytes_get_u8(reader);
+    if (version != REGISTER_VERSION && version != REGISTER_VERSION_DECIDED)
         return false;
     *key_kept = bytes_get_text(reader);
     to->trimmed = tag_get(reader);
@@ -112,7 +144,8 @@ static bool head_get(struct bytes_reader *reader, struct slice *key_kept, struct
         if (i > 0 && tag_compare(to->entries[i - 1].entry.tag, to->entries[i].entry.tag) >= 0)
             return false;
     }
-    return true;
+    to->promised = TAG_ZERO;
+    return version == REGISTER_VERSION || decided_get(reader, to);
 }
 
 enum areg_error register_decode(struct slice record, struct slice *key_kept, struct stored_register *to)

@@ -26,7 +26,9 @@ enum {
 
     REGISTER_FIXED_BYTES = RECORD_SEAL_BYTES + 1 + 2 + 2 + 4 * 8,
     REGISTER_ENTRY_BYTES = 2 * 8 + 8 + 4 + 4 + 1 + 4 + 8,
-    REGISTER_HEAD_BYTES_MAX = REGISTER_FIXED_BYTES + AREG_KEY_BYTES_MAX + ENTRY_COUNT_MAX * REGISTER_ENTRY_BYTES,
+    REGISTER_PROMISE_BYTES = 2 * 8,
+    REGISTER_HEAD_BYTES_MAX = REGISTER_FIXED_BYTES + REGISTER_PROMISE_BYTES + AREG_KEY_BYTES_MAX +
+                              ENTRY_COUNT_MAX * (REGISTER_ENTRY_BYTES + 2 + LINEAGE_BYTES_MAX),
     REGISTER_RECORD_BYTES_MAX =
         REGISTER_HEAD_BYTES_MAX > RECORD_PAGE_BYTES ? REGISTER_HEAD_BYTES_MAX : RECORD_PAGE_BYTES,
 };
@@ -37,7 +39,7 @@ enum {
 /* ---------------------------------------------------------------- registers */
 
 /** The bytes of a register's record without fragments. */
-size_t register_head_bytes(struct slice key, uint32_t entry_count);
+size_t register_head_bytes(struct slice key, const struct stored_register *of);
 
 /**
  * Write the head of a register's record: all entries must have their places. The fragments that are inline follow it,

@@ -95,6 +95,7 @@ static enum areg_error register_find(struct store_txn *txn, const struct registe
 {
     found->trimmed = TAG_ZERO;
     found->confirmed = TAG_ZERO;
+    found->promised = TAG_ZERO;
     found->entry_count = 0;
     struct slice record;
     struct slice key;
@@ -203,6 +204,7 @@ static void plan_entry(struct register_change *change, struct stored_entry *entr
     if (entry->place != 0) {
         const struct stored_entry *const before = entry_in(&change->before, entry->entry.tag);
         CHECK(before && before->place == entry->place && before->fragment_bytes == entry->fragment_bytes);
+        entry->entry.lineage = before->entry.lineage;
         if (entry->place != PLACE_INLINE)
             return;
         entry->payload = before->payload;
@@ -218,8 +220,9 @@ static void change_plan(struct register_change *change, struct slice key, const 
     CHECK(now->entry_count <= ENTRY_COUNT_MAX);
     change->after.trimmed = now->trimmed;
     change->after.confirmed = now->confirmed;
+    change->after.promised = now->promised;
     change->after.entry_count = now->entry_count;
-    change->record_bytes = register_head_bytes(key, now->entry_count);
+    change->record_bytes = register_head_bytes(key, now);
     for (uint32_t i = 0; i < now->entry_count; i++) {
         CHECK(i == 0 || tag_compare(now->entries[i - 1].entry.tag, now->entries[i].entry.tag) < 0);
         change->after.entries[i] = now->entries[i];
@@ -418,7 +421,7 @@ enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice 
         uint8_t at[FRAGMENT_KEY_BYTES];
         return bit_flip(txn, TABLE_FRAGMENTS, fragment_key(entry->place, at), bit);
     }
-    uint64_t offset = register_head_bytes(key, found.entry_count);
+    uint64_t offset = register_head_bytes(key, &found);
     for (const struct stored_entry *before = found.entries; before < entry; before++)
         offset += before->place == PLACE_INLINE ? before->fragment_bytes : 0;
     return bit_flip(txn, TABLE_REGISTERS, register_key_slice(&table_key), offset * 8 + bit);

@@ -142,12 +142,13 @@ struct stored_entry {
 struct stored_register {
     struct tag trimmed;
     struct tag confirmed;
+    struct tag promised;  /* the last claim that was granted; zero: none */
     uint32_t entry_count; /* ascending by tag */
     struct stored_entry entries[ENTRY_COUNT_MAX];
 };
 
 /** The register without fragments. AREG_ENOTFOUND: `*found` is made empty. Only entries below entry_count are written.
- */
+ * Their lineages are lent like a meta value. */
 enum areg_error store_register_get(struct store_txn *txn, uint32_t slot, struct slice key,
                                    struct stored_register *found) MUST_USE;
 /**

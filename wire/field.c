@@ -285,6 +285,11 @@ struct host_id field_get_host_id(struct field_reader *reader)
     return id;
 }
 
+bool field_has_more(const struct field_reader *reader)
+{
+    return !reader->why && reader->left_count[reader->depth] > 0;
+}
+
 bool field_take_nil(struct field_reader *reader)
 {
     const bool is_nil = reader->at < reader->end && *reader->at == 0xc0 && reader->left_count[reader->depth] > 0;

@@ -62,6 +62,8 @@ struct slice field_get_text(struct field_reader *reader, size_t bytes_max, const
 struct tag field_get_tag(struct field_reader *reader, const char *why);
 /** Text of up to HOST_ID_BYTES_MAX bytes without NUL. Validate it with host_id_parse(). */
 struct host_id field_get_host_id(struct field_reader *reader);
+/** Whether the innermost open array has another field. */
+bool field_has_more(const struct field_reader *reader);
 /** Whether the next field is nil, which is then read. */
 bool field_take_nil(struct field_reader *reader);
 

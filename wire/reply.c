@@ -71,6 +71,8 @@ static void put_data(struct bytes_writer *writer, const struct reply *reply)
         field_put_tag(writer, data->fragment_tag);
     else
         field_put_nil(writer);
+    if (!tag_is_zero(data->promised))
+        field_put_tag(writer, data->promised);
 }
 
 static void get_data(struct field_reader *reader, struct reply *reply)
@@ -87,6 +89,8 @@ static void get_data(struct field_reader *reader, struct reply *reply)
     data->has_fragment = !field_take_nil(reader);
     if (data->has_fragment)
         data->fragment_tag = field_get_tag(reader, "the fragment's tag is malformed");
+    if (field_has_more(reader) && !field_take_nil(reader))
+        data->promised = field_get_tag(reader, "the promised tag is malformed");
 }
 
 static void put_keys(struct bytes_writer *writer, const struct reply *reply)
@@ -195,6 +199,7 @@ static const struct reply_kind kinds[] = {
     [MESSAGE_ADOPT] = {0, false, 1, NULL, put_adopt, get_adopt},
     [MESSAGE_TRANSFER] = {0, false, 7, NULL, put_transfer, get_transfer},
     [MESSAGE_REGISTER] = {0},
+    [MESSAGE_CLAIM] = {0, false, 4, data_problem, put_data, get_data},
 };
 
 /* The formats of replies with any other status. */
@@ -237,7 +242,7 @@ static const char *reply_problem(const struct reply *reply)
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
     if (!kind)
         return "an unknown kind of reply";
-    if (reply->status > REPLY_VERSION)
+    if (reply->status > REPLY_OVERTAKEN)
         return "an unknown status";
     const char *problem = next_problem(reply);
     if (problem)
@@ -251,7 +256,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
 {
     CHECK(reply_problem(reply) == NULL);
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
-    field_put_array(writer, REPLY_HEAD_FIELD_COUNT + kind->body_field_count + kind->has_payload_seal);
+    const bool has_promise = kind->put_body == put_data && !tag_is_zero(reply->data.promised);
+    field_put_array(writer, REPLY_HEAD_FIELD_COUNT + kind->body_field_count + has_promise + kind->has_payload_seal);
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
@@ -273,7 +279,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a reply is not a number");
     reply->op = field_get_number(reader, UINT64_MAX, "the operation is not a number");
     reply->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is not a 32-bit number");
-    reply->status = (enum reply_status)field_get_number(reader, REPLY_VERSION, "an unknown status");
+    reply->status = (enum reply_status)field_get_number(reader, REPLY_OVERTAKEN, "an unknown status");
     reply->next.status = (enum link_status)field_get_number(reader, LINK_FINALIZED, "an unknown status of next");
     reply->next.descriptor =
         field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "next's descriptor is malformed or too long");

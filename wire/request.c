@@ -79,6 +79,27 @@ static void get_put_data(struct field_reader *reader, struct request *request)
     entry_get(reader, &request->put_data.entry);
 }
 
+static const char *claim_problem(const struct request *request)
+{
+    const struct tag ballot = request->claim.ballot;
+    return tag_is_zero(ballot) || ballot.z >= TAG_Z_MAX ? "the ballot of a claim is out of range" : NULL;
+}
+
+static void put_claim(struct bytes_writer *writer, const struct request *request)
+{
+    field_put_tag(writer, request->claim.ballot);
+    field_put_tag(writer, request->claim.newest_max);
+    field_put_number(writer, request->claim.needed_bytes);
+}
+
+static void get_claim(struct field_reader *reader, struct request *request)
+{
+    request->claim.ballot = field_get_tag(reader, "the ballot of a claim is malformed");
+    request->claim.newest_max = field_get_tag(reader, "the condition of a claim is malformed");
+    request->claim.needed_bytes =
+        (uint32_t)field_get_number(reader, UINT32_MAX, "the size in a claim is not a 32-bit number");
+}
+
 static const char *confirm_problem(const struct request *request)
 {
     return tag_is_zero(request->confirm.tag) ? "the confirmed tag is zero" : NULL;
@@ -274,6 +295,7 @@ static const struct request_kind kinds[] = {
                           .problem = registration_problem,
                           .put_body = put_registration,
                           .get_body = get_registration},
+    [MESSAGE_CLAIM] = {.body_field_count = 3, .problem = claim_problem, .put_body = put_claim, .get_body = get_claim},
 };
 
 static const struct request_kind *kind_of(uint64_t number)

@@ -1,0 +1,114 @@
+#include "core/lineage.h"
+
+#include "core/bytes.h"
+#include "core/check.h"
+
+#include <string.h>
+
+enum { ROOT, HORIZON, FIRST_VERSION };
+
+static size_t tag_count(struct slice lineage)
+{
+    return lineage.bytes / LINEAGE_TAG_BYTES;
+}
+
+/* Zero beyond the end. */
+static struct tag tag_at(struct slice lineage, size_t index)
+{
+    if (index >= tag_count(lineage))
+        return TAG_ZERO;
+    struct bytes_reader reader = bytes_reader_on(lineage.at + index * LINEAGE_TAG_BYTES, LINEAGE_TAG_BYTES);
+    const uint64_t z = bytes_get_u64(&reader);
+    return (struct tag){z, bytes_get_u64(&reader)};
+}
+
+static void append(struct lineage *lineage, struct tag tag)
+{
+    struct bytes_writer writer = bytes_writer_on(lineage->at + lineage->bytes, sizeof lineage->at - lineage->bytes);
+    bytes_put_u64(&writer, tag.z);
+    bytes_put_u64(&writer, tag.w);
+    CHECK(!writer.failed);
+    lineage->bytes += LINEAGE_TAG_BYTES;
+}
+
+bool lineage_is_valid(struct slice lineage, struct tag tag)
+{
+    if (lineage.bytes == 0)
+        return true;
+    if (lineage.bytes % LINEAGE_TAG_BYTES || tag_count(lineage) <= FIRST_VERSION || lineage.bytes > LINEAGE_BYTES_MAX)
+        return false;
+    struct tag last = tag_at(lineage, HORIZON);
+    for (size_t i = FIRST_VERSION; i < tag_count(lineage); i++) {
+        const struct tag version = tag_at(lineage, i);
+        if (tag_compare(version, last) <= 0)
+            return false;
+        last = version;
+    }
+    return tag_compare(last, tag) <= 0;
+}
+
+struct tag lineage_version(struct slice lineage, struct tag tag)
+{
+    return lineage.bytes ? tag_at(lineage, tag_count(lineage) - 1) : tag;
+}
+
+struct tag lineage_root(struct slice lineage)
+{
+    return tag_at(lineage, ROOT);
+}
+
+struct tag lineage_horizon(struct slice lineage)
+{
+    return tag_at(lineage, HORIZON);
+}
+
+struct tag lineage_find(struct slice lineage, uint64_t w)
+{
+    for (size_t i = FIRST_VERSION; i < tag_count(lineage); i++)
+        if (tag_at(lineage, i).w == w)
+            return tag_at(lineage, i);
+    return TAG_ZERO;
+}
+
+void lineage_set(struct lineage *lineage, struct slice encoded)
+{
+    CHECK(encoded.bytes <= sizeof lineage->at);
+    lineage->bytes = (uint16_t)encoded.bytes;
+    if (encoded.bytes)
+        memcpy(lineage->at, encoded.at, encoded.bytes);
+}
+
+struct slice lineage_slice(const struct lineage *lineage)
+{
+    return slice_borrow(lineage->bytes ? lineage->at : NULL, lineage->bytes);
+}
+
+void lineage_init_root(struct lineage *lineage, struct tag root)
+{
+    lineage->bytes = 0;
+    append(lineage, root);
+    append(lineage, TAG_ZERO);
+    append(lineage, root);
+}
+
+static bool is_same_writer(struct tag a, struct tag b)
+{
+    return a.w >> TAG_WRITE_COUNT_BITS == b.w >> TAG_WRITE_COUNT_BITS;
+}
+
+/* A handle writes to a key one write at a time, so it never asks about its earlier version again. */
+void lineage_init_child(struct lineage *lineage, struct slice parent, struct tag version)
+{
+    CHECK(tag_compare(lineage_version(parent, TAG_ZERO), version) < 0);
+    size_t other_count = 0;
+    for (size_t i = FIRST_VERSION; i < tag_count(parent); i++)
+        other_count += !is_same_writer(tag_at(parent, i), version);
+    const size_t horizon_index = other_count == LINEAGE_WRITER_COUNT_MAX ? FIRST_VERSION : HORIZON;
+    lineage->bytes = 0;
+    append(lineage, tag_at(parent, ROOT));
+    append(lineage, tag_at(parent, horizon_index));
+    for (size_t i = horizon_index + 1; i < tag_count(parent); i++)
+        if (!is_same_writer(tag_at(parent, i), version))
+            append(lineage, tag_at(parent, i));
+    append(lineage, version);
+}

@@ -1,0 +1,42 @@
+/*
+ * The lineage of a value in a decided register: its version, and the versions that it was built on (docs/protocol.md,
+ * "The lineage"). A writer whose put was overtaken learns from it whether that put has taken effect.
+ *
+ * It is encoded as a row of tags: the root, the horizon, then the latest version of each recent writer, ascending. The
+ * last tag is the value's own version. Entries of plain configurations have an empty lineage.
+ */
+#ifndef CORE_LINEAGE_H
+#define CORE_LINEAGE_H
+
+#include "core/buffer.h"
+#include "core/limits.h"
+#include "core/tag.h"
+
+enum { LINEAGE_TAG_BYTES = 16, LINEAGE_BYTES_MAX = (2 + LINEAGE_WRITER_COUNT_MAX) * LINEAGE_TAG_BYTES };
+
+/** A copy of an encoded lineage. */
+struct lineage {
+    uint16_t bytes;
+    uint8_t at[LINEAGE_BYTES_MAX];
+};
+
+/** Whether an entry with this tag can have this lineage. All other functions need a valid one. */
+bool lineage_is_valid(struct slice lineage, struct tag tag);
+/** The tag that applications see for an entry with this tag. */
+struct tag lineage_version(struct slice lineage, struct tag tag);
+/** The tag of the last value from before the pool was decided; zero: there was none. */
+struct tag lineage_root(struct slice lineage);
+/** The largest version that was dropped for lack of room; zero: none. */
+struct tag lineage_horizon(struct slice lineage);
+/** The version whose `w` is this one; zero: none is listed. */
+struct tag lineage_find(struct slice lineage, uint64_t w);
+
+void lineage_set(struct lineage *lineage, struct slice encoded);
+/** Borrowed from `lineage`. */
+struct slice lineage_slice(const struct lineage *lineage);
+/** The lineage of a value that comes from a plain configuration, where it has the tag `root`. */
+void lineage_init_root(struct lineage *lineage, struct tag root);
+/** The lineage of a new value. `parent` is that of the value it replaces, whose version is smaller; empty: none. */
+void lineage_init_child(struct lineage *lineage, struct slice parent, struct tag version);
+
+#endif
