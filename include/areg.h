@@ -56,9 +56,9 @@ enum areg_error {
     AREG_ESTALE = 2,     /* conditional write: the register has a tag other than `base` */
     AREG_EINVAL = 3,     /* a bad argument */
     AREG_ETOOBIG = 4,    /* value above AREG_VALUE_BYTES_MAX */
-    AREG_EBUSY = 5,      /* too many operations in flight; try again */
+    AREG_EBUSY = 5,      /* too many operations in flight, or the lock is held; try again */
     AREG_EUNAVAIL = 6,   /* no quorum answered before the deadline */
-    AREG_EFULL = 7,      /* too many hosts have no free space for the value */
+    AREG_EFULL = 7,      /* too many hosts have no free space for the value, or the queue is full */
     AREG_EACCES = 8,     /* a host refused this client */
     AREG_EVERSION = 9,   /* a host speaks another version of the protocol */
     AREG_ECORRUPT = 10,  /* the newest value is lost: fewer than k intact fragments are left */
@@ -218,8 +218,9 @@ struct areg_request {
     size_t data_bytes;
     struct areg_value *value; /* PUT: written without a copy; one more reference is held while needed; or NULL */
     /* PUT, DEL: a conditional write, which is refused with AREG_ESTALE if the register has a different tag;
-     * copied; or NULL. This is not a compare-and-set: several concurrent writes with the same base may all
-     * succeed, and the last one stays. */
+     * copied; or NULL. {0,0} matches a register that was never written; a deleted one has the tag of its delete.
+     * In a decided pool this is a compare-and-set: at most one write on a base takes effect. In a plain pool,
+     * several concurrent writes with the same base may all succeed, and the last one stays. */
     const struct areg_tag *base;
     uint32_t timeout_ms; /* 0 = the handle's default; AREG_FOREVER = no deadline */
     areg_done_fn *done;  /* AREG_KEEP; or NULL: the outcome is dropped, and a value that was read is freed */
@@ -242,7 +243,9 @@ struct areg_request {
  *           PUT, DEL: AREG_OK, AREG_EMAYBE, AREG_EFULL, and the same errors except AREG_ENOTFOUND and AREG_ECORRUPT;
  *           with `base` also AREG_ESTALE and AREG_ECORRUPT.
  * Cost      GET: one round of messages and one value received, two rounds when hosts disagree. PUT: two
- *           rounds, n/k values sent. DEL, STAT: no value.
+ *           rounds, n/k values sent. DEL, STAT: no value. In a decided pool, hosts flush in both rounds of a write,
+ *           and a third round is needed if the handle has not seen the register's latest tag. Concurrent writers
+ *           of one register take turns there, which costs further rounds.
  */
 AREG_API enum areg_error areg_submit(struct areg_client *client, const struct areg_request *requests, size_t count,
                                      uint64_t *ids) AREG_MUST_USE;
@@ -344,6 +347,216 @@ typedef void areg_host_fn(const struct areg_host_status *host, void *arg);
  */
 AREG_API enum areg_error areg_ping(struct areg_client *client, const struct areg_op_options *options,
                                    areg_host_fn *each, void *arg) AREG_MUST_USE;
+
+/* ---------------------------------------------------------------- coordination */
+
+/*
+ * The calls of this section and the next are blocking calls built on compare-and-set. They share these rules:
+ *
+ * Pools      The key must be in a decided pool. Otherwise they return AREG_EINVAL, and areg_detail() names the command
+ *            that changes the pool.
+ * Content    A register without a value is a counter at 0, a free lock, an empty queue or an empty log. A register with
+ *            content of another kind gives AREG_EINVAL, and stays as it is.
+ * Conflicts  If another writer was faster, they pause for a random time and try again. The timeout covers all tries;
+ *            AREG_EUNAVAIL if it ends first. `base` in struct areg_op_options must be NULL.
+ * Errors     Those of areg_get() and areg_put(); AREG_ENOTFOUND and AREG_ESTALE only where stated.
+ * Results    Zeroed after an error, unless stated otherwise. Pointers to numbers and tags may be NULL.
+ * Callbacks  They may make blocking calls on the same handle; areg_close() is ignored there.
+ */
+
+/** What areg_update() does with the register. */
+enum areg_change {
+    AREG_LEAVE = 0,
+    AREG_WRITE = 1,
+    AREG_DELETE = 2,
+};
+
+/**
+ * Compute a register's next value. May run several times in one call; only the last run counts.
+ *
+ * @data  The current value, lent until the callback returns; NULL if the register holds none.
+ * @next  For AREG_WRITE, set it to the new value; NULL there gives AREG_ENOMEM. Taken, whatever the callback returns.
+ */
+typedef enum areg_change areg_update_fn(const void *data, size_t data_bytes, struct areg_value **next, void *arg);
+
+/**
+ * Read a register, call `change`, and write its result, as one atomic step.
+ *
+ * @tag      AREG_OK: the tag of the write; after AREG_LEAVE, the tag that was read.
+ *
+ * Outcome   The change is applied at most once: the call never tries again after AREG_EMAYBE.
+ * Cost      One get and one conditional write for each try.
+ */
+AREG_API enum areg_error areg_update(struct areg_client *client, const void *key, size_t key_bytes,
+                                     const struct areg_op_options *options, areg_update_fn *change, void *arg,
+                                     struct areg_tag *tag) AREG_MUST_USE;
+
+/**
+ * Add `delta` to a counter, and give the new `sum`; a delta of 0 only reads. The counter is stored as decimal text,
+ * such as "-42". AREG_EINVAL if the sum does not fit into 64 bits.
+ */
+AREG_API enum areg_error areg_increment(struct areg_client *client, const void *key, size_t key_bytes, int64_t delta,
+                                        const struct areg_op_options *options, int64_t *sum) AREG_MUST_USE;
+
+/**
+ * Options for the lease of a lock or a job; NULL or zeroed for the defaults.
+ *
+ * When a lease has ended, another client may take the lock or the job. The clients' wall clocks decide when that is,
+ * and nothing else. Each new holder gets a *token* above 0 and above all earlier tokens of this key. From then on the
+ * old token is refused, although its holder may still be running.
+ */
+struct areg_lease_options {
+    uint32_t timeout_ms; /* the time spent in `wait_ms` does not count */
+    uint32_t lease_ms;   /* counted from now; 0 = 10000; AREG_FOREVER = until it is released */
+    uint32_t wait_ms;    /* acquire, take: how long to wait for the lock or a job; 0 = AREG_NO_WAIT; or AREG_FOREVER */
+};
+
+/**
+ * Acquire a lock. It is not recursive, and waiting clients get it in no particular order.
+ *
+ * Returns  AREG_EBUSY if it is still held after `wait_ms`. After AREG_EMAYBE the caller does not hold the lock, which
+ *          may stay unavailable for one lease.
+ */
+AREG_API enum areg_error areg_lock_acquire(struct areg_client *client, const void *key, size_t key_bytes,
+                                           const struct areg_lease_options *options, uint64_t *token) AREG_MUST_USE;
+/** Begin a new lease with the same token. AREG_ESTALE if the lock was released, or acquired again. */
+AREG_API enum areg_error areg_lock_renew(struct areg_client *client, const void *key, size_t key_bytes, uint64_t token,
+                                         const struct areg_lease_options *options) AREG_MUST_USE;
+/** Release the lock. AREG_ESTALE as for areg_lock_renew(). */
+AREG_API enum areg_error areg_lock_release(struct areg_client *client, const void *key, size_t key_bytes,
+                                           uint64_t token, const struct areg_op_options *options) AREG_MUST_USE;
+
+#define AREG_FENCED_BYTES_MAX (AREG_VALUE_BYTES_MAX - 32u)
+
+/**
+ * Read a fenced register: one that stores, beside its value, the largest token that has read or written it. All its
+ * tokens must come from the same lock or queue. On AREG_OK the caller frees `*value`.
+ *
+ * @token   From now on, smaller tokens are refused, also after AREG_ENOTFOUND. Storing a new token is a write, so
+ *          AREG_EMAYBE is possible; the call is safe to repeat. 0 reads without a token, and is never refused.
+ *
+ * Returns  AREG_ESTALE if a larger token has been used; AREG_ENOTFOUND before the first areg_fenced_put().
+ */
+AREG_API enum areg_error areg_fenced_get(struct areg_client *client, const void *key, size_t key_bytes, uint64_t token,
+                                         const struct areg_op_options *options,
+                                         struct areg_value **value) AREG_MUST_USE;
+/** Write up to AREG_FENCED_BYTES_MAX bytes (copied) to a fenced register. AREG_ESTALE as for areg_fenced_get(). */
+AREG_API enum areg_error areg_fenced_put(struct areg_client *client, const void *key, size_t key_bytes, uint64_t token,
+                                         const void *data, size_t data_bytes,
+                                         const struct areg_op_options *options) AREG_MUST_USE;
+
+#define AREG_JOB_BYTES_MAX (64u << 10)
+#define AREG_QUEUE_BYTES_MAX (1u << 20) /* all unfinished jobs of a queue, plus 36 bytes for each */
+
+/** A job that was taken from a queue. */
+struct areg_job {
+    uint64_t id;              /* from areg_queue_push() */
+    uint64_t token;           /* of this lease */
+    uint32_t attempt;         /* 1 when the job is taken for the first time */
+    struct areg_value *value; /* the caller frees it with areg_value_free() */
+};
+
+/**
+ * Add a job (copied) to a queue. Ids rise, with gaps. A queue is one register, which every change writes as a whole.
+ * Returns AREG_ETOOBIG above AREG_JOB_BYTES_MAX, AREG_EFULL if the queue would exceed AREG_QUEUE_BYTES_MAX.
+ */
+AREG_API enum areg_error areg_queue_push(struct areg_client *client, const void *key, size_t key_bytes,
+                                         const void *data, size_t data_bytes, const struct areg_op_options *options,
+                                         uint64_t *id) AREG_MUST_USE;
+/**
+ * Take the oldest job that has no running lease. The job stays in the queue until areg_queue_finish().
+ * Returns AREG_ENOTFOUND if there is none after `wait_ms`. After AREG_EMAYBE, a job may stay unavailable for one lease.
+ */
+AREG_API enum areg_error areg_queue_take(struct areg_client *client, const void *key, size_t key_bytes,
+                                         const struct areg_lease_options *options, struct areg_job *job) AREG_MUST_USE;
+/** Begin a new lease with the same token. AREG_ESTALE if the job was finished, released, or taken again. */
+AREG_API enum areg_error areg_queue_renew(struct areg_client *client, const void *key, size_t key_bytes, uint64_t token,
+                                          const struct areg_lease_options *options) AREG_MUST_USE;
+/** Remove the job from the queue; succeeds at most once for each job. AREG_ESTALE as for areg_queue_renew(). */
+AREG_API enum areg_error areg_queue_finish(struct areg_client *client, const void *key, size_t key_bytes,
+                                           uint64_t token, const struct areg_op_options *options) AREG_MUST_USE;
+/** Give the job back, so that it can be taken again at once. AREG_ESTALE as for areg_queue_renew(). */
+AREG_API enum areg_error areg_queue_release(struct areg_client *client, const void *key, size_t key_bytes,
+                                            uint64_t token, const struct areg_op_options *options) AREG_MUST_USE;
+/** Count the jobs that can be taken, and those with a running lease. */
+AREG_API enum areg_error areg_queue_count(struct areg_client *client, const void *key, size_t key_bytes,
+                                          const struct areg_op_options *options, uint64_t *waiting_count,
+                                          uint64_t *taken_count) AREG_MUST_USE;
+
+/* ---------------------------------------------------------------- logs */
+
+/*
+ * A log is a sequence of records, in the same order for all readers. Positions begin at 1 and rise, with gaps. A log
+ * uses the register of its name, and the keys that begin with its name and a zero byte.
+ */
+
+#define AREG_LOG_NAME_BYTES_MAX 960u /* a log's name has 1..960 bytes, none of them zero */
+#define AREG_LOG_TAGS_MAX 8u         /* of one record */
+#define AREG_LOG_BATCH_MAX 256u      /* records in one append */
+#define AREG_LOG_END UINT64_MAX      /* above every position */
+
+struct areg_record {
+    uint64_t position;    /* ignored by areg_log_append() */
+    const uint64_t *tags; /* numbers above 0 by which readers select records; unrelated to struct areg_tag */
+    size_t tag_count;
+    const void *data; /* 0..AREG_VALUE_BYTES_MAX bytes */
+    size_t data_bytes;
+};
+
+/** Options of an append; NULL or zeroed for the defaults. */
+struct areg_append_options {
+    uint32_t timeout_ms;
+    const uint64_t *after; /* append only if no record has a position above this one (0: the log is new); or NULL */
+    uint64_t tag;          /* with `after`: only records with this tag count; 0 = all */
+};
+
+/**
+ * Append 1..AREG_LOG_BATCH_MAX records (borrowed): all of them, at consecutive positions, or none.
+ *
+ * @position  Of the last of these records.
+ *
+ * Returns    AREG_ESTALE if the condition fails, if `after` is above the last position, or if records above `after`
+ *            were trimmed. After AREG_EMAYBE the records are appended at most once.
+ */
+AREG_API enum areg_error areg_log_append(struct areg_client *client, const void *log, size_t log_bytes,
+                                         const struct areg_record *records, size_t count,
+                                         const struct areg_append_options *options, uint64_t *position) AREG_MUST_USE;
+
+/** Options for reading a log; NULL or zeroed for the defaults. */
+struct areg_read_options {
+    uint32_t timeout_ms; /* for each register that is read */
+    uint32_t wait_ms;    /* areg_log_next(): how long to wait for a first record; 0 = AREG_NO_WAIT; or AREG_FOREVER */
+    uint64_t tag;        /* only records with this tag; 0 = all */
+};
+
+/** One record; lent to the callback until it returns. Return false to stop. */
+typedef bool areg_record_fn(const struct areg_record *record, void *arg);
+
+/**
+ * Read forward: call `each` for the records at or above `from`, including all that were appended before this call.
+ *
+ * @from    0 = the oldest record that is kept.
+ * @resume  The `from` with which a later call continues; also set after an error.
+ *
+ * Returns  AREG_OK, also if there was no record. AREG_ESTALE if the next record was trimmed: none is skipped silently.
+ */
+AREG_API enum areg_error areg_log_next(struct areg_client *client, const void *log, size_t log_bytes, uint64_t from,
+                                       const struct areg_read_options *options, areg_record_fn *each, void *arg,
+                                       uint64_t *resume) AREG_MUST_USE;
+/** Read backward: the records at or below `from` (AREG_LOG_END: all), down to the oldest one that is kept. */
+AREG_API enum areg_error areg_log_prev(struct areg_client *client, const void *log, size_t log_bytes, uint64_t from,
+                                       const struct areg_read_options *options, areg_record_fn *each,
+                                       void *arg) AREG_MUST_USE;
+/** The positions of the last record that was appended, and of the last one that was trimmed; 0 if there is none. */
+AREG_API enum areg_error areg_log_tail(struct areg_client *client, const void *log, size_t log_bytes,
+                                       const struct areg_op_options *options, uint64_t *last,
+                                       uint64_t *trimmed) AREG_MUST_USE;
+/**
+ * Remove the records below `before` (AREG_LOG_END: all that exist now), and free their space. The timeout starts again
+ * with each register that is freed. After AREG_EMAYBE, repeat the call to complete it.
+ */
+AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *log, size_t log_bytes, uint64_t before,
+                                       const struct areg_op_options *options) AREG_MUST_USE;
 
 /* ---------------------------------------------------------------- counters */
 
