@@ -101,6 +101,8 @@ PLANTED = [
     ("links", {"README.md": "See [the proofs](proofs.md).\n"}, "does not exist"),
     ("links", {"README.md": "See [the proof](docs/protocol.md#proof).\n"}, "has no heading #proof"),
     ("citations", {"README.md": "It is I2.\n"}, "I2 is no invariant"),
+    ("citations", {"README.md": "It is D5.\n"}, "D5 is no invariant"),
+    ("citations", {"README.md": "It is L4.\n"}, "L4 is no invariant"),
     ("citations", {"README.md": "It is S19.\n"}, "S19 is no invariant"),
     ("opening", header("core/a.h", comment=""), "opens with a comment"),
     ("opening", {"store/store_memory.c": "int memory(void);\n"}, "opens with a comment"),

@@ -23,7 +23,7 @@ FLOORS = {
     "text": 1, "codec": 1, "wire": 1,
     "history": 2, "dap": 2, "store": 2,
     "link": 3, "reconfig": 3,
-    "reconfig/plan": 4, "client": 4, "server": 4,
+    "reconfig/plan": 4, "client": 4, "client/log": 4, "server": 4,
     "worker": 5,
     "net": 6, "cli": 6,
     "client/lib": 7, "sim": 7,
@@ -77,7 +77,8 @@ BANNED_WORDS = ["TO" + "DO", "FIX" + "ME", "X" + "XX"]
 
 C_NAMES = (".c", ".h")
 CODE_NAMES = C_NAMES + (".py", ".sh", ".cmake", "CMakeLists.txt", ".in")
-TEXT_NAMES = CODE_NAMES + (".md", ".conf", ".cfg", ".json", ".txt", ".supp", ".service", ".yml", ".scenario")
+TEXT_NAMES = CODE_NAMES + (".md", ".conf", ".cfg", ".json", ".txt", ".supp", ".service", ".yml", ".scenario",
+                           ".pml")
 
 Violation = collections.namedtuple("Violation", "path line message rule")
 
@@ -269,7 +270,7 @@ GAP = r"(?:[ \t]+|[ \t]*\n[ \t]*(?:\*|//|#)?[ \t]*)"
 # Names in brackets or parentheses after the paper's, which may follow another citation.
 PAPER_CITED = re.compile(rf"[\[(](?:[^\[\]()]*;{GAP})?ARES,{GAP}([^\[\]();:]+)")
 PAGE_CITED = re.compile(rf'\b(docs/[\w-]+\.md)(?:(?:,{GAP}|{GAP}\()"([^"]+)")?')
-NAME_CITED = re.compile(r"\b[IS][1-9]\d?\b")
+NAME_CITED = re.compile(r"\b[DILS][1-9]\d?\b(?! cache)")
 # Citations that depend on one edition of the paper, or on notes outside the repository.
 NUMBER_CITED = re.compile(rf"\u00a7|\bARES,?{GAP}(?:sections?\b|\d)|\b(?!README)[A-Z]{{3,}}\.md\b|"
                           rf"\b(?:Alg\.|[Aa]lgorithm|[Tt]heorem|[Ff]igure|traps?){GAP}\d")
@@ -290,7 +291,7 @@ def rule_citations(tree):
     protocol = tree.text.get("docs/protocol.md", "")
     listed = re.search(r"^\| `\[ARES,\s.*: (.+) \|$", protocol, re.MULTILINE)
     paper = set(listed.group(1).split(", ")) if listed else set()
-    names = set(re.findall(r"^\| (I\d+) \|", protocol, re.MULTILINE))
+    names = set(re.findall(r"^\| ([DIL]\d+) \|", protocol, re.MULTILINE))
     names |= {f"S{int(number)}" for number in re.findall(r"^tests/sim/scenarios/S(\d+)-", "\n".join(tree.text), re.M)}
     titles = {path: titles_of(text) for path, text in tree.text.items() if path.startswith("docs/")}
     for path in tree.files(TEXT_NAMES):
