@@ -6,6 +6,7 @@
 #define SERVER_FIGURES_H
 
 #define FIGURE_SYNC "sync"
+#define FIGURE_CAN_DECIDE "can_decide" /* older releases do not report it */
 #define FIGURE_HAS_LOST_DATA "has_lost_data"
 #define FIGURE_REGISTER_COUNT "store.register_count"
 #define FIGURE_FRAGMENT_BYTES "store.fragment_bytes"

@@ -1,5 +1,6 @@
 /*
- * One entry of a register's list as fields: [tag, value digest, value bytes, fragment checksum, flags].
+ * One entry of a register's list as fields: [tag, value digest, value bytes, fragment checksum, flags]. In a decided
+ * configuration, its lineage follows.
  */
 #ifndef WIRE_ENTRY_H
 #define WIRE_ENTRY_H

@@ -5,7 +5,7 @@
  *
  * The body's fields are those of the kind if the status is OK, those of HELLO if it is VERSION; otherwise there are
  * none. After the body of a kind whose payload is no fragment (HELLO, LIST_KEYS, STATUS) comes the payload's checksum
- * (wire/seal.h), also if there is no payload.
+ * (wire/seal.h), also if there is no payload. GET_DATA and CLAIM end with `promised`, unless it is zero.
  *
  * One function says what a valid reply is, for both directions, as for requests.
  */

@@ -29,6 +29,8 @@ areg_cluster_test(cli WAITS)
 # Bytes and rounds are the same with sanitizers.
 areg_cluster_test(costs WAITS LABELS repeats)
 areg_cluster_test(crashes)
+areg_cluster_test(decided WAITS)
+areg_cluster_test(log WAITS)
 areg_cluster_test(experiments LABELS repeats)
 areg_cluster_test(grid LABELS repeats)
 areg_cluster_test(lab WAITS)
@@ -53,6 +55,7 @@ set_tests_properties(cluster.torture cluster.upgrade PROPERTIES COST 60)
 # It is the release build's, whatever build the test is of.
 areg_cluster_test(demo LABELS install)
 # Others' programs, which are built without a sanitizer, or with one that the library knows nothing of.
+areg_cluster_test(coordination LABELS install)
 areg_cluster_test(programs LABELS install)
 areg_cluster_test(languages LABELS install)
 # Its example is a plain program, which cannot load a library with a sanitizer in it.

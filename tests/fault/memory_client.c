@@ -24,8 +24,9 @@ enum { MEMBER_MAX = 6, VALUE_BYTES = 3000 };
 struct ground {
     const char *code;
     unsigned abandoned_to;
+    bool is_decided;
 };
-static const struct ground grounds[] = {{"rs:5,3", 0x15}, {"ldr:3,3", 0x19}};
+static const struct ground grounds[] = {{"rs:5,3", 0x15, false}, {"ldr:3,3", 0x19, false}, {"rs:5,3", 0x15, true}};
 
 struct host {
     struct store *store;
@@ -42,14 +43,15 @@ static unsigned put_hosts; /* that put-data gets through to */
 
 /* ---------------------------------------------------------------- hosts, which always have memory */
 
-static void open_hosts(const char *code)
+static void open_hosts(const struct ground *ground)
 {
     cluster = (struct cluster){.name = "test", .pool_count = 1};
     struct pool *pool = &cluster.pools[0];
     snprintf(pool->name, sizeof pool->name, "default");
-    CHECK(code_parse(code, &pool->code) == AREG_OK);
+    CHECK(code_parse(ground->code, &pool->code) == AREG_OK);
     cluster.host_count = pool->code.n;
     pool->shard_count = 1;
+    pool->is_decided = ground->is_decided;
     for (unsigned i = 0; i < cluster.host_count; i++) {
         snprintf(cluster.hosts[i].id.text, sizeof cluster.hosts[i].id.text, "s%u", i + 1);
         snprintf(cluster.hosts[i].address, sizeof cluster.hosts[i].address, "tcp://10.0.0.%u:1", i + 1);
@@ -86,6 +88,18 @@ static unsigned host_of_peer(unsigned peer_index)
     return 0;
 }
 
+/* The reply outlives the transaction that lends its lineages. */
+static void keep_lineages(struct reply *reply)
+{
+    static struct lineage kept[ENTRY_COUNT_MAX];
+    if (reply->status != REPLY_OK || (reply->kind != MESSAGE_GET_DATA && reply->kind != MESSAGE_CLAIM))
+        return;
+    for (unsigned i = 0; i < reply->data.entry_count; i++) {
+        lineage_set(&kept[i], reply->data.entries[i].lineage);
+        reply->data.entries[i].lineage = lineage_slice(&kept[i]);
+    }
+}
+
 static bool answer(struct host *host, const struct request *request, struct reply *reply)
 {
     struct store_txn *txn;
@@ -93,11 +107,13 @@ static bool answer(struct host *host, const struct request *request, struct repl
     if (message_is_read_only(request->kind)) {
         CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
         CHECK(replica_read(host->replica, txn, request, reply) == AREG_OK);
+        keep_lineages(reply);
         store_abort(txn);
         return true;
     }
     CHECK(store_begin(host->store, STORE_WRITE, &txn) == AREG_OK);
     CHECK(replica_write(host->replica, txn, now_ns, request, reply, &has_reply) == AREG_OK);
+    keep_lineages(reply);
     CHECK(store_commit(txn) == AREG_OK);
     replica_settle(host->replica, true);
     return has_reply;
@@ -251,7 +267,7 @@ static void fail_all(const struct ground *ground, bool for_good)
     while (has_failed) {
         const int64_t before = memory_blocks();
         now_ns = 1000 * MS;
-        open_hosts(ground->code);
+        open_hosts(ground);
         all_operations(ground, ++nth, for_good);
         has_failed = memory_calm();
         close_hosts();

@@ -30,13 +30,13 @@ static void check_consensus(const struct consensus_reply *consensus)
 /* What a client relies on, said independently of how wire/ judges it. */
 static void check_promises(const struct reply *reply)
 {
-    CHECK(reply->kind >= MESSAGE_HELLO && reply->kind <= MESSAGE_REGISTER);
-    CHECK(reply->status <= REPLY_VERSION);
+    CHECK(reply->kind >= MESSAGE_HELLO && reply->kind <= MESSAGE_CLAIM);
+    CHECK(reply->status <= REPLY_OVERTAKEN);
     check_next(reply);
     CHECK(reply->payload.bytes == 0 || (reply->status == REPLY_OK && reply->payload.owner));
     if (reply->status == REPLY_OK && (reply->kind == MESSAGE_PREPARE || reply->kind == MESSAGE_ACCEPT))
         check_consensus(&reply->consensus);
-    if (reply->kind != MESSAGE_GET_DATA || reply->status != REPLY_OK)
+    if ((reply->kind != MESSAGE_GET_DATA && reply->kind != MESSAGE_CLAIM) || reply->status != REPLY_OK)
         return;
     CHECK(reply->data.entry_count <= ENTRY_COUNT_MAX);
     CHECK(reply->data.has_fragment || reply->payload.bytes == 0);
@@ -46,6 +46,12 @@ static void check_promises(const struct reply *reply)
         CHECK(reply->data.entries[i].value_bytes <= AREG_VALUE_BYTES_MAX);
         CHECK(reply->data.entries[i].flags <= ENTRY_FLAGS_ALL);
         before = reply->data.entries[i].tag;
+        struct lineage child;
+        CHECK(tag_compare(lineage_version(reply->data.entries[i].lineage, before), before) <= 0);
+        if (before.z >= TAG_Z_MAX)
+            continue;
+        lineage_init_child(&child, reply->data.entries[i].lineage, (struct tag){before.z + 1, before.w});
+        CHECK(lineage_is_valid(lineage_slice(&child), TAG_ABOVE_ALL));
     }
 }
 

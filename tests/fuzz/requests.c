@@ -10,8 +10,9 @@
 static void check_promises(const struct request *request)
 {
     const enum message_kind kind = request->kind;
-    const bool has_key = (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT;
-    CHECK(kind >= MESSAGE_HELLO && kind <= MESSAGE_REGISTER);
+    const bool has_key =
+        (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT || kind == MESSAGE_CLAIM;
+    CHECK(kind >= MESSAGE_HELLO && kind <= MESSAGE_CLAIM);
     CHECK(has_key ? key_is_valid(request->key) : request->key.bytes == 0);
     const bool has_descriptor =
         kind == MESSAGE_WRITE_CONFIG || kind == MESSAGE_ACCEPT || kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;
@@ -31,6 +32,8 @@ static void check_promises(const struct request *request)
     } else if (kind == MESSAGE_ADOPT) {
         CHECK(!tag_is_zero(request->adopt.entry.tag));
         CHECK(request->adopt.entry.value_bytes <= AREG_VALUE_BYTES_MAX);
+    } else if (kind == MESSAGE_CLAIM) {
+        CHECK(!tag_is_zero(request->claim.ballot) && request->claim.ballot.z < TAG_Z_MAX);
     } else if (kind == MESSAGE_TRANSFER) {
         CHECK(request->transfer.parts == 0 || request->descriptor.bytes > 0);
     } else if (kind == MESSAGE_REGISTER) {

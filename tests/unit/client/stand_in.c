@@ -266,7 +266,7 @@ static void answer_list_keys(const struct seat_in *seat, const struct request *r
         reply->keys.has_more = first && count == request->list_keys.key_count_max;
         if (!first || reply->keys.has_more)
             break;
-        const struct listed_key listed = {first->key, first->entry.tag, first->entry.flags & ENTRY_TOMBSTONE};
+        const struct listed_key listed = {first->key, first->entry.tag, first->entry.flags & ENTRY_TOMBSTONE, TAG_ZERO};
         CHECK(key_page_put(&page, &listed));
         after = first->key;
     }

@@ -43,7 +43,7 @@ static struct slice page_of(const struct member_keys *keys, unsigned after, unsi
             *has_more = true;
             break;
         }
-        const struct listed_key listed = {key_of(i, text), {keys->z[i], 1}, keys->is_tombstone[i]};
+        const struct listed_key listed = {key_of(i, text), {keys->z[i], 1}, keys->is_tombstone[i], TAG_ZERO};
         assert_true(key_page_put(&writer, &listed));
         count++;
     }

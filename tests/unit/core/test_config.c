@@ -334,7 +334,7 @@ static void impossible_configurations_are_refused(void **state)
     static const struct {
         size_t at;
         uint8_t value;
-    } changes[] = {{AT_FORMAT, 0},    {AT_FORMAT, 2}, {AT_DAP, 0},  {AT_DAP, 3}, {AT_DAP, 1 /* with k = 2 */},
+    } changes[] = {{AT_FORMAT, 0},    {AT_FORMAT, 3}, {AT_DAP, 0},  {AT_DAP, 3}, {AT_DAP, 1 /* with k = 2 */},
                    {AT_N, 0},         {AT_N, 33},     {AT_K, 0},    {AT_K, 4},   {AT_DELTA, DELTA_MAX + 1},
                    {AT_DELTA + 1, 1}, {AT_ID, '/'},   {AT_ID, '-'}, {AT_ID, 0},  {AT_ID + 1, '2' /* a member twice */},
                    {AT_ADDRESS, 'T'}};

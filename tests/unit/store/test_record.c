@@ -13,6 +13,9 @@
 
 #include <cmocka.h>
 
+/* All cases run for both versions of the record. */
+static bool is_decided;
+
 /** A record in memory of exactly its size, with `fragment_bytes` of inline fragments for every other entry. */
 static struct slice record_make(struct random_source *random, struct slice key, struct stored_register *state,
                                 uint32_t entry_count, uint32_t fragment_bytes)
@@ -31,7 +34,12 @@ static struct slice record_make(struct random_source *random, struct slice key, 
         };
         inline_bytes += i % 2 ? 0 : fragment_bytes;
     }
-    const size_t head_bytes = register_head_bytes(key, entry_count);
+    static struct lineage lineage;
+    lineage_init_root(&lineage, (struct tag){5, 6});
+    state->promised = is_decided ? (struct tag){7, 8} : TAG_ZERO;
+    for (uint32_t i = 0; i < entry_count && is_decided; i++)
+        state->entries[i].entry.lineage = lineage_slice(&lineage);
+    const size_t head_bytes = register_head_bytes(key, state);
     struct buffer *const buffer = buffer_create(head_bytes + inline_bytes);
     assert_non_null(buffer);
     assert_int_equal(register_head_encode(key, state, buffer_at(buffer), head_bytes), head_bytes);
@@ -42,6 +50,7 @@ static struct slice record_make(struct random_source *random, struct slice key, 
 static void expect_same(const struct stored_register *a, const struct stored_register *b)
 {
     assert_true(tag_equal(a->trimmed, b->trimmed) && tag_equal(a->confirmed, b->confirmed));
+    assert_true(tag_equal(a->promised, b->promised));
     assert_int_equal(a->entry_count, b->entry_count);
     for (uint32_t i = 0; i < a->entry_count; i++) {
         assert_memory_equal(&a->entries[i].entry.tag, &b->entries[i].entry.tag, sizeof(struct tag));
@@ -51,6 +60,7 @@ static void expect_same(const struct stored_register *a, const struct stored_reg
         assert_int_equal(a->entries[i].entry.flags, b->entries[i].entry.flags);
         assert_int_equal(a->entries[i].fragment_bytes, b->entries[i].fragment_bytes);
         assert_int_equal(a->entries[i].place, b->entries[i].place);
+        assert_true(slice_equal(a->entries[i].entry.lineage, b->entries[i].entry.lineage));
     }
 }
 
@@ -82,13 +92,14 @@ static void every_truncation_and_every_flipped_bit_of_a_head_is_noticed(void **s
     struct stored_register to;
     struct slice kept;
     struct slice record = record_make(&random, key, &to, 5, 9);
+    const size_t head_bytes = register_head_bytes(key, &to);
     for (size_t bytes = 0; bytes < record.bytes; bytes++) {
         struct slice cut = slice_copy(slice_borrow(record.at, bytes));
         assert_int_equal(register_decode(cut, &kept, &to), AREG_ECORRUPT);
         assert_int_equal(to.entry_count, 0);
         slice_unref(&cut);
     }
-    for (size_t bit = 0; bit < register_head_bytes(key, 5) * 8; bit++) {
+    for (size_t bit = 0; bit < head_bytes * 8; bit++) {
         struct slice copy = slice_copy(record);
         buffer_at(copy.owner)[bit / 8] ^= (uint8_t)(1 << bit % 8);
         assert_int_equal(register_decode(copy, &kept, &to), AREG_ECORRUPT);
@@ -129,7 +140,8 @@ static void impossible_heads_are_refused_although_their_seal_is_right(void **sta
 {
     (void)state;
     enum { VERSION = 4, KEY_LENGTH = 5, COUNT = REGISTER_FIXED_BYTES - 2, ENTRIES = REGISTER_FIXED_BYTES };
-    expect_refused(VERSION, 2);
+    expect_refused(VERSION, is_decided ? 1 : 2);
+    expect_refused(VERSION, 3);
     expect_refused(KEY_LENGTH, 1);
     expect_refused(COUNT, 1);
     expect_refused(COUNT, ENTRY_COUNT_MAX + 1);
@@ -188,5 +200,7 @@ int main(void)
         cmocka_unit_test(random_bytes_are_refused),
         cmocka_unit_test(extents_come_back_as_they_were),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    const int failed_count = cmocka_run_group_tests_name("plain", tests, NULL, NULL);
+    is_decided = true;
+    return failed_count + cmocka_run_group_tests_name("decided", tests, NULL, NULL);
 }

@@ -101,6 +101,10 @@ static struct entry random_entry(struct message_source *source)
     };
     if (entry.flags & ENTRY_TOMBSTONE)
         entry.value_bytes = 0;
+    static struct lineage smallest; /* valid for every tag */
+    lineage_init_root(&smallest, (struct tag){0, 1});
+    if (random_below(&source->random, 4) == 0)
+        entry.lineage = lineage_slice(&smallest);
     return entry;
 }
 
@@ -154,7 +158,7 @@ static bool needs_descriptor(enum message_kind kind)
 
 static bool needs_key(enum message_kind kind)
 {
-    return (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT;
+    return (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT || kind == MESSAGE_CLAIM;
 }
 
 static void random_request_body(struct message_source *source, size_t payload_bytes_max, struct request *request)
@@ -191,6 +195,12 @@ static void random_request_body(struct message_source *source, size_t payload_by
         break;
     case MESSAGE_ADOPT:
         request->adopt.entry = random_entry(source);
+        break;
+    case MESSAGE_CLAIM:
+        request->claim.ballot.z = 1 + random_number(source, TAG_Z_MAX - 2);
+        request->claim.ballot.w = random_number(source, UINT64_MAX);
+        request->claim.newest_max = random_tag(source);
+        request->claim.needed_bytes = (uint32_t)random_number(source, UINT32_MAX);
         break;
     case MESSAGE_TRANSFER:
         random_transfer(source, request);
@@ -235,6 +245,7 @@ static void random_data(struct message_source *source, struct data_reply *data)
 {
     data->trimmed = random_tag(source);
     data->confirmed = random_tag(source);
+    data->promised = random_bool(source) ? random_tag(source) : TAG_ZERO;
     for (uint32_t i = (uint32_t)random_number(source, ENTRY_COUNT_MAX); i > 0; i--)
         data->entries[data->entry_count++] = random_entry(source);
     qsort(data->entries, data->entry_count, sizeof data->entries[0], compare_entries);
@@ -286,6 +297,9 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         random_data(source, &reply->data);
         if (reply->data.has_fragment)
             reply->payload = random_payload(source, AREG_VALUE_BYTES_MAX, payload_bytes_max);
+        break;
+    case MESSAGE_CLAIM:
+        random_data(source, &reply->data);
         break;
     case MESSAGE_LIST_KEYS:
         reply->keys.has_more = random_bool(source);
@@ -358,6 +372,7 @@ static void assert_entry_equal(const struct entry *actual, const struct entry *e
     assert_int_equal(actual->value_bytes, expected->value_bytes);
     assert_int_equal(actual->fragment_checksum, expected->fragment_checksum);
     assert_int_equal(actual->flags, expected->flags);
+    assert_slice_equal(actual->lineage, expected->lineage);
 }
 
 static void assert_ballot_equal(struct ballot actual, struct ballot expected)
@@ -407,6 +422,11 @@ static void assert_request_body_equal(const struct request *actual, const struct
     case MESSAGE_ADOPT:
         assert_entry_equal(&actual->adopt.entry, &expected->adopt.entry);
         break;
+    case MESSAGE_CLAIM:
+        assert_tag_equal(actual->claim.ballot, expected->claim.ballot);
+        assert_tag_equal(actual->claim.newest_max, expected->claim.newest_max);
+        assert_int_equal(actual->claim.needed_bytes, expected->claim.needed_bytes);
+        break;
     case MESSAGE_TRANSFER:
         assert_transfer_equal(&actual->transfer, &expected->transfer);
         break;
@@ -436,6 +456,7 @@ static void assert_data_equal(const struct data_reply *actual, const struct data
 {
     assert_tag_equal(actual->trimmed, expected->trimmed);
     assert_tag_equal(actual->confirmed, expected->confirmed);
+    assert_tag_equal(actual->promised, expected->promised);
     assert_int_equal(actual->entry_count, expected->entry_count);
     for (unsigned i = 0; i < expected->entry_count; i++)
         assert_entry_equal(&actual->entries[i], &expected->entries[i]);
@@ -485,7 +506,7 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
     if (expected->kind == MESSAGE_GET_TAG) {
         assert_tag_equal(actual->tag.newest, expected->tag.newest);
         assert_int_equal(actual->tag.is_full, expected->tag.is_full);
-    } else if (expected->kind == MESSAGE_GET_DATA) {
+    } else if (expected->kind == MESSAGE_GET_DATA || expected->kind == MESSAGE_CLAIM) {
         assert_data_equal(&actual->data, &expected->data);
     } else if (expected->kind == MESSAGE_LIST_KEYS) {
         assert_int_equal(actual->keys.has_more, expected->keys.has_more);

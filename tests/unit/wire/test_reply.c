@@ -67,7 +67,7 @@ static void the_layout_is_as_documented(void **state)
         assert_int_equal(msgpack_unpack_next(&result, (char *)writer.at, writer.used_bytes, &offset),
                          MSGPACK_UNPACK_SUCCESS);
         assert_int_equal(offset, writer.used_bytes);
-        assert_int_equal(result.data.via.array.size, 11);
+        assert_int_equal(result.data.via.array.size, tag_is_zero(sent.data.promised) ? 11 : 12);
         const msgpack_object *fields = result.data.via.array.ptr;
         assert_int_equal(fields[0].via.u64, 3);
         assert_true(fields[1].via.u64 == sent.op);
@@ -132,8 +132,8 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[2 1 2 0 0 - - [0 0 1] f 7]",
         "[3 1 2 0 0 - - [0 0] [0 0] [] -]",
         "[3 1 2 0 0 - - [0 0] [0 0] [] [0 0]]",
-        "[3 1 2 0 0 - 16777216 [0 0] [0 0] [] [1 0] 7]",
-        "[3 1 2 0 0 - - [1 0] [2 0] [[[0 1] 0 0 0 0] [[1 0] 0 0 0 1 7] [[1 1] 9 8 7 0]] -]",
+        "[3 1 2 0 0 - 16777216 [0 0] [0 0] [] [1 0] - 7]",
+        "[3 1 2 0 0 - - [1 0] [2 0] [[[0 1] 0 0 0 0] [[1 0] 0 0 0 1 - 7] [[1 1] 9 8 7 0]] -]",
         "[4 1 2 0 0 - -]",
         "[5 1 2 0 0 - -]",
         "[6 1 2 0 0 - - t 9]",
@@ -174,13 +174,13 @@ static void a_head_that_is_not_right_is_refused(void **state)
         {"[]", "a field is missing"},
         {"[- 1 2 0 0 - -]", "the kind of a reply is not a number"},
         {"[0 1 2 0 0 - -]", "an unknown kind of reply"},
-        {"[18 1 2 0 0 - -]", "an unknown kind of reply"},
+        {"[19 1 2 0 0 - -]", "an unknown kind of reply"},
         {"[255 1 2 0 0 - -]", "an unknown kind of reply"},
         {"[255 1 2 6 0 - -]", "an unknown kind of reply"},
         {"[0x100000004 1 2 0 0 - -]", "an unknown kind of reply"},
         {"[4 -1 2 0 0 - -]", "the operation is not a number"},
         {"[4 1 0x100000000 0 0 - -]", "the phase is not a 32-bit number"},
-        {"[4 1 2 8 0 - -]", "an unknown status"},
+        {"[4 1 2 9 0 - -]", "an unknown status"},
         {"[4 1 2 0 3 #1 -]", "an unknown status of next"},
         {"[4 1 2 0 1 - -]", "a next without its descriptor, or a descriptor without its next"},
         {"[4 1 2 0 0 #1 -]", "a next without its descriptor, or a descriptor without its next"},

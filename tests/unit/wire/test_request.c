@@ -62,7 +62,7 @@ static void the_layout_is_as_documented(void **state)
         assert_memory_equal(fields[5].via.bin.ptr, sent.key.at, sent.key.bytes);
         assert_int_equal(fields[6].type, sent.descriptor.bytes ? MSGPACK_OBJECT_BIN : MSGPACK_OBJECT_NIL);
         assert_int_equal(fields[7].type, sent.payload.bytes ? MSGPACK_OBJECT_POSITIVE_INTEGER : MSGPACK_OBJECT_NIL);
-        assert_int_equal(fields[8].via.array.size, 5);
+        assert_int_equal(fields[8].via.array.size, sent.put_data.entry.lineage.bytes ? 6 : 5);
         const msgpack_object *entry = fields[8].via.array.ptr;
         assert_true(entry[0].via.array.ptr[0].via.u64 == sent.put_data.entry.tag.z);
         assert_true(entry[0].via.array.ptr[1].via.u64 == sent.put_data.entry.tag.w);
@@ -118,7 +118,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[3 1 2 3 #16 #1 - - 2 [0 1 2 3] 4]",
         "[4 1 2 3 #16 #1 - - [[1 0] 0 0 0 0]]",
         "[4 1 2 3 #16 #1 - 16777216 [[1 0] 0xffffffffffffffff 16777216 0xffffffff 2]]",
-        "[4 1 2 3 #16 #1 - - [[1 0 5] 0 0 0 3 [6]] [7]]",
+        "[4 1 2 3 #16 #1 - - [[1 0 5] 0 0 0 3 - [6]] [7]]",
         "[5 1 2 3 #16 #1 - - [1 0]]",
         "[6 1 2 3 #16 #0 - - #0 #0 1]",
         "[6 1 2 3 #16 #0 - - #1024 #1024 1000]",
@@ -151,7 +151,7 @@ static void a_head_that_is_not_right_is_refused(void **state)
         {"[]", "a field is missing"},
         {"[\"1\" 1 2 3 #16 #1 - -]", "the kind of a request is not a number"},
         {"[0 1 2 3 #16 #1 - -]", "an unknown kind of request"},
-        {"[18 1 2 3 #16 #0 - -]", "an unknown kind of request"},
+        {"[19 1 2 3 #16 #0 - -]", "an unknown kind of request"},
         {"[255 1 2 3 #16 #0 - - #0 0 0 0]", "an unknown kind of request"},
         {"[0x100000002 1 2 3 #16 #1 - -]", "an unknown kind of request"},
         {"[2 -1 2 3 #16 #1 - -]", "the operation is not a number"},

@@ -1,0 +1,77 @@
+/* Lineages, compared with the full list of all versions. */
+#include "core/lineage.h"
+#include "tests/unit/seed.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+enum { WRITER_COUNT_MAX = 2 * LINEAGE_WRITER_COUNT_MAX, WRITE_COUNT = 300 };
+
+static struct tag version_of(uint64_t z, uint64_t writer)
+{
+    return (struct tag){z, (writer + 1) << TAG_WRITE_COUNT_BITS | z};
+}
+
+static void extend(struct lineage *lineage, struct tag version)
+{
+    const struct lineage parent = *lineage;
+    lineage_init_child(lineage, lineage_slice(&parent), version);
+}
+
+static void each_writer_finds_its_last_version_or_learns_that_it_was_dropped(void **state)
+{
+    (void)state;
+    struct random_source random = test_random();
+    for (unsigned writer_count = 1; writer_count <= WRITER_COUNT_MAX; writer_count++) {
+        struct tag last[WRITER_COUNT_MAX] = {version_of(1, 0)};
+        struct lineage lineage;
+        lineage_init_root(&lineage, last[0]);
+        for (uint64_t z = 2; z < WRITE_COUNT; z++) {
+            const uint64_t writer = random_below(&random, writer_count);
+            extend(&lineage, last[writer] = version_of(z, writer));
+            const struct slice encoded = lineage_slice(&lineage);
+            assert_true(lineage_is_valid(encoded, last[writer]));
+            assert_true(tag_equal(lineage_version(encoded, TAG_ABOVE_ALL), last[writer]));
+            assert_true(tag_equal(lineage_root(encoded), version_of(1, 0)));
+            assert_true(writer_count > LINEAGE_WRITER_COUNT_MAX || tag_is_zero(lineage_horizon(encoded)));
+            assert_true(tag_is_zero(lineage_find(encoded, version_of(z + 1, writer).w)));
+            const struct tag asked = last[random_below(&random, writer_count)];
+            const bool is_dropped = tag_compare(asked, lineage_horizon(encoded)) <= 0;
+            assert_true(tag_equal(lineage_find(encoded, asked.w), is_dropped ? TAG_ZERO : asked));
+        }
+    }
+}
+
+static void a_plain_entry_has_its_tag_as_its_version(void **state)
+{
+    (void)state;
+    assert_true(lineage_is_valid((struct slice){0}, version_of(7, 1)));
+    assert_true(tag_equal(lineage_version((struct slice){0}, version_of(7, 1)), version_of(7, 1)));
+}
+
+static void a_lineage_that_is_cut_unsorted_or_above_its_tag_is_invalid(void **state)
+{
+    (void)state;
+    struct lineage lineage = {0};
+    extend(&lineage, version_of(5, 0));
+    for (size_t bytes = 1; bytes < lineage.bytes; bytes++)
+        assert_false(lineage_is_valid(slice_borrow(lineage.at, bytes), TAG_ABOVE_ALL));
+    extend(&lineage, version_of(6, 1));
+    assert_true(lineage_is_valid(lineage_slice(&lineage), version_of(6, 1)));
+    assert_false(lineage_is_valid(lineage_slice(&lineage), version_of(6, 0)));
+    lineage.at[lineage.bytes - LINEAGE_TAG_BYTES] = 4;
+    assert_false(lineage_is_valid(lineage_slice(&lineage), TAG_ABOVE_ALL));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_writer_finds_its_last_version_or_learns_that_it_was_dropped),
+        cmocka_unit_test(a_plain_entry_has_its_tag_as_its_version),
+        cmocka_unit_test(a_lineage_that_is_cut_unsorted_or_above_its_tag_is_invalid),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
