@@ -30,11 +30,16 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     const uint64_t host_count = up->host_count;
     options->delta = up->delta == UINT64_MAX ? DELTA_DEFAULT : (unsigned)up->delta;
     options->shard_count = up->shard_count == UINT64_MAX ? 1 : (unsigned)up->shard_count;
+    options->is_decided = up->is_decided;
     options->sync = up->sync ? up->sync : "batch";
     if (up->code) {
         if (code_parse(up->code, &options->code) != AREG_OK) {
             snprintf(why, LOCAL_WHY_BYTES, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
                      MEMBER_COUNT_MAX, up->code);
+            return AREG_EINVAL;
+        }
+        if (up->is_decided && !code_can_decide(options->code)) {
+            snprintf(why, LOCAL_WHY_BYTES, "--decided needs a repl or rs code, not %s", up->code);
             return AREG_EINVAL;
         }
         options->host_count = host_count == UINT64_MAX ? options->code.n : (unsigned)host_count;
@@ -96,6 +101,13 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
                  local_cluster_genesis_count(cluster), code_print(cluster->code, code), dir);
         error = AREG_EINVAL;
     }
+    if (!error && up->is_decided && !cluster->is_decided) {
+        snprintf(why, LOCAL_WHY_BYTES,
+                 "the cluster in %.300s was created without --decided: start it without that flag, then run: "
+                 "areg-reconfig apply decided",
+                 dir);
+        error = AREG_EINVAL;
+    }
     if (up->sync)
         snprintf(cluster->sync, sizeof cluster->sync, "%s", up->sync);
     if (!error && up->aregd && !find_aregd(up->aregd, cluster->aregd)) {
@@ -123,8 +135,9 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         return program_fail(error, "%s", why);
     if (!up->common.quiet) {
         char code[CODE_TEXT_BYTES];
-        fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s, in %s\n", is_new ? "new" : "same", cluster->host_count,
-                cluster->host_count == 1 ? "" : "s", code_print(cluster->code, code), cluster->dir);
+        fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s, in %s\n", is_new ? "new" : "same",
+                cluster->host_count, cluster->host_count == 1 ? "" : "s", code_print(cluster->code, code),
+                cluster->is_decided ? ", decided" : "", cluster->dir);
     }
     return EXIT_CODE_OK;
 }
@@ -170,8 +183,8 @@ static enum exit_code print_up(const struct local_cluster *cluster, bool as_json
         char code[CODE_TEXT_BYTES];
         printf("{\"v\":1,\"dir\":");
         json_print_string(stdout, cluster->dir, strlen(cluster->dir));
-        printf(",\"code\":\"%s\",\"sync\":\"%s\",\"seeds\":\"%s\",\"hosts\":[", code_print(cluster->code, code),
-               cluster->sync, seeds);
+        printf(",\"code\":\"%s\",\"decided\":%s,\"sync\":\"%s\",\"seeds\":\"%s\",\"hosts\":[",
+               code_print(cluster->code, code), cluster->is_decided ? "true" : "false", cluster->sync, seeds);
         for (unsigned i = 0; i < cluster->host_count; i++)
             printf("%s{\"id\":\"%s\",\"address\":\"%s\",\"pid\":%d}", i ? "," : "", cluster->hosts[i].id.text,
                    cluster->hosts[i].address, (int)cluster->hosts[i].process.pid);

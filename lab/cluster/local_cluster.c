@@ -142,7 +142,7 @@ static void print_genesis(const struct local_cluster *cluster, const struct loca
     fprintf(to, ");\n");
     fprintf(to, "pools = (\n    { name = \"default\"; prefix = \"\"; code = \"%s\"; delta = %u; shards = %u;\n",
             code_print(cluster->code, code), options->delta, options->shard_count);
-    fprintf(to, "      on = [ ");
+    fprintf(to, "      %son = [ ", cluster->is_decided ? "decided = true; " : "");
     for (unsigned i = 0; i < cluster->code.n; i++)
         fprintf(to, "\"%s\"%s", cluster->hosts[i].id.text, i + 1u < cluster->code.n ? ", " : "");
     fprintf(to, " ]; }\n);\n");
@@ -156,7 +156,7 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     fprintf(to, "{\"v\":1,\"boot\":\"%s\",\"code\":\"%s\",\"sync\":\"%s\",\"aregd\":", boot_id,
             code_print(cluster->code, code), cluster->sync);
     json_print_string(to, cluster->aregd, strlen(cluster->aregd));
-    fprintf(to, "}\n");
+    fprintf(to, "%s}\n", cluster->is_decided ? ",\"decided\":true" : "");
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
         fprintf(to, "{\"id\":\"%s\",\"address\":\"%s\",\"joins\":%d,\"pid\":%d,\"started_ticks\":%" PRIu64 "}\n",
@@ -213,6 +213,8 @@ static bool read_cluster_line(struct local_cluster *cluster, struct json_reader 
             return false;
         if (json_name_is(&field, "aregd") && !json_get_string(&field, cluster->aregd, sizeof cluster->aregd))
             return false;
+        if (json_name_is(&field, "decided"))
+            cluster->is_decided = field.kind == JSON_TRUE;
     }
     process_boot_id(boot_now);
     *is_this_boot = strcmp(boot, boot_now) == 0;
@@ -400,7 +402,8 @@ enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const st
 enum areg_error local_cluster_create(struct local_cluster *cluster, const char *dir,
                                      const struct local_options *options, uint32_t wait_ms, char why[LOCAL_WHY_BYTES])
 {
-    *cluster = (struct local_cluster){.lock_fd = -1, .code = options->code, .host_count = options->host_count};
+    *cluster = (struct local_cluster){
+        .lock_fd = -1, .code = options->code, .is_decided = options->is_decided, .host_count = options->host_count};
     CHECK(options->host_count >= 1 && options->host_count <= HOST_COUNT_MAX);
     if (options->host_count < options->code.n) {
         char code[CODE_TEXT_BYTES];

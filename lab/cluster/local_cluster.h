@@ -31,6 +31,7 @@ struct local_cluster {
     char aregd[PATH_MAX];
     char sync[8]; /* "batch" or "none" */
     struct code code;
+    bool is_decided; /* in genesis.conf */
     unsigned host_count;
     struct local_host hosts[HOST_COUNT_MAX];
     enum process_bond bond; /* for hosts started from now on; not saved */
@@ -41,6 +42,7 @@ struct local_cluster {
 struct local_options {
     unsigned host_count; /* the first code.n of them are members */
     struct code code;
+    bool is_decided;
     unsigned delta;
     unsigned shard_count;
     const char *sync;

@@ -13,7 +13,7 @@ enum { DELTA_DEFAULT = 8 };
 
 static const char *const ROOT_NAMES[] = {"cluster", "hosts", "pools", NULL};
 static const char *const HOST_NAMES[] = {"id", "addr", "rack", NULL};
-static const char *const POOL_NAMES[] = {"name", "prefix", "code", "delta", "shards", "on", NULL};
+static const char *const POOL_NAMES[] = {"name", "prefix", "code", "delta", "shards", "on", "decided", NULL};
 
 /** The list `name` of the file, with 1..count_max elements. */
 static enum areg_error find_list(const config_t *conf, const char *name, unsigned count_max, config_setting_t **list,
@@ -125,6 +125,10 @@ static enum areg_error load_pool(const config_setting_t *group, struct cluster *
     if (code_parse(code, &pool->code) != AREG_OK)
         return conf_blame(group, why, "a code is " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
                           code);
+    const config_setting_t *decided = config_setting_get_member(group, "decided");
+    if (decided && config_setting_type(decided) != CONFIG_TYPE_BOOL)
+        return conf_blame(decided, why, "\"decided\" must be true or false, without quotes");
+    pool->is_decided = decided && config_setting_get_bool(decided);
     pool->delta = (uint16_t)delta;
     pool->shard_count = (uint16_t)shards;
     if (load_members(group, cluster, pool, why) != AREG_OK)

@@ -133,9 +133,9 @@ static void print_cluster(const struct cluster *cluster, const char *path)
     for (unsigned i = 0; i < cluster->pool_count; i++) {
         const struct pool *pool = &cluster->pools[i];
         char code[CODE_TEXT_BYTES];
-        printf("  pool \"%s\": keys that begin with \"%s\", %s, delta %u, shards %u, tolerates the loss of %u\n",
-               pool->name, pool->prefix, code_print(pool->code, code), pool->delta, pool->shard_count,
-               code_tolerance(pool->code));
+        printf("  pool \"%s\": keys that begin with \"%s\", %s%s, delta %u, shards %u, tolerates the loss of %u\n",
+               pool->name, pool->prefix, code_print(pool->code, code), pool->is_decided ? ", decided" : "", pool->delta,
+               pool->shard_count, code_tolerance(pool->code));
     }
 }
 

@@ -77,6 +77,7 @@ static void add_host(struct status_text *text, const struct host *host, const ch
     add_figure(text, "incarnation", "\"%016" PRIx64 "\"", host->incarnation);
     add_figure(text, "version", "\"%d.%d.%d\"", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
     add_number(text, "protocol", PROTOCOL_VERSION);
+    add_bool(text, FIGURE_CAN_DECIDE, true);
     add_figure(text, "address", "\"%s\"", address);
     add_number(text, "uptime_s", (clock_now_ns() - host->started_ns) / UINT64_C(1000000000));
     add_figure(text, FIGURE_SYNC, "\"%s\"", host->sync ? "batch" : "none");

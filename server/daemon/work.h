@@ -27,7 +27,7 @@ struct job {
     struct peer *from;      /* NULL: this host itself */
     unsigned turn;          /* of the link; the network thread's */
     unsigned awaited_count; /* requests that get a reply: all except confirmations */
-    struct slice header;    /* counted; the requests' keys lie in it */
+    struct slice header;    /* counted; the requests' keys and lineages lie in it */
     uint64_t bytes;         /* of header and payloads */
     uint64_t arrived_ns;
     bool is_admitted; /* room was reserved for its value, so the queue's limits do not apply */

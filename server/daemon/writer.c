@@ -28,7 +28,7 @@ enum { CROWD_JOB_COUNT_MIN = 3, CROWD_BYTES_MAX = 256 << 10 };
 /** How much of a batch to attempt. After AREG_EFULL it is retried with less, so that deletes still succeed. */
 enum effort {
     EFFORT_ALL,
-    EFFORT_WITHOUT_VALUES, /* puts of values are answered FULL; deletes and confirmations are handled */
+    EFFORT_WITHOUT_VALUES, /* puts of values, and their claims, are answered FULL; the rest is handled */
     EFFORT_NONE,           /* all requests are answered FULL, or dropped if they have no reply */
 };
 
@@ -63,6 +63,12 @@ static bool is_value(const struct request *request)
     return request->kind == MESSAGE_PUT_DATA && !(request->put_data.entry.flags & ENTRY_TOMBSTONE);
 }
 
+/** Refusing a put's claim lets the write fail without effect, and leaves the remaining room to deletes. */
+static bool needs_room(const struct request *request)
+{
+    return is_value(request) || (request->kind == MESSAGE_CLAIM && request->claim.needed_bytes > 0);
+}
+
 /** Log an error that may recur, with a rate limit. */
 static void complain(struct writer *writer, const char *what, unsigned request_count)
 {
@@ -95,7 +101,7 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
     const struct request *request = &item->request;
     if (item->is_lost)
         return AREG_OK;
-    if (attempt->effort == EFFORT_WITHOUT_VALUES && is_value(request)) {
+    if (attempt->effort == EFFORT_WITHOUT_VALUES && needs_room(request)) {
         refuse(writer, attempt, job, request);
         return AREG_OK;
     }

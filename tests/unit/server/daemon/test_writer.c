@@ -330,6 +330,23 @@ static void when_the_disk_is_full_deletes_and_confirmations_still_get_through(vo
     assert_int_equal(script.written_count[4], 1);
 }
 
+static void when_the_disk_is_full_only_claims_that_need_room_are_refused(void **state)
+{
+    (void)state;
+    struct stage stage;
+    uint8_t statuses[OP_COUNT_MAX];
+    stage_open(&stage);
+    const struct request claims[] = {{.kind = MESSAGE_CLAIM, .op = 1, .claim.needed_bytes = 1},
+                                     {.kind = MESSAGE_CLAIM, .op = 2}};
+    stage_offer(&stage, claims, 2);
+    script.commits[0] = AREG_EFULL;
+    stage_run(&stage);
+    stage_finish(&stage, statuses);
+    assert_int_equal(statuses[1], REPLY_FULL);
+    assert_int_equal(script.written_count[1], 0);
+    assert_int_equal(statuses[2], REPLY_OK);
+}
+
 static void when_nothing_gets_through_all_puts_are_told(void **state)
 {
     (void)state;
@@ -506,6 +523,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_batch_is_one_transaction_and_then_its_replies),
         cmocka_unit_test(when_the_disk_is_full_deletes_and_confirmations_still_get_through),
+        cmocka_unit_test(when_the_disk_is_full_only_claims_that_need_room_are_refused),
         cmocka_unit_test(when_nothing_gets_through_all_puts_are_told),
         cmocka_unit_test(damaged_records_cost_only_their_own_requests),
         cmocka_unit_test(a_disk_that_fails_ends_the_host_without_a_reply),
