@@ -230,6 +230,7 @@ static void settle_workload(struct consultation *it)
     if (flags->key_count != NOT_GIVEN)
         workload->register_count = flags->key_count;
     workload->client_count = (unsigned)flags->client_count;
+    workload->is_decided = it->has_cluster && it->current.is_decided;
     it->wish.tolerance = (unsigned)flags->tolerance;
     it->wish.host_count_max = flags->host_count != NOT_GIVEN ? (unsigned)flags->host_count : it->current.member_count;
 }
@@ -250,6 +251,8 @@ static void print_question(const struct consultation *it)
            units_print_bytes(workload->value_bytes, text[0]));
     if (workload->register_count > 0)
         printf(" in %" PRIu64 " register%s", workload->register_count, workload->register_count == 1 ? "" : "s");
+    if (workload->is_decided)
+        fputs(", in a decided pool", stdout);
     printf("\nmachines: round trip %s to %s", print_ns(2.0 * (double)machines->delay_min_ns, text[0]),
            print_ns(2.0 * (double)machines->delay_max_ns, text[1]));
     printf(", commit %s to %s", print_ns((double)machines->commit_min_ns, text[0]),
@@ -400,9 +403,9 @@ static void print_json(const struct consultation *it)
     const struct machines *machines = &it->machines;
     char code[CODE_TEXT_BYTES];
     printf("{\"v\":1,\"workload\":{\"reads_per_s\":%.6g,\"writes_per_s\":%.6g,\"value_bytes\":%" PRIu64
-           ",\"registers\":%" PRIu64 ",\"clients\":%u}",
+           ",\"registers\":%" PRIu64 ",\"clients\":%u,\"decided\":%s}",
            workload->reads_per_s, workload->writes_per_s, workload->value_bytes, workload->register_count,
-           workload->client_count);
+           workload->client_count, workload->is_decided ? "true" : "false");
     printf(",\"machines\":{\"rtt_min_us\":%.1f,\"rtt_max_us\":%.1f,\"commit_min_us\":%.1f,\"commit_max_us\":%.1f"
            ",\"bandwidth_bytes_per_s\":%" PRIu64 "}",
            (double)machines->delay_min_ns / 500, (double)machines->delay_max_ns / 500,

@@ -241,7 +241,8 @@ const struct command command_undo = {
     .summary = "return to the configuration before the last change",
     .text =
         "Change the members, the code and delta back to what they were before the last change. This is a new change:\n"
-        "removed hosts have to be up again, with or without data, and values keep what was written meanwhile.\n\n"
+        "removed hosts have to be up again, with or without data, and values keep what was written meanwhile.\n"
+        "The switch to a decided pool cannot be undone.\n\n"
         "Exit code: as for apply; 3 if the previous configuration is not recorded on this machine.",
     .examples = "  areg-reconfig undo\n"
                 "  areg-reconfig undo --pool default -m \"rs:9,5 is too slow\"\n",

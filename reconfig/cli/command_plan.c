@@ -115,12 +115,14 @@ const struct command command_plan = {
         "  replace HOST HOST@ADDRESS  put another host in its place; the same host, if it lost its data or moved\n"
         "  recode CODE                " CODE_FORMS "\n"
         "  delta NUMBER               superseded values that hosts keep for reads still in progress\n"
+        "  decided                    switch to a decided pool, for compare-and-set; this cannot be undone\n"
         "Hosts in the cluster file need no address.\n\n"
         "Exit code: 0, or 9 if apply would refuse it.",
     .examples = "  areg-reconfig plan replace s2 s6@tcp://10.0.0.6:7600\n"
                 "  areg-reconfig plan --pool default recode rs:9,5 add s6@tcp://h6:7600 add s7@tcp://h7:7600 \\\n"
                 "                     add s8@tcp://h8:7600 add s9@tcp://h9:7600\n"
-                "  areg-reconfig plan replace s3 s3\n",
+                "  areg-reconfig plan replace s3 s3\n"
+                "  areg-reconfig plan --pool meta decided\n",
     .word_count_min = 1,
     .word_count_max = ADMIN_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_QUICK,

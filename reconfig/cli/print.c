@@ -21,6 +21,8 @@ void print_config(FILE *to, const struct config *config)
     char code[CODE_TEXT_BYTES];
     fprintf(to, "c%" PRIu32 " %s on ", config->index, code_print(config->code, code));
     print_members(to, config, voters_all(config->member_count), " ");
+    if (config->is_decided)
+        fputs(" (decided pool)", to);
 }
 
 void print_text(FILE *to, const char *text)
@@ -52,7 +54,7 @@ void print_config_json(FILE *to, const struct config *config)
     fprintf(to, "{\"index\":%" PRIu32 ",\"id\":\"%s\",\"code\":\"%s\",\"n\":%u,\"k\":%u,\"delta\":%u,\"tolerance\":%u",
             config->index, config_id_print(config->id, id), code_print(config->code, code), config->code.n,
             config->code.k, config->delta, code_tolerance(config->code));
-    fputs(",\"members\":[", to);
+    fprintf(to, ",\"decided\":%s,\"members\":[", config->is_decided ? "true" : "false");
     for (unsigned i = 0; i < config->member_count; i++)
         fprintf(to, "%s{\"id\":\"%s\",\"address\":\"%s\"}", i > 0 ? "," : "", config->members[i].id.text,
                 config->members[i].address);

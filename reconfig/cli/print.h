@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-/** "c3 rs:5,3 on s1 s2 s3 s4 s5". */
+/** "c3 rs:5,3 on s1 s2 s3 s4 s5", followed by " (decided pool)" if it is decided. */
 void print_config(FILE *to, const struct config *config);
 /** "s1 s2 s3": the members at these positions, with a separator between them. */
 void print_members(FILE *to, const struct config *config, struct voters which, const char *separator);

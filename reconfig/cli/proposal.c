@@ -76,6 +76,13 @@ static void warn_of_local(const struct admin *admin, const struct plan *plan)
 bool proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,
                    struct proposal *proposal, enum exit_code *code)
 {
+    if (change->is_decided && !admin->pool && admin->cluster->pool_count > 1) {
+        *code = call_fail_usage(
+            admin->call,
+            "the switch to a decided pool cannot be undone, and the cluster has %u pools: name one with --pool",
+            admin->cluster->pool_count);
+        return false;
+    }
     if (!begin(admin, shards, proposal, code))
         return false;
     proposal->is_forced = change->is_forced;
@@ -167,6 +174,14 @@ bool proposal_undo(const struct admin *admin, const struct shards *shards, bool 
             proposal_fini(proposal);
             return false;
         }
+        if (shard->current.is_decided && !before.is_decided) {
+            *code = call_fail(admin->call, EXIT_CODE_REFUSED,
+                              "pool %s, shard %u: the switch to a decided pool cannot be undone; to change its hosts "
+                              "or its code, use: areg-reconfig apply CHANGE",
+                              shard->pool->name, shard->shard);
+            proposal_fini(proposal);
+            return false;
+        }
         plan->base = shard->current;
         plan_return(plan, &before);
         proposal->plan_count++;
@@ -216,6 +231,24 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
     } else {
         return true;
     }
+    return false;
+}
+
+/* Decided pools need a release that supports them on every new member, and at the switch on every old one. A leaving
+ * member that is down is no obstacle: should it return with an older release, it is left without a quorum. */
+static bool check_release(const struct plan *plan, const struct host_asked *host, struct problems *problems)
+{
+    const bool is_needed = (plan->wanted.is_decided && config_member_index(&plan->wanted, &host->id) >= 0) ||
+                           (plan_is_switch(plan) && config_member_index(&plan->base, &host->id) >= 0);
+    const bool is_up = host->is_up && host_id_equal(&host->hello.host, &host->id);
+    if (!is_needed || !is_up || host_says(host, FIGURE_CAN_DECIDE, "true"))
+        return true;
+    if (host->text)
+        add_problem(problems, EXIT_CODE_REFUSED,
+                    "%s runs an older release, which cannot serve a decided pool: upgrade it first", host->id.text);
+    else
+        add_problem(problems, EXIT_CODE_UNAVAILABLE, "%s did not report whether it can serve a decided pool: try again",
+                    host->id.text);
     return false;
 }
 
@@ -273,9 +306,9 @@ static struct host_asked *probe_hosts(const struct proposal *proposal, struct ho
 
 /* List the hosts to query: first the members of the new configurations, at their new addresses, then those that
  * leave. */
-static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *wanted_count, unsigned *host_count)
+static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *host_count)
 {
-    *wanted_count = *host_count = 0;
+    *host_count = 0;
     struct host_asked *hosts = calloc((size_t)proposal->plan_count * 2 * MEMBER_COUNT_MAX, sizeof *hosts);
     for (unsigned pass = 0; pass < 2 && hosts; pass++) {
         for (unsigned i = 0; i < proposal->plan_count; i++) {
@@ -290,7 +323,6 @@ static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *
                 memcpy(host->address, config->members[j].address, sizeof host->address);
             }
         }
-        *wanted_count = pass == 0 ? *host_count : *wanted_count;
     }
     return probe_hosts(proposal, hosts, *host_count);
 }
@@ -301,6 +333,8 @@ static void check_host(const struct proposal *proposal, const double *shard_byte
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         const int position = config_member_index(&proposal->plans[i].wanted, &host->id);
         if (position >= 0 && !check_member(&proposal->plans[i], (unsigned)position, host, problems))
+            return;
+        if (!check_release(&proposal->plans[i], host, problems))
             return;
     }
     check_room(proposal, shard_bytes, host, problems);
@@ -325,16 +359,15 @@ bool proposal_check(struct admin *admin, const struct shards *shards, struct pro
                     struct problems *problems, enum exit_code *code)
 {
     *problems = (struct problems){.code = EXIT_CODE_OK};
-    unsigned wanted_count;
     unsigned host_count;
-    struct host_asked *hosts = list_hosts(proposal, &wanted_count, &host_count);
+    struct host_asked *hosts = list_hosts(proposal, &host_count);
     double *shard_bytes = calloc(proposal->plan_count, sizeof *shard_bytes);
     const enum areg_error error =
         hosts && shard_bytes ? hosts_ask(hosts, host_count, admin_answer_ns(admin)) : AREG_ENOMEM;
     if (!error) {
         shards_count_memberships(shards, hosts, host_count);
         estimate(shards, hosts, host_count, proposal, shard_bytes);
-        for (unsigned i = 0; i < wanted_count; i++)
+        for (unsigned i = 0; i < host_count; i++)
             check_host(proposal, shard_bytes, &hosts[i], problems);
     } else {
         *code = call_fail_error(admin->call, error, "%s", areg_strerror(error));
@@ -391,6 +424,15 @@ static void print_tolerance(unsigned before, unsigned after, FILE *to)
     fprintf(to, "  %-10s the loss of %u host%s%s\n", "tolerates", after, after == 1 ? "" : "s", text);
 }
 
+static void print_switch(FILE *to)
+{
+    fprintf(to, "  %-10s to a decided pool: of several conditional writes on one base, exactly one succeeds\n",
+            "switches");
+    fprintf(to, "  %-10s flush the disks twice, instead of once; values and their tags stay as they are\n", "writes");
+    fprintf(to, "  %-10s of older releases get AREG_EUNAVAIL in this pool, and go on in all others\n", "clients");
+    fprintf(to, "  %-10s the switch cannot be undone, and the members cannot return to an older release\n", "warning");
+}
+
 static void print_plan(const struct shards *shards, const struct proposal *proposal, const struct plan *plan, FILE *to)
 {
     const struct voters resent = voters_minus(plan->receiving, plan->coming);
@@ -415,6 +457,8 @@ static void print_plan(const struct shards *shards, const struct proposal *propo
     print_tolerance(code_tolerance(plan->base.code), code_tolerance(plan->wanted.code), to);
     if (plan->base.delta != plan->wanted.delta)
         fprintf(to, "  %-10s %u -> %u\n", "delta", plan->base.delta, plan->wanted.delta);
+    if (plan_is_switch(plan))
+        print_switch(to);
 }
 
 /* Whether two plans would be printed alike, apart from their shards' numbers. */

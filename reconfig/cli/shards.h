@@ -53,7 +53,7 @@ double shard_share(const struct shard *shard, const struct host_asked *hosts, un
 
 /** Whether a host is a member of any current or pending configuration. */
 bool shards_have_host(const struct shards *shards, const struct host_id *id);
-/** Whether two configurations of different shards have the same index, members, code and delta. */
+/** Whether two configurations of different shards have the same index, members, code, delta and `is_decided`. */
 bool configs_are_alike(const struct config *a, const struct config *b);
 
 #endif

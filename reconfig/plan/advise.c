@@ -12,6 +12,8 @@
 /* The network cost of changing to `code`, assuming that the first members stay and any further ones are new. */
 static double moved_to(const struct config *base, struct code code)
 {
+    if (code_equal(code, base->code))
+        return 0;
     struct plan plan = {.base = *base, .wanted = *base};
     plan.wanted.code = code;
     plan.wanted.member_count = code.n;
@@ -31,7 +33,7 @@ static void predict(const struct workload *workload, const struct machines *mach
     advice->tolerance = code_tolerance(code);
     advice->stored = plan_stored_factor(code);
     advice->read_bytes = value_bytes + round_bytes;
-    advice->write_bytes = value_bytes * advice->stored + 2 * round_bytes;
+    advice->write_bytes = value_bytes * advice->stored + (workload->is_decided ? 3 : 2) * round_bytes;
     if (rate > 0)
         advice->mean_bytes =
             (workload->reads_per_s * advice->read_bytes + workload->writes_per_s * advice->write_bytes) / rate;

@@ -134,6 +134,12 @@ static enum areg_error read_delta(struct reading *reading)
     return AREG_OK;
 }
 
+static enum areg_error read_decided(struct reading *reading)
+{
+    reading->change->is_decided = true;
+    return AREG_OK;
+}
+
 struct verb {
     const char *name;
     enum areg_error (*read)(struct reading *reading);
@@ -141,7 +147,7 @@ struct verb {
 
 static const struct verb verbs[] = {
     {"add", read_add},       {"remove", read_remove}, {"replace", read_replace},
-    {"recode", read_recode}, {"delta", read_delta},
+    {"recode", read_recode}, {"delta", read_delta},   {"decided", read_decided},
 };
 enum { VERB_COUNT = sizeof verbs / sizeof verbs[0] };
 
@@ -159,7 +165,7 @@ static enum areg_error refuse_verb(const struct reading *reading, const char *wo
         return bad(reading, "%s: did you mean add %s? Each new host needs its own \"add\"", word, word);
     if (near)
         return bad(reading, "unknown change \"%s\" (did you mean %s?)", word, near);
-    return bad(reading, "unknown change \"%s\"; available changes: add, remove, replace, recode, delta", word);
+    return bad(reading, "unknown change \"%s\"; available changes: add, remove, replace, recode, delta, decided", word);
 }
 
 enum areg_error change_parse(const char *const *words, unsigned word_count, struct change *change,
@@ -169,7 +175,7 @@ enum areg_error change_parse(const char *const *words, unsigned word_count, stru
     why[0] = 0;
     struct reading reading = {.words = words, .left_count = word_count, .change = change, .why = why};
     if (word_count == 0)
-        return bad(&reading, "no change given; available changes: add, remove, replace, recode, delta");
+        return bad(&reading, "no change given; available changes: add, remove, replace, recode, delta, decided");
     while (reading.left_count > 0) {
         const char *word = next_word(&reading, "", "");
         const struct verb *verb = verbs;
@@ -240,11 +246,13 @@ static bool change_holds(const struct change *change, const struct config *base,
     char code[CODE_TEXT_BYTES];
     char hosts_why[CHANGE_WHY_BYTES] = "";
     bool holds = (!change->has_code || code_equal(change->code, base->code)) &&
-                 (!change->has_delta || change->delta == base->delta);
+                 (!change->has_delta || change->delta == base->delta) && (!change->is_decided || base->is_decided);
     for (unsigned i = change->host_count; i-- > 0 && holds;)
         holds = host_change_holds(&change->hosts[i], base, hosts_why);
     if (change->host_count > 0)
         snprintf(why, CHANGE_WHY_BYTES, "%s", hosts_why);
+    else if (change->is_decided && !change->has_code && !change->has_delta)
+        snprintf(why, CHANGE_WHY_BYTES, "the pool is already decided");
     else
         snprintf(why, CHANGE_WHY_BYTES, "the code is already %s, and delta %u", code_print(base->code, code),
                  base->delta);
@@ -461,6 +469,14 @@ static enum change_verdict choose_code(const struct change *change, const struct
     return refuse_intolerant(*code, why);
 }
 
+static enum change_verdict refuse_undecidable(struct code code, char why[CHANGE_WHY_BYTES])
+{
+    char refused[CODE_TEXT_BYTES];
+    char near[CODE_TEXT_BYTES];
+    return refuse(why, "a decided pool needs a repl or rs code, not %s: use recode %s in this change",
+                  code_print(code, refused), code_print(code_plain(code.n, 1), near));
+}
+
 /* ---------------------------------------------------------------- applying a change */
 
 enum change_verdict change_apply(const struct change *change, const struct config *base, const struct cluster *cluster,
@@ -480,6 +496,9 @@ enum change_verdict change_apply(const struct change *change, const struct confi
     verdict = choose_code(change, base, places.member_count, &wanted->code, why);
     if (verdict != CHANGE_POSSIBLE)
         return verdict;
+    wanted->is_decided = base->is_decided || change->is_decided;
+    if (wanted->is_decided && !code_can_decide(wanted->code))
+        return refuse_undecidable(wanted->code, why);
     close_ranks(&places);
     verdict = validate_addresses(&places, why);
     if (verdict != CHANGE_POSSIBLE)

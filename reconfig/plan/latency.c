@@ -103,9 +103,10 @@ static double draw_commit_before(struct latency_model *model, const struct loade
 }
 
 /* `since_ns` is the result of draw_commit_before(). */
-static double draw_commit(struct latency_model *model, const struct loaded_host *host, double since_ns)
+static double draw_commit(struct latency_model *model, const struct loaded_host *host, double stored_bytes,
+                          double since_ns)
 {
-    const double own_ns = (draw_flush(model) + model->fragment_bytes * model->disk_ns_per_byte) * host->slowness;
+    const double own_ns = (draw_flush(model) + stored_bytes * model->disk_ns_per_byte) * host->slowness;
     if (host->disk_bytes_utilisation >= 1)
         return own_ns + (host->disk_bytes_utilisation - 1) * model->since_ns;
     if (since_ns < 0)
@@ -124,6 +125,7 @@ struct round {
     double request_bytes;  /* to each member */
     unsigned holder_count; /* this many members, from the first, reply with a fragment */
     bool commits;
+    double stored_bytes; /* by each member's commit */
 };
 
 /** Times relative to the start of the round. */
@@ -162,7 +164,7 @@ static void draw_round(struct latency_model *model, const struct round *round, s
         at_ns += draw_wait(model, &host->processor) + (double)model->machines->processing_ns * host->slowness;
         if (round->commits && model->is_scattered)
             commit_before_ns = draw_commit_before(model, host);
-        at_ns += round->commits ? draw_commit(model, host, commit_before_ns) : 0;
+        at_ns += round->commits ? draw_commit(model, host, round->stored_bytes, commit_before_ns) : 0;
         times->handled_ns[i] = at_ns;
         at_ns += wait(model, &host->out, times, &times->reply_wait_ns[i]);
         arrives_ns[i] = at_ns + draw_delay(model);
@@ -227,7 +229,8 @@ static struct round put_round(const struct latency_model *model, unsigned member
     return (struct round){.members = model->members,
                           .member_count = member_count,
                           .request_bytes = LATENCY_HEADER_BYTES + model->fragment_bytes,
-                          .commits = true};
+                          .commits = true,
+                          .stored_bytes = model->fragment_bytes};
 }
 
 /* A round with the first `member_count` members, of which the first `holder_count` are asked for fragments. */
@@ -239,6 +242,15 @@ static struct round get_round(const struct latency_model *model, unsigned member
                           .holder_count = holder_count};
 }
 
+static double draw_claim(struct latency_model *model, struct times *times)
+{
+    struct round claim = get_round(model, model->code.n, 0);
+    claim.commits = true;
+    draw_round(model, &claim, times);
+    times->begun_ns = latency_when_quorum(model->code, QUORUM_WRITE, (struct voters){0}, times->heard_ns);
+    return times->begun_ns;
+}
+
 double latency_draw_write(struct latency_model *model)
 {
     const struct round tags = get_round(model, model->code.n, 0);
@@ -248,9 +260,10 @@ double latency_draw_write(struct latency_model *model)
     const double tag_ns = latency_when_quorum(model->code, QUORUM_WRITE, (struct voters){0}, times.heard_ns);
     times.is_second = true;
     times.begun_ns = tag_ns;
+    const double claim_ns = model->workload->is_decided ? draw_claim(model, &times) : 0;
     draw_round(model, &put, &times);
     const double put_ns = latency_when_quorum(model->code, QUORUM_WRITE, (struct voters){0}, times.heard_ns);
-    return draw_wait(model, &model->turn) + tag_ns + put_ns;
+    return draw_wait(model, &model->turn) + tag_ns + claim_ns + put_ns;
 }
 
 /* A round with the members outside `known`. It ends when those that answered, plus `known`, are a write quorum. */
@@ -396,7 +409,7 @@ static double grow(double x)
 static void settle_disk(const struct latency_model *model, double writes_per_s, struct loaded_host *host)
 {
     const struct machines *machines = model->machines;
-    const double commits_per_s = writes_per_s * COMMITS_OF_PUT;
+    const double commits_per_s = writes_per_s * (COMMITS_OF_PUT + model->workload->is_decided);
     const double fixed_ns =
         (double)(machines->commit_min_ns + 2 * machines->commit_median_ns + machines->commit_max_ns) / 4;
     host->disk_bytes_utilisation =

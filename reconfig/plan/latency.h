@@ -11,6 +11,8 @@
  * smaller than write quorums, a read of a fresh value also asks the other members. With hedging, late fragments are
  * requested from other members [core/hedge.h].
  *
+ * A write in a decided pool is taken at its slowest without a rival: a denied claim, a committed claim, and the put.
+ *
  * Not modelled: failures, timeouts, hot registers, the machine's scheduler, and clients avoiding hosts that were slow.
  */
 #ifndef RECONFIG_PLAN_LATENCY_H
@@ -26,6 +28,7 @@ struct workload {
     uint64_t value_bytes;
     uint64_t register_count; /* used uniformly; 0: so many that operations on a register never overlap */
     unsigned client_count;   /* share the load evenly; 0: so many that nothing queues at a client */
+    bool is_decided;         /* the registers are in a decided pool */
 };
 
 /** The hardware. Delays are uniform between their bounds; commit times are uniform on each side of the median. */

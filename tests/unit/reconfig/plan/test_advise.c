@@ -223,6 +223,21 @@ static void any_workload_gets_an_answer_that_tolerates_what_was_wished(void **st
     }
 }
 
+static void advice_for_a_decided_pool_has_only_its_codes_and_counts_the_claim(void **state)
+{
+    (void)state;
+    static struct advices advices;
+    const struct config base = {.code = code_of("repl:1"), .member_count = 1, .is_decided = true};
+    const struct workload idle = {.value_bytes = 100, .is_decided = true};
+    advise(&idle, &plain, &(struct advise_wish){.host_count_max = 4}, &base, &advices);
+    for (unsigned i = 0; i < advices.count; i++) {
+        const struct advice *advice = &advices.at[i];
+        assert_true(code_can_decide(advice->code));
+        assert_true(fabs(advice->forecast.write_p50_ns - 10e6) < 1); /* three round trips and two commits */
+        assert_true((advice->moved == 0) == code_equal(advice->code, base.code));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -236,6 +251,7 @@ int main(void)
         cmocka_unit_test(it_costs_nothing_to_stay_and_as_much_as_a_plan_says_to_go),
         cmocka_unit_test(the_present_code_is_evaluated_whatever_its_kind),
         cmocka_unit_test(any_workload_gets_an_answer_that_tolerates_what_was_wished),
+        cmocka_unit_test(advice_for_a_decided_pool_has_only_its_codes_and_counts_the_claim),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

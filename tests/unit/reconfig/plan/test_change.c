@@ -132,10 +132,11 @@ static void a_wrong_word_is_named_and_the_right_one_suggested(void **state)
         const char *line;
         const char *why;
     } cases[] = {
-        {"", "no change given; available changes: add, remove, replace, recode, delta"},
+        {"", "no change given; available changes: add, remove, replace, recode, delta, decided"},
         {"ad s6@tcp://h:1", "unknown change \"ad\" (did you mean add?)"},
         {"repalce s1 s2", "unknown change \"repalce\" (did you mean replace?)"},
-        {"frobnicate", "unknown change \"frobnicate\"; available changes: add, remove, replace, recode, delta"},
+        {"frobnicate",
+         "unknown change \"frobnicate\"; available changes: add, remove, replace, recode, delta, decided"},
         {"rs:5,3", "rs:5,3: did you mean recode rs:5,3?"},
         {"add s6@tcp://h:1 s7@tcp://h:2",
          "s7@tcp://h:2: did you mean add s7@tcp://h:2? Each new host needs its own \"add\""},
@@ -432,6 +433,27 @@ static void any_change_has_the_members_that_it_says_and_moves_as_few_as_possible
     assert_true(possible_count > 10000);
 }
 
+static void a_pool_is_decided_only_on_request_and_then_stays_so(void **state)
+{
+    (void)state;
+    assert_false(apply("rs:5,3", "delta 4").wanted.is_decided);
+    const struct config decided = apply("rs:5,3", "decided").wanted;
+    assert_true(decided.is_decided);
+    assert_true(apply_to(&decided, "recode repl:4 remove s1", NULL).wanted.is_decided);
+    assert_int_equal(apply_to(&decided, "decided", NULL).verdict, CHANGE_NOTHING);
+    assert_int_equal(apply_to(&decided, "decided delta 4", NULL).verdict, CHANGE_POSSIBLE);
+}
+
+static void a_decided_pool_takes_neither_directories_nor_grids(void **state)
+{
+    (void)state;
+    assert_refused("ldr:3,3", "decided",
+                   "a decided pool needs a repl or rs code, not ldr:3,3: use recode repl:6 in this change");
+    assert_makes("ldr:3,3", "decided recode repl:6", "repl:6", "s1 s2 s3 s4 s5 s6");
+    const struct config decided = apply("repl:9", "decided").wanted;
+    assert_int_equal(apply_to(&decided, "recode grid:3x3", NULL).verdict, CHANGE_REFUSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -449,6 +471,8 @@ int main(void)
         cmocka_unit_test(hosts_that_are_members_or_are_none_or_are_named_twice_are_refused),
         cmocka_unit_test(what_is_as_wanted_already_is_nothing_to_do),
         cmocka_unit_test(any_change_has_the_members_that_it_says_and_moves_as_few_as_possible),
+        cmocka_unit_test(a_pool_is_decided_only_on_request_and_then_stays_so),
+        cmocka_unit_test(a_decided_pool_takes_neither_directories_nor_grids),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
