@@ -165,6 +165,16 @@ static void take_finding(struct opinion *opinion, const struct register_finding 
     }
 }
 
+/* A base is a version, so values alone cannot show whether it was respected. */
+static void leave_out_bases(const struct register_history *history, struct register_finding *finding)
+{
+    for (size_t i = 0; i < history->op_count; i++) {
+        const struct history_op *op = &history->ops[history->op_indices[i]];
+        if (op->has_base && (op->status != HISTORY_FAIL || op->is_refused))
+            register_finding_leave_out(finding, 1, history->op_indices[i], history->op_indices[i]);
+    }
+}
+
 static enum areg_error check_register(const struct register_history *history, unsigned flags, struct slice key,
                                       struct verdict *verdict)
 {
@@ -179,6 +189,8 @@ static enum areg_error check_register(const struct register_history *history, un
         const enum areg_error error = checkers[i](history, &finding);
         if (error)
             return error;
+        if (i == CHECKER_VALUES)
+            leave_out_bases(history, &finding);
         take_finding(&verdict->opinions[i], &finding, key);
         is_violated = is_violated || finding.violation.kind;
         is_passed = is_passed || (!finding.violation.kind && finding.left_out_count == 0);

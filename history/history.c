@@ -53,6 +53,12 @@ static bool parse_version(const struct json_field *field, struct tag *version)
     return json_get_count(&z, &version->z) && parse_hex(dot + 1, field->text_bytes - z.text_bytes - 1, &version->w);
 }
 
+static bool parse_optional_version(const struct json_field *field, bool *is_given, struct tag *version)
+{
+    *is_given = field->kind == JSON_STRING;
+    return field->kind == JSON_NULL || (*is_given && parse_version(field, version));
+}
+
 /* The index of the field's string in `names`, or -1. */
 static int find_name(const struct json_field *field, const char *const *names, unsigned name_count)
 {
@@ -62,7 +68,7 @@ static int find_name(const struct json_field *field, const char *const *names, u
     return -1;
 }
 
-/* The fields of a line, in the order of `field_names`. Only the version is optional. */
+/* The fields of a line, in the order of `field_names`. The versions are optional. */
 enum seen {
     SEEN_CLIENT = 1 << 0,
     SEEN_OP = 1 << 1,
@@ -72,6 +78,8 @@ enum seen {
     SEEN_START = 1 << 5,
     SEEN_END = 1 << 6,
     SEEN_STATUS = 1 << 7,
+    SEEN_BASE = 1 << 8,
+    SEEN_FOUND = 1 << 9,
     SEEN_REQUIRED = ((1 << 8) - 1) & ~SEEN_VERSION,
 };
 
@@ -105,8 +113,15 @@ static bool parse_field(const struct json_field *field, struct history_op *op, c
     }
     if (json_name_is(field, "version")) {
         *seen = SEEN_VERSION;
-        op->has_version = field->kind == JSON_STRING;
-        return field->kind == JSON_NULL || (op->has_version && parse_version(field, &op->version));
+        return parse_optional_version(field, &op->has_version, &op->version);
+    }
+    if (json_name_is(field, "cas_base")) {
+        *seen = SEEN_BASE;
+        return parse_optional_version(field, &op->has_base, &op->base);
+    }
+    if (json_name_is(field, "cas_found")) {
+        *seen = SEEN_FOUND;
+        return parse_optional_version(field, &op->is_refused, &op->version);
     }
     if (json_name_is(field, "start_ns")) {
         *seen = SEEN_START;
@@ -139,6 +154,10 @@ static const char *problem_of(const struct history_op *op)
         return "\"value_hash\" must not be null for a write";
     if (op->kind == HISTORY_DELETE && op->has_value)
         return "\"value_hash\" must be null for a delete";
+    if (op->has_base && op->kind == HISTORY_READ)
+        return "\"cas_base\" must be null for a read";
+    if (op->is_refused && (!op->has_base || op->status != HISTORY_FAIL || op->has_version))
+        return "\"cas_found\" needs \"cas_base\", the status \"fail\", and a null \"version\"";
     return NULL;
 }
 
@@ -188,6 +207,11 @@ void history_print_object(FILE *to, const struct history_op *op, const char *key
         fprintf(to, ",\"version\":\"%" PRIu64 ".%" PRIx64 "\"", op->version.z, op->version.w);
     else
         fprintf(to, ",\"version\":null");
+    char text[HISTORY_VERSION_BYTES];
+    if (op->has_base)
+        fprintf(to, ",\"cas_base\":\"%s\"", history_print_version(op->base, text));
+    if (op->is_refused)
+        fprintf(to, ",\"cas_found\":\"%s\"", history_print_version(op->version, text));
     fprintf(to, ",\"start_ns\":%" PRIu64, op->start_ns);
     if (op->end_ns != UINT64_MAX)
         fprintf(to, ",\"end_ns\":%" PRIu64, op->end_ns);

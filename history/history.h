@@ -35,7 +35,10 @@ struct history_op {
     bool has_value; /* false for a delete, and for a read that failed or found no value */
     uint64_t value_hash;
     bool has_version; /* areg's tools record a version for every completed operation; other tools may not */
+    bool has_base;    /* a compare-and-set: it takes effect only directly after the version `base` */
+    bool is_refused;  /* it failed because it found `version` instead; `has_version` is false */
     struct tag version;
+    struct tag base;
     uint64_t start_ns;
     uint64_t end_ns; /* UINT64_MAX for INFO */
 };

@@ -44,6 +44,9 @@ const char *violation_sentence(enum violation_kind kind)
         [VIOLATION_STALE_WRITE] = "a write has an older version than an operation that had ended before it began",
         [VIOLATION_FORGOTTEN] = "a read found nothing ever written, after an operation on what was written had ended",
         [VIOLATION_VALUE_RETURNED] = "each of two values must have come before the other one",
+        [VIOLATION_BASE_MISSED] = "a compare-and-set took effect, but not directly after its base",
+        [VIOLATION_BASE_UNKNOWN] = "a compare-and-set found a version that nobody wrote",
+        [VIOLATION_BASE_REFUSED] = "a compare-and-set was refused, although it found its base",
     };
     return sentences[kind];
 }

@@ -31,6 +31,9 @@ enum violation_kind {
     VIOLATION_STALE_WRITE,     /* a write's version is not newer than that of an earlier operation */
     VIOLATION_FORGOTTEN,       /* a read found the initial state after a value had been written or read */
     VIOLATION_VALUE_RETURNED,  /* each of two values must have come before the other */
+    VIOLATION_BASE_MISSED,     /* a compare-and-set took effect, but not directly after its base */
+    VIOLATION_BASE_UNKNOWN,    /* a compare-and-set found a version that nobody wrote */
+    VIOLATION_BASE_REFUSED,    /* a compare-and-set was refused, but found its base */
 };
 
 enum { VIOLATION_OPS_MAX = 4 };

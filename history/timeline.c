@@ -46,7 +46,7 @@ static void print_value(const struct history_op *op, char text[TEXT_BYTES])
 static void print_version(const struct history_op *op, char text[TEXT_BYTES])
 {
     char version[HISTORY_VERSION_BYTES] = "none";
-    if (op->has_version)
+    if (op->has_version || op->is_refused)
         history_print_version(op->version, version);
     snprintf(text, TEXT_BYTES, "%s", version);
 }
@@ -144,8 +144,11 @@ static void print_details(FILE *to, const struct timeline *timeline, uint64_t or
             fprintf(to, "%s", row->place);
         else
             fprintf(to, "operation %" PRIu32, row->op_index);
-        fprintf(to, ": %s %s, %.9f s .. %s, %s\n", timeline->checker == CHECKER_VERSIONS ? "value" : "version", other,
+        fprintf(to, ": %s %s, %.9f s .. %s, %s", timeline->checker == CHECKER_VERSIONS ? "value" : "version", other,
                 (double)(op->start_ns - origin_ns) / 1e9, end, history_status_name(op->status));
+        if (op->has_base)
+            fprintf(to, ", %sbase %s", op->is_refused ? "refused with " : "", history_print_version(op->base, other));
+        fputc('\n', to);
     }
 }
 

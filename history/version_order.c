@@ -8,6 +8,8 @@
 struct versioned {
     struct tag version;
     uint32_t op_index;
+    bool is_found; /* in the first of `versioned` with this version: the version has taken effect */
+    bool is_guess; /* in `effective`: another write may be the source of this version */
 };
 
 /* A write without a version. It can explain a read whose version belongs to no other write. */
@@ -37,6 +39,8 @@ struct version_order {
     size_t effective_count;
     struct moment *starts;
     struct moment *ends;
+    bool has_bases;
+    bool has_loose_write; /* of unknown outcome, and without a version */
 };
 
 static int compare_numbers(uint64_t a, uint64_t b)
@@ -91,7 +95,7 @@ static bool accuse(const struct version_order *order, enum violation_kind kind, 
 static void add_effective(struct version_order *order, struct tag version, uint32_t op_index)
 {
     CHECK(order->effective_count < order->history->op_count);
-    order->effective[order->effective_count++] = (struct versioned){version, op_index};
+    order->effective[order->effective_count++] = (struct versioned){.version = version, .op_index = op_index};
 }
 
 static bool same_value(const struct history_op *a, const struct history_op *b)
@@ -128,6 +132,14 @@ static const struct unversioned *take_unversioned(struct version_order *order, c
     return &order->unversioned[position];
 }
 
+static bool has_twin(const struct version_order *order, const struct unversioned *write)
+{
+    const struct unversioned *next = write + 1;
+    return (write > order->unversioned && compare_values(write - 1, write) == 0) ||
+           (next < order->unversioned + order->unversioned_count && !next->has_failed &&
+            compare_values(write, next) == 0);
+}
+
 /* All operations that have the same version. */
 struct version_group {
     const struct versioned *first;
@@ -150,6 +162,7 @@ static bool find_origin(struct version_order *order, const struct version_group 
     const struct unversioned *guess = take_unversioned(order, op_at(order, read_index));
     if (guess && !guess->has_failed) {
         add_effective(order, group->first->version, guess->op_index);
+        order->effective[order->effective_count - 1].is_guess = order->history->is_partial || has_twin(order, guess);
         *origin_index = guess->op_index;
         return true;
     }
@@ -217,9 +230,90 @@ static bool check_versions(struct version_order *order)
         while (end < order->versioned_count &&
                tag_equal(order->versioned[first].version, order->versioned[end].version))
             end++;
+        const size_t effective_count = order->effective_count;
         if (!check_version(order, &order->versioned[first], end - first))
             return false;
+        order->versioned[first].is_found = order->effective_count > effective_count;
         first = end;
+    }
+    return true;
+}
+
+/* ---------------------------------------------------------------- compare-and-set */
+
+/* The position of the first operation with this version or a larger one. */
+static size_t find_version(const struct versioned *sorted, size_t count, struct tag version)
+{
+    size_t low = 0;
+    for (size_t high = count; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (tag_compare(sorted[middle].version, version) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* A compare-and-set has found this version, so its write has taken effect. */
+static bool require_version(struct version_order *order, struct tag version, uint32_t finder_index)
+{
+    if (tag_is_zero(version))
+        return true;
+    struct versioned *first = order->versioned + find_version(order->versioned, order->versioned_count, version);
+    const struct versioned *at = first;
+    for (; at < order->versioned + order->versioned_count && tag_equal(at->version, version); at++) {
+        if (first->is_found)
+            return true;
+        if (op_at(order, at->op_index)->status == HISTORY_INFO) {
+            first->is_found = true;
+            add_effective(order, version, at->op_index);
+            return true;
+        }
+    }
+    if (at > first)
+        return accuse(order, VIOLATION_BASE_UNKNOWN, first->op_index, finder_index);
+    if (order->history->is_partial)
+        return true;
+    if (!order->has_loose_write)
+        return accuse(order, VIOLATION_BASE_UNKNOWN, finder_index, finder_index);
+    register_finding_leave_out(order->finding, 1, finder_index, finder_index);
+    return true;
+}
+
+/* The writes that this adds to `effective` are visited in turn. */
+static bool require_bases(struct version_order *order)
+{
+    for (size_t i = 0; i < order->effective_count; i++) {
+        const uint32_t op_index = order->effective[i].op_index;
+        const struct history_op *op = op_at(order, op_index);
+        if (!op->has_base)
+            continue;
+        if (op->is_refused && tag_equal(op->version, op->base))
+            return accuse(order, VIOLATION_BASE_REFUSED, op_index, op_index);
+        if (order->effective[i].is_guess)
+            register_finding_leave_out(order->finding, 1, op_index, op_index);
+        else if (!require_version(order, op->is_refused ? op->version : op->base, op_index))
+            return false;
+    }
+    return true;
+}
+
+static bool check_bases(struct version_order *order)
+{
+    if (!require_bases(order))
+        return false;
+    qsort(order->effective, order->effective_count, sizeof *order->effective, compare_versioned);
+    for (size_t i = 0; i < order->effective_count; i++) {
+        const struct versioned *write = &order->effective[i];
+        const struct history_op *op = op_at(order, write->op_index);
+        if (!op->has_base || op->is_refused || write->is_guess)
+            continue;
+        if (tag_compare(op->base, write->version) >= 0)
+            return accuse(order, VIOLATION_BASE_MISSED, write->op_index, write->op_index);
+        const size_t first = find_version(order->effective, i, write->version);
+        if (first > 0 && tag_compare(order->effective[first - 1].version, op->base) > 0)
+            return accuse(order, VIOLATION_BASE_MISSED, order->effective[first - 1].op_index, write->op_index);
     }
     return true;
 }
@@ -244,7 +338,8 @@ static bool check_time(struct version_order *order)
             if (!newest || tag_compare(order->effective[end->position].version, newest->version) > 0)
                 newest = &order->effective[end->position];
         const int comparison = newest ? tag_compare(later->version, newest->version) : 1;
-        const bool is_write = op_at(order, later->op_index)->kind != HISTORY_READ;
+        const struct history_op *op = op_at(order, later->op_index);
+        const bool is_write = op->kind != HISTORY_READ && !op->is_refused;
         if (comparison == 0 && is_write)
             return accuse(order, VIOLATION_FUTURE_READ, newest->op_index, later->op_index);
         if (comparison < 0)
@@ -268,8 +363,13 @@ static bool take_ops(struct version_order *order)
         }
         if (op->kind == HISTORY_READ && op->status != HISTORY_OK)
             continue;
+        order->has_bases |= op->has_base;
+        order->has_loose_write |= op->status == HISTORY_INFO && !op->has_version;
+        if (op->is_refused)
+            add_effective(order, op->version, op_index);
         if (op->has_version)
-            order->versioned[order->versioned_count++] = (struct versioned){op->version, op_index};
+            order->versioned[order->versioned_count++] =
+                (struct versioned){.version = op->version, .op_index = op_index};
         else
             order->unversioned[order->unversioned_count++] = (struct unversioned){
                 .value_hash = op->has_value ? op->value_hash : 0,
@@ -299,7 +399,7 @@ enum areg_error version_order_check(const struct register_history *history, stru
     if (!order.versioned || !order.unversioned || !order.effective || !order.starts || !order.ends)
         goto out;
     error = AREG_OK;
-    if (take_ops(&order) && check_versions(&order))
+    if (take_ops(&order) && check_versions(&order) && (!order.has_bases || check_bases(&order)))
         (void)check_time(&order);
 out:
     free(order.versioned);

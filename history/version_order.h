@@ -7,11 +7,12 @@
  *   - no version is written twice, and 0.0 is never written (failed writes do not count);
  *   - a read returns the value that was written under its version, by a write that did not fail;
  *   - if A ended before B began, B's version is at least as new as A's, and newer if B is a write. So no read returns a
- *     value that is written only later.
+ *     value that is written only later;
+ *   - a compare-and-set that took effect directly follows its base. A refused one counts as a read of another version.
  *
  * These conditions hold if and only if the history is linearizable in the order of its versions. A write of unknown
- * outcome counts from its start if it was read, and is ignored otherwise. If a completed operation has no version, the
- * whole register is left out. docs/histories.md defines the version for each status.
+ * outcome counts from its start if it was read or built on, and is ignored otherwise. If a completed operation has no
+ * version, the whole register is left out. docs/histories.md defines the version for each status.
  *
  * The checker is independent of the protocol, and treats its input as untrusted.
  */
