@@ -47,7 +47,7 @@ static bool is_key(const struct sim *sim, uint32_t index, struct slice key)
            slice_equal(key, slice_borrow(sim->keys[index].text, sim->keys[index].text_bytes));
 }
 
-static uint32_t key_index_of(const struct sim *sim, struct slice key)
+uint32_t host_key_index(const struct sim *sim, struct slice key)
 {
     /* Fast path: most keys are a letter followed by their index. */
     uint32_t number = 0;
@@ -58,7 +58,7 @@ static uint32_t key_index_of(const struct sim *sim, struct slice key)
     for (uint32_t i = 0; i < sim->options.key_count; i++)
         if (is_key(sim, i, key))
             return i;
-    return UINT32_MAX; /* from a packet with a flipped bit */
+    return UINT32_MAX;
 }
 
 /* ---------------------------------------------------------------- jobs */
@@ -191,12 +191,14 @@ static void keep_replies(struct sim *sim, struct host_job *job)
 static void watch_reply(struct sim *sim, uint32_t host_index, const struct host_job_item *item)
 {
     const struct request *request = &item->request;
-    const uint32_t key_index = message_has_key(request->kind) ? key_index_of(sim, request->key) : UINT32_MAX;
+    const uint32_t key_index = message_has_key(request->kind) ? host_key_index(sim, request->key) : UINT32_MAX;
     const uint32_t number = sequence_find(sim, request->config);
     if (request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK)
         watch_put_reply(sim, host_index, number, key_index, request->put_data.entry.tag);
     if (request->kind == MESSAGE_ADOPT && item->status == REPLY_OK && item->is_granted)
         watch_put_reply(sim, host_index, number, key_index, request->adopt.entry.tag);
+    if (request->kind == MESSAGE_CLAIM && item->status == REPLY_OK)
+        decisions_promised(sim, host_index, item);
     watch_config_reply(sim, host_index, item);
 }
 
@@ -235,13 +237,15 @@ static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_ite
     const enum message_kind kind = item->request.kind;
     item->status = reply->status;
     item->is_granted = false;
-    const uint32_t key_index = message_has_key(kind) ? key_index_of(sim, item->request.key) : UINT32_MAX;
+    const uint32_t key_index = message_has_key(kind) ? host_key_index(sim, item->request.key) : UINT32_MAX;
     if (key_index != UINT32_MAX)
         sim->hosts[host_index].touched[key_index / 64] |= UINT64_C(1) << key_index % 64;
     if (reply->status == REPLY_OK && (kind == MESSAGE_PREPARE || kind == MESSAGE_ACCEPT))
         item->is_granted = reply->consensus.is_granted;
     else if (reply->status == REPLY_OK && kind == MESSAGE_ADOPT)
         item->is_granted = reply->adopt.is_adopted;
+    else if (reply->status == REPLY_OK && kind == MESSAGE_CLAIM)
+        item->promised = reply->data.promised;
     item->told = watch_answer(sim, host_index, sim->hosts[host_index].txn, &item->request, reply);
 }
 
@@ -251,11 +255,13 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
     for (unsigned i = 0; i < job->item_count; i++) {
         struct reply reply;
         bool has_reply;
+        const struct promise_state before = decisions_state(sim, host_index, &job->items[i].request);
         const enum areg_error error =
             replica_write(host->replica, host->txn, local_now(sim, host), &job->items[i].request, &reply, &has_reply);
         if (error != AREG_OK)
             return error;
         note_reply(sim, host_index, &job->items[i], &reply);
+        decisions_handled(sim, host_index, &job->items[i], before);
         if (job->items[i].request.kind == MESSAGE_FINALIZE) {
             host->finalizer = job->caller.client_index;
             host->finalizer_life = job->caller.client_life;

@@ -15,6 +15,8 @@
  *   study.c         a measured run (study_words.c parses its changes)
  *   ablation.c      optimisations that a study can switch off
  *   invariants.c    invariants of registers and operations
+ *   decisions.c     invariants of decided registers
+ *   logs.c          operations on logs, and their invariants
  *   sequence.c      the configurations found on the disks, and their invariants
  *   trace.c         the digest and the log of events
  *
@@ -31,6 +33,7 @@
 #include "core/random.h"
 #include "link/link.h"
 #include "server/replica.h"
+#include "sim/decisions.h"
 #include "sim/sim.h"
 #include "store/store_memory.h"
 #include "wire/packet.h"
@@ -39,6 +42,10 @@
 #define US UINT64_C(1000)
 #define MS UINT64_C(1000000)
 #define SECOND UINT64_C(1000000000)
+
+/* "12.00c3", for messages. */
+#define TAG_FORMAT "%llu.%llx"
+#define TAG_ARGUMENTS(tag) (unsigned long long)(tag).z, (unsigned long long)(tag).w
 
 struct sim;
 
@@ -231,8 +238,9 @@ struct host_job_item {
     struct request request;
     /* The remaining fields describe the reply. */
     enum reply_status status;
-    bool is_granted; /* PREPARE, ACCEPT, ADOPT */
-    uint32_t told;   /* the configuration in the reply's `next`, or CONFIG_NONE */
+    bool is_granted;     /* PREPARE, ACCEPT, ADOPT */
+    struct tag promised; /* CLAIM */
+    uint32_t told;       /* the configuration in the reply's `next`, or CONFIG_NONE */
 };
 
 /** Mutating requests of one packet, or a note of the host's own worker, waiting for the writer. */
@@ -251,6 +259,7 @@ struct host_job {
 struct shadow {
     struct tag trimmed;
     struct tag confirmed;
+    struct tag promised;
     uint32_t entry_count;
     struct tag tags[ENTRY_COUNT_MAX];
 };
@@ -320,6 +329,8 @@ void host_wake(struct sim *sim, uint32_t host_index);
 void host_commit(struct sim *sim, uint32_t host_index);
 /** Queue a note from the host's worker for the next commit. Copies the note's slices. */
 void host_note(struct sim *sim, uint32_t host_index, const struct request *note);
+/** UINT32_MAX for a register of a log, and for a key with a flipped bit. */
+uint32_t host_key_index(const struct sim *sim, struct slice key);
 /** Read a register's committed state in one configuration. Returns false if the register does not exist. */
 bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                    struct stored_register *found);
@@ -353,6 +364,7 @@ struct sim_config {
     struct votes *votes;
     uint32_t votes_count;
     uint32_t votes_room;
+    struct tag chosen_versions[]; /* by key; see decisions_chosen() */
 };
 
 /** The shard's configurations, reconstructed from the disks. */
@@ -470,6 +482,7 @@ struct sim_change {
 
 /** A desired configuration, with its hosts in member order. */
 struct wish {
+    bool is_decided;
     struct code code;
     unsigned delta;
     unsigned count;
@@ -523,6 +536,10 @@ struct sim_op {
     bool has_ended;
     bool is_lost;    /* its client died */
     bool is_limited; /* it has a deadline, or was canceled */
+    bool is_canceled;
+    bool is_decided;      /* it ended in a decided configuration */
+    uint64_t deadline_ns; /* by its client's clock */
+    struct write_facts sent;
     struct tag base;
     struct tag tag;
     struct tag floor;    /* the largest tag of its key that had completed when it began */
@@ -544,6 +561,7 @@ struct sim_key {
     uint64_t sized_count[8]; /* values generated for each size below 8 bytes, where distinct values can run out */
     uint64_t written_ns;     /* when the first put had completed; UINT64_MAX: none has */
     bool was_deleted;        /* a delete was started, whatever its outcome */
+    struct version_chain chain;
 };
 
 struct op_request {
@@ -590,6 +608,7 @@ struct named {
     uint64_t value_digest;
     uint32_t flags;
     bool is_completed;
+    struct tag_facts facts;
 };
 
 struct names {
@@ -636,6 +655,8 @@ void watch_turn(struct sim *sim, const struct sim_op *op);
 void watch_base(struct sim *sim, const struct sim_op *op);
 /** Check the tag and the value of a completed operation (I5, I11). */
 void watch_end(struct sim *sim, const struct sim_op *op);
+/** Returns NULL if the tag has not been seen yet. */
+struct named *names_find(const struct names *names, uint32_t key_index, struct tag tag);
 void names_fini(struct names *names);
 void pieces_fini(struct pieces *pieces);
 
@@ -719,6 +740,7 @@ struct sim {
     uint32_t open_op_count;
     struct names names;
     struct pieces pieces;
+    struct sim_logs *logs;                       /* NULL: this run has none */
     struct packet_writer *writers[SIM_HOST_MAX]; /* scratch, one for each host */
     struct packet_writer *reply_writer;
     uint64_t digest;

@@ -24,10 +24,6 @@ void broken(struct sim *sim, const char *name, const char *format, ...)
     trace(sim, TRACE_BROKEN, 0, 0, 0, 0);
 }
 
-/* "12.00c3", for messages. */
-#define TAG_FORMAT "%llu.%llx"
-#define TAG_ARGUMENTS(tag) (unsigned long long)(tag).z, (unsigned long long)(tag).w
-
 /* ---------------------------------------------------------------- I6: a tag names one value */
 
 static size_t place_of(const struct names *names, uint32_t key_index, struct tag tag)
@@ -58,8 +54,7 @@ void names_fini(struct names *names)
     free(names->table);
 }
 
-/* Returns NULL if the tag has not been seen yet. */
-static struct named *find_name(const struct names *names, uint32_t key_index, struct tag tag)
+struct named *names_find(const struct names *names, uint32_t key_index, struct tag tag)
 {
     if (names->room == 0)
         return NULL;
@@ -201,8 +196,8 @@ static void accuse(struct sim *sim, const char *name, const char *what, struct r
 
 static void watch_confirmed(struct sim *sim, struct register_place place, struct tag confirmed)
 {
-    const struct named *named = find_name(&sim->names, place.key_index, confirmed);
-    if (!named || !named->is_completed)
+    const struct named *named = names_find(&sim->names, place.key_index, confirmed);
+    if (!named || !(decisions_apply(sim, place.number) ? named->facts.is_chosen : named->is_completed))
         accuse(sim, "I7", "is confirmed, but no operation with this tag has completed", place, confirmed);
 }
 
@@ -236,7 +231,20 @@ static void watch_gone(struct sim *sim, struct register_place place, struct shad
     if (shadow->entry_count > 0 && link != LINK_FINALIZED)
         accuse(sim, link == LINK_NONE ? "I8" : "I10", "was committed, but the register is gone", place,
                shadow->tags[0]);
+    if (!tag_is_zero(shadow->promised) && link != LINK_FINALIZED)
+        accuse(sim, "D1", "was promised, but the register is gone", place, shadow->promised);
     *shadow = (struct shadow){0};
+}
+
+static void watch_decided(struct sim *sim, struct register_place place, struct shadow *shadow,
+                          const struct stored_register *found)
+{
+    const struct tag promised = decisions_promise(found);
+    if (tag_compare(promised, shadow->promised) < 0)
+        accuse(sim, "D1", "is the new promise, which has decreased", place, promised);
+    shadow->promised = promised;
+    for (uint32_t i = 0; i < found->entry_count; i++)
+        decisions_stored(sim, place.host_index, place.number, place.key_index, found->entries[i].entry.tag);
 }
 
 void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
@@ -249,6 +257,8 @@ void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint3
         return;
     }
     watch_dropped(sim, place, shadow, found);
+    if (decisions_apply(sim, number))
+        watch_decided(sim, place, shadow, found);
     if (tag_compare(found->confirmed, shadow->confirmed) > 0)
         watch_confirmed(sim, place, found->confirmed);
     shadow->trimmed = found->trimmed;
@@ -278,6 +288,7 @@ void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint
 {
     static struct stored_register found;
     const struct register_place place = {.host_index = host_index, .number = number, .key_index = key_index};
+    decisions_stored(sim, host_index, number, key_index, tag); /* A later put of its batch may have replaced it. */
     if (key_index == UINT32_MAX || number == CONFIG_NONE || is_retired_on(sim, host_index, number))
         return;
     if (!host_register(sim, host_index, number, key_index, &found) || !may_have_had(sim, number, &found, tag))
@@ -296,7 +307,8 @@ static void check_order(struct sim *sim, const struct sim_op *op)
     const int order = tag_compare(op->tag, op->floor);
     if (order > 0 || (order == 0 && !is_write(op)))
         return;
-    broken(sim, "I5", "%s: a %s ended with tag " TAG_FORMAT ", but tag " TAG_FORMAT " had completed before it began",
+    broken(sim, op->is_decided ? "D3" : "I5",
+           "%s: a %s ended with tag " TAG_FORMAT ", but tag " TAG_FORMAT " had completed before it began",
            sim->keys[op->key_index].text, is_write(op) ? "write" : "read", TAG_ARGUMENTS(op->tag),
            TAG_ARGUMENTS(op->floor));
 }
@@ -320,6 +332,8 @@ struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index
  * members plus k - 1 holders must not form a read quorum, or a read could miss the value. */
 static bool has_quorum(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag)
 {
+    if (decisions_apply(sim, number))
+        return tag_compare(decisions_chosen(sim, number, key_index), tag) >= 0;
     const struct code code = sim->sequence.configs[number]->config.code;
     const struct voters holders = watch_holders(sim, number, key_index, tag);
     struct voters others = voters_minus(voters_all(code.n), holders);
@@ -391,7 +405,7 @@ static void check_value(struct sim *sim, const struct sim_op *op)
         watch_name(sim, op->key_index, &entry);
         return;
     }
-    const struct named *named = find_name(&sim->names, op->key_index, op->tag);
+    const struct named *named = names_find(&sim->names, op->key_index, op->tag);
     const bool has_value = op->error == AREG_OK;
     if (!named || has_value == ((named->flags & ENTRY_TOMBSTONE) != 0) ||
         (has_value && named->value_bytes != op->value_bytes) ||
@@ -406,6 +420,9 @@ void watch_turn(struct sim *sim, const struct sim_op *op)
 {
     struct tag *last = &sim->clients[op->client_index].written[op->key_index];
     if (!is_write(op) || (op->error != AREG_OK && op->error != AREG_EMAYBE) || tag_is_zero(op->tag))
+        return;
+    /* Ballots start anew in each configuration, so sim/decisions.c compares only writes that take effect. */
+    if (op->is_decided)
         return;
     if (tag_compare(op->tag, *last) <= 0)
         broken(sim, "turn",
@@ -432,8 +449,8 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
     case AREG_EFULL:
         is_possible = is_write(op) && sim->report->fault_counts[FAULT_FULL] > 0;
         break;
-    case AREG_EMAYBE:
-        is_possible = is_write(op) && (op->is_limited || sim->report->fault_counts[FAULT_FULL] > 0);
+    case AREG_EMAYBE: /* decisions_ended() has the rule for decided configurations. */
+        is_possible = is_write(op) && (op->is_decided || op->is_limited || sim->report->fault_counts[FAULT_FULL] > 0);
         break;
     case AREG_EUNAVAIL:
     case AREG_ECANCELED:
@@ -471,7 +488,7 @@ void watch_end(struct sim *sim, const struct sim_op *op)
         return;
     check_value(sim, op);
     check_quorum(sim, op);
-    struct named *named = find_name(&sim->names, op->key_index, op->tag);
+    struct named *named = names_find(&sim->names, op->key_index, op->tag);
     if (named)
         named->is_completed = true;
     key->completed = tag_max(key->completed, op->tag);

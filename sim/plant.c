@@ -10,6 +10,7 @@ static const struct {
     const char *sentence;
     bool needs_reconfiguration; /* it shows only while configurations change */
     const char *scenario;       /* the scenario that finds the bug if random seeds rarely do; otherwise NULL */
+    bool needs_decided;
 } plants[] = {
     [PLANT_NONE] = {"none", "nothing is planted"},
     [PLANT_QUORUM_SHORT] = {"quorum-short", "a quorum is one member short"},
@@ -56,13 +57,17 @@ static const struct {
     [PLANT_SPEAKS_UNREGISTERED] = {"speaks-unregistered",
                                    "a host that lost its disk replies as its old incarnation (S4)", true},
     [PLANT_UNSECURED] = {"unsecured", "a read returns a replica's value before the directories list it"},
-    [PLANT_CAS_COVERS] = {"cas-covers", "a conditional write compares and puts, without regard to claims"},
-    [PLANT_CLAIM_FORGOTTEN] = {"claim-forgotten", "a host grants a claim without storing it"},
-    [PLANT_PUT_BELOW_CLAIM] = {"put-below-claim", "a host stores a put below its promise"},
-    [PLANT_CAS_NO_FINISH] = {"cas-no-finish", "a read of a decided register returns a value that no quorum has"},
-    [PLANT_CAS_HASTY] = {"cas-hasty", "an overtaken write succeeds without completing the value that it finds"},
-    [PLANT_CAS_OPEN_PARENT] = {"cas-open-parent", "the old configuration is read without closing it"},
-    [PLANT_CAS_PLAIN_MOVE] = {"cas-plain-move", "a worker's put ignores promises"},
+    [PLANT_CAS_COVERS] = {"cas-covers", "a conditional write compares and puts, without regard to claims",
+                          .needs_decided = true},
+    [PLANT_CLAIM_FORGOTTEN] = {"claim-forgotten", "a host grants a claim without storing it", .needs_decided = true},
+    [PLANT_PUT_BELOW_CLAIM] = {"put-below-claim", "a host stores a put below its promise", .needs_decided = true},
+    [PLANT_CAS_NO_FINISH] = {"cas-no-finish", "a read of a decided register returns a value that no quorum has",
+                             .needs_decided = true},
+    [PLANT_CAS_HASTY] = {"cas-hasty", "an overtaken write succeeds without completing the value that it finds",
+                         .needs_decided = true},
+    [PLANT_CAS_OPEN_PARENT] = {"cas-open-parent", "the old configuration is read without closing it",
+                               .needs_decided = true},
+    [PLANT_CAS_PLAIN_MOVE] = {"cas-plain-move", "a worker's put ignores promises", .needs_decided = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");
@@ -82,6 +87,11 @@ const char *plant_sentence(enum plant plant)
 bool plant_needs_reconfiguration(enum plant plant)
 {
     return plants[plant].needs_reconfiguration;
+}
+
+bool plant_needs_decided(enum plant plant)
+{
+    return plants[plant].needs_decided;
 }
 
 const char *plant_scenario(enum plant plant)

@@ -119,6 +119,8 @@ static void fit_code(struct wish *wish)
     wish->code.n = (uint8_t)wish->count;
     if (!code_is_possible(wish->code))
         wish->code = code_like(before, wish->count);
+    if (wish->is_decided && !code_can_decide(wish->code))
+        wish->code = code_plain(wish->count, 1);
 }
 
 static struct wish draw_wish(struct sim *sim, uint32_t number)
@@ -127,6 +129,8 @@ static struct wish draw_wish(struct sim *sim, uint32_t number)
     struct wish wish = {.code = from->config.code, .delta = from->config.delta, .count = from->config.member_count};
     for (unsigned i = 0; i < wish.count; i++)
         wish.hosts[i] = from->hosts[i];
+    wish.is_decided = from->config.is_decided || (sim->options.pool == SIM_POOL_SWITCHED &&
+                                                  (sim->nemesis.is_over || random_below(&sim->random, 2)));
     do
         draw_change(sim, &wish);
     while (random_below(&sim->random, 4) == 0);
@@ -147,12 +151,13 @@ static void spell_out(const struct sim *sim, const struct wish *wish, uint32_t c
     struct config *wanted = &change->wanted;
     char code[CODE_TEXT_BYTES];
     wanted->code = wish->code;
+    wanted->is_decided = wish->is_decided;
     wanted->delta = (uint16_t)wish->delta;
     wanted->member_count = (uint8_t)wish->count;
     wanted->time_ns = sim->now_ns;
     reconfigurer_author(sim, client_index, sim->clients[client_index].life, wanted->author);
-    int used = snprintf(wanted->reason, sizeof wanted->reason, "change %u: %s on", sim->changes.count - 1,
-                        code_print(wish->code, code));
+    int used = snprintf(wanted->reason, sizeof wanted->reason, "change %u: %s%s on", sim->changes.count - 1,
+                        code_print(wish->code, code), wish->is_decided ? " decided" : "");
     for (unsigned i = 0; i < wish->count; i++) {
         const struct sim_host *host = &sim->hosts[wish->hosts[i]];
         wanted->members[i].id = host->id;
@@ -309,6 +314,7 @@ uint32_t reconfigurer_want(struct sim *sim, uint32_t client_index, struct code c
 {
     const uint32_t expected = last_number(sim);
     struct wish wish = {.code = code, .delta = sim->sequence.configs[expected]->config.delta, .count = code.n};
+    wish.is_decided = decisions_apply(sim, expected);
     memcpy(wish.hosts, hosts, code.n * sizeof hosts[0]);
     const struct change_request request = {
         .goal = RECONFIGURE_CHANGE, .wish = &wish, .expected = expected, .timeout_ns = UINT64_MAX};

@@ -82,7 +82,7 @@ enum step_kind {
     STEP_COMMIT,          /* hosts */
     STEP_RELEASE_COMMITS, /* hosts */
     STEP_FAIL_COMMIT,     /* hosts */
-    STEP_RUN,             /* processes, hosts to exclude; optionally ops, or op and progress, or time_ns */
+    STEP_RUN,             /* processes, hosts to exclude; optionally ops, op and progress, time_ns or messages */
     STEP_EXPECT_OUTCOME,  /* op, outcome */
     STEP_EXPECT_VALUE,    /* op: the read, ops[0]: the write of the expected value */
     STEP_EXPECT_FOUND,    /* op, config: the last finalized one, with no pending successor */
@@ -142,6 +142,7 @@ struct script_op {
     /* RECONFIGURE */
     enum reconfigure_goal goal;
     struct code code; /* CHANGE only, like the following fields */
+    bool is_decided;
     unsigned delta;
     struct host_list hosts;
     int after;
@@ -151,6 +152,8 @@ struct script {
     char *source;      /* the file's contents; the steps' texts point into it */
     const char *title; /* the first line of comment; "" if there is none */
     struct code code;
+    bool is_decided;
+    bool has_decided_change;
     unsigned delta;
     unsigned host_count; /* members of c0 plus spare hosts */
     uint64_t caught_by;  /* bits of enum plant: the bugs that must make the scenario fail */

@@ -35,12 +35,12 @@ const char *script_message_name(enum message_kind kind)
 
 static bool parse_kind(struct script_reader *reader, enum message_kind *kind)
 {
-    const char *names[MESSAGE_REGISTER + 2];
+    const char *names[MESSAGE_CLAIM + 2];
     unsigned name_count = 0;
     const char *word = words_next(reader);
     if (!word)
         return script_complain(reader, "expected a message kind at the end of the line");
-    for (unsigned i = 0; i <= MESSAGE_REGISTER; i++) {
+    for (unsigned i = 0; i <= MESSAGE_CLAIM; i++) {
         const char *name = script_message_name((enum message_kind)i);
         if (!name)
             continue;
@@ -125,6 +125,9 @@ static bool parse_change(struct script_reader *reader, struct script_op *op)
     const char *word = words_next(reader);
     if (!word || code_parse(word, &op->code) != AREG_OK)
         return script_complain(reader, "expected a code, such as rs:5,3 or repl:3");
+    if (!words_decided(reader, op->code, &op->is_decided))
+        return false;
+    reader->script->has_decided_change |= op->is_decided;
     if (!words_require(reader, "on") || !words_hosts(reader, false, &op->hosts))
         return false;
     if (op->hosts.count != op->code.n)
@@ -361,7 +364,7 @@ static bool parse_workers(struct script_reader *reader, struct step *step)
            script_complain(reader, "hosts have no workers, because the scenario has no reconfigurers");
 }
 
-/* run; run A B without s4 s5 until w1 ends; run G s6 until c1 ends; run for 100ms */
+/* run; run A B without s4 s5 until w1 ends; run G s6 until c1 ends; run for 100ms; run A before w1 put-data */
 static bool parse_run(struct script_reader *reader, struct step *step)
 {
     step->kind = STEP_RUN;
@@ -374,6 +377,8 @@ static bool parse_run(struct script_reader *reader, struct step *step)
         return false;
     if (words_accept(reader, "for"))
         return words_duration(reader, &step->time_ns) && words_end(reader);
+    if (words_accept(reader, "before"))
+        return script_parse_whose(reader, &step->messages) && words_end(reader);
     if (words_accept(reader, "until") && !parse_until(reader, step))
         return false;
     return words_end(reader);

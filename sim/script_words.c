@@ -327,3 +327,9 @@ bool words_value(struct script_reader *reader, unsigned key, int *op)
     }
     return script_complain(reader, "no earlier step writes %s\" to %s", word, script->keys[key]);
 }
+
+bool words_decided(struct script_reader *reader, struct code code, bool *is_decided)
+{
+    *is_decided = words_accept(reader, "decided");
+    return !*is_decided || code_can_decide(code) || script_complain(reader, "\"decided\" needs a repl or rs code");
+}

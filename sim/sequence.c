@@ -22,7 +22,7 @@ static uint32_t host_of_id(const struct sim *sim, const struct host_id *id)
 static uint32_t add(struct sim *sim, const struct config *config, struct slice descriptor)
 {
     struct sequence *sequence = &sim->sequence;
-    struct sim_config *added = calloc(1, sizeof *added);
+    struct sim_config *added = calloc(1, sizeof *added + sim->options.key_count * sizeof added->chosen_versions[0]);
     CHECK(added != NULL && sequence->config_count < CONFIG_COUNT_MAX);
     added->config = *config;
     added->descriptor = slice_copy(descriptor);
@@ -97,6 +97,7 @@ void sequence_init(struct sim *sim)
     const size_t encoded_bytes = config_encode(&config, encoded, sizeof encoded);
     sequence->numbers[sequence->count++] = add(sim, &config, slice_borrow(encoded, encoded_bytes));
     sequence->configs[0]->is_finalized = true;
+    sim->report->decided.runs = config.is_decided;
 }
 
 void sequence_fini(struct sequence *sequence)
@@ -307,6 +308,8 @@ static void finalize(struct sim *sim, uint32_t host_index, uint32_t number)
         return;
     check_finalized(sim, number);
     config->is_finalized = true;
+    if (config->config.is_decided && sim->report->decided.runs == 0)
+        sim->report->decided.runs = sim->report->decided.switches = 1;
     sim->sequence.base = config->config.index;
     sim->report->reconfigurations.finalized++;
     if (host->finalizer != PROCESS_NONE &&

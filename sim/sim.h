@@ -54,9 +54,20 @@ enum {
     SIM_OP_MAX = 100 * 1000 * 1000,
 };
 
-/** Options that are zero are chosen from the seed. */
+enum sim_pool {
+    SIM_POOL_PLAIN,
+    SIM_POOL_DECIDED,  /* from genesis */
+    SIM_POOL_SWITCHED, /* plain at first, until a change makes it decided; needs FAULT_RECONFIG */
+    /* The seed chooses one of the above. */
+    SIM_POOL_NOT_PLAIN,
+    SIM_POOL_ANY,
+};
+
+/** Numbers that are zero are chosen from the seed. */
 struct sim_options {
     uint64_t seed;
+    enum sim_pool pool;
+    bool has_logs; /* clients also use logs, in some runs whose pool is not plain */
     struct code code;
     unsigned host_count;  /* hosts in genesis; at least code.n */
     unsigned spare_count; /* additional hosts that start outside all configurations */
@@ -102,6 +113,18 @@ struct sim_reconfigurations {
     uint64_t bytes_moved; /* fragment bytes that transfers sent or received over the network */
 };
 
+/** Counts of decided pools. */
+struct sim_decided {
+    uint64_t runs;                   /* whose pool was decided in the end */
+    uint64_t switches;               /* from a plain pool */
+    uint64_t op_count;               /* operations that ended in a decided configuration */
+    struct sim_outcomes conditional; /* the conditional writes among them */
+    struct sim_outcomes appends;
+    uint64_t records_appended;
+    uint64_t records_read;
+    uint64_t trims;
+};
+
 struct sim_report {
     /* The failed check as named in docs/simulator.md, such as "I5" or "liveness"; "" if all passed. */
     char broken[SIM_NAME_BYTES];
@@ -132,6 +155,7 @@ struct sim_report {
     uint64_t write_back_count;
     uint64_t commit_count;
     struct sim_reconfigurations reconfigurations;
+    struct sim_decided decided;
     uint64_t trims_forced;   /* entries that hosts dropped though nothing newer was known to be complete */
     uint64_t latency_max_ns; /* over completed operations */
     uint64_t latency_min_ns;
@@ -148,6 +172,8 @@ const char *plant_name(enum plant plant);
 const char *plant_sentence(enum plant plant);
 /** Whether the bug shows only during a change of configuration. */
 bool plant_needs_reconfiguration(enum plant plant);
+/** Whether the bug shows only in a decided pool. */
+bool plant_needs_decided(enum plant plant);
 /** For a bug that random seeds rarely find, the scenario that finds it; otherwise NULL. */
 const char *plant_scenario(enum plant plant);
 /** Enable one bug, or PLANT_NONE, for all simulations in this process. */

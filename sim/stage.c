@@ -110,7 +110,7 @@ bool stage_tag(const struct stage *stage, unsigned op, struct tag *tag)
         if (!tag_is_zero(named->tag) && named->key_index == stage->script->ops[op].key &&
             named->value_digest == entry.value_digest && named->value_bytes == entry.value_bytes &&
             named->flags == entry.flags) {
-            *tag = named->tag;
+            *tag = tag_is_zero(named->facts.version) ? named->tag : named->facts.version;
             return true;
         }
     }
@@ -382,11 +382,28 @@ static bool flow_until_at(struct stage *stage, const struct stage_flow *flow, un
     return true;
 }
 
+static bool flow_until_sent(struct stage *stage, const struct stage_flow *flow, const struct message_pattern *pattern)
+{
+    const uint64_t until_ns = stage->sim->now_ns + RUN_NS_MAX;
+    for (bool has_passed = true; has_passed;) {
+        for (size_t i = 0; i < stage->sim->held_count; i++)
+            if (stage_matches(stage, i, pattern, false))
+                return true;
+        if (!flow_once(stage, flow, until_ns, &has_passed))
+            return false;
+    }
+    stage_fail(stage, "no such request was sent within %llu s", (unsigned long long)(RUN_NS_MAX / SECOND));
+    stage_describe_held(stage);
+    return false;
+}
+
 static bool play_run(struct stage *stage, const struct step *step)
 {
     struct stage_flow flow = {.processes = step->processes, .hosts = UINT64_MAX};
     for (unsigned i = 0; i < step->hosts.count; i++)
         flow.hosts &= ~(UINT64_C(1) << step->hosts.hosts[i]);
+    if (step->messages.kind)
+        return flow_until_sent(stage, &flow, &step->messages);
     if (step->time_ns)
         return flow_until(stage, &flow, stage->sim->now_ns + step->time_ns);
     for (unsigned i = 0; i < step->op_count; i++)
@@ -556,6 +573,9 @@ void stage_open(struct stage *stage, const struct script *script, FILE *log, FIL
 {
     const struct sim_options options = {
         .seed = 1,
+        .pool = script->is_decided           ? SIM_POOL_DECIDED
+                : script->has_decided_change ? SIM_POOL_SWITCHED
+                                             : SIM_POOL_PLAIN,
         .code = script->code,
         .host_count = script->code.n,
         .has_delta = true,

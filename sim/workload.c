@@ -92,6 +92,7 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
                           .value_bytes = (uint32_t)value.bytes,
                           .start_ns = sim->now_ns};
     const bool has_deadline = request->timeout_ns != UINT64_MAX;
+    op->deadline_ns = has_deadline ? now_ns + request->timeout_ns : UINT64_MAX;
     struct client_cut cut = {0};
     if (request->kind == CLIENT_PUT && op_index % 4 == 0)
         cut_ahead(client->engine, slice_borrow(key->text, key->text_bytes), value, &cut);
@@ -102,7 +103,7 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
         .cut = cut.code.n ? &cut : NULL,
         .is_conditional = request->has_base,
         .expected_tag = request->base,
-        .deadline_ns = has_deadline ? now_ns + request->timeout_ns : UINT64_MAX,
+        .deadline_ns = op->deadline_ns,
         .after = request->has_after ? slice_borrow(key->text, key->text_bytes) : (struct slice){0},
         .key_count_max = request->key_count_max ? request->key_count_max : KEY_PAGE_COUNT_MAX,
         .context = (void *)(uintptr_t)op_index,
@@ -172,7 +173,7 @@ void workload_next(struct sim *sim, uint32_t client_index)
                                  .timeout_ns = UINT64_MAX};
     if (request.kind == CLIENT_PUT)
         request.value_bytes = draw_value_bytes(sim);
-    if (is_write(request.kind) && random_below(&sim->random, 6) == 0) {
+    if (is_write(request.kind) && random_below(&sim->random, 6) < (sim->options.pool == SIM_POOL_PLAIN ? 1 : 4)) {
         request.has_base = true;
         request.base = draw_base(sim, request.key_index);
     }
@@ -189,7 +190,7 @@ void workload_cancel(struct sim *sim, uint32_t client_index, uint32_t op_index)
     struct sim_op *op = &sim->ops[op_index];
     if (op->has_ended || op->is_lost)
         return;
-    op->is_limited = true;
+    op->is_limited = op->is_canceled = true;
     CHECK(client_cancel(sim->clients[client_index].engine, process_now(sim, client_index), op->engine_id) == AREG_OK);
     process_drain(sim, client_index);
 }
@@ -239,6 +240,17 @@ static void check_listing(struct sim *sim, const struct sim_op *op, const struct
                    sim->keys[i].text);
 }
 
+static void note_decided(struct sim *sim, const struct sim_op *op)
+{
+    struct sim_key *key = &sim->keys[op->key_index];
+    sim->report->decided.op_count++;
+    if (op->has_base)
+        count_outcome(&sim->report->decided.conditional, op->error);
+    /* A refusal reports a version, as a read does. */
+    if (op->error == AREG_ESTALE)
+        key->completed = tag_max(key->completed, op->tag);
+}
+
 void workload_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
 {
     struct sim_client *client = &sim->clients[client_index];
@@ -250,6 +262,8 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
     op->error = done->error;
     op->tag = done->tag;
     op->rounds = done->rounds;
+    op->is_decided =
+        done->configuration < sim->sequence.count && decisions_apply(sim, sim->sequence.numbers[done->configuration]);
     client->outstanding_count--;
     sim->open_op_count--;
     if (op->kind == CLIENT_GET && done->error == AREG_OK) {
@@ -262,6 +276,9 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
     watch_outcome(sim, op);
     watch_turn(sim, op);
     watch_base(sim, op);
+    decisions_ended(sim, op);
+    if (op->is_decided)
+        note_decided(sim, op);
     CHECK(done->piece_count == 0 || (op->kind == CLIENT_GET && done->error == AREG_OK));
     CHECK(memchr(done->detail, 0, sizeof done->detail) != NULL);
     if (sim->on_done)
@@ -299,6 +316,23 @@ void workload_client_died(struct sim *sim, uint32_t client_index)
 
 /* ---------------------------------------------------------------- history */
 
+/* For a write that has reported no version, use the one that was seen on the network. */
+static void add_decided(const struct sim_op *op, struct history_op *out)
+{
+    if (out->status == HISTORY_INFO && tag_is_zero(out->version)) {
+        out->version = tag_is_zero(op->sent.effective) ? op->sent.plain : op->sent.effective;
+        out->has_version = !tag_is_zero(out->version);
+    }
+    const bool is_plain = out->has_version && tag_equal(out->version, op->sent.plain);
+    if (!op->has_base || is_plain || (!op->is_decided && tag_is_zero(op->sent.first)))
+        return;
+    out->has_base = true;
+    out->base = op->base;
+    out->is_refused = op->error == AREG_ESTALE;
+    if (out->is_refused)
+        out->version = op->tag;
+}
+
 struct history_op workload_history_op(const struct sim_op *op, bool *is_wanted)
 {
     const bool is_lost = op->is_lost || !op->has_ended;
@@ -322,6 +356,7 @@ struct history_op workload_history_op(const struct sim_op *op, bool *is_wanted)
     }
     if (is_write(op->kind) && !is_lost && op->error == AREG_ESTALE)
         out.has_version = false;
+    add_decided(op, &out);
     /* The history omits listings, stats and reads that never ended, because they have no value to check. */
     *is_wanted = op->kind != CLIENT_LIST && op->kind != CLIENT_STAT && !(op->kind == CLIENT_GET && is_lost);
     return out;

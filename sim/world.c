@@ -180,10 +180,24 @@ struct code draw_code(struct sim *sim)
     return code;
 }
 
+/* Uses its own random numbers, so that a seed gives the same plain run with SIM_POOL_ANY and SIM_POOL_PLAIN. */
+static enum sim_pool draw_pool(const struct sim_options *options)
+{
+    struct random_source random = {.state = ~options->seed};
+    const bool can_begin = options->code.n == 0 || code_can_decide(options->code);
+    const bool can_switch = !options->has_faults || options->faults >> FAULT_RECONFIG & 1;
+    if (options->pool != SIM_POOL_ANY && options->pool != SIM_POOL_NOT_PLAIN)
+        return options->pool;
+    if ((random_below(&random, 4) > 0 && options->pool == SIM_POOL_ANY) || (!can_begin && !can_switch))
+        return SIM_POOL_PLAIN;
+    return can_switch && (!can_begin || random_below(&random, 2)) ? SIM_POOL_SWITCHED : SIM_POOL_DECIDED;
+}
+
 static void draw_options(struct sim *sim)
 {
     struct sim_options *options = &sim->options;
-    if (options->code.n == 0)
+    options->pool = draw_pool(options);
+    while (options->code.n == 0 || (options->pool == SIM_POOL_DECIDED && !code_can_decide(options->code)))
         options->code = draw_code(sim);
     if (options->host_count == 0)
         options->host_count = options->code.n;
@@ -200,8 +214,9 @@ static void draw_options(struct sim *sim)
     if (options->value_bytes_max == 0)
         options->value_bytes_max = (uint32_t)draw_scale(sim, 16, 64 << 10);
     if (!options->has_faults)
-        options->faults = ((uint32_t)random_next(&sim->random) & FAULTS_ALL) |
-                          (options->reconfigurer_count ? UINT32_C(1) << FAULT_RECONFIG : 0);
+        options->faults =
+            ((uint32_t)random_next(&sim->random) & FAULTS_ALL) |
+            (options->reconfigurer_count || options->pool == SIM_POOL_SWITCHED ? UINT32_C(1) << FAULT_RECONFIG : 0);
     if (!(options->faults >> FAULT_RECONFIG & 1)) {
         options->reconfigurer_count = 0;
     } else {
@@ -227,6 +242,7 @@ static void found_cluster(struct sim *sim)
     cluster->pool_count = 1;
     pool->code = sim->options.code;
     pool->delta = (uint16_t)sim->options.delta;
+    pool->is_decided = sim->options.pool == SIM_POOL_DECIDED;
     pool->shard_count = 1;
     for (unsigned i = 0; i < sim->options.host_count; i++) {
         struct cluster_host *host = &cluster->hosts[i];
@@ -309,6 +325,8 @@ void sim_destroy(struct sim *sim)
         packet_writer_destroy(sim->writers[i]);
     }
     packet_writer_destroy(sim->reply_writer);
+    for (uint32_t i = 0; i < sim->options.key_count; i++)
+        free(sim->keys[i].chain.versions);
     names_fini(&sim->names);
     pieces_fini(&sim->pieces);
     sequence_fini(&sim->sequence);

@@ -227,6 +227,18 @@ static void add_reconfigurations(struct sim_reconfigurations *to, const struct s
     to->bytes_moved += from->bytes_moved;
 }
 
+static void add_decided(struct sim_decided *to, const struct sim_decided *from)
+{
+    to->runs += from->runs;
+    to->switches += from->switches;
+    to->op_count += from->op_count;
+    add_outcomes(&to->conditional, &from->conditional);
+    add_outcomes(&to->appends, &from->appends);
+    to->records_appended += from->records_appended;
+    to->records_read += from->records_read;
+    to->trims += from->trims;
+}
+
 static void keep_broken(struct campaign_result *result, uint64_t seed, const char *name, const char *why)
 {
     unsigned at = result->broken_kept < CAMPAIGN_BROKEN_MAX ? result->broken_kept++ : CAMPAIGN_BROKEN_MAX - 1;
@@ -251,6 +263,7 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     add_outcomes(&result->reads, &report->reads);
     add_outcomes(&result->writes, &report->writes);
     add_reconfigurations(&result->reconfigurations, &report->reconfigurations);
+    add_decided(&result->decided, &report->decided);
     for (unsigned i = 0; i < FAULT_COUNT; i++)
         result->fault_counts[i] += report->fault_counts[i];
     if (report->broken[0])

@@ -47,6 +47,7 @@ struct campaign_result {
     struct sim_outcomes writes;
     uint64_t fault_counts[FAULT_COUNT];
     struct sim_reconfigurations reconfigurations;
+    struct sim_decided decided;
 };
 
 /** Returns AREG_EIO if a process cannot be started or the state file cannot be accessed, and AREG_ECANCELED after a

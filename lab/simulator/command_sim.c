@@ -38,6 +38,7 @@ struct sim_flags {
     uint64_t seed_count;
     uint64_t run_ns;
     uint64_t jobs; /* 0: as many as there are cores */
+    bool is_decided;
     bool lists_plants;
     bool logs;
 };
@@ -127,6 +128,13 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
         program_fail_usage("--reconfigurers requires the class reconfig in --nemesis");
         return false;
     }
+    if (flags->is_decided && flags->code && !code_can_decide(options->code) && options->has_faults &&
+        !(options->faults >> FAULT_RECONFIG & 1)) {
+        program_fail_usage("--decided requires a repl or rs code, or the class reconfig in --nemesis");
+        return false;
+    }
+    options->pool = flags->is_decided ? SIM_POOL_NOT_PLAIN : flags->code ? SIM_POOL_PLAIN : SIM_POOL_ANY;
+    options->has_logs = true;
     return true;
 }
 
@@ -156,7 +164,7 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             fprintf(to, " --%s %" PRIu64, counts[i].name, counts[i].value);
     if (flags->delta != UINT64_MAX)
         fprintf(to, " --delta %" PRIu64, flags->delta);
-    fprintf(to, "\n");
+    fprintf(to, "%s\n", flags->is_decided ? " --decided" : "");
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -280,6 +288,11 @@ static int run_many(const struct sim_flags *flags, const struct sim_options *opt
 
 /* ---------------------------------------------------------------- planted bugs */
 
+static enum sim_pool pool_for(enum plant plant)
+{
+    return plant_needs_decided(plant) ? SIM_POOL_NOT_PLAIN : SIM_POOL_PLAIN;
+}
+
 /* Seeds are tried in order until one finds the bug. */
 static int seek_plant(const struct sim_flags *flags, const struct sim_options *options, enum plant plant,
                       struct campaign_result *result)
@@ -287,6 +300,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     char why[SIM_WHY_BYTES];
     struct campaign_options campaign = campaign_of(flags, options);
     campaign.seed_count = flags->seed_count ? flags->seed_count : PLANT_SEED_COUNT;
+    campaign.sim.pool = pool_for(plant);
     campaign.jobs = 1;
     campaign.broken_max = 1;
     campaign.shows_progress = false;
@@ -399,7 +413,8 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
     return flags->seed != UINT64_MAX || flags->op_count || flags->code || flags->host_count ||
            flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count || flags->depth ||
            flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
-           flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants;
+           flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
+           flags->is_decided;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -408,6 +423,8 @@ static int settle_and_run(struct sim_flags *flags)
     enum plant plant;
     if (!parse_options(flags, &options) || !parse_plant(flags->plant, &plant))
         return EXIT_CODE_USAGE;
+    if (plant != PLANT_NONE && !flags->is_decided)
+        options.pool = pool_for(plant);
     const bool is_many = flags->seed_count || flags->run_ns || flags->state;
     if ((is_many || flags->lists_plants) && (flags->logs || flags->diff || flags->history))
         return program_fail_usage("--log, --diff and --history are for a single run");
@@ -432,6 +449,8 @@ static enum exit_code run_sim(struct call *call)
         {"seed", 0, FLAG_COUNT, &flags.seed, "N", "the first seed (default: 1)", 0, UINT64_MAX - 1},
         {"ops", 0, FLAG_COUNT, &flags.op_count, "N", "number of operations in each run", 1, SIM_OP_MAX},
         {"code", 0, FLAG_TEXT, &flags.code, "CODE", CODE_FORMS, 0, 0},
+        {"decided", 0, FLAG_SWITCH, &flags.is_decided, NULL, "use a decided pool, from the start or after a switch", 0,
+         0},
         {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",
          "number of hosts; requires --code (default: as many as the code needs)", 1, SIM_HOST_MAX},
         {"delta", 0, FLAG_COUNT, &flags.delta, "N", "number of superseded values that a host keeps for each register",

@@ -23,6 +23,8 @@ void sim_report_setting(const struct sim_options *drawn, FILE *to)
             units_print_bytes(drawn->value_bytes_max, bytes));
     if (drawn->reconfigurer_count)
         fprintf(to, "; %u reconfigurers, %u spare hosts", drawn->reconfigurer_count, drawn->spare_count);
+    if (drawn->pool != SIM_POOL_PLAIN)
+        fprintf(to, "; %s", drawn->pool == SIM_POOL_DECIDED ? "decided" : "switches to decided");
     fputc('\n', to);
 }
 
@@ -59,6 +61,20 @@ static void print_reconfigurations(const struct sim_reconfigurations *counts, FI
             units_print_bytes(counts->bytes_moved, bytes));
 }
 
+static void print_decided(const struct sim_decided *counts, FILE *to)
+{
+    if (counts->runs == 0)
+        return;
+    fprintf(to, "decided   pools %" PRIu64 " (%" PRIu64 " by a switch), operations %" PRIu64 "\n", counts->runs,
+            counts->switches, counts->op_count);
+    print_outcomes("cas", &counts->conditional, to);
+    if (counts->records_appended == 0)
+        return;
+    print_outcomes("appends", &counts->appends, to);
+    fprintf(to, "records   appended %" PRIu64 ", read %" PRIu64 "; trims %" PRIu64 "\n", counts->records_appended,
+            counts->records_read, counts->trims);
+}
+
 static void print_speed(uint64_t event_count, double seconds, uint64_t virtual_ns, FILE *to)
 {
     char virtual[UNITS_TEXT_BYTES];
@@ -76,6 +92,7 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     print_outcomes("reads", &report->reads, to);
     print_outcomes("writes", &report->writes, to);
     print_reconfigurations(&report->reconfigurations, to);
+    print_decided(&report->decided, to);
     fprintf(to,
             "costs     per write: %.2f rounds, %.2f values sent; per read: %.2f rounds, %.2f values received; %" PRIu64
             " write-backs, %" PRIu64 " entries trimmed by force\n",
@@ -98,6 +115,7 @@ void campaign_report_text(const struct campaign_result *result, FILE *to)
     print_outcomes("reads", &result->reads, to);
     print_outcomes("writes", &result->writes, to);
     print_reconfigurations(&result->reconfigurations, to);
+    print_decided(&result->decided, to);
     for (unsigned i = 0; i < result->broken_kept; i++)
         fprintf(to, "BROKEN    seed %" PRIu64 ": %s: %s\n", result->broken[i].seed, result->broken[i].name,
                 result->broken[i].why);
@@ -121,6 +139,16 @@ static void print_reconfigurations_json(const struct sim_reconfigurations *count
             ",\"registers_moved\":%" PRIu64 ",\"bytes_moved\":%" PRIu64 "}",
             counts->begun, counts->ok, counts->stale, counts->failed, counts->unknown, counts->decided,
             counts->finalized, counts->taken_over, counts->registers_moved, counts->bytes_moved);
+}
+
+static void print_decided_json(const struct sim_decided *counts, FILE *to)
+{
+    fprintf(to, ",\"decided\":{\"pools\":%" PRIu64 ",\"switches\":%" PRIu64 ",\"operations\":%" PRIu64, counts->runs,
+            counts->switches, counts->op_count);
+    print_outcomes_json("cas", &counts->conditional, to);
+    print_outcomes_json("appends", &counts->appends, to);
+    fprintf(to, ",\"records_appended\":%" PRIu64 ",\"records_read\":%" PRIu64 ",\"trims\":%" PRIu64 "}",
+            counts->records_appended, counts->records_read, counts->trims);
 }
 
 static void print_faults_json(const uint64_t counts[FAULT_COUNT], FILE *to)
@@ -153,6 +181,7 @@ void sim_report_json(const struct sim_report *report, double seconds, FILE *to)
     print_outcomes_json("writes", &report->writes, to);
     print_faults_json(report->fault_counts, to);
     print_reconfigurations_json(&report->reconfigurations, to);
+    print_decided_json(&report->decided, to);
     fprintf(to,
             ",\"read_rounds\":%" PRIu64 ",\"write_rounds\":%" PRIu64 ",\"write_backs\":%" PRIu64
             ",\"trims_forced\":%" PRIu64 ",\"read_bytes\":%" PRIu64 ",\"write_bytes\":%" PRIu64
@@ -181,6 +210,7 @@ void campaign_report_json(const struct campaign_result *result, FILE *to)
     print_outcomes_json("writes", &result->writes, to);
     print_faults_json(result->fault_counts, to);
     print_reconfigurations_json(&result->reconfigurations, to);
+    print_decided_json(&result->decided, to);
     fprintf(to, ",\"broken_count\":%" PRIu64 ",\"broken\":[", result->broken_count);
     for (unsigned i = 0; i < result->broken_kept; i++) {
         fprintf(to, "%s{\"seed\":%" PRIu64, i ? "," : "", result->broken[i].seed);

@@ -18,8 +18,8 @@ struct calm_end {
 
 /* For each message kind, a bitmap of the hosts whose messages to or from client 0 are held. */
 struct calm_holds {
-    uint32_t requests[MESSAGE_REGISTER + 1];
-    uint32_t replies[MESSAGE_REGISTER + 1];
+    uint32_t requests[MESSAGE_CLAIM + 1];
+    uint32_t replies[MESSAGE_CLAIM + 1];
 };
 
 struct calm {
@@ -31,6 +31,7 @@ struct calm {
 
 struct calm_options {
     const char *code; /* "rs:5,3" */
+    enum sim_pool pool;
     uint64_t seed;
     bool has_delta; /* use `delta` instead of the default, 8 */
     unsigned delta;

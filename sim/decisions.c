@@ -1,0 +1,312 @@
+#include "sim/decisions.h"
+
+#include "sim/inside.h"
+
+#include <stdlib.h>
+
+bool decisions_apply(const struct sim *sim, uint32_t number)
+{
+    return number != CONFIG_NONE && sim->sequence.configs[number]->config.is_decided;
+}
+
+struct tag decisions_chosen(const struct sim *sim, uint32_t number, uint32_t key_index)
+{
+    return sim->sequence.configs[number]->chosen_versions[key_index];
+}
+
+/* Lent until the next watch_name(). NULL if no client has sent the tag. */
+static struct tag_facts *facts_of(const struct sim *sim, uint32_t key_index, struct tag tag)
+{
+    struct named *named = names_find(&sim->names, key_index, tag);
+    return named && !tag_is_zero(named->facts.version) ? &named->facts : NULL;
+}
+
+static void accuse(struct sim *sim, const char *name, uint32_t key_index, struct tag version, const char *what)
+{
+    broken(sim, name, "%s: version " TAG_FORMAT " %s", sim->keys[key_index].text, TAG_ARGUMENTS(version), what);
+}
+
+static bool is_same_handle(const struct sim_op *a, const struct sim_op *b)
+{
+    return a->client_index == b->client_index && a->client_life == b->client_life;
+}
+
+/* ---------------------------------------------------------------- puts that clients send */
+
+/* The last version of a lineage before the value's own, or else the root. */
+static struct tag listed_before(struct slice lineage)
+{
+    if (lineage.bytes <= 3 * LINEAGE_TAG_BYTES)
+        return lineage_root(lineage);
+    return lineage_version(slice_borrow(lineage.at, lineage.bytes - LINEAGE_TAG_BYTES), TAG_ZERO);
+}
+
+/* The first operation that sends a version is its write. */
+static void add_version(struct sim *sim, uint32_t client_index, uint32_t key_index, const struct request *request,
+                        struct tag_facts *facts)
+{
+    const struct entry *entry = &request->put_data.entry;
+    for (uint32_t i = sim->op_count; i-- > 0;) {
+        struct sim_op *op = &sim->ops[i];
+        if (op->client_index != client_index || op->engine_id != request->op)
+            continue;
+        if ((op->kind != CLIENT_PUT && op->kind != CLIENT_DEL) || op->value_digest != entry->value_digest)
+            break;
+        facts->op_index = i;
+        facts->is_decided = entry->lineage.bytes > 0;
+        if (!facts->is_decided) {
+            op->sent.plain = facts->version;
+            return;
+        }
+        facts->prior = op->has_base ? op->base : listed_before(entry->lineage);
+        op->sent.last = facts->version;
+        if (tag_is_zero(op->sent.first))
+            op->sent.first = facts->version;
+        return;
+    }
+    accuse(sim, "value", key_index, facts->version, "is sent, but no write has its value");
+}
+
+void decisions_sent(struct sim *sim, uint32_t client_index, const struct request *request)
+{
+    if (sim->options.pool == SIM_POOL_PLAIN || request->kind != MESSAGE_PUT_DATA)
+        return;
+    const uint32_t key_index = host_key_index(sim, request->key);
+    if (key_index == UINT32_MAX)
+        return;
+    const struct entry *entry = &request->put_data.entry;
+    struct entry original = *entry;
+    original.tag = lineage_version(entry->lineage, entry->tag);
+    const struct tag_facts fresh = {.version = original.tag, .number = sequence_find(sim, request->config)};
+    struct tag_facts *facts = &watch_name(sim, key_index, &original)->facts;
+    if (tag_is_zero(facts->version)) {
+        *facts = fresh;
+        add_version(sim, client_index, key_index, request, facts);
+    }
+    facts = &watch_name(sim, key_index, entry)->facts;
+    if (tag_is_zero(facts->version))
+        *facts = fresh;
+    else if (!tag_equal(facts->version, fresh.version))
+        accuse(sim, "I6", key_index, fresh.version, "is sent under the tag of another version");
+}
+
+/* ---------------------------------------------------------------- D1 and D4: promises */
+
+struct tag decisions_promise(const struct stored_register *found)
+{
+    struct tag promised = tag_max(found->promised, found->trimmed);
+    for (uint32_t i = 0; i < found->entry_count; i++)
+        promised = tag_max(promised, found->entries[i].entry.tag);
+    return promised;
+}
+
+static struct promise_state state_in(struct store_txn *txn, const struct request *request)
+{
+    static struct stored_register found;
+    struct link link;
+    uint32_t slot;
+    if (store_config_find(txn, request->config, &slot) != AREG_OK)
+        return (struct promise_state){0};
+    CHECK(store_link_get(txn, slot, &link) == AREG_OK);
+    const enum areg_error error = store_register_get(txn, slot, request->key, &found);
+    CHECK(error == AREG_OK || error == AREG_ENOTFOUND);
+    return (struct promise_state){.is_watched = link.status != LINK_FINALIZED, /* I10 covers retired ones. */
+                                  .is_closed = link.status != LINK_NONE,
+                                  .promised = decisions_promise(&found)};
+}
+
+struct promise_state decisions_state(struct sim *sim, uint32_t host_index, const struct request *request)
+{
+    if (!message_has_key(request->kind) || !decisions_apply(sim, sequence_find(sim, request->config)))
+        return (struct promise_state){0};
+    return state_in(sim->hosts[host_index].txn, request);
+}
+
+void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_job_item *item,
+                       struct promise_state before)
+{
+    if (!before.is_watched)
+        return;
+    const struct request *request = &item->request;
+    const struct sim_host *host = &sim->hosts[host_index];
+    const bool is_stored = request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK;
+    if (before.is_closed && (is_stored || !tag_equal(state_in(host->txn, request).promised, before.promised)))
+        broken(sim, "D4", "host %s accepted a %s in a configuration whose successor it stores", host->id.text,
+               trace_message_name(request->kind));
+    if (is_stored && tag_compare(request->put_data.entry.tag, before.promised) < 0)
+        broken(sim, "D1", "host %s accepted tag " TAG_FORMAT " after promising " TAG_FORMAT, host->id.text,
+               TAG_ARGUMENTS(request->put_data.entry.tag), TAG_ARGUMENTS(before.promised));
+}
+
+void decisions_promised(struct sim *sim, uint32_t host_index, const struct host_job_item *item)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    struct store_txn *txn;
+    CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
+    const struct promise_state committed = state_in(txn, &item->request);
+    store_abort(txn);
+    if (committed.is_watched && tag_compare(committed.promised, item->promised) < 0)
+        broken(sim, "D1", "host %s replied with the promise " TAG_FORMAT ", which is not on disk", host->id.text,
+               TAG_ARGUMENTS(item->promised));
+}
+
+/* ---------------------------------------------------------------- D2: one chain of versions */
+
+/* Check that a version was built on the one before it. A lineage omits the earlier versions of the writing handle. */
+static void check_link(struct sim *sim, uint32_t key_index, uint32_t place)
+{
+    const struct version_chain *chain = &sim->keys[key_index].chain;
+    if (place == 0 || place == chain->count)
+        return;
+    const struct tag_facts *earlier = facts_of(sim, key_index, chain->versions[place - 1]);
+    const struct tag_facts *later = facts_of(sim, key_index, chain->versions[place]);
+    const struct sim_op *op = &sim->ops[later->op_index];
+    const bool is_omitted =
+        earlier->is_decided && later->is_decided && !op->has_base && is_same_handle(op, &sim->ops[earlier->op_index]);
+    if (!tag_equal(later->prior, earlier->version) && !is_omitted)
+        broken(sim, "D2", "%s: version " TAG_FORMAT " was built on " TAG_FORMAT ", but " TAG_FORMAT " took effect, too",
+               sim->keys[key_index].text, TAG_ARGUMENTS(later->version), TAG_ARGUMENTS(later->prior),
+               TAG_ARGUMENTS(earlier->version));
+}
+
+/* The writes of one handle take effect in the order of their submission. */
+static void check_turn(struct sim *sim, uint32_t key_index, uint32_t place, const struct sim_op *op)
+{
+    const struct version_chain *chain = &sim->keys[key_index].chain;
+    while (place-- > 0) {
+        const struct sim_op *earlier = &sim->ops[facts_of(sim, key_index, chain->versions[place])->op_index];
+        if (!is_same_handle(earlier, op))
+            continue;
+        if (earlier > op)
+            accuse(sim, "turn", key_index, op->sent.effective, "took effect after a later write of the same client");
+        return;
+    }
+}
+
+static void check_effect(struct sim *sim, const struct sim_op *op)
+{
+    const struct tag effective = op->sent.effective;
+    if (!op->has_ended || tag_is_zero(effective))
+        return;
+    if (op->error != AREG_OK && op->error != AREG_EMAYBE)
+        accuse(sim, "outcome", op->key_index, effective, "took effect, but its write has failed");
+    else if (!tag_is_zero(op->tag) && !tag_equal(op->tag, effective))
+        accuse(sim, "outcome", op->key_index, effective, "took effect, but its write has reported another one");
+}
+
+/* Returns the version's place. */
+static uint32_t chain_insert(struct version_chain *chain, struct tag version)
+{
+    if (chain->count == chain->room) {
+        chain->room = chain->room ? 2 * chain->room : 64;
+        chain->versions = realloc(chain->versions, chain->room * sizeof *chain->versions);
+        CHECK(chain->versions != NULL);
+    }
+    uint32_t place = chain->count++;
+    for (; place > 0 && tag_compare(chain->versions[place - 1], version) > 0; place--)
+        chain->versions[place] = chain->versions[place - 1];
+    chain->versions[place] = version;
+    return place;
+}
+
+static void take_effect(struct sim *sim, uint32_t key_index, struct tag_facts *facts)
+{
+    struct sim_op *op = &sim->ops[facts->op_index];
+    const uint32_t place = chain_insert(&sim->keys[key_index].chain, facts->version);
+    check_link(sim, key_index, place);
+    check_link(sim, key_index, place + 1);
+    if (!tag_is_zero(op->sent.effective))
+        accuse(sim, "D2", key_index, facts->version, "belongs to a write that has already taken effect");
+    facts->has_effect = true;
+    op->sent.effective = facts->version;
+    check_turn(sim, key_index, place, op);
+    check_effect(sim, op);
+}
+
+/* The oldest version without effect that `facts` was built on, or `facts` itself. */
+static struct tag_facts *oldest_open(struct sim *sim, uint32_t key_index, struct tag_facts *facts)
+{
+    while (!tag_is_zero(facts->prior)) {
+        struct tag_facts *prior = facts_of(sim, key_index, facts->prior);
+        if (!prior || tag_compare(prior->version, facts->version) >= 0)
+            accuse(sim, "D2", key_index, facts->version, "was built on a version that did not exist");
+        if (!prior || sim->is_broken || prior->has_effect)
+            break;
+        facts = prior;
+    }
+    return facts;
+}
+
+void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag)
+{
+    if (key_index == UINT32_MAX || !decisions_apply(sim, number))
+        return;
+    struct sim_config *config = sim->sequence.configs[number];
+    struct tag_facts *facts = facts_of(sim, key_index, tag);
+    if (!facts || facts->number != number) {
+        broken(sim, "D1", "host %s stores tag " TAG_FORMAT " in c%u, where no client has claimed it",
+               sim->hosts[host_index].id.text, TAG_ARGUMENTS(tag), config->config.index);
+        return;
+    }
+    voters_add(&facts->acceptors, (unsigned)sequence_member(config, host_index));
+    /* Any two such sets share k members. This is the simulator's own arithmetic, to check that of the engines. */
+    if (facts->is_chosen ||
+        2 * voters_count(facts->acceptors) < (unsigned)config->config.code.n + config->config.code.k)
+        return;
+    facts->is_chosen = true;
+    config->chosen_versions[key_index] = tag_max(config->chosen_versions[key_index], facts->version);
+    struct tag_facts *version = facts_of(sim, key_index, facts->version);
+    while (!version->has_effect && !sim->is_broken)
+        take_effect(sim, key_index, oldest_open(sim, key_index, version));
+}
+
+/* ---------------------------------------------------------------- outcomes */
+
+/* Whether so many other handles have written since this write that a lineage may have dropped its version. */
+static bool is_crowded_out(const struct sim *sim, const struct sim_op *op)
+{
+    const struct sim_op *others[LINEAGE_WRITER_COUNT_MAX];
+    unsigned count = 0;
+    for (uint32_t i = 0; i < sim->op_count && count < LINEAGE_WRITER_COUNT_MAX; i++) {
+        const struct sim_op *other = &sim->ops[i];
+        bool is_new = other->key_index == op->key_index && !is_same_handle(other, op) &&
+                      tag_compare(other->sent.last, op->sent.first) > 0;
+        for (unsigned j = 0; j < count && is_new; j++)
+            is_new = !is_same_handle(others[j], other);
+        if (is_new)
+            others[count++] = other;
+    }
+    return count == LINEAGE_WRITER_COUNT_MAX;
+}
+
+static void check_unknown(struct sim *sim, const struct sim_op *op)
+{
+    const bool is_cut_short = op->is_canceled || process_now(sim, op->client_index) >= op->deadline_ns;
+    if (tag_is_zero(op->sent.first) && tag_is_zero(op->sent.plain))
+        broken(sim, "outcome", "a write has an unknown outcome, but has never sent its value");
+    else if (!is_cut_short && sim->report->fault_counts[FAULT_FULL] == 0 && !is_crowded_out(sim, op))
+        accuse(sim, "outcome", op->key_index, op->sent.last, "has an unknown outcome, without a cause");
+}
+
+/* A plain version counts if it is at most the one that the switch has taken over. */
+static void check_plain(struct sim *sim, const struct sim_op *op)
+{
+    const struct version_chain *chain = &sim->keys[op->key_index].chain;
+    if (chain->count > 0 &&
+        (facts_of(sim, op->key_index, chain->versions[0])->is_decided || tag_compare(op->tag, chain->versions[0]) > 0))
+        accuse(sim, "D2", op->key_index, op->tag, "was reported, but the switch has dropped it");
+}
+
+void decisions_ended(struct sim *sim, const struct sim_op *op)
+{
+    check_effect(sim, op);
+    if (op->is_decided && op->error == AREG_EMAYBE)
+        check_unknown(sim, op);
+    const struct tag_facts *facts = facts_of(sim, op->key_index, op->tag);
+    if (!facts || (op->error != AREG_OK && op->error != AREG_ENOTFOUND && op->error != AREG_ESTALE))
+        return;
+    if (!facts->is_decided)
+        check_plain(sim, op);
+    else if (!facts->has_effect)
+        accuse(sim, "I11", op->key_index, op->tag, "was reported, but no quorum has stored it or a value built on it");
+}
