@@ -3,7 +3,7 @@
  * (docs/protocol.md, "Decided pools"). phases.c and move.c find the configuration, and take the operation back when it
  * has a successor.
  *
- * Each step finds a value or completes one. Then weigh() ends the operation, or chooses the next step:
+ * Each step finds a value or completes one. Then choose_step() ends the operation, or chooses the next step:
  *
  *   LOOK      get-data
  *   CLAIM     get-data, and ask the members to refuse smaller tags from now on
@@ -26,6 +26,8 @@
 enum {
     /* Ballots rise by a random step of up to this, so that no handle wins all ties by its `w`. */
     BALLOT_STEP_MAX = 4,
+    /* A ballot's z modulo this tells rivals how long to wait for its put: see patience_ns_of(). */
+    PATIENCE_COUNT = 10,
     BACKOFF_DOUBLINGS_MAX = 5,
     /* Pauses that an operation without a value to write leaves to a writer, before it takes the claim away. */
     POLITE_PAUSE_COUNT = 2,
@@ -48,9 +50,12 @@ static struct tag found_version(const struct operation *operation)
     return lineage_version(found_lineage(operation), found_tag(operation));
 }
 
-static struct seen_tag *seen_tag_of(struct client *client, uint64_t hash)
+/* What the handle's last operation on this key has found; zero: unknown. */
+static struct seen_tag last_seen(const struct client *client, const struct operation *operation)
 {
-    return &client->seen_tags[hash % SEEN_TAG_COUNT];
+    const uint64_t hash = key_hash(operation->key);
+    const struct seen_tag *seen = &client->seen_tags[hash % SEEN_TAG_COUNT];
+    return seen->key_hash == hash ? *seen : (struct seen_tag){0};
 }
 
 static bool holds_claim(const struct operation *operation)
@@ -100,13 +105,27 @@ static void inherit(struct client *client, struct operation *operation, uint64_t
     struct ask_options options = prepare(client, operation, DECISION_INHERIT, now_ns);
     if (!PLANTED(PLANT_CAS_OPEN_PARENT))
         options.link = operation->decision.view->descriptor;
-    const bool wants_value = operation->decision.wants_value || !operation_is_write(operation);
+    const bool wants_value = operation->decision.wants_value || operation->kind == CLIENT_MOVE;
     enter(client, operation, ask_begin_get_data(&operation->ask, &options, wants_value, now_ns), now_ns);
 }
 
 static unsigned doublings_of(const struct decision *decision)
 {
     return decision->pause_count < BACKOFF_DOUBLINGS_MAX ? decision->pause_count : BACKOFF_DOUBLINGS_MAX;
+}
+
+/* Without this wait, fast writers would overtake every put of a large value or over a slow link. */
+static uint64_t patience_ns_of(uint64_t z)
+{
+    return z % PATIENCE_COUNT ? ROUND_NS_USUAL_MAX << z % PATIENCE_COUNT : 0;
+}
+
+static uint64_t patience_for(uint64_t put_ns)
+{
+    uint64_t patience = 0;
+    while (put_ns > ROUND_NS_USUAL_MAX && patience + 1 < PATIENCE_COUNT && patience_ns_of(patience) < 2 * put_ns)
+        patience++;
+    return patience;
 }
 
 /* The longer an operation has paused, the further the others have advanced, and the larger its step must be. */
@@ -119,7 +138,7 @@ static void raise_ballot(struct client *client, struct decision *decision)
             tag_source_init(&client->tags, random_next(&client->random));
         decision->ballot = tag_source_next(&client->tags, TAG_ZERO);
     }
-    decision->ballot.z = largest.z + step;
+    decision->ballot.z = (largest.z / PATIENCE_COUNT + step) * PATIENCE_COUNT + patience_for(decision->put_ns);
 }
 
 /* Claim the register. If the operation holds the claim already, this only asks again. */
@@ -144,16 +163,20 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
           now_ns);
 }
 
+static uint64_t shorter(uint64_t a_ns, uint64_t b_ns)
+{
+    return a_ns < b_ns ? a_ns : b_ns;
+}
+
 /* Let a rival finish: wait for a random number of rounds, then LOOK or CLAIM. */
 static void pause_before(struct client *client, struct operation *operation, enum decision_step step, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
-    const uint64_t round_ns_max = ROUND_NS_USUAL_MAX + peer_hedge_ns(client);
-    const uint64_t round_ns = decision->round_ns < round_ns_max ? decision->round_ns : round_ns_max;
-    const uint64_t spread_ns = 2 * round_ns << doublings_of(decision);
-    const uint64_t spread_ns_max = operation->deadline_ns > now_ns ? (operation->deadline_ns - now_ns) / 8 : 0;
-    operation->again_ns = now_ns + 1 + round_ns +
-                          random_below(&client->random, 1 + (spread_ns < spread_ns_max ? spread_ns : spread_ns_max));
+    const uint64_t left_ns = operation->deadline_ns > now_ns ? operation->deadline_ns - now_ns : 0;
+    const uint64_t round_ns = shorter(decision->round_ns, ROUND_NS_USUAL_MAX + peer_hedge_ns(client));
+    const uint64_t spread_ns = shorter(2 * round_ns << doublings_of(decision), left_ns / 8);
+    const uint64_t patience_ns = has_rival(decision) ? shorter(patience_ns_of(decision->promised.z), left_ns / 2) : 0;
+    operation->again_ns = now_ns + 1 + round_ns + patience_ns + random_below(&client->random, 1 + spread_ns);
     decision->pause_count++;
     decision->step = step;
     view_set(&operation->view, view_ref(decision->view));
@@ -165,6 +188,7 @@ static void put(struct client *client, struct operation *operation, struct tag t
                 uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
+    const struct tag dead_min = decision->is_granted ? decision->dead_min : TAG_ZERO;
     const struct ask_options options = prepare(client, operation, DECISION_PUT, now_ns);
     struct coded_value value;
     enum areg_error error = carried_give(&operation->carried, decision->view, &value);
@@ -177,6 +201,7 @@ static void put(struct client *client, struct operation *operation, struct tag t
     carried_fini(&operation->carried);
     decision->is_inherited = false;
     decision->newest = tag_max(decision->newest, tag);
+    operation->ask.dead_min = dead_min;
     operation->ask.is_new_value = decision->will_write;
     operation->outcome.wrote_back |= !decision->will_write;
     enter(client, operation, error, now_ns);
@@ -214,7 +239,7 @@ static void finish(struct client *client, struct operation *operation, struct ta
 {
     const struct carried *carried = &operation->carried;
     const uint64_t hash = key_hash(operation->key);
-    *seen_tag_of(client, hash) = (struct seen_tag){hash, found_tag(operation)};
+    client->seen_tags[hash % SEEN_TAG_COUNT] = (struct seen_tag){hash, found_tag(operation), found_version(operation)};
     if (carried->view && carried->is_complete)
         confirm_later(client, carried->view, operation->key, found_tag(operation), carried->unconfirmed, now_ns);
     operation->outcome.tag = tag_is_zero(applied) ? found_version(operation) : applied;
@@ -285,20 +310,20 @@ static bool is_forgotten(const struct operation *operation)
     return !tag_is_zero(first) && tag_compare(first, lineage_horizon(found_lineage(operation))) <= 0;
 }
 
-static void weigh(struct client *client, struct operation *operation, uint64_t now_ns)
+static void choose_step(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
     const struct carried *carried = &operation->carried;
     const bool is_write = operation_is_write(operation);
     const struct tag applied = applied_version(operation);
     /* A put of this write that is not in the lineage could still be picked up, until a larger tag is complete. */
-    const bool is_loose = is_write && operation->write.may_have_effect && tag_is_zero(applied);
+    const bool has_open_put = is_write && operation->write.may_have_effect && tag_is_zero(applied);
     decision->will_write = is_write && tag_is_zero(applied) &&
                            (!operation->write.is_conditional || PLANTED(PLANT_BASE_IGNORED) ||
                             tag_equal(found_version(operation), operation->write.expected_tag));
     const bool is_hasty = is_write ? PLANTED(PLANT_CAS_HASTY) && !tag_is_zero(applied)
                                    : PLANTED(PLANT_CAS_NO_FINISH) && operation->kind != CLIENT_MOVE;
-    if (is_loose && (is_forgotten(operation) || (!carried->view && !decision->will_write))) {
+    if (has_open_put && (is_forgotten(operation) || (!carried->view && !decision->will_write))) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
                  "other writers overtook this write, and the register does not show whether it took effect");
         operation_end(client, operation, AREG_EMAYBE);
@@ -306,7 +331,7 @@ static void weigh(struct client *client, struct operation *operation, uint64_t n
         write_own(client, operation, now_ns);
     } else if (!carried->view || is_hasty ||
                (carried->is_complete &&
-                (!is_loose || tag_compare(found_tag(operation), decision->attempts.last_tag) > 0))) {
+                (!has_open_put || tag_compare(found_tag(operation), decision->attempts.last_tag) > 0))) {
         finish(client, operation, applied, now_ns);
     } else {
         complete_found(client, operation, now_ns);
@@ -326,6 +351,7 @@ static void keep_found(struct operation *operation)
         decision->promised = ask->promised;
     if (decision->step == DECISION_CLAIM) {
         decision->is_granted = !ask->is_denied || PLANTED(PLANT_CLAIM_FORGOTTEN) || PLANTED(PLANT_CAS_COVERS);
+        decision->dead_min = (struct tag){ask->tag.z + (ask->tag.w == UINT64_MAX), ask->tag.w + 1};
         decision->denied_count += !decision->is_granted;
     }
     if (ask->chosen < 0 && decision->is_inherited && decision->step != DECISION_INHERIT)
@@ -336,7 +362,10 @@ static void keep_found(struct operation *operation)
     if (ask->chosen < 0)
         return;
     carried_take_chosen(operation);
-    carried->is_complete = ask->is_complete && !decision->is_inherited;
+    /* A move, and a write that has to rule out its own put, need the value complete in the new configuration. */
+    const bool must_move =
+        operation->kind == CLIENT_MOVE || (operation_is_write(operation) && operation->write.may_have_effect);
+    carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move);
     if (!operation->view->config.is_decided)
         lineage_init_root(&carried->value.lineage, found_tag(operation));
 }
@@ -354,7 +383,9 @@ static void end_step(struct client *client, struct operation *operation, uint64_
     const bool is_overtaken = operation->ask.state == ASK_FAILED;
     if (now_ns - decision->step_ns > decision->round_ns)
         decision->round_ns = now_ns - decision->step_ns;
-    if (!is_overtaken) {
+    if (is_overtaken) {
+        decision->put_ns = now_ns - decision->step_ns;
+    } else {
         operation_note_slow(operation);
         if (decision->step == DECISION_PUT)
             keep_put(operation);
@@ -368,7 +399,7 @@ static void end_step(struct client *client, struct operation *operation, uint64_
     else if (!operation->carried.view && decision->parent && !decision->is_inherited)
         inherit(client, operation, now_ns);
     else
-        weigh(client, operation, now_ns);
+        choose_step(client, operation, now_ns);
 }
 
 void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -392,15 +423,19 @@ void decide_proceed(struct client *client, struct operation *operation, uint64_t
 static void init_decision(struct client *client, struct operation *operation)
 {
     struct decision *decision = &operation->decision;
-    const uint64_t hash = key_hash(operation->key);
-    const struct seen_tag *seen = seen_tag_of(client, hash);
-    *decision = (struct decision){.newest = seen->key_hash == hash ? seen->tag : TAG_ZERO};
+    *decision = (struct decision){.newest = last_seen(client, operation).tag};
     if (!operation_is_write(operation))
         return;
     if (operation->write.is_conditional && operation->write.expected_tag.z < BASE_Z_MAX)
         decision->newest = tag_max(decision->newest, operation->write.expected_tag);
     if (operation->write.may_have_effect)
         decision->attempts.plain = operation->outcome.tag;
+}
+
+static bool has_old_base(const struct client *client, const struct operation *operation)
+{
+    return operation->write.is_conditional &&
+           tag_compare(operation->write.expected_tag, last_seen(client, operation).version) < 0;
 }
 
 void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns)
@@ -416,7 +451,7 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
     carried_fini(&operation->carried);
     decision->is_inherited = decision->is_granted = false;
     decision->wants_value = operation->kind == CLIENT_GET;
-    decision->will_write = operation_is_write(operation);
+    decision->will_write = operation_is_write(operation) && !has_old_base(client, operation);
     if (decision->will_write && !parent)
         claim(client, operation, now_ns);
     else

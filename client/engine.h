@@ -130,6 +130,7 @@ struct decision {
     struct tag ballot;       /* of the last claim */
     struct tag promised;     /* the largest promise that the last get-data has shown */
     struct tag newest;       /* the largest tag of an entry that was seen */
+    struct tag dead_min;     /* after a granted claim: the tag that follows the one it has found */
     struct attempts attempts;
     bool is_granted;   /* the last step was a claim that a quorum has granted */
     bool is_inherited; /* `carried` is the predecessor's value, or shows that it has none */
@@ -139,17 +140,20 @@ struct decision {
     unsigned denied_count;
     unsigned pause_count;
     uint64_t step_ns;  /* when the step began */
+    uint64_t put_ns;   /* how long the last put took, if it was overtaken */
     uint64_t round_ns; /* the longest step so far */
 };
 
 struct seen_tag {
     uint64_t key_hash;
     struct tag tag;
+    struct tag version;
 };
 
 struct listing_page {
     struct slice page; /* counted */
     bool has_more;
+    uint32_t config_index;
 };
 
 struct reconfiguration;

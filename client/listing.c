@@ -12,6 +12,7 @@ struct page_cursor {
     struct bytes_reader reader;
     struct listed_key current;
     struct key_sort_form form; /* of the current key */
+    uint32_t config_index;
     bool has_current;
     bool has_more; /* the member has keys after its page */
 };
@@ -38,23 +39,31 @@ static int smallest_of(const struct page_cursor *cursors, unsigned cursor_count)
     return smallest;
 }
 
-static bool is_newer(const struct listed_key *a, const struct listed_key *b)
+/* Each decided configuration has its own ballots, and its values count before those of earlier configurations. */
+static bool is_newer(const struct page_cursor *cursor, const struct listed_key *other, uint32_t other_config_index)
 {
-    const int order = tag_compare(a->stored_tag, b->stored_tag);
-    return order != 0 ? order > 0 : tag_compare(a->tag, b->tag) > 0;
+    const struct listed_key *listed = &cursor->current;
+    if (!tag_is_zero(listed->stored_tag) && !tag_is_zero(other->stored_tag) &&
+        cursor->config_index != other_config_index)
+        return cursor->config_index > other_config_index;
+    const int order = tag_compare(listed->stored_tag, other->stored_tag);
+    return order != 0 ? order > 0 : tag_compare(listed->tag, other->tag) > 0;
 }
 
 /* Take the smallest key off all pages that list it, with the newest of their tags. */
 static struct listed_key take(struct page_cursor *cursors, unsigned cursor_count, int smallest)
 {
     struct listed_key merged = cursors[smallest].current;
+    uint32_t config_index = cursors[smallest].config_index;
     const struct key_sort_form form = cursors[smallest].form;
     for (unsigned i = 0; i < cursor_count; i++) {
         if (!cursors[i].has_current || slice_compare(slice_borrow(form.at, form.bytes),
                                                      slice_borrow(cursors[i].form.at, cursors[i].form.bytes)) != 0)
             continue;
-        if (is_newer(&cursors[i].current, &merged))
+        if (is_newer(&cursors[i], &merged, config_index)) {
             merged = cursors[i].current;
+            config_index = cursors[i].config_index;
+        }
         advance(&cursors[i]);
     }
     return merged;
@@ -111,6 +120,7 @@ enum areg_error listing_merge(const struct listing_page *pages, unsigned page_co
     for (unsigned i = 0; i < page_count; i++) {
         cursors[i].reader = bytes_reader_on(pages[i].page.at, pages[i].page.bytes);
         cursors[i].has_more = pages[i].has_more;
+        cursors[i].config_index = pages[i].config_index;
         advance(&cursors[i]);
     }
     const enum areg_error error = merge(cursors, page_count, shows_deleted, key_count_max, outcome);

@@ -131,6 +131,10 @@ static void begin(struct client *client, struct operation *operation, enum opera
         decide_begin(client, operation, current->config.index < operation->view->config.index ? current : NULL, now_ns);
         return;
     }
+    if (phase == OP_DECIDING) {
+        operation_give_up(client, operation, AREG_EUNAVAIL); /* A faulty host has named a plain successor. */
+        return;
+    }
     if (phase == OP_PUTTING) {
         put_carried(client, operation, now_ns);
         return;
@@ -280,7 +284,9 @@ static enum areg_error keep_pages(struct operation *operation)
     for (unsigned i = 0; i < ask->config->member_count; i++)
         if (voters_has(ask->replied, i))
             operation->list.pages[operation->list.page_count++] =
-                (struct listing_page){.page = slice_ref(ask->pages[i]), .has_more = voters_has(ask->more, i)};
+                (struct listing_page){.page = slice_ref(ask->pages[i]),
+                                      .has_more = voters_has(ask->more, i),
+                                      .config_index = ask->config->index};
     return AREG_OK;
 }
 

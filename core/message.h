@@ -82,6 +82,7 @@ struct get_data {
 /** The payload is the member's own fragment. */
 struct put_data {
     struct entry entry;
+    struct tag dead_min; /* the claim has shown that tags from this to below the entry's never complete; zero: none */
 };
 
 /** The claim is granted if the reply shows `ballot` as promised. */

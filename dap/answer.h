@@ -15,6 +15,7 @@ struct seat {
     const struct config *config;
     unsigned member_index;
     struct tag confirmed; /* the register's confirmed tag that is not yet stored; zero: none */
+    struct tag dead_min;  /* put_data: as in struct put_data */
 };
 
 /** What a mutation did, for the counters and for the sweep. */

@@ -231,7 +231,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->is_complete = false;
     ask->writes_back = false;
     ask->is_claim = ask->is_denied = false;
-    ask->promised = TAG_ZERO;
+    ask->promised = ask->dead_min = TAG_ZERO;
     ask->value.lineage.bytes = 0;
     ask->value.entry = (struct entry){0};
     ask->value.summed = (struct voters){0};
@@ -503,8 +503,6 @@ static bool next_is_sound(const struct ask *ask, const struct reply *reply)
         return true;
     if (config_decode(reply->next.descriptor, &next) != AREG_OK || !config_same_shard(&next, ask->config) ||
         !dap_of(next.code))
-        return false;
-    if (ask->config->is_decided && !next.is_decided && next.index > ask->config->index && ask->kind != ASK_JOIN)
         return false;
     if (reply->next.status == LINK_FINALIZED)
         return reply->status == REPLY_UNKNOWN_CONFIG || is_news(ask, next.index);

@@ -191,6 +191,7 @@ struct ask {
     /* No member has the value yet. If so many refuse it that it can never be read, the ask fails with AREG_EFULL;
      * otherwise, members that are full are asked again. Set after ask_begin_put_data(). */
     bool is_new_value;
+    struct tag dead_min; /* as in struct put_data; set after ask_begin_put_data() */
 
     struct slice location; /* LDR: the encoded set of replicas that have the value; counted */
 

@@ -212,6 +212,7 @@ enum areg_error list_request_put(struct ask *ask, unsigned member_index, struct 
         voters_add(&value->present, member_index);
     }
     request->payload = is_empty ? (struct slice){0} : value->fragments[member_index];
+    request->put_data.dead_min = ask->dead_min;
     request->put_data.entry = value->entry;
     request->put_data.entry.lineage = lineage_slice(&value->lineage);
     if (!voters_has(value->summed, member_index)) {

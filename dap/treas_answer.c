@@ -93,6 +93,17 @@ static void insert(struct stored_register *list, unsigned position, const struct
     list->entry_count++;
 }
 
+/* Each overtaken put leaves an entry, and many of them would push out the last complete value. They never complete, so
+ * `trimmed` need not cover them. Returns the number of entries that are left. */
+static unsigned drop_dead(struct stored_register *list, struct tag dead_min, struct answer_effect *effect)
+{
+    while (list->entry_count > 0 && tag_compare(list->entries[list->entry_count - 1].entry.tag, dead_min) >= 0) {
+        list->entry_count--;
+        effect->trim_count++;
+    }
+    return list->entry_count;
+}
+
 enum areg_error list_put_data(const struct seat *seat, struct slice key, const struct entry *entry,
                               struct slice fragment, struct answer_effect *effect)
 {
@@ -103,7 +114,7 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
         return error;
     list.confirmed = tag_max(list.confirmed, seat->confirmed);
     bool is_listed;
-    const unsigned position = position_of(&list, entry->tag, &is_listed);
+    unsigned position = position_of(&list, entry->tag, &is_listed);
     const bool was_dropped = tag_compare(entry->tag, list.trimmed) <= 0 && !PLANTED(PLANT_TRIMMED_SERVED);
     if (is_listed || was_dropped) {
         effect->is_stale = true;
@@ -113,6 +124,8 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
         effect->is_refused = true;
         return AREG_OK;
     }
+    if (position == list.entry_count && !tag_is_zero(seat->dead_min))
+        position = drop_dead(&list, seat->dead_min, effect);
     insert(&list, position, entry, fragment, effect);
     if (PLANTED(PLANT_FIFO_TRIM) && list.entry_count > seat->config->delta + 1u && position + 1 < list.entry_count)
         list.entry_count--;

@@ -260,6 +260,7 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
     struct answer_effect effect;
+    seat.dead_min = is_decided ? request->put_data.dead_min : TAG_ZERO;
     seat.confirmed = sweep_confirmed(&replica->sweep, membership->index, request->key);
     error = membership->answer->put_data(&seat, request->key, entry, request->payload, &effect);
     if (error != AREG_OK)

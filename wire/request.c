@@ -69,14 +69,24 @@ static const char *put_data_problem(const struct request *request)
     return entry_problem(&request->put_data.entry);
 }
 
+/* Only puts of decided configurations have this field. */
+static bool has_dead_min(const struct request *request)
+{
+    return request->kind == MESSAGE_PUT_DATA && request->put_data.entry.lineage.bytes > 0;
+}
+
 static void put_put_data(struct bytes_writer *writer, const struct request *request)
 {
     entry_put(writer, &request->put_data.entry);
+    if (has_dead_min(request))
+        field_put_tag(writer, request->put_data.dead_min);
 }
 
 static void get_put_data(struct field_reader *reader, struct request *request)
 {
     entry_get(reader, &request->put_data.entry);
+    if (has_dead_min(request))
+        request->put_data.dead_min = field_get_tag(reader, "the smallest dead tag is malformed");
 }
 
 static const char *claim_problem(const struct request *request)
@@ -329,7 +339,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
 {
     CHECK(request_problem(request) == NULL);
     const struct request_kind *kind = kind_of(request->kind);
-    field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + kind->body_field_count);
+    field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + kind->body_field_count + has_dead_min(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);

@@ -38,13 +38,19 @@ static enum reply_status claim(uint32_t shard, uint64_t z, struct tag newest_max
     return write_one(&host, request);
 }
 
-static enum reply_status put(uint32_t shard, uint64_t z, uint64_t version_z)
+static enum reply_status put_over(uint32_t shard, uint64_t z, uint64_t version_z, struct tag dead_min)
 {
     struct lineage lineage;
     struct request request = put_of(shard, "k", tag_of(z), 100);
     lineage_init_child(&lineage, (struct slice){0}, tag_of(version_z));
     request.put_data.entry.lineage = lineage_slice(&lineage);
+    request.put_data.dead_min = dead_min;
     return write_one(&host, request);
+}
+
+static enum reply_status put(uint32_t shard, uint64_t z, uint64_t version_z)
+{
+    return put_over(shard, z, version_z, TAG_ZERO);
 }
 
 static uint64_t promised_z(void)
@@ -74,6 +80,17 @@ static void a_writer_that_has_missed_a_put_gets_no_promise(void **state)
     assert_int_equal(promised_z(), 5);
     assert_int_equal(claim(DECIDED_SHARD, 9, tag_of(5), 0), REPLY_OK);
     assert_int_equal(promised_z(), 9);
+}
+
+static void puts_that_never_complete_do_not_push_out_the_value(void **state)
+{
+    (void)state;
+    assert_int_equal(put(DECIDED_SHARD, 1, 1), REPLY_OK);
+    for (uint64_t z = 2; z < 2 * ENTRY_COUNT_MAX; z++)
+        assert_int_equal(put_over(DECIDED_SHARD, z, z, tag_of(2)), REPLY_OK);
+    const struct data_reply *data = list(&host, DECIDED_SHARD, "k");
+    assert_int_equal(data->entry_count, 2);
+    assert_true(tag_equal(data->entries[0].tag, tag_of(1)) && tag_is_zero(data->trimmed));
 }
 
 static void a_full_host_grants_only_claims_that_need_no_room(void **state)
@@ -116,6 +133,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         DECIDED(claims_and_puts_below_the_promise_change_nothing),
         DECIDED(a_writer_that_has_missed_a_put_gets_no_promise),
+        DECIDED(puts_that_never_complete_do_not_push_out_the_value),
         DECIDED(a_full_host_grants_only_claims_that_need_no_room),
         DECIDED(requests_for_the_other_kind_of_pool_are_invalid),
         DECIDED(a_listing_shows_the_version_of_a_value_that_was_put_again),

@@ -174,6 +174,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
         break;
     case MESSAGE_PUT_DATA:
         request->put_data.entry = random_entry(source);
+        request->put_data.dead_min = request->put_data.entry.lineage.bytes ? random_tag(source) : TAG_ZERO;
         request->payload = random_payload(source, AREG_VALUE_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_CONFIRM:
@@ -401,6 +402,7 @@ static void assert_request_body_equal(const struct request *actual, const struct
         break;
     case MESSAGE_PUT_DATA:
         assert_entry_equal(&actual->put_data.entry, &expected->put_data.entry);
+        assert_tag_equal(actual->put_data.dead_min, expected->put_data.dead_min);
         break;
     case MESSAGE_CONFIRM:
         assert_tag_equal(actual->confirm.tag, expected->confirm.tag);
