@@ -355,6 +355,12 @@ static enum areg_error fill_in(struct ask *ask, unsigned member_index, struct re
     return ask->dap->request(ask, member_index, request);
 }
 
+/* A worker tries again later, and a writer reports AREG_EFULL. All others wait until members have room again. */
+static bool fails_without_room(const struct ask *ask)
+{
+    return ask->is_move || (ask->is_claim && ask->claim.needed_bytes > 0);
+}
+
 enum areg_error ask_request(struct ask *ask, unsigned member_index, uint64_t now_ns, struct request *request)
 {
     CHECK(ask->state == ASK_WAITING && voters_has(ask->due, member_index));
@@ -379,8 +385,8 @@ enum areg_error ask_request(struct ask *ask, unsigned member_index, uint64_t now
     member->retry_ns = UINT64_MAX;
     member->sent_count++;
     member->is_awaited = true;
-    /* The member may store now what it refused before. A worker's put and a claim fail instead. */
-    if (!ask->is_move && !ask->is_claim)
+    /* The member may store now what it refused before. */
+    if (!fails_without_room(ask))
         voters_remove(&ask->refused, member_index);
     if (ask->has_floor)
         ask_wake_at(ask, now_ns + ask->hedge_ns);
@@ -459,7 +465,7 @@ static enum areg_error decide(struct ask *ask, uint64_t now_ns)
     }
     if (error == AREG_OK && ask->state == ASK_WAITING)
         fail_if_shut_out(ask);
-    if (error == AREG_OK && ask->state == ASK_WAITING && (ask->is_move || ask->is_claim) && has_no_room(ask))
+    if (error == AREG_OK && ask->state == ASK_WAITING && fails_without_room(ask) && has_no_room(ask))
         ask_fail(ask, AREG_EFULL);
     return error;
 }
