@@ -1,0 +1,1 @@
+areg_folder(log SOURCES append.c log.c part.c read.c trim.c LIBRARIES areg_core)

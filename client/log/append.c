@@ -1,0 +1,243 @@
+/*
+ * Appends: read the head, check the condition, store the large records, seal the head if it is full, and put the new
+ * head on the tag that was read. After a conflict, read the head again and repeat what is still needed.
+ *
+ * A put of unknown outcome can place the records at one position only, since it names its base. The append uses no
+ * other base until it has seen that the put can never take effect (L1).
+ */
+#include "client/log/machine.h"
+
+#include "core/check.h"
+#include "core/random.h"
+
+static struct log_entry entry_of(const struct log_op *op, size_t index)
+{
+    const struct areg_record *record = &op->request.records[index];
+    struct log_entry entry = {
+        .id = op->append.first_id + index,
+        .data_bytes = (uint32_t)record->data_bytes,
+        .is_large = record->data_bytes > op->request.inline_bytes_max,
+        .tag_count = (uint8_t)record->tag_count,
+        .data = record->data,
+    };
+    for (size_t i = 0; i < record->tag_count; i++)
+        entry.tags[i] = record->tags[i];
+    return entry;
+}
+
+static void succeed(struct log_op *op)
+{
+    op->cursor = op->append.put_position + op->request.record_count - 1;
+    log_end(op, AREG_OK, NULL);
+}
+
+/* ---------------------------------------------------------------- large records */
+
+static void after_delete(struct log_op *op, const struct log_outcome *outcome)
+{
+    (void)outcome; /* A failure only wastes space. */
+    log_append_undo(op, op->append.error, op->append.detail);
+}
+
+void log_append_undo(struct log_op *op, enum areg_error error, const char *detail)
+{
+    op->append.error = error;
+    op->append.detail = detail;
+    while (op->append.stored_count > 0) {
+        const struct log_entry entry = entry_of(op, --op->append.stored_count);
+        if (entry.is_large) {
+            log_ask(op, (struct log_step){.kind = LOG_STEP_DEL, .key = log_record_key(op, entry.id)}, after_delete);
+            return;
+        }
+    }
+    log_end(op, error, detail);
+}
+
+static void after_large(struct log_op *op, const struct log_outcome *outcome)
+{
+    op->append.stored_count += outcome->error == AREG_OK || outcome->error == AREG_EMAYBE;
+    if (outcome->error == AREG_ESTALE)
+        log_fail(op, AREG_EUNAVAIL, "the random id of a record is in use; nothing was appended, try again");
+    else if (outcome->error)
+        log_fail(op, outcome->error == AREG_EMAYBE ? AREG_EUNAVAIL : outcome->error, NULL);
+    else
+        log_append_advance(op);
+}
+
+/* This function and the three like it below return true if the append can go on, and else set the next step. */
+static bool store_large(struct log_op *op)
+{
+    for (; op->append.stored_count < op->request.record_count; op->append.stored_count++) {
+        const struct log_entry entry = entry_of(op, op->append.stored_count);
+        if (entry.is_large) {
+            const struct slice value = slice_copy(slice_borrow(entry.data, entry.data_bytes));
+            log_put(op, log_record_key(op, entry.id), value, TAG_ZERO, after_large);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---------------------------------------------------------------- before the put */
+
+static bool settle_last_put(struct log_op *op)
+{
+    const uint64_t position = op->append.put_position;
+    /* On the same base, the put is repeated: at most one of the two takes effect (D2). */
+    if (!op->may_have_effect || tag_equal(op->head_tag, op->append.put_base))
+        return true;
+    if (position <= op->missing) {
+        log_fail(op, AREG_EMAYBE, "the log was trimmed before this append could learn its outcome");
+        return false;
+    }
+    if (position <= log_part_last(&op->head)) {
+        const struct log_part *part = log_need_part(op, position);
+        if (!part)
+            return false;
+        if (position <= log_part_last(part) && log_part_entry(part, position).id == op->append.first_id) {
+            succeed(op);
+            return false;
+        }
+    }
+    op->may_have_effect = false;
+    return true;
+}
+
+static bool check_condition(struct log_op *op)
+{
+    const uint64_t after = op->request.position;
+    const uint64_t last = log_part_last(&op->head);
+    if (!op->request.is_conditional || after == last)
+        return true;
+    if (after > last) {
+        log_fail(op, AREG_ESTALE, "the log ends before the given position; nothing was appended");
+        return false;
+    }
+    if (op->cursor <= op->head.header.trimmed) {
+        log_fail(op, AREG_ESTALE, "records after the given position were trimmed; nothing was appended");
+        return false;
+    }
+    struct log_entry entry;
+    const enum log_seek seek = op->request.tag ? log_seek_forward(op, &entry) : LOG_SEEK_FOUND;
+    if (seek == LOG_SEEK_FOUND)
+        log_fail(op, AREG_ESTALE, "the log has a record after the given position; nothing was appended");
+    return seek == LOG_SEEK_END;
+}
+
+static void after_seal(struct log_op *op, const struct log_outcome *outcome)
+{
+    /* After AREG_ESTALE another writer has stored the same bytes. If a trim has deleted them since, the head has
+     * changed too, and our put of the head fails. */
+    if (outcome->error == AREG_OK || outcome->error == AREG_ESTALE) {
+        op->append.sealed_count = op->head.header.number + 1;
+        log_append_advance(op);
+    } else if (outcome->error == AREG_EMAYBE) {
+        log_retry(op);
+    } else {
+        log_fail(op, outcome->error, NULL);
+    }
+}
+
+static bool seal_head(struct log_op *op)
+{
+    struct log_header header = op->head.header;
+    if (!header.is_full || op->append.sealed_count > header.number)
+        return true;
+    if (header.number == LOG_PART_NUMBER_MAX) {
+        log_fail(op, AREG_EFULL, "the log has used up its positions; nothing was appended, use another log");
+        return false;
+    }
+    header.trimmed = header.swept = 0;
+    struct bytes_writer writer;
+    const struct slice value = log_encode(&header, op->head.entries, 0, &writer);
+    log_put(op, log_part_key(op, header.number), value, TAG_ZERO, after_seal);
+    return false;
+}
+
+/* ---------------------------------------------------------------- the put */
+
+static void after_put(struct log_op *op, const struct log_outcome *outcome)
+{
+    op->may_have_effect |= outcome->error == AREG_EMAYBE;
+    if (outcome->error == AREG_OK)
+        succeed(op);
+    else if (outcome->error == AREG_ESTALE || outcome->error == AREG_EMAYBE)
+        log_retry(op);
+    else
+        log_fail(op, outcome->error, NULL);
+}
+
+static void put_head(struct log_op *op)
+{
+    struct log_header header = op->head.header;
+    const struct slice kept = header.is_full ? (struct slice){0} : op->head.entries;
+    if (header.log_id == 0)
+        header.log_id = op->append.first_id | 1;
+    if (header.is_full) {
+        header.number++;
+        header.count = 0;
+    }
+    op->append.put_position = log_position(header.number, header.count + 1u);
+    op->append.put_base = op->head_tag;
+    size_t more_bytes = 0;
+    for (size_t i = 0; i < op->request.record_count; i++) {
+        const struct log_entry entry = entry_of(op, i);
+        more_bytes += log_entry_bytes(&entry);
+        header.count++;
+    }
+    header.is_full = kept.bytes + more_bytes > op->request.part_bytes;
+    struct bytes_writer writer;
+    const struct slice value = log_encode(&header, kept, more_bytes, &writer);
+    for (size_t i = 0; value.owner && i < op->request.record_count; i++) {
+        const struct log_entry entry = entry_of(op, i);
+        log_entry_put(&writer, &entry);
+    }
+    log_put(op, op->request.name, value, op->head_tag, after_put);
+}
+
+void log_append_advance(struct log_op *op)
+{
+    if (settle_last_put(op) && check_condition(op) && store_large(op) && seal_head(op))
+        put_head(op);
+}
+
+/* ---------------------------------------------------------------- beginning */
+
+static const char *problem_of(const struct areg_record *record)
+{
+    if (record->data_bytes > AREG_VALUE_BYTES_MAX)
+        return "a record can have at most 16 MiB";
+    if ((!record->data && record->data_bytes > 0) || (!record->tags && record->tag_count > 0))
+        return "the data or the tags of a record are missing";
+    if (record->tag_count > AREG_LOG_TAGS_MAX)
+        return "a record can have at most 8 tags";
+    for (size_t i = 0; i < record->tag_count; i++)
+        if (record->tags[i] == 0)
+            return "the tags of a record must be above 0";
+    return NULL;
+}
+
+void log_append_begin(struct log_op *op)
+{
+    struct log_request *request = &op->request;
+    CHECK(request->part_bytes <= LOG_PART_BYTES);
+    CHECK(request->inline_bytes_max <= LOG_INLINE_BYTES_MAX);
+    if (!request->records || request->record_count < 1 || request->record_count > AREG_LOG_BATCH_MAX) {
+        log_end(op, AREG_EINVAL, "an append must have 1..256 records");
+        return;
+    }
+    for (size_t i = 0; i < request->record_count; i++) {
+        const char *problem = problem_of(&request->records[i]);
+        if (problem) {
+            log_end(op, request->records[i].data_bytes > AREG_VALUE_BYTES_MAX ? AREG_ETOOBIG : AREG_EINVAL, problem);
+            return;
+        }
+    }
+    if (request->part_bytes == 0)
+        request->part_bytes = LOG_PART_BYTES;
+    if (request->inline_bytes_max == 0)
+        request->inline_bytes_max = LOG_INLINE_BYTES_MAX;
+    op->append.first_id = random_next(&(struct random_source){request->random_seed});
+    op->cursor = request->position + 1;
+    log_read_head(op);
+}

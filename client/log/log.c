@@ -1,0 +1,276 @@
+/*
+ * What all operations on a log share: steps, keys, and reading the head and the sealed parts.
+ */
+#include "client/log/machine.h"
+
+#include "core/check.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---------------------------------------------------------------- keys */
+
+/* Neither a log's name nor a pool's prefix has a zero byte. So these keys are this log's alone, and in its pool. */
+enum { SUFFIX_BYTES_MAX = AREG_KEY_BYTES_MAX - AREG_LOG_NAME_BYTES_MAX - 1 };
+
+struct slice log_part_key(struct log_op *op, uint64_t number)
+{
+    char *suffix = op->key + op->request.name.bytes + 1;
+    snprintf(suffix, SUFFIX_BYTES_MAX, "part.%016" PRIx64 ".%" PRIu64, op->head.header.log_id, number);
+    return slice_borrow(op->key, op->request.name.bytes + 1 + strlen(suffix));
+}
+
+struct slice log_record_key(struct log_op *op, uint64_t id)
+{
+    char *suffix = op->key + op->request.name.bytes + 1;
+    snprintf(suffix, SUFFIX_BYTES_MAX, "record.%016" PRIx64, id);
+    return slice_borrow(op->key, op->request.name.bytes + 1 + strlen(suffix));
+}
+
+/* ---------------------------------------------------------------- steps */
+
+void log_ask(struct log_op *op, struct log_step step, log_then_fn *then)
+{
+    slice_unref(&op->step.value);
+    op->step = step;
+    op->then = then;
+}
+
+void log_end(struct log_op *op, enum areg_error error, const char *detail)
+{
+    const struct log_step done = {
+        .kind = LOG_STEP_DONE,
+        .error = error,
+        .detail = detail,
+        .position = !error || op->request.kind == LOG_NEXT ? op->cursor : 0,
+        .trimmed = error ? 0 : op->head.header.trimmed,
+        .head_tag = op->head_tag,
+    };
+    log_ask(op, done, NULL);
+}
+
+void log_fail(struct log_op *op, enum areg_error error, const char *detail)
+{
+    if (error == AREG_ENOMEM)
+        detail = error_sentence(error);
+    if (op->may_have_effect)
+        log_end(op, AREG_EMAYBE, detail);
+    else if (op->request.kind == LOG_APPEND)
+        log_append_undo(op, error, detail);
+    else
+        log_end(op, error, detail);
+}
+
+struct slice log_encode(const struct log_header *header, struct slice entries, size_t more_bytes,
+                        struct bytes_writer *writer)
+{
+    const size_t value_bytes = LOG_HEADER_BYTES + entries.bytes + more_bytes;
+    struct buffer *buffer = buffer_create(value_bytes);
+    if (!buffer)
+        return (struct slice){0};
+    *writer = bytes_writer_on(buffer_at(buffer), value_bytes);
+    log_header_put(writer, header);
+    bytes_put_raw(writer, entries.at, entries.bytes);
+    CHECK(writer->used_bytes + more_bytes == value_bytes);
+    return slice_of(buffer, 0, value_bytes);
+}
+
+void log_put(struct log_op *op, struct slice key, struct slice value, struct tag base, log_then_fn *then)
+{
+    if (value.owner)
+        log_ask(op, (struct log_step){.kind = LOG_STEP_PUT, .key = key, .value = value, .base = base}, then);
+    else
+        log_fail(op, AREG_ENOMEM, NULL);
+}
+
+static void advance(struct log_op *op)
+{
+    switch (op->request.kind) {
+    case LOG_APPEND:
+        log_append_advance(op);
+        break;
+    case LOG_NEXT:
+    case LOG_PREV:
+        log_read_advance(op);
+        break;
+    case LOG_TAIL:
+        op->cursor = log_part_last(&op->head);
+        log_end(op, AREG_OK, NULL);
+        break;
+    case LOG_TRIM:
+        log_trim_advance(op);
+        break;
+    }
+}
+
+/* ---------------------------------------------------------------- the head */
+
+static void after_head(struct log_op *op, const struct log_outcome *outcome)
+{
+    if (outcome->error && outcome->error != AREG_ENOTFOUND) {
+        log_fail(op, outcome->error, NULL);
+        return;
+    }
+    const uint64_t log_id = op->head.header.log_id;
+    const uint64_t last = log_part_last(&op->head);
+    log_part_fini(&op->head);
+    op->head_tag = outcome->tag;
+    const enum areg_error error = outcome->error ? AREG_OK : log_part_init(&op->head, outcome->value);
+    if (error)
+        log_fail(op, error, "the register holds something other than a log, and is unchanged; use another name");
+    else if ((log_id != 0 && log_id != op->head.header.log_id) || log_part_last(&op->head) < last)
+        log_fail(op, AREG_ECORRUPT, "the log's register was deleted or overwritten during this call");
+    else if (op->missing > op->head.header.trimmed)
+        log_fail(op, AREG_ECORRUPT, "a register of the log was deleted, and its records are lost; trim past them");
+    else
+        advance(op);
+}
+
+void log_read_head(struct log_op *op)
+{
+    log_ask(op, (struct log_step){.kind = LOG_STEP_GET, .key = op->request.name}, after_head);
+}
+
+static void after_pause(struct log_op *op, const struct log_outcome *outcome)
+{
+    if (outcome->error)
+        log_fail(op, outcome->error, NULL);
+    else
+        log_read_head(op);
+}
+
+void log_retry(struct log_op *op)
+{
+    log_ask(op, (struct log_step){.kind = LOG_STEP_PAUSE, .conflict_count = ++op->conflict_count}, after_pause);
+}
+
+void log_note_missing(struct log_op *op, uint64_t position)
+{
+    op->missing = position;
+    log_read_head(op);
+}
+
+/* ---------------------------------------------------------------- sealed parts */
+
+static void after_part(struct log_op *op, const struct log_outcome *outcome)
+{
+    if (outcome->error == AREG_ENOTFOUND) {
+        log_note_missing(op, log_position(op->wanted_number, LOG_PLACE_END));
+        return;
+    }
+    if (outcome->error) {
+        log_fail(op, outcome->error, NULL);
+        return;
+    }
+    log_part_fini(&op->sealed);
+    const struct log_header *header = &op->sealed.header;
+    if (log_part_init(&op->sealed, outcome->value) == AREG_ENOMEM)
+        log_fail(op, AREG_ENOMEM, NULL);
+    else if (header->log_id != op->head.header.log_id || header->number != op->wanted_number)
+        log_fail(op, AREG_ECORRUPT, "a part of the log was overwritten, and its records are lost");
+    else
+        advance(op);
+}
+
+const struct log_part *log_need_part(struct log_op *op, uint64_t position)
+{
+    const uint64_t number = log_part_of(position);
+    CHECK(number <= op->head.header.number);
+    if (number == op->head.header.number)
+        return &op->head;
+    if (op->sealed.header.count > 0 && number == op->sealed.header.number)
+        return &op->sealed;
+    op->wanted_number = number;
+    log_ask(op, (struct log_step){.kind = LOG_STEP_GET, .key = log_part_key(op, number)}, after_part);
+    return NULL;
+}
+
+enum log_seek log_seek_forward(struct log_op *op, struct log_entry *entry)
+{
+    CHECK(op->cursor > op->head.header.trimmed);
+    for (; op->cursor <= log_part_last(&op->head); op->cursor++) {
+        if (op->cursor == log_position(log_part_of(op->cursor), 0))
+            continue;
+        const struct log_part *part = log_need_part(op, op->cursor);
+        if (!part)
+            return LOG_SEEK_READING;
+        if (op->cursor > log_part_last(part)) {
+            op->cursor = log_position(part->header.number + 1, 0);
+            continue;
+        }
+        *entry = log_part_entry(part, op->cursor);
+        if (log_entry_matches(entry, op->request.tag))
+            return LOG_SEEK_FOUND;
+    }
+    return LOG_SEEK_END;
+}
+
+enum log_seek log_seek_backward(struct log_op *op, struct log_entry *entry)
+{
+    if (op->cursor > log_part_last(&op->head))
+        op->cursor = log_part_last(&op->head);
+    for (; op->cursor > op->head.header.trimmed; op->cursor--) {
+        if (op->cursor == log_position(log_part_of(op->cursor), 0))
+            continue;
+        const struct log_part *part = log_need_part(op, op->cursor);
+        if (!part)
+            return LOG_SEEK_READING;
+        if (op->cursor > log_part_last(part)) {
+            op->cursor = log_part_last(part) + 1;
+            continue;
+        }
+        *entry = log_part_entry(part, op->cursor);
+        if (log_entry_matches(entry, op->request.tag))
+            return LOG_SEEK_FOUND;
+    }
+    return LOG_SEEK_END;
+}
+
+/* ---------------------------------------------------------------- the driver's side */
+
+struct log_op *log_op_create(const struct log_request *request)
+{
+    struct log_op *op = calloc(1, sizeof *op);
+    if (!op)
+        return NULL;
+    op->request = *request;
+    op->cursor = request->position;
+    const struct slice name = request->name;
+    if (!name.at || name.bytes < 1 || name.bytes > AREG_LOG_NAME_BYTES_MAX || memchr(name.at, 0, name.bytes)) {
+        log_end(op, AREG_EINVAL, "a log's name must have 1..960 bytes, none of them zero");
+        return op;
+    }
+    memcpy(op->key, name.at, name.bytes);
+    if (request->kind == LOG_TRIM) {
+        op->request.tag = 0;
+        op->cursor = request->position > 0 ? request->position - 1 : 0;
+    }
+    if (request->kind == LOG_APPEND)
+        log_append_begin(op);
+    else
+        log_read_head(op);
+    return op;
+}
+
+void log_op_destroy(struct log_op *op)
+{
+    if (!op)
+        return;
+    slice_unref(&op->step.value);
+    log_part_fini(&op->head);
+    log_part_fini(&op->sealed);
+    free(op);
+}
+
+const struct log_step *log_op_step(const struct log_op *op)
+{
+    return &op->step;
+}
+
+void log_op_resume(struct log_op *op, const struct log_outcome *outcome)
+{
+    CHECK(op->step.kind != LOG_STEP_DONE);
+    op->then(op, outcome);
+}

@@ -1,0 +1,69 @@
+/*
+ * Reads a log forward or backward. Records never change (L3), so the head is read again only if a trim has deleted a
+ * register that the reader needs.
+ */
+#include "client/log/machine.h"
+
+static void after_record(struct log_op *op, const struct log_outcome *outcome)
+{
+    if (outcome->error) {
+        log_fail(op, outcome->error, NULL);
+        return;
+    }
+    op->read.has_delivered = true;
+    op->cursor = op->request.kind == LOG_NEXT ? op->cursor + 1 : op->cursor - 1;
+    if (outcome->is_enough)
+        log_end(op, AREG_OK, NULL);
+    else
+        log_read_advance(op);
+}
+
+/* Takes `value`. */
+static void deliver(struct log_op *op, struct slice value)
+{
+    const struct areg_record record = {
+        .position = op->cursor,
+        .tags = op->read.entry.tags,
+        .tag_count = op->read.entry.tag_count,
+        .data = value.bytes > 0 ? (const void *)value.at : "",
+        .data_bytes = value.bytes,
+    };
+    log_ask(op, (struct log_step){.kind = LOG_STEP_RECORD, .record = record, .value = value}, after_record);
+}
+
+static void after_large(struct log_op *op, const struct log_outcome *outcome)
+{
+    if (outcome->error == AREG_ENOTFOUND) {
+        log_note_missing(op, op->cursor);
+    } else if (outcome->error) {
+        log_fail(op, outcome->error, NULL);
+    } else if (outcome->value.bytes != op->read.entry.data_bytes) {
+        log_fail(op, AREG_ECORRUPT, "the register of a large record was overwritten, and the record is lost");
+    } else {
+        const struct slice value = outcome->value.owner ? slice_ref(outcome->value) : slice_copy(outcome->value);
+        if (value.owner)
+            deliver(op, value);
+        else
+            log_fail(op, AREG_ENOMEM, NULL);
+    }
+}
+
+void log_read_advance(struct log_op *op)
+{
+    const bool is_forward = op->request.kind == LOG_NEXT;
+    if (is_forward && op->cursor <= op->head.header.trimmed) {
+        if (op->request.position != 0 || op->read.has_delivered) {
+            log_fail(op, AREG_ESTALE, "the next record was trimmed; position 0 reads from the oldest one that is kept");
+            return;
+        }
+        op->cursor = op->head.header.trimmed + 1;
+    }
+    struct log_entry *entry = &op->read.entry;
+    const enum log_seek seek = is_forward ? log_seek_forward(op, entry) : log_seek_backward(op, entry);
+    if (seek == LOG_SEEK_END)
+        log_end(op, AREG_OK, NULL);
+    else if (seek == LOG_SEEK_FOUND && entry->is_large)
+        log_ask(op, (struct log_step){.kind = LOG_STEP_GET, .key = log_record_key(op, entry->id)}, after_large);
+    else if (seek == LOG_SEEK_FOUND)
+        deliver(op, slice_borrow(entry->data, entry->data_bytes));
+}
