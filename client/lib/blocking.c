@@ -10,6 +10,7 @@ struct call_outcome {
     struct areg_client *client;
     uint64_t id;
     bool is_done;
+    bool is_interrupted;
     struct areg_result result;
     char detail[sizeof((struct areg_client *)NULL)->detail];
 };
@@ -31,6 +32,26 @@ static void keep_outcome(const struct areg_result *result, void *arg)
     snprintf(outcome->detail, sizeof outcome->detail, "%s", result->detail);
 }
 
+static enum areg_error await_outcome(struct call_outcome *outcome, struct areg_result *result)
+{
+    struct areg_client *client = outcome->client;
+    enum areg_error error = AREG_OK;
+    while (!error && !outcome->is_done) {
+        error = handle_step(client);
+        if (error == AREG_ECANCELED) {
+            ticket_cancel(client, outcome->id); /* its outcome says whether it may have had an effect */
+            outcome->is_interrupted = true;
+            error = AREG_OK;
+        }
+    }
+    if (error)
+        return error;
+    handle_rest(client);
+    *result = outcome->result;
+    outcome->result.value = NULL;
+    return handle_detail(client, result->error, outcome->detail);
+}
+
 static enum areg_error block(struct areg_client *client, struct areg_request *request,
                              const struct areg_op_options *options, struct areg_result *result)
 {
@@ -45,19 +66,21 @@ static enum areg_error block(struct areg_client *client, struct areg_request *re
     enum areg_error error = handle_may_block(client);
     if (!error)
         error = areg_submit(client, request, 1, &outcome.id);
-    while (!error && !outcome.is_done) {
-        error = handle_step(client);
-        if (error == AREG_ECANCELED) {
-            ticket_cancel(client, outcome.id); /* its outcome says whether it may have had an effect */
-            error = AREG_OK;
-        }
-    }
+    return error ? error : await_outcome(&outcome, result);
+}
+
+enum areg_error handle_block(struct areg_client *client, const struct client_op *op, struct areg_result *result,
+                             bool *is_interrupted)
+{
+    __attribute__((cleanup(leave))) struct call_outcome outcome = {.client = client};
+    *result = (struct areg_result){0};
+    const struct ticket how = {.done = keep_outcome, .arg = &outcome};
+    enum areg_error error = ticket_begin(client, op, &how, &outcome.id);
     if (error)
-        return error;
-    handle_rest(client);
-    *result = outcome.result;
-    outcome.result.value = NULL;
-    return handle_detail(client, result->error, outcome.detail);
+        return handle_detail(client, error, areg_strerror(error));
+    error = await_outcome(&outcome, result);
+    *is_interrupted |= outcome.is_interrupted;
+    return error;
 }
 
 /* The tag, for those outcomes that have one. */

@@ -157,7 +157,7 @@ static void end_operations(struct areg_client *client)
 
 static bool is_in_callback(const struct areg_client *client)
 {
-    return client->is_in_turn || client->is_closing || client->list_depth > 0 || value_is_giving_back();
+    return client->is_in_turn || client->is_closing || client->call_depth > 0 || value_is_giving_back();
 }
 
 struct closing {

@@ -71,7 +71,7 @@ struct areg_client {
     bool is_in_turn;     /* handle_turn() runs: a callback may be on the stack */
     bool is_closing;     /* areg_close() runs: nothing new is admitted */
     bool is_behind;      /* the last turn left completions for the next one */
-    unsigned list_depth; /* areg_list() or areg_ping() runs, whose callbacks may block, but not close */
+    unsigned call_depth; /* calls such as areg_list() that run now; their callbacks may block, but not close */
 
     char detail[256]; /* of the last blocking call or areg_submit() */
 };
@@ -118,6 +118,12 @@ static inline uint32_t ticket_under_way(const struct areg_client *client)
 void ticket_end(struct areg_client *client, struct client_done *done);
 /** Free what is left of an outcome. */
 void outcome_drop(struct client_done *done);
+
+/* ---------------------------------------------------------------- blocking.c */
+
+/** Submit an operation and wait for it, after handle_may_block(). Sets `*is_interrupted` if it takes an interrupt. */
+enum areg_error handle_block(struct areg_client *client, const struct client_op *op, struct areg_result *result,
+                             bool *is_interrupted) MUST_USE;
 
 /* ---------------------------------------------------------------- drive.c */
 

@@ -223,7 +223,7 @@ static void listing_fini(struct listing *listing)
     if (listing->is_over)
         return;
     listing->is_over = true;
-    listing->client->list_depth--;
+    listing->client->call_depth--;
     for (unsigned i = 0; i < listing->stream_count; i++)
         if (listing->streams[i].asked_id)
             ticket_cancel(listing->client, listing->streams[i].asked_id);
@@ -252,7 +252,7 @@ enum areg_error areg_list(struct areg_client *client, const void *prefix, size_t
         handle_rest(client);
         return hub_take_interrupt(client) ? handle_interrupted(client) : handle_no_cluster(client);
     }
-    client->list_depth++;
+    client->call_depth++;
     __attribute__((cleanup(listing_fini))) struct listing listing = {
         .client = client,
         .prefix = slice_borrow(prefix, prefix_bytes),

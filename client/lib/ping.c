@@ -145,7 +145,7 @@ struct ping_call {
 /* Runs also when `each` throws an exception or ends its thread. */
 static void ping_end(struct ping_call *call)
 {
-    call->client->list_depth--;
+    call->client->call_depth--;
     for (unsigned i = 0; call->ping && i < call->ping->cluster->host_count; i++)
         free(call->ping->hosts[i].status);
     free(call->ping);
@@ -163,7 +163,7 @@ enum areg_error areg_ping(struct areg_client *client, const struct areg_op_optio
     handle_rest(client);
     if (!cluster && hub_take_interrupt(client))
         return handle_interrupted(client);
-    client->list_depth++;
+    client->call_depth++;
     __attribute__((cleanup(ping_end))) struct ping_call call = {.client = client};
     if (!cluster) {
         tell_seeds(client, each, arg);

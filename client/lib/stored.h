@@ -1,0 +1,66 @@
+/*
+ * The stored forms of counters, locks, fenced registers and queues. Numbers are little-endian.
+ *
+ *   counter   decimal text
+ *   lease     token, begin_ms (u64), lease_ms (u32)
+ *   lock      "areglck", version 1 (u8), lease
+ *   fenced    "aregfnc", version 1 (u8), token (u64), has_value (u8), the value
+ *   queue     "aregque", version 1 (u8), the last token or id (u64), jobs
+ *   job       id (u64), lease, attempt, data_bytes (u32), the data
+ *
+ * A decoder returns false for any other content. Slices in its result point into its input.
+ */
+#ifndef CLIENT_LIB_STORED_H
+#define CLIENT_LIB_STORED_H
+
+#include "core/bytes.h"
+
+enum { LOCK_BYTES = 28, FENCED_HEADER_BYTES = 17, QUEUE_HEADER_BYTES = 16, JOB_HEADER_BYTES = 36 };
+enum { COUNTER_TEXT_BYTES = sizeof "-9223372036854775808" };
+
+struct lease {
+    uint64_t token;
+    uint64_t begin_ms; /* by the holder's wall clock */
+    uint32_t lease_ms; /* 0: released */
+};
+
+struct fenced {
+    uint64_t token;
+    bool has_value;
+    struct slice value;
+};
+
+struct stored_queue {
+    uint64_t last_token;
+    struct slice jobs;
+};
+
+struct stored_job {
+    uint64_t id;
+    struct lease lease;
+    uint32_t attempt;
+    struct slice value;
+};
+
+/** `lease_ms` as in struct areg_lease_options. */
+struct lease lease_begin(uint64_t token, uint64_t now_ms, uint32_t lease_ms);
+/** Whether others must wait. This is the only use of clocks. */
+bool lease_is_running(const struct lease *lease, uint64_t now_ms);
+/** Whether the token is still valid. It stays so after the lease has ended, until there is a new holder. */
+bool lease_is_held_by(const struct lease *lease, uint64_t token);
+
+/** Returns the length of the text. */
+size_t stored_counter_print(int64_t sum, char text[COUNTER_TEXT_BYTES]);
+bool stored_counter_decode(struct slice value, int64_t *sum);
+void stored_lock_put(struct bytes_writer *writer, const struct lease *lease);
+bool stored_lock_decode(struct slice value, struct lease *lease);
+void stored_fenced_put(struct bytes_writer *writer, const struct fenced *fenced);
+bool stored_fenced_decode(struct slice value, struct fenced *fenced);
+/** More jobs may be put after it. */
+void stored_queue_put(struct bytes_writer *writer, const struct stored_queue *queue);
+bool stored_queue_decode(struct slice value, struct stored_queue *queue);
+void stored_job_put(struct bytes_writer *writer, const struct stored_job *job);
+/** False after the last job. */
+bool stored_job_get(struct bytes_reader *reader, struct stored_job *job);
+
+#endif
