@@ -254,10 +254,23 @@ void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uin
         2 * voters_count(facts->acceptors) < (unsigned)config->config.code.n + config->config.code.k)
         return;
     facts->is_chosen = true;
+    if (facts->is_dead)
+        accuse(sim, "I7", key_index, facts->version, "has reached a quorum under a tag that a host dropped as dead");
     config->chosen_versions[key_index] = tag_max(config->chosen_versions[key_index], facts->version);
     struct tag_facts *version = facts_of(sim, key_index, facts->version);
     while (!version->has_effect && !sim->is_broken)
         take_effect(sim, key_index, oldest_open(sim, key_index, version));
+}
+
+bool decisions_drop(struct sim *sim, uint32_t number, uint32_t key_index, const struct stored_register *found,
+                    struct tag tag)
+{
+    struct tag_facts *facts = facts_of(sim, key_index, tag);
+    if (!decisions_apply(sim, number) || !facts || facts->is_chosen || found->entry_count == 0 ||
+        tag_compare(tag, found->entries[found->entry_count - 1].entry.tag) > 0)
+        return false;
+    facts->is_dead = true;
+    return true;
 }
 
 /* ---------------------------------------------------------------- outcomes */

@@ -21,6 +21,7 @@ struct tag_facts {
     uint32_t number;         /* the configuration that it was first sent to */
     struct voters acceptors; /* members that have stored it, at any time */
     bool is_chosen;          /* they are a quorum */
+    bool is_dead;            /* a member has dropped it without raising `trimmed` */
     /* As a version. */
     uint32_t op_index; /* the write */
     struct tag prior;  /* the base of a conditional write; else the last version of another handle, or the root */
@@ -68,6 +69,9 @@ void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_j
 void decisions_promised(struct sim *sim, uint32_t host_index, const struct host_job_item *item);
 /** Record that a host has committed an entry. If this completes a quorum, its version takes effect (D2). */
 void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag);
+/** Record that a host has dropped a tag as dead. Returns false if that is not allowed. It must never be chosen (I7). */
+bool decisions_drop(struct sim *sim, uint32_t number, uint32_t key_index, const struct stored_register *found,
+                    struct tag tag);
 /** Check the outcome of an operation against the versions that have taken effect. */
 void decisions_ended(struct sim *sim, const struct sim_op *op);
 

@@ -34,6 +34,7 @@
 #include "link/link.h"
 #include "server/replica.h"
 #include "sim/decisions.h"
+#include "sim/logs.h"
 #include "sim/sim.h"
 #include "store/store_memory.h"
 #include "wire/packet.h"
@@ -54,13 +55,14 @@ struct sim;
 enum event_kind {
     EVENT_PACKET,      /* `packet` arrives */
     EVENT_HOST_WAKE,   /* a: host */
-    EVENT_CLIENT_WAKE, /* a: client */
+    EVENT_CLIENT_WAKE, /* a: client, b: its life, c: the number of its timer, or 0 */
     EVENT_COMMIT,      /* a: host, b: its life; the commit finishes */
     EVENT_SUBMIT,      /* a: client, b: its life; the client may start an operation */
     EVENT_CANCEL,      /* a: client, b: its life, c: the operation to cancel if it is still running */
     EVENT_CONNECTION,  /* a: client, b: host, c: 1 up, 0 down; the transport detects the change */
     EVENT_FAULT,       /* a: class of the fault to inject */
     EVENT_REPAIR,      /* a: class of the fault to end, b: target, c: depends on the class */
+    EVENT_LOG_WAKE,    /* a: client, b: its life; a pause of its operation on the log ends */
     EVENT_STUDY,       /* a: enum study_step, b: its argument */
 };
 
@@ -417,6 +419,7 @@ struct sim_client {
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns;
+    uint32_t timer_count;
     struct throttle throttle;
     unsigned peers_told;
     uint32_t peer_hosts[2 * SIM_HOST_MAX];
@@ -593,6 +596,10 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
 /** Start a random operation, if the client may start another one. */
 void workload_next(struct sim *sim, uint32_t client_index);
 void workload_done(struct sim *sim, uint32_t client_index, const struct client_done *done);
+/** Schedule the client's next operation. */
+void workload_think(struct sim *sim, uint32_t client_index);
+void workload_count(struct sim_outcomes *outcomes, enum areg_error error);
+uint64_t workload_draw_timeout(struct sim *sim);
 void workload_cancel(struct sim *sim, uint32_t client_index, uint32_t op_index);
 /** Mark the running operations of a crashed client as lost. */
 void workload_client_died(struct sim *sim, uint32_t client_index);
@@ -700,6 +707,8 @@ enum trace_kind {
     TRACE_CHANGE,    /* process, change, goal */
     TRACE_CHANGED,   /* process, change, outcome */
     TRACE_MOVED,     /* host, number, parts */
+    TRACE_LOG_BEGIN, /* client, kind, position */
+    TRACE_LOG_DONE,  /* client, kind, position, outcome */
 };
 
 /** Record an event. The meaning of a, b, c and d depends on `kind`. */

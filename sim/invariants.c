@@ -215,7 +215,10 @@ static void watch_dropped(struct sim *sim, struct register_place place, const st
         const struct tag tag = shadow->tags[i];
         if (lists(found, tag))
             continue;
-        if (!may_have_had(sim, place.number, found, tag))
+        const bool is_covered = may_have_had(sim, place.number, found, tag);
+        if (!is_covered && decisions_drop(sim, place.number, place.key_index, found, tag))
+            continue;
+        if (!is_covered)
             accuse(sim, "I7", "was dropped, but `trimmed` does not cover it", place, tag);
         /* With confirmations switched off, the paper's rule applies, as it does at the hard limit. */
         if (!keeps_one_entry(sim, place.number) && !is_at_limit && !SWITCHED_OFF(ABLATION_CONFIRM) &&
@@ -291,7 +294,8 @@ void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint
     decisions_stored(sim, host_index, number, key_index, tag); /* A later put of its batch may have replaced it. */
     if (key_index == UINT32_MAX || number == CONFIG_NONE || is_retired_on(sim, host_index, number))
         return;
-    if (!host_register(sim, host_index, number, key_index, &found) || !may_have_had(sim, number, &found, tag))
+    if (!host_register(sim, host_index, number, key_index, &found) ||
+        (!may_have_had(sim, number, &found, tag) && !decisions_drop(sim, number, key_index, &found, tag)))
         accuse(sim, "I8", "was acknowledged, but is not on disk", place, tag);
 }
 

@@ -66,7 +66,7 @@ static const struct {
     [PLANT_CAS_HASTY] = {"cas-hasty", "an overtaken write succeeds without completing the value that it finds",
                          .needs_decided = true},
     [PLANT_CAS_OPEN_PARENT] = {"cas-open-parent", "the old configuration is read without closing it",
-                               .needs_decided = true},
+                               .scenario = "scenario", .needs_decided = true},
     [PLANT_CAS_PLAIN_MOVE] = {"cas-plain-move", "a worker's put ignores promises", .needs_decided = true},
 };
 

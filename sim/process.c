@@ -116,8 +116,9 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
     if (wake_ns >= client->wake_ns)
         return;
     client->wake_ns = wake_ns;
-    sim_push(sim, wake_ns > sim->now_ns ? wake_ns : sim->now_ns,
-             (struct event){.kind = EVENT_CLIENT_WAKE, .a = client_index, .b = client->life});
+    sim_push(
+        sim, wake_ns > sim->now_ns ? wake_ns : sim->now_ns,
+        (struct event){.kind = EVENT_CLIENT_WAKE, .a = client_index, .b = client->life, .c = ++client->timer_count});
 }
 
 /* Returns whether any operation has ended. */
@@ -132,7 +133,9 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
         has_ended = true;
         if (client_note_latency(&client->throttle, &done, now_ns))
             throttle_renew(&client->throttle, now_ns, client_hurry_ns(client->engine));
-        if (role == ROLE_CLIENT)
+        if (sim->logs && done.context == sim->logs)
+            logs_done(sim, client_index, &done);
+        else if (role == ROLE_CLIENT)
             workload_done(sim, client_index, &done);
         else if (role == ROLE_RECONFIGURER)
             reconfigurer_done(sim, client_index, &done);

@@ -65,11 +65,16 @@ static void check_liveness(struct sim *sim, const char *what)
                sim->open_op_count, what, (unsigned long long)(LIVENESS_NS / SECOND), i, op->client_index + 1);
         return;
     }
+    broken(sim, "liveness", "an operation on the log (%s) did not end within %llu s without faults", what,
+           (unsigned long long)(LIVENESS_NS / SECOND));
 }
 
-/* Check that every client can read every register. */
+/* Check that every client can read every register, and one of them the log. */
 static void read_all(struct sim *sim)
 {
+    logs_read_all(sim);
+    run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
+    check_liveness(sim, "final reads");
     for (uint32_t i = 0; i < sim->options.client_count; i++) {
         for (uint32_t j = 0; j < sim->options.key_count && !sim->is_broken; j++) {
             const struct op_request request = {.kind = CLIENT_GET, .key_index = j, .timeout_ns = UINT64_MAX};

@@ -68,6 +68,17 @@ static void print_fault(const struct sim *sim, const char *what, uint64_t fault,
     fprintf(sim->options.log, "%-8s %s %" PRIu64 "\n", what, fault_name((enum fault)fault), whom);
 }
 
+static void print_log_op(FILE *log, enum trace_kind kind, uint64_t client, uint64_t op, uint64_t position,
+                         uint64_t error)
+{
+    static const char *const names[] = {"append", "next", "prev", "tail", "trim"};
+    fprintf(log, "%-8s c%" PRIu64 "  log %s %" PRIu64, kind == TRACE_LOG_DONE ? "end" : "begin", client + 1, names[op],
+            position);
+    if (kind == TRACE_LOG_DONE)
+        fprintf(log, "  %s", error_name((enum areg_error)error));
+    fputc('\n', log);
+}
+
 static void print(const struct sim *sim, enum trace_kind kind, uint64_t a, uint64_t b, uint64_t c, uint64_t d)
 {
     FILE *log = sim->options.log;
@@ -85,13 +96,9 @@ static void print(const struct sim *sim, enum trace_kind kind, uint64_t a, uint6
         fprintf(log, "  %s, tag %" PRIu64 ".%" PRIx64 "\n", error_name((enum areg_error)c), d, sim->ops[b].tag.w);
         break;
     case TRACE_SEND:
-        print_packet(sim, "send", a, b, c, d);
-        break;
     case TRACE_DROP:
-        print_packet(sim, "drop", a, b, c, d);
-        break;
     case TRACE_ARRIVE:
-        print_packet(sim, "arrive", a, b, c, d);
+        print_packet(sim, kind == TRACE_SEND ? "send" : kind == TRACE_DROP ? "drop" : "arrive", a, b, c, d);
         break;
     case TRACE_COMMIT:
         fprintf(log, "commit   %s  %s\n", sim->hosts[a].id.text, error_name((enum areg_error)b));
@@ -131,6 +138,10 @@ static void print(const struct sim *sim, enum trace_kind kind, uint64_t a, uint6
     case TRACE_MOVED:
         fprintf(log, "moved    %s  c%u  slices %08" PRIx64 "\n", sim->hosts[a].id.text,
                 sim->sequence.configs[b]->config.index, c);
+        break;
+    case TRACE_LOG_BEGIN:
+    case TRACE_LOG_DONE:
+        print_log_op(log, kind, a, b, c, d);
         break;
     case TRACE_BROKEN:
         fprintf(log, "BROKEN   %s: %s\n", sim->report->broken, sim->report->why);

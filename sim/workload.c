@@ -143,7 +143,7 @@ static size_t draw_value_bytes(struct sim *sim)
 }
 
 /* Either any duration, or roughly the operation's latency, so that the deadline expires midway. */
-static uint64_t draw_timeout(struct sim *sim)
+uint64_t workload_draw_timeout(struct sim *sim)
 {
     const struct weather *weather = &sim->weather;
     return random_below(&sim->random, 2)
@@ -166,7 +166,7 @@ void workload_next(struct sim *sim, uint32_t client_index)
 {
     const struct sim_client *client = &sim->clients[client_index];
     if (!sim->is_submitting || client->outstanding_count >= sim->options.depth ||
-        sim->report->op_count >= sim->options.op_count)
+        sim->report->op_count >= sim->options.op_count || logs_try_next(sim, client_index))
         return;
     struct op_request request = {.kind = draw_kind(sim),
                                  .key_index = (uint32_t)random_below(&sim->random, sim->options.key_count),
@@ -178,10 +178,10 @@ void workload_next(struct sim *sim, uint32_t client_index)
         request.base = draw_base(sim, request.key_index);
     }
     if (random_below(&sim->random, 3) == 0)
-        request.timeout_ns = draw_timeout(sim);
+        request.timeout_ns = workload_draw_timeout(sim);
     const uint32_t op_index = workload_submit(sim, client_index, &request);
     if (random_below(&sim->random, 20) == 0)
-        sim_push(sim, sim->now_ns + draw_timeout(sim),
+        sim_push(sim, sim->now_ns + workload_draw_timeout(sim),
                  (struct event){.kind = EVENT_CANCEL, .a = client_index, .b = client->life, .c = op_index});
 }
 
@@ -197,7 +197,7 @@ void workload_cancel(struct sim *sim, uint32_t client_index, uint32_t op_index)
 
 /* ---------------------------------------------------------------- ending */
 
-static void count_outcome(struct sim_outcomes *outcomes, enum areg_error error)
+void workload_count(struct sim_outcomes *outcomes, enum areg_error error)
 {
     outcomes->ok += error == AREG_OK;
     outcomes->not_found += error == AREG_ENOTFOUND;
@@ -245,7 +245,7 @@ static void note_decided(struct sim *sim, const struct sim_op *op)
     struct sim_key *key = &sim->keys[op->key_index];
     sim->report->decided.op_count++;
     if (op->has_base)
-        count_outcome(&sim->report->decided.conditional, op->error);
+        workload_count(&sim->report->decided.conditional, op->error);
     /* A refusal reports a version, as a read does. */
     if (op->error == AREG_ESTALE)
         key->completed = tag_max(key->completed, op->tag);
@@ -287,7 +287,7 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
         if (done->error == AREG_OK)
             check_listing(sim, op, done);
     } else {
-        count_outcome(is_write(op->kind) ? &sim->report->writes : &sim->report->reads, done->error);
+        workload_count(is_write(op->kind) ? &sim->report->writes : &sim->report->reads, done->error);
         if (done->error == AREG_OK || done->error == AREG_ENOTFOUND) {
             if (op->kind == CLIENT_PUT && sim->keys[op->key_index].written_ns == UINT64_MAX)
                 sim->keys[op->key_index].written_ns = sim->now_ns;
@@ -295,12 +295,19 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
             watch_end(sim, op);
         }
     }
+    workload_think(sim, client_index);
+}
+
+void workload_think(struct sim *sim, uint32_t client_index)
+{
+    const struct sim_client *client = &sim->clients[client_index];
     const uint64_t think_ns = client->think_ns ? draw_exponential(sim, client->think_ns) : 0;
     sim_push(sim, sim->now_ns + think_ns, (struct event){.kind = EVENT_SUBMIT, .a = client_index, .b = client->life});
 }
 
 void workload_client_died(struct sim *sim, uint32_t client_index)
 {
+    logs_client_died(sim, client_index);
     for (uint32_t i = 0; i < sim->op_count; i++) {
         struct sim_op *op = &sim->ops[i];
         if (op->client_index != client_index || op->has_ended || op->is_lost)

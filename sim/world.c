@@ -76,11 +76,19 @@ static uint64_t paused_until(const struct sim *sim, const struct event *event)
     case EVENT_CLIENT_WAKE:
     case EVENT_SUBMIT:
     case EVENT_CANCEL:
+    case EVENT_LOG_WAKE:
     case EVENT_CONNECTION:
         return process_paused_until(sim, event->a);
     default:
         return 0;
     }
+}
+
+/* A replaced timer that fires sets another one, so the pauses of decided writes would multiply the events. Plain runs
+ * keep such timers, because recorded seeds and studies depend on their events. */
+static bool is_replaced(const struct sim *sim, const struct event *timer)
+{
+    return sim->options.pool != SIM_POOL_PLAIN && timer->c != 0 && timer->c != sim->clients[timer->a].timer_count;
 }
 
 static void handle(struct sim *sim, const struct event *event)
@@ -94,7 +102,7 @@ static void handle(struct sim *sim, const struct event *event)
         host_wake(sim, event->a);
         break;
     case EVENT_CLIENT_WAKE:
-        if (sim->clients[event->a].life == event->b && sim->clients[event->a].engine)
+        if (sim->clients[event->a].life == event->b && sim->clients[event->a].engine && !is_replaced(sim, event))
             process_wake(sim, event->a);
         break;
     case EVENT_COMMIT:
@@ -117,6 +125,10 @@ static void handle(struct sim *sim, const struct event *event)
         break;
     case EVENT_REPAIR:
         nemesis_repair(sim, (enum fault)event->a, event->b, event->c);
+        break;
+    case EVENT_LOG_WAKE:
+        if (sim->clients[event->a].life == event->b)
+            logs_wake(sim, event->a);
         break;
     case EVENT_STUDY:
         sim->listener->on_event(event->a, event->b, sim->listener->arg);
@@ -298,6 +310,8 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     found_cluster(sim);
     sequence_init(sim);
     nemesis_init(sim);
+    if (options->has_logs && sim->options.pool != SIM_POOL_PLAIN && random_below(&sim->random, 3) == 0)
+        sim->logs = logs_create(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)
         host_start(sim, i);
     for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++) {
@@ -320,6 +334,7 @@ void sim_destroy(struct sim *sim)
         worker_destroy(sim->clients[i].worker);
     }
     reconfigurer_fini(sim);
+    logs_destroy(sim->logs);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         host_fini(sim, i);
         packet_writer_destroy(sim->writers[i]);

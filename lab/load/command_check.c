@@ -144,13 +144,14 @@ static void print_reservations(const struct check *check, enum checker checker)
         snprintf(example + used, sizeof example - (size_t)used, " and %.400s:%u", second.path, second.line_number);
     const struct history_op *op = atomicity_op(check->atomicity, opinion->left_out[0]);
     char value[48] = "";
-    const bool is_of_base = op->has_base && opinion->left_out[0] == opinion->left_out[1] && (checker == CHECKER_VALUES || op->has_version || op->status != HISTORY_OK);
+    const bool is_of_base = op->has_base && opinion->left_out[0] == opinion->left_out[1] &&
+                            (checker == CHECKER_VALUES || op->has_version || op->status != HISTORY_OK);
     if (checker == CHECKER_VALUES && op->has_value && !is_of_base)
         snprintf(value, sizeof value, ", which both write %016" PRIx64, op->value_hash);
     printf("%s %" PRIu64 " of %" PRIu64 " registers are linearizable; of the others, %" PRIu64
            " operations could not be checked (%s), the first because of %s%s\n",
-           checker_name(checker), opinion->registers_passed, register_count, opinion->ops_left_out, is_of_base ? "compare-and-set needs the version of every write" : reasons[checker],
-           example, value);
+           checker_name(checker), opinion->registers_passed, register_count, opinion->ops_left_out,
+           is_of_base ? "compare-and-set needs the version of every write" : reasons[checker], example, value);
 }
 
 static void print_text(const struct check *check)
