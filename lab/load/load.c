@@ -60,6 +60,8 @@ static void *run_thread(void *arg)
     struct load_client *client = &load->clients[self.index];
     if (load->shared.options.fills_first)
         load_client_fill(client);
+    if (load->shared.options.history && load->shared.options.is_updating)
+        load_client_probe_pools(client);
     pthread_mutex_lock(&load->stage_lock);
     if (++load->filled_count == load_client_count(&load->shared.options))
         tell_stage_is_over(load);

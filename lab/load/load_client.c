@@ -13,6 +13,9 @@
 #include <sys/random.h>
 #include <time.h>
 
+/* The load also runs with the library of an older release, which lacks this function. */
+#pragma weak areg_update
+
 /* How often a waiting client checks whether it must stop. */
 enum { STOP_POLL_MS = 50 };
 
@@ -104,6 +107,11 @@ static void record(const struct load_slot *slot, const struct areg_result *resul
         .version = {.z = result->tag.z, .w = result->tag.writer},
         .start_ns = slot->start_ns,
     };
+    if (slot->kind == LOAD_UPDATE && slot->op == AREG_PUT && !atomic_load(&shared->has_plain_keys)) {
+        op.has_base = true;
+        op.base = slot->base;
+        op.is_refused = result->error == AREG_ESTALE;
+    }
     pthread_mutex_lock(&shared->history_lock);
     op.end_ns = status == HISTORY_INFO ? UINT64_MAX : load_now_ns();
     history_print(shared->options.history, &op, slot->key, strlen(slot->key));
@@ -242,10 +250,16 @@ static enum areg_error begin_conditional_write(struct load_slot *slot, const str
     if (!prepare_request(slot, AREG_PUT, &request))
         return AREG_ENOMEM;
     request.base = base;
+    slot->base = (struct tag){.z = base->z, .w = base->writer};
     slot->start_ns = load_now_ns();
     const enum areg_error error = areg_submit(slot->client->handle, &request, 1, NULL);
     areg_value_free(request.value);
     return error;
+}
+
+static void print_key(const struct load_options *options, uint64_t key_index, char key[LOAD_KEY_BYTES])
+{
+    snprintf(key, LOAD_KEY_BYTES, "%sk%" PRIu64, options->prefix, key_index);
 }
 
 /* Prepare an operation on a key in a free slot, as the batch's next request; false without memory. `due_ns` is 0 if it
@@ -257,7 +271,7 @@ static bool prepare(struct load_client *client, unsigned batch_index, enum load_
     struct load_slot *slot = &client->slots[client->free_slots[client->free_count - 1]];
     slot->kind = kind;
     slot->due_ns = due_ns;
-    snprintf(slot->key, sizeof slot->key, "%sk%" PRIu64, client->shared->options.prefix, key_index);
+    print_key(&client->shared->options, key_index, slot->key);
     if (!prepare_request(slot, kind == LOAD_WRITE ? AREG_PUT : AREG_GET, &client->requests[batch_index]))
         return false;
     client->free_count--;
@@ -333,6 +347,31 @@ void load_client_fill(struct load_client *client)
             areg_run(client->handle, STOP_POLL_MS);
     }
     client->is_filling = false;
+}
+
+static enum areg_change leave(const void *data, size_t data_bytes, struct areg_value **next, void *arg)
+{
+    (void)data;
+    (void)data_bytes;
+    (void)next;
+    (void)arg;
+    return AREG_LEAVE;
+}
+
+/* areg_update() succeeds only in a decided pool, and such a pool stays decided. */
+void load_client_probe_pools(struct load_client *client)
+{
+    struct load_shared *shared = client->shared;
+    const struct load_options *options = &shared->options;
+    for (uint64_t i = client->index; i < options->keys.key_count; i += load_client_count(options)) {
+        char key[LOAD_KEY_BYTES];
+        print_key(options, i, key);
+        if (!areg_update || client->fill_error || atomic_load(&shared->is_stopped) ||
+            areg_update(client->handle, key, strlen(key), NULL, leave, NULL, NULL) != AREG_OK) {
+            atomic_store(&shared->has_plain_keys, true);
+            return;
+        }
+    }
 }
 
 /* Take one operation from the budget `op_count_max`; false if it is used up. */

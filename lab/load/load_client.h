@@ -4,6 +4,7 @@
 #ifndef LAB_LOAD_LOAD_CLIENT_H
 #define LAB_LOAD_LOAD_CLIENT_H
 
+#include "core/tag.h"
 #include "lab/load/load.h"
 
 #include <areg.h>
@@ -22,6 +23,7 @@ struct load_shared {
     struct load_options options;
     uint64_t noise[NOISE_WORD_COUNT]; /* the same in every process */
     _Atomic bool is_stopped;
+    _Atomic bool has_plain_keys; /* or may have; then the history shows no write as a compare-and-set */
     _Atomic uint64_t ops_left;
     _Atomic uint64_t turn;       /* keys chosen so far */
     _Atomic uint64_t write_turn; /* keys chosen for writes so far, with KEY_LATEST */
@@ -40,6 +42,7 @@ struct load_slot {
     uint64_t start_ns; /* the start of the request in progress */
     size_t value_bytes;
     uint64_t value_hash;
+    struct tag base; /* of an update's put */
     unsigned index;
 };
 
@@ -70,6 +73,8 @@ enum areg_error load_client_init(struct load_client *client, struct load_shared 
 void load_client_fini(struct load_client *client);
 /** Write this client's part of all keys once. */
 void load_client_fill(struct load_client *client);
+/** Set `has_plain_keys`, unless this client's part of all keys is in decided pools. */
+void load_client_probe_pools(struct load_client *client);
 /** Read and write until the load ends, then wait for the outstanding operations. */
 void load_client_run(struct load_client *client);
 
