@@ -283,12 +283,13 @@ class Cluster(Clients):
     """A cluster that areg-lab runs. Use it in a with statement."""
 
     def __init__(self, hosts=5, code="rs:5,3", name="cluster", bin_dir=BIN_DIR, **options):
-        """options: delta, shards, sync, as areg-lab up takes them."""
+        """options: delta, shards, sync, decided, as areg-lab up takes them."""
         super().__init__(name, bin_dir)
         self.ids = [f"s{i + 1}" for i in range(hosts)]
         self._up = [self.program("areg-lab"), "up", "--json", "-n", str(hosts), "--code", code, "--dir", str(self.dir)]
         for option, value in options.items():
-            self._up += [f"--{option}", str(value)]
+            if value is not False:
+                self._up += [f"--{option}"] if value is True else [f"--{option}", str(value)]
         self._guard = None
 
     def __enter__(self):
@@ -378,7 +379,7 @@ class Cluster(Clients):
 class Load:
     """Several processes that read and write, and record what they see, until end()."""
 
-    def __init__(self, cluster, keys, clients=3, flags=(), bin_dirs=(BIN_DIR, BIN_DIR)):
+    def __init__(self, cluster, keys, clients=3, flags=(), bin_dirs=(BIN_DIR, BIN_DIR), mix="a"):
         """keys: flags of bench that say which there are; flags: others; bin_dirs: where each process's program is."""
         self._cluster = cluster
         self._client_count = clients
@@ -387,7 +388,7 @@ class Load:
             history.unlink(missing_ok=True)  # of a load before, in which nobody would see progress
         self.processes = [
             cluster.with_programs(bin_dir).bench_begin(
-                "--mix", "a", *keys, "--clients", clients, "--first-client", i * clients, "--run", "1h", *flags,
+                "--mix", mix, *keys, "--clients", clients, "--first-client", i * clients, "--run", "1h", *flags,
                 "--history", history,
             )
             for i, (bin_dir, history) in enumerate(zip(bin_dirs, self.histories))
@@ -433,14 +434,19 @@ def read_history(path):
     return operations
 
 
-def write_genesis(path, addresses, code="rs:5,3", delta=8, shards=1):
-    """A genesis.conf of one pool on all of these hosts: id -> the address that clients are told."""
+def write_genesis(path, addresses, code="rs:5,3", delta=8, shards=1, decided=False, more_pools=()):
+    """
+    A genesis.conf with a default pool on all of these hosts: id -> the address that clients are told.
+    more_pools: the text of each further pool.
+    """
+    flag = " decided = true;" if decided else ""
+    others = "".join(f", {pool}" for pool in more_pools)
     hosts = ",\n".join(f'    {{ id = "{host}"; addr = "{address}"; }}' for host, address in addresses.items())
     members = ", ".join(f'"{host}"' for host in addresses)
     pathlib.Path(path).write_text(
         f'cluster = "test-{random.getrandbits(32):08x}";\nhosts = (\n{hosts}\n);\n'
         f'pools = ( {{ name = "default"; prefix = ""; code = "{code}"; delta = {delta}; shards = {shards};\n'
-        f"            on = [ {members} ]; }} );\n"
+        f"            on = [ {members} ];{flag} }}{others} );\n"
     )
 
 
@@ -450,10 +456,10 @@ class Aregd:
     not the one listened on, so that a proxy can stand between. Use it in a with statement.
     """
 
-    def __init__(self, genesis, host_id, data_dir, listen, *flags):
+    def __init__(self, genesis, host_id, data_dir, listen, *flags, bin_dir=BIN_DIR):
         self.log_path = pathlib.Path(f"{data_dir}.log")
         self._arguments = [
-            program("aregd"), "--genesis", str(genesis), "--id", host_id, "--data", str(data_dir),
+            str(bin_dir / "aregd"), "--genesis", str(genesis), "--id", host_id, "--data", str(data_dir),
             "--listen", listen, *flags,
         ]  # fmt: skip
         self.process = None

@@ -1,5 +1,6 @@
 """A cluster that is upgraded host by host, and back, while old and new clients use it."""
 
+import contextlib
 import pathlib
 import shutil
 import sys
@@ -95,6 +96,56 @@ class Upgrade(unittest.TestCase):
             self.check_clients(cluster)
             self.replace_hosts(cluster, load, cluster.ids, self.old)
             self.check_clients(cluster)
+            load.end()
+
+    def test_a_decided_pool_takes_no_old_host_or_client_and_other_pools_keep_both(self):
+        with harness.Clients("old-and-decided") as new, contextlib.ExitStack() as stack:
+            addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(4)}
+            genesis = new.dir / "genesis.conf"
+            meta = '{ name = "meta"; prefix = "meta/"; code = "repl:3"; on = [ "s1", "s2", "s3" ]; }'
+            harness.write_genesis(genesis, addresses, "repl:4", more_pools=[meta])
+            new.seeds = ",".join(addresses.values())
+            old = new.with_programs(self.old)
+
+            def start(host, bin_dir):
+                aregd = harness.Aregd(genesis, host, new.dir / host, addresses[host], bin_dir=bin_dir)
+                return stack.enter_context(aregd)
+
+            def assert_refused(host, *change):
+                result = new.reconfig("apply", "--pool", "meta", "--force", *change)
+                self.assertEqual(result.returncode, 9, result)
+                self.assertIn(f"{host} runs an older release".encode(), result.stderr)
+
+            hosts = {host: start(host, harness.BIN_DIR if host < "s3" else self.old) for host in addresses}
+            tag = harness.must(old.areg("put", "meta/k", "before")).stdout.decode().strip()
+            assert_refused("s3", "decided")
+            assert_refused("s3", "decided", "remove", "s3")
+            hosts["s3"].stop()
+            start("s3", harness.BIN_DIR)
+            assert_refused("s4", "decided", "add", "s4")
+            load = harness.Load(new, ["--keys", 10], clients=1, bin_dirs=(self.old, harness.BIN_DIR))
+            # Clients of both releases also use the pool while it is switched.
+            histories = [new.dir / f"meta-{i}.jsonl" for i in range(2)]
+            flags = ["--prefix", "meta/", "--keys", 2, "--clients", 2, "--no-fill", "--timeout", 500, "--run", "1h"]
+            benches = [clients.bench_begin(*flags, "--first-client", 2 * i, "--history", histories[i])
+                       for i, clients in enumerate((old, new))]  # fmt: skip
+            harness.wait_for_progress(histories[0], ["write"])
+            harness.must(new.reconfig("apply", "--pool", "meta", "decided"))
+            harness.wait_for_progress(histories[1], ["read"])
+            for bench in benches:
+                new.bench_end(bench)
+            self.assertTrue(new.check(*histories)["linearizable"])
+            assert_refused("s4", "add", "s4")
+
+            commands = (["get", "meta/k"], ["put", "meta/k", "lost"], ["del", "meta/k"], ["ls"])
+            for client in [old.areg_begin(*command, "--timeout", 500) for command in commands]:
+                result = harness.finish(client, 30)
+                self.assertEqual(result.returncode, 4, result)
+            self.assertEqual(harness.must(new.areg("get", "meta/k")).stdout, b"before")
+            hosts["s1"].kill()  # Every quorum of the default pool now has the old host.
+            harness.must(new.areg("put", "meta/k", "after", "--base", tag, "--seeds", addresses["s4"]))
+            harness.must(old.areg("put", "other", "value"))
+            load.wait_for_progress()
             load.end()
 
 
