@@ -62,19 +62,19 @@ def calls_command(tools, build, *more):
 
 class Areg:
     """
-    A cluster of areg-lab, of 5 hosts with rs:5,3, that runs the programs in the directory `build`; ends with the
-    with-statement. `tools` is where areg-calls is.
+    A cluster of areg-lab that runs the programs in the directory `build`; ends with the with-statement. `tools` is
+    where areg-calls is, and `pool` are flags of areg-lab up.
     """
 
-    def __init__(self, tools, build, directory, sync):
+    def __init__(self, tools, build, directory, sync, pool=("--code", "rs:5,3")):
+        self.pool = pool
         self.tools, self.build, self.directory, self.sync = tools, build, directory, sync
         self.lab = os.path.join(build, "areg-lab")
         self.seeds = self.pids = None
 
     def __enter__(self):
         self.down()
-        up = run_json([self.lab, "up", "-q", "--json", "-n", "5", "--code", "rs:5,3", "--sync", self.sync, "--dir",
-                       self.directory])
+        up = run_json([self.lab, "up", "-q", "--json", *self.pool, "--sync", self.sync, "--dir", self.directory])
         self.seeds = up["seeds"]
         self.pids = ",".join(str(host["pid"]) for host in up["hosts"])
         return self

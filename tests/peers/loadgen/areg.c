@@ -62,6 +62,26 @@ static bool get(void *client, const struct operation *operation)
            consume(value, operation);
 }
 
+static enum areg_change add_one(const void *data, size_t data_bytes, struct areg_value **next, void *arg)
+{
+    struct update *update = arg;
+    uint64_t sum = 0;
+    if (data_bytes == sizeof sum)
+        memcpy(&sum, data, sizeof sum);
+    update->sum = ++sum;
+    update->try_count++;
+    *next = allocated(areg_value_create(sizeof sum));
+    memcpy(areg_value_data_mutable(*next), &sum, sizeof sum);
+    return AREG_WRITE;
+}
+
+static bool increment(void *client, const char *key, struct update *update)
+{
+    const enum areg_error error = areg_update(client, key, strlen(key), NULL, add_one, update, NULL);
+    update->is_unknown = error == AREG_EMAYBE;
+    return error == AREG_OK;
+}
+
 static void on_done(const struct areg_result *result, void *arg)
 {
     struct operation *operation = arg;
@@ -91,5 +111,10 @@ static void run(void *client)
     areg_run(client, 1000);
 }
 
-const struct backend backend = {
-    .open = open_handle, .close = close_handle, .put = put, .get = get, .begin = begin, .poll = run};
+const struct backend backend = {.open = open_handle,
+                                .close = close_handle,
+                                .put = put,
+                                .get = get,
+                                .update = increment,
+                                .begin = begin,
+                                .poll = run};

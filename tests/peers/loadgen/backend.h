@@ -21,6 +21,13 @@ struct operation {
     size_t value_bytes; /* a get of another size has failed */
 };
 
+/* The outcome of adding 1 to a counter, which is stored as a uint64_t. */
+struct update {
+    uint64_t sum; /* that was written */
+    long try_count;
+    bool is_unknown; /* it has failed, but may have taken effect */
+};
+
 struct backend {
     /* Connect one thread, or exit. All calls come from the main thread, as do those of close(). */
     void *(*open)(unsigned thread_index);
@@ -28,6 +35,8 @@ struct backend {
     /* Blocking calls; false on failure. */
     bool (*put)(void *connection, const struct operation *operation);
     bool (*get)(void *connection, const struct operation *operation);
+    /* Optional: read, then compare-and-set, and retry after a conflict. `*update` starts zeroed. */
+    bool (*update)(void *connection, const char *key, struct update *update);
     /* Optional, for many operations on one thread: poll() waits, and calls operation_end() for those that ended. */
     bool (*begin)(void *connection, struct operation *operation);
     void (*poll)(void *connection);

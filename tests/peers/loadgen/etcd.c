@@ -1,4 +1,4 @@
-/* etcd v3: KV/Put and KV/Range. Options: -x ports=A,B,... and -x serializable=1 for reads that are not linearizable. */
+/* etcd v3: Put, Range and Txn. Options: -x ports=A,B,... and -x serializable=1 for reads that are not linearizable. */
 #include "backend.h"
 #include "grpc.h"
 
@@ -13,7 +13,19 @@ enum {
     RANGE_SERIALIZABLE = 7 << 3,
     RANGE_REPLY_PAIR = 2 << 3 | TYPE_BYTES,
     PAIR_VALUE = 5 << 3 | TYPE_BYTES,
+    PAIR_REVISION = 3 << 3,
+    TXN_COMPARE = 1 << 3 | TYPE_BYTES,
+    TXN_SUCCESS = 2 << 3 | TYPE_BYTES,
+    TXN_FAILURE = 3 << 3 | TYPE_BYTES,
+    TXN_REPLY_SUCCEEDED = 2 << 3,
+    TXN_REPLY_OP = 3 << 3 | TYPE_BYTES,
+    COMPARE_TARGET = 2 << 3,
+    COMPARE_KEY = 3 << 3 | TYPE_BYTES,
+    COMPARE_REVISION = 6 << 3,
+    OP_RANGE = 1 << 3 | TYPE_BYTES,
+    OP_PUT = 2 << 3 | TYPE_BYTES,
 };
+enum { TARGET_REVISION = 2 };
 enum { REQUEST_BYTES_MAX = KEY_BYTES_MAX + 32 };
 
 struct message {
@@ -31,9 +43,14 @@ static uint8_t *encode_field(uint8_t *to, uint8_t field, uint64_t number)
     return to;
 }
 
+static uint8_t *encode_bytes(uint8_t *to, uint8_t field, const void *from, size_t bytes)
+{
+    return mempcpy(encode_field(to, field, bytes), from, bytes);
+}
+
 static uint8_t *encode_key(uint8_t *request, const char *key)
 {
-    return mempcpy(encode_field(request + GRPC_PREFIX_BYTES, REQUEST_KEY, strlen(key)), key, strlen(key));
+    return encode_bytes(request + GRPC_PREFIX_BYTES, REQUEST_KEY, key, strlen(key));
 }
 
 static uint64_t decode_varint(struct message *message)
@@ -48,11 +65,13 @@ static uint64_t decode_varint(struct message *message)
     return number;
 }
 
-/* The content of a field of bytes; empty if the field is missing. */
+/* The content of a field; empty if the field is missing. */
 static struct message find_field(struct message message, uint8_t wanted)
 {
     while (message.at < message.end) {
         const uint64_t field = decode_varint(&message);
+        if (field == wanted && (field & TYPE_MASK) != TYPE_BYTES)
+            return message;
         const uint64_t number = decode_varint(&message);
         if ((field & TYPE_MASK) != TYPE_BYTES)
             continue;
@@ -63,6 +82,12 @@ static struct message find_field(struct message message, uint8_t wanted)
         message.at += number;
     }
     return (struct message){message.end, message.end};
+}
+
+static uint64_t find_number(struct message message, uint8_t wanted)
+{
+    struct message number = find_field(message, wanted);
+    return decode_varint(&number);
 }
 
 static void *open_connection(unsigned thread_index)
@@ -97,4 +122,46 @@ static bool get(void *connection, const struct operation *operation)
     return (size_t)(value.end - value.at) == operation->value_bytes;
 }
 
-const struct backend backend = {.open = open_connection, .close = grpc_close, .put = put, .get = get};
+/* If the key still has this revision, put the sum; else read the key, which saves the next try a call. */
+static uint8_t *encode_txn(uint8_t *request, const char *key, uint64_t revision, uint64_t sum)
+{
+    uint8_t inner[REQUEST_BYTES_MAX], op[REQUEST_BYTES_MAX];
+    uint8_t *end = encode_bytes(encode_field(inner, COMPARE_TARGET, TARGET_REVISION), COMPARE_KEY, key, strlen(key));
+    end = encode_field(end, COMPARE_REVISION, revision);
+    uint8_t *to = encode_bytes(request + GRPC_PREFIX_BYTES, TXN_COMPARE, inner, end - inner);
+    uint8_t *key_end = encode_bytes(inner, REQUEST_KEY, key, strlen(key));
+    end = encode_bytes(key_end, PUT_VALUE, &sum, sizeof sum);
+    to = encode_bytes(to, TXN_SUCCESS, op, encode_bytes(op, OP_PUT, inner, end - inner) - op);
+    return encode_bytes(to, TXN_FAILURE, op, encode_bytes(op, OP_RANGE, inner, key_end - inner) - op);
+}
+
+static bool increment(void *connection, const char *key, struct update *update)
+{
+    uint8_t request[3 * REQUEST_BYTES_MAX], space[4096];
+    const uint8_t *end = encode_key(request, key);
+    for (bool is_txn = false;; is_txn = true) {
+        struct grpc_call call = {.path = is_txn ? "/etcdserverpb.KV/Txn" : "/etcdserverpb.KV/Range",
+                                 .request = {{request, end - request}},
+                                 .reply = space,
+                                 .reply_bytes_max = sizeof space};
+        if (!grpc_call(connection, &call)) {
+            update->is_unknown = is_txn;
+            return false;
+        }
+        const struct message reply = {space + GRPC_PREFIX_BYTES, space + call.reply_bytes};
+        if (is_txn && find_number(reply, TXN_REPLY_SUCCEEDED))
+            return true;
+        const struct message range = is_txn ? find_field(find_field(reply, TXN_REPLY_OP), OP_RANGE) : reply;
+        const struct message pair = find_field(range, RANGE_REPLY_PAIR);
+        const struct message value = find_field(pair, PAIR_VALUE);
+        uint64_t sum = 0;
+        if (value.end - value.at == sizeof sum)
+            memcpy(&sum, value.at, sizeof sum);
+        update->sum = sum + 1;
+        update->try_count++;
+        end = encode_txn(request, key, find_number(pair, PAIR_REVISION), update->sum);
+    }
+}
+
+const struct backend backend = {
+    .open = open_connection, .close = grpc_close, .put = put, .get = get, .update = increment};

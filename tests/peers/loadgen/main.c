@@ -18,7 +18,7 @@ enum { ERROR_COUNT_MAX = 50, BACKEND_OPTION_COUNT_MAX = 16, VALUE_OFFSET_MAX = 4
 enum { EXTENDED_RUN_S = 8 };
 
 static struct {
-    const char *op;          /* -o: put, get, or fill, which writes each key once */
+    const char *op;          /* -o: put; get; fill, which writes each key once; update, of one new counter */
     long value_bytes;        /* -s */
     long user_count;         /* -c */
     long depth;              /* -a: users per thread, if the backend has begin(); 0: blocking calls */
@@ -53,7 +53,9 @@ struct thread {
 
 static _Atomic enum { WARMING_UP, MEASURING, STOPPING } phase;
 static atomic_long done_count, error_count;
-static bool is_fill, is_get;
+static atomic_long conflict_count;             /* of the measured updates */
+static atomic_long added_count, unknown_count; /* updates in all phases */
+static bool is_fill, is_get, is_update;
 static uint8_t *random_bytes; /* values are slices of it, so they differ and cannot be compressed */
 
 /* ---------------------------------------------------------------- options */
@@ -124,8 +126,11 @@ static void parse_options(int argument_count, char **arguments)
         set_option(flag, optarg);
     is_fill = strcmp(options.op, "fill") == 0;
     is_get = strcmp(options.op, "get") == 0;
-    if (!is_fill && !is_get && strcmp(options.op, "put") != 0)
-        errx(2, "the operation (-o) must be put, get or fill");
+    is_update = strcmp(options.op, "update") == 0;
+    if (is_update && (!backend.update || options.depth || options.key_count != 1))
+        errx(2, "update needs a store with compare-and-set, blocking calls, and one key (-k 1)");
+    if (!is_fill && !is_get && !is_update && strcmp(options.op, "put") != 0)
+        errx(2, "the operation (-o) must be put, get, fill or update");
     if (options.value_bytes < 1 || options.key_count < 1 || options.written_mib_max < 1)
         errx(2, "the value size (-s), the number of keys (-k) and the limit in MiB (-b) must be at least 1");
     if (options.user_count < 1 || options.user_count > CONCURRENCY_MAX)
@@ -194,6 +199,30 @@ static void *run_many_users(void *arg)
     return NULL;
 }
 
+static void update_once(struct user *user)
+{
+    struct update update = {0};
+    const bool has_succeeded = backend.update(user->thread->connection, user->operation.key, &update);
+    added_count += has_succeeded;
+    unknown_count += update.is_unknown;
+    if (has_succeeded && phase == MEASURING)
+        conflict_count += update.try_count - 1;
+    if (!update.is_unknown)
+        record(user, has_succeeded);
+}
+
+/* Figures count only if no update was lost, or applied twice. */
+static void check_counter(const struct user *user)
+{
+    struct update last = {0};
+    if (!backend.update(user->thread->connection, user->operation.key, &last))
+        errx(1, "the counter cannot be checked");
+    const long sum = last.sum - 1;
+    if (sum < added_count || sum > added_count + unknown_count)
+        errx(1, "the counter is %ld after %ld updates, and %ld of unknown outcome", sum, (long)added_count,
+             (long)unknown_count);
+}
+
 static void *run_one_user(void *arg)
 {
     struct thread *thread = arg;
@@ -201,7 +230,10 @@ static void *run_one_user(void *arg)
     uint8_t *space = allocated(malloc(options.value_bytes + SPARE_BYTES));
     user->operation.value = space;
     while (prepare(user))
-        record(user, (is_get ? backend.get : backend.put)(thread->connection, &user->operation));
+        if (is_update)
+            update_once(user);
+        else
+            record(user, (is_get ? backend.get : backend.put)(thread->connection, &user->operation));
     free(space);
     return NULL;
 }
@@ -279,6 +311,17 @@ static void print_latencies(const struct user *users)
     free(all_ms);
 }
 
+/* Fairness is Jain's index of the users' numbers of updates. */
+static void print_contention(const struct user *users)
+{
+    const double count = MAX(done_count, 1);
+    double squares = 0;
+    for (long i = 0; i < options.user_count; i++)
+        squares += (double)users[i].latency_count * users[i].latency_count;
+    printf("\"conflicts_per_op\":%.3f,\"unknown\":%ld,\"fairness\":%.3f,", conflict_count / count, (long)unknown_count,
+           count * count / options.user_count / MAX(squares, 1));
+}
+
 static void print_point(const struct user *users, const struct usage *before, const struct usage *after)
 {
     const long count = done_count;
@@ -288,6 +331,8 @@ static void print_point(const struct user *users, const struct usage *before, co
     printf("\"ops\":%ld,\"secs\":%.3f,\"ops_s\":%.2f,\"mb_s\":%.3f,", count, elapsed_s, count / elapsed_s,
            count / elapsed_s * options.value_bytes / 1e6);
     print_latencies(users);
+    if (is_update)
+        print_contention(users);
     usage_print(before, after, MAX(count, 1));
     printf("\"errors\":%ld}\n", (long)error_count);
 }
@@ -319,6 +364,8 @@ int main(int argument_count, char **arguments)
     struct usage before, after;
     await_quiet_machine();
     run(threads, thread_count, &before, &after);
+    if (is_update)
+        check_counter(&users[0]);
     for (long i = 0; i < thread_count; i++)
         backend.close(threads[i].connection);
     print_point(users, &before, &after);
