@@ -1,5 +1,6 @@
 #include "client/cli/cli.h"
 
+#include "text/json.h"
 #include "text/units.h"
 
 #include <inttypes.h>
@@ -41,14 +42,52 @@ enum exit_code cli_fail_operation(const struct call *call, const struct areg_cli
     if (error == AREG_ESTALE)
         return call_fail_error(call, error, "conflict: the register has changed, its tag is %s; nothing was written",
                                tag_text);
+    if (error == AREG_EMAYBE && tag.z == 0)
+        return call_fail_error(call, error, "outcome unknown: the write may take effect now, later, or never%s%s",
+                               colon, detail);
     if (error == AREG_EMAYBE)
         return call_fail_error(
             call, error,
             "outcome unknown: the write with tag %s was interrupted, and may take effect now, later, or "
             "never. \"areg stat %s\" shows the current tag%s%s",
             tag_text, call->words[0], colon, detail);
+    return cli_fail(call, client, error);
+}
+
+enum exit_code cli_fail(const struct call *call, const struct areg_client *client, enum areg_error error)
+{
+    const char *detail = areg_detail(client);
+    const char *colon = detail[0] ? ": " : "";
     if (error == AREG_EUNAVAIL)
         return call_fail_error(call, error, "no quorum of hosts answered in time%s%s%s",
                                call->command->is_write ? "; nothing was written" : "", colon, detail);
     return call_fail_error(call, error, "%s%s%s", areg_strerror(error), colon, detail);
+}
+
+void cli_end_json_list(struct call *call, enum areg_error error)
+{
+    if (call->flags.json)
+        printf("],\"error\":%s%s%s}\n", error ? "\"" : "", error ? areg_error_name(error) : "null", error ? "\"" : "");
+    call->flags.json = false; /* an error must not print a second document */
+}
+
+/* U+0080 to U+009F, which some terminals obey. */
+static bool begins_wide_control(const uint8_t *utf8)
+{
+    return utf8[0] == 0xC2 && utf8[1] < 0xA0;
+}
+
+void cli_print_escaped(const void *data, size_t bytes)
+{
+    const uint8_t *at = data;
+    const bool is_text = json_is_utf8(at, bytes);
+    for (size_t i = 0; i < bytes; i++) {
+        const bool is_printable =
+            at[i] < 0x80 ? at[i] >= 0x20 && at[i] != 0x7F && at[i] != '\\'
+                         : is_text && !begins_wide_control(at + i) && !(i > 0 && begins_wide_control(at + i - 1));
+        if (is_printable)
+            putchar(at[i]);
+        else
+            printf("\\x%02x", at[i]);
+    }
 }

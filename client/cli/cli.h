@@ -8,6 +8,7 @@
 
 extern const struct command command_del;
 extern const struct command command_get;
+extern const struct command command_log;
 extern const struct command command_ls;
 extern const struct command command_ping;
 extern const struct command command_put;
@@ -18,5 +19,11 @@ void cli_close(const struct call *call, struct areg_client *client);
 /** Print why an operation on the register words[0] has failed: the error, and the handle's detail. */
 enum exit_code cli_fail_operation(const struct call *call, const struct areg_client *client, enum areg_error error,
                                   struct areg_tag tag);
+/** The same for errors whose message names no register and no tag. */
+enum exit_code cli_fail(const struct call *call, const struct areg_client *client, enum areg_error error);
+/** With --json, end the open list and its document with this outcome. Later errors go only to stderr. */
+void cli_end_json_list(struct call *call, enum areg_error error);
+/** Print bytes on one line. Backslashes, and bytes that a terminal cannot show, are printed as \xNN. */
+void cli_print_escaped(const void *data, size_t bytes);
 
 #endif

@@ -15,18 +15,6 @@ struct printer {
     bool is_first;
 };
 
-/* Print a key on one line. Bytes that a terminal cannot show are printed as \xNN. */
-static void print_escaped(const uint8_t *at, size_t bytes)
-{
-    const bool is_text = json_is_utf8(at, bytes);
-    for (size_t i = 0; i < bytes; i++) {
-        if (at[i] == '\\' || at[i] < 0x20 || at[i] == 0x7F || (!is_text && at[i] >= 0x80))
-            printf("\\x%02x", at[i]);
-        else
-            putchar(at[i]);
-    }
-}
-
 static bool print_key(const void *key, size_t key_bytes, struct areg_tag tag, void *arg)
 {
     struct printer *printer = arg;
@@ -35,8 +23,9 @@ static bool print_key(const void *key, size_t key_bytes, struct areg_tag tag, vo
         fputs(printer->is_first ? "{" : ",{", stdout);
         json_print_member(stdout, "key", key, key_bytes);
         printf(",\"tag\":\"%s\"}", areg_tag_print(tag, tag_text));
-    } else if (printer->is_terminal) {
-        print_escaped(key, key_bytes);
+    } else if (printer->is_terminal || memchr(key, 0, key_bytes)) {
+        /* Logs have keys with a zero byte. Shells and xargs would drop it or cut there, and so name another key. */
+        cli_print_escaped(key, key_bytes);
         putchar('\n');
     } else {
         fwrite(key, 1, key_bytes, stdout);
@@ -61,11 +50,9 @@ static enum exit_code run_ls(struct call *call)
         fputs(",\"keys\":[", stdout);
     }
     const enum areg_error error = areg_list(client, prefix, strlen(prefix), NULL, print_key, &printer);
-    if (printer.is_json)
-        printf("],\"error\":%s%s%s}\n", error ? "\"" : "", error ? areg_error_name(error) : "null", error ? "\"" : "");
-    call->flags.json = false; /* an error must not print a second document */
+    cli_end_json_list(call, error);
     if (error)
-        code = cli_fail_operation(call, client, error, (struct areg_tag){0, 0});
+        code = cli_fail(call, client, error);
     cli_close(call, client);
     return code;
 }
@@ -75,7 +62,9 @@ const struct command command_ls = {
     .synopsis = "ls [FLAG...] [PREFIX]",
     .summary = "list the keys that begin with PREFIX",
     .text = "List the keys that begin with PREFIX (all keys without it), one a line, in the order of their bytes.\n"
-            "The list is not a snapshot: keys being written or deleted right now may or may not be listed.",
+            "The list is not a snapshot: keys being written or deleted right now may or may not be listed.\n\n"
+            "On a terminal, and in keys with a zero byte (the parts of a log), backslashes and bytes that are not\n"
+            "printable text appear as \\xNN. --json has the exact keys.",
     .examples = "  areg ls\n"
                 "  areg ls users/ -q | wc -l\n",
     .word_count_min = 0,

@@ -78,8 +78,9 @@ const struct command command_put = {
     .text = "Write VALUE, the content of FILE, or stdin (with -, or without VALUE) to the register KEY, and print\n"
             "the new value's tag. A value has up to 16 MiB. Exit code 6 means that the outcome is unknown: the write\n"
             "may take effect now, later, or never. Put -- before a key or value that begins with -.\n\n"
-            "--base is not a compare-and-set: of several concurrent writes with the same tag, more than one may\n"
-            "succeed, and the last one stays.",
+            "In a decided pool, --base is a compare-and-set: at most one write on a tag takes effect, and\n"
+            "--base 0.0 creates a register that was never written. In a plain pool, several concurrent writes\n"
+            "with the same --base may all succeed, and the last one stays.",
     .examples = "  areg put greeting hello\n"
                 "  areg put backup @disk.img\n"
                 "  date | areg put today\n"

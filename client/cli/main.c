@@ -4,24 +4,25 @@
 #include "client/cli/cli.h"
 
 static const struct command *const commands[] = {&command_get, &command_put,  &command_del, &command_stat,
-                                                 &command_ls,  &command_ping, NULL};
+                                                 &command_ls,  &command_ping, &command_log, NULL};
 static const char *const unsupported_commands[] = {"export", "import", "trace", NULL};
 
 static const struct program program = {
     .name = "areg",
     .help_begin = "usage: areg COMMAND [FLAG...] [WORD...]\n\n"
                   "Read and write atomic registers of an areg cluster.\n\ncommands:\n",
-    .help_end = "\nFor the flags of a command: areg COMMAND --help. The cluster is found by --seeds, AREG_SEEDS or "
-                "--config, in\n"
-                "this order.\n\n"
-                "exit codes: 0 ok, 1 error, 2 usage or settings, 3 not found, 4 unavailable, 5 conflict (the register "
-                "has another\n"
-                "            tag than --base), 6 outcome unknown, 7 denied, 8 version mismatch\n\n"
-                "examples:\n"
-                "  export AREG_SEEDS=tcp://127.0.0.1:7601,tcp://127.0.0.1:7602\n"
-                "  areg put greeting hello\n"
-                "  areg get greeting\n"
-                "  areg put backup @disk.img && areg get backup -o copy.img\n",
+    .help_end =
+        "\nFor the flags of a command: areg COMMAND --help. The cluster is found by --seeds, AREG_SEEDS or "
+        "--config, in\n"
+        "this order.\n\n"
+        "exit codes: 0 ok, 1 error, 2 usage or settings, 3 not found, 4 unavailable, 5 conflict (the register "
+        "has another\n"
+        "            tag than --base, or the log has changed), 6 outcome unknown, 7 denied, 8 version mismatch\n\n"
+        "examples:\n"
+        "  export AREG_SEEDS=tcp://127.0.0.1:7601,tcp://127.0.0.1:7602\n"
+        "  areg put greeting hello\n"
+        "  areg get greeting\n"
+        "  areg put backup @disk.img && areg get backup -o copy.img\n",
     .timeout_help = "give up after MS milliseconds",
     .timeout_default = "5000",
     .verbose_help = "also print time, round trips and bytes",

@@ -254,7 +254,8 @@ class Usage(unittest.TestCase):
         self.assertIn("usage: areg", self.refused())
 
     def test_every_command_has_a_page_with_examples(self):
-        pages = [[], ["get"], ["put"], ["del"], ["stat"], ["ls"], ["ping"]]
+        pages = [[], ["get"], ["put"], ["del"], ["stat"], ["ls"], ["ping"], ["log"]]
+        pages += [["log", command] for command in ("append", "read", "tail", "trim", "follow")]
         for page in pages:
             result = harness.must(harness.run([harness.program("areg"), *page, "--help"]))
             self.assertIn(b"examples:\n  ", result.stdout)

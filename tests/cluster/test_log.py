@@ -1,0 +1,197 @@
+"""areg log on real clusters: what it prints, what it refuses, and how it exits."""
+
+import base64
+import json
+import os
+import select
+import signal
+import subprocess
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import harness
+
+
+def next_line(pipe):
+    """Read without a buffer, so that harness.finish() gets the rest."""
+    line = b""
+    while not line.endswith(b"\n"):
+        assert select.select([pipe], [], [], harness.COMMAND_SECONDS_MAX)[0], f"no whole line: {line}"
+        byte = os.read(pipe.fileno(), 1)
+        assert byte, f"the output has ended: {line}"
+        line += byte
+    return line
+
+
+class Log(unittest.TestCase):
+    """The tests share one cluster; each has its own log."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(harness.Cluster(name="log", sync="none", decided=True))
+
+    def setUp(self):
+        self.name = self._testMethodName
+
+    def run_log(self, command, *arguments, exit_code=0, stdin=b""):
+        result = self.cluster.areg("log", command, self.name, *arguments, stdin=stdin)
+        self.assertEqual(result.returncode, exit_code, result.stderr.decode(errors="replace"))
+        return result
+
+    def append(self, *arguments, stdin=b""):
+        return int(self.run_log("append", *arguments, stdin=stdin).stdout)
+
+    def values(self, *flags):
+        return self.run_log("read", "--lines", *flags).stdout.decode().splitlines()
+
+    def document(self, *arguments, **options):
+        return json.loads(self.run_log(*arguments, "--json", **options).stdout)
+
+    def follow(self, *flags):
+        return self.cluster.areg_begin("log", "follow", self.name, *flags)
+
+    def kill(self, *hosts):
+        self.cluster.kill(*hosts)
+        self.addCleanup(self.cluster.start_hosts, *hosts)
+
+    def test_a_new_log_is_empty(self):
+        self.assertIsNone(self.document("append", "--lines")["position"])
+        self.assertEqual(self.run_log("tail").stdout, b"0\n")
+        self.assertEqual(self.document("read"), {"v": 1, "log": self.name, "records": [], "error": None})
+
+    def test_records_are_selected_by_position_tag_and_direction(self):
+        self.assertEqual([self.append("a", "--tags", "7,9"), self.append("b", "c")], [1, 3])
+        self.append("--tags", 7, stdin=b"d")
+        self.assertEqual(self.run_log("read", "-n", 2).stdout, b"1\t7,9\ta\n2\t-\tb\n")
+        self.assertEqual(self.values("--from", 3), ["c", "d"])
+        self.assertEqual(self.values("--backward", "--tag", 7), ["d", "a"])
+        self.assertEqual(self.values("--backward", "--from", 3, "-n", 2), ["c", "b"])
+
+    def test_values_of_any_content_come_back_and_stay_text(self):
+        large = os.urandom(1 << 20)
+        self.append("é\n\x1b[2J\x9b\\", "", "-", stdin=large)
+        self.assertEqual(self.run_log("read", "-n", 2).stdout.decode(), "1\t-\té\\x0a\\x1b[2J\\xc2\\x9b\\x5c\n2\t-\t\n")
+        self.assertEqual(self.run_log("read", "--from", 2, "--raw").stdout, large)
+        self.assertEqual(base64.b64decode(self.document("read")["records"][2]["value_base64"]), large)
+        head, part = harness.must(self.cluster.areg("ls", self.name)).stdout.decode().splitlines()
+        self.assertTrue(part.startswith(head + "\\x00") and part.isprintable(), part)
+
+    def test_each_line_of_stdin_becomes_a_record(self):
+        lines = ["", "x" * 100_000, *(f"line {i:090}" for i in range(1000))]
+        appended = self.document("append", "--lines", "--after", 0, stdin="\n".join(lines).encode())
+        self.assertEqual((appended["count"], appended["position"]), (1002, self.document("tail")["last"]))
+        self.assertEqual(self.values(), lines)
+        self.assertEqual(self.values("--backward"), lines[::-1])
+
+    def test_a_line_that_is_too_long_is_refused_with_the_progress_so_far(self):
+        result = self.run_log("append", "--lines", stdin=b"a\n" + b"x" * (17 << 20), exit_code=1)
+        self.assertIn(b"only up to line 1,", result.stderr)
+        self.assertEqual(self.values(), ["a"])
+
+    def test_an_interrupted_append_reports_its_progress(self):
+        command = [harness.program("areg"), "log", "append", self.name, "--lines", "--seeds", self.cluster.seeds]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as appender:
+            appender.stdin.write(b"a\nhalf a line")
+            self.run_log("follow", "-n", 1)
+            appender.send_signal(signal.SIGINT)
+            self.assertIn(appender.wait(30), (1, 6))
+            self.assertRegex(appender.stderr.read(), b"only up to line 1,|unknown: records 1 to 1 ")
+        self.assertEqual(self.values(), ["a"])
+
+    def test_one_of_several_conditional_appends_wins(self):
+        rivals = [self.cluster.areg_begin("log", "append", self.name, i, "--after", 0, "--tags", 7) for i in range(4)]
+        codes = [harness.finish(rival, 30).returncode for rival in rivals]
+        self.assertEqual(sorted(codes), [0, 5, 5, 5])
+        refused = self.document("append", "x", "--after", 0, "--after-tag", 7, exit_code=5)
+        self.assertEqual(refused["error"], "AREG_ESTALE")
+        self.append("y", "--after", 0, "--after-tag", 8)
+        self.assertEqual(self.values(), [str(codes.index(0)), "y"])
+
+    def test_concurrent_appends_appear_once_and_in_order_while_a_host_dies(self):
+        def append_ten(writer):
+            values = [f"{writer} {i} {'x' * 2000}" for i in range(10)]
+            appended = [(self.append(value, "--timeout", 20000), value) for value in values]
+            self.assertEqual(appended, sorted(appended))
+            return appended
+
+        follower = self.follow("--json", "-n", 40)
+        with ThreadPoolExecutor(4) as pool:
+            results = pool.map(append_ten, range(4))
+            followed = next_line(follower.stdout)
+            self.kill("s2")
+            appended = sorted(sum(results, []))
+        followed += harness.must(harness.finish(follower, 30)).stdout
+        for records in (self.document("read")["records"], map(json.loads, followed.splitlines())):
+            self.assertEqual([(record["position"], record["value"]) for record in records], appended)
+
+    def test_trimmed_records_are_never_skipped_silently(self):
+        self.append("a", "b", "c")
+        self.run_log("trim", "--before", 3)
+        self.assertEqual(self.values(), ["c"])
+        self.assertIn(b"position 2 was trimmed", self.run_log("read", "--from", 2, exit_code=5).stderr)
+        followed = self.run_log("follow", "--from", 1, "-n", 1, "-q")
+        self.assertEqual(followed.stdout, b"3\t-\tc\n")
+        self.assertIn(b"1 to 2 were trimmed", followed.stderr)
+        self.run_log("trim", "--all")
+        self.assertEqual(self.document("tail"), {"v": 1, "log": self.name, "last": 3, "trimmed": 3})
+
+    def test_follow_survives_an_outage_and_ends_on_ctrl_c(self):
+        self.append("old")
+        follower = self.follow("--new", "--lines", "--timeout", 1000)
+        self.assertIn(b"after position 1", next_line(follower.stderr))
+        self.kill("s1", "s2")
+        self.assertIn(b"nothing was appended", self.run_log("append", "lost", "--timeout", 100, exit_code=4).stderr)
+        self.assertIn(b"retrying", next_line(follower.stderr))
+        self.doCleanups()
+        self.append("new")
+        self.assertEqual(next_line(follower.stdout), b"new\n")
+        follower.send_signal(signal.SIGINT)
+        self.assertEqual(harness.must(harness.finish(follower, 30)).stdout, b"")
+
+    def test_follow_ends_when_its_output_is_closed_or_full(self):
+        def shell(ending):
+            script = f'"$0" log follow "$1" --lines {ending}'
+            return harness.run(["sh", "-c", script, harness.program("areg"), self.name], self.cluster.seeds)
+
+        self.append("a")
+        closed, full = shell("| head -n 1"), shell("> /dev/full")
+        self.assertEqual((closed.stdout, closed.stderr), (b"a\n", b""))
+        self.assertEqual((full.returncode, full.stderr.count(b"stdout")), (1, 1))
+
+    def test_typos_are_explained_and_change_nothing(self):
+        self.append("a")
+        for line, message in (
+            ("apend x", "did you mean append"),
+            ("append x --tag 7", "--tags"),
+            *((f"append x --tags {tags}", "above 0") for tags in ("0", "red", "1,", "-1", 2**64, "1,2,3,4,5,6,7,8,9")),
+            ("append x --after-tag 7", "needs --after"),
+            ("append x --after last", "--after"),
+            ("append x --lines", "no VALUE"),
+            ("read --raw --json", "only one"),
+            ("follow --new --from 1", "only one"),
+            ("trim", "either"),
+            ("trim --all --before 1", "either"),
+            ("trim --before 11", "ends at position 1"),
+        ):
+            with self.subTest(line):
+                self.assertIn(message, self.run_log(*line.split(), exit_code=2).stderr.decode())
+        self.run_log("append", "x", f"@{self.cluster.dir}/missing", exit_code=1)
+        self.assertEqual(self.values(), ["a"])
+
+    def check_all_commands_refuse(self, message):
+        for words in (["append", "x"], ["read"], ["tail"], ["trim", "--all"], ["follow"]):
+            self.assertIn(message, self.run_log(*words, exit_code=2).stderr)
+
+    def test_a_register_with_other_content_stays_as_it_is(self):
+        harness.must(self.cluster.areg("put", self.name, "precious", "--base", "0.0"))
+        self.check_all_commands_refuse(b"a log")
+        self.assertEqual(self.cluster.areg("get", self.name).stdout, b"precious")
+
+    def test_a_plain_pool_is_refused_with_the_command_that_changes_it(self):
+        self.cluster = self.enterContext(harness.Cluster(3, "repl:3", sync="none"))
+        self.check_all_commands_refuse(b"areg-reconfig apply --pool default decided")
+        self.assertEqual(self.cluster.areg("ls").stdout, b"")
+
+
+if __name__ == "__main__":
+    harness.main()
