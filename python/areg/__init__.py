@@ -11,7 +11,10 @@ Client waits for each operation, AsyncClient is for asyncio. Keys are bytes or t
 """
 
 from ._aio import AsyncClient
+from ._aio_coordination import AsyncJob, AsyncLock, AsyncLog, AsyncQueue
+from ._calls import DELETE, LEAVE, Change, JobCounts, Record, Tail
 from ._client import Client, Pending
+from ._coordination import Job, Lock, Log, Queue
 from ._errors import (
     AccessDenied,
     Busy,
@@ -35,25 +38,39 @@ from ._library import Host, Key, Size, Tag, Value, library_version
 __all__ = [
     "AccessDenied",
     "AsyncClient",
+    "AsyncJob",
+    "AsyncLock",
+    "AsyncLog",
+    "AsyncQueue",
     "Busy",
     "Canceled",
+    "Change",
     "Client",
     "Corrupt",
+    "DELETE",
     "Error",
     "Full",
     "Host",
     "InvalidArgument",
+    "Job",
+    "JobCounts",
     "Key",
+    "LEAVE",
     "LocalFailure",
+    "Lock",
+    "Log",
     "MaybeApplied",
     "NoEffect",
     "NotFound",
     "OtherVersion",
     "OutOfMemory",
     "Pending",
+    "Queue",
+    "Record",
     "Size",
     "Stale",
     "Tag",
+    "Tail",
     "TooBig",
     "Unavailable",
     "Value",

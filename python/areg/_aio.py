@@ -3,18 +3,35 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import ctypes
 from collections import deque
 from collections.abc import Iterable
+from concurrent import futures
 from types import TracebackType
-from typing import Any
+from typing import Any, TypeVar
 
 from . import _library as c
+from ._aio_coordination import AsyncCoordination
+from ._calls import Call
 from ._client import READERS, Client, Handle
-from ._errors import Busy, Error, InvalidArgument, NotFound
+from ._errors import Busy, Canceled, Error, InvalidArgument, NotFound
+from ._waiting import Background, Undo
+
+T = TypeVar("T")
+
+# So many blocking calls of the library run at once, each with a thread and a handle.
+_THREAD_COUNT_MAX = 8
 
 
-class AsyncClient:
+async def _until_done(background: Background[Any]) -> None:
+    """Cancelling this wait leaves the call running."""
+    ended = asyncio.wrap_future(background.future)
+    ended.add_done_callback(lambda _: ended.cancelled() or ended.exception())  # or asyncio would log the exception
+    await asyncio.wait([ended])
+
+
+class AsyncClient(AsyncCoordination):
     """
     Like Client, for asyncio:
 
@@ -27,7 +44,7 @@ class AsyncClient:
     def __init__(
         self, seeds: str | Iterable[str] | None = None, *, timeout: float | None = None, inflight_max: int = 1024
     ) -> None:
-        self._seeds = seeds
+        self._seeds = seeds if seeds is None or isinstance(seeds, str) else list(seeds)
         self._timeout = timeout
         self._inflight_max = inflight_max
         self._handle: Handle | None = None
@@ -35,8 +52,11 @@ class AsyncClient:
         self._waiting: deque[asyncio.Future[None]] = deque()
         self._result = c.CResult()
         self._is_turn_planned = False
+        self._idle_handles: list[Handle] = []
+        self._calls: dict[Background[Any], Handle] = {}
 
     async def __aenter__(self) -> AsyncClient:
+        self._threads = asyncio.Semaphore(_THREAD_COUNT_MAX)
         self._loop = asyncio.get_running_loop()
         self._handle = Handle(self._seeds, self._timeout, self._inflight_max)
         fd = c.lib.areg_fd(self._handle.at)
@@ -63,7 +83,17 @@ class AsyncClient:
         for room in self._waiting:
             room.cancel()
         self._under_way.clear()
-        await asyncio.to_thread(handle.close)  # it may wait for slow hosts
+        calls, self._calls = self._calls, {}
+        handles, self._idle_handles = [handle, *self._idle_handles, *calls.values()], []
+        for background in calls:
+            background.interrupt()
+
+        def close_handles() -> None:
+            futures.wait([background.future for background in calls if not background.future.done()])
+            for each in handles:
+                each.close()
+
+        await asyncio.to_thread(close_handles)  # it may wait for slow hosts
 
     async def read(self, key: str | bytes, *, timeout: float | None = None) -> c.Value:
         """The value and its tag."""
@@ -85,7 +115,7 @@ class AsyncClient:
         base: c.Tag | None = None,
         timeout: float | None = None,
     ) -> c.Tag:
-        """Write. With a base, raise Stale if the register has another tag; concurrent writes may still all succeed."""
+        """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
         tag: c.Tag = await self._do(c.PUT, key, data, base, timeout)
         return tag
 
@@ -110,6 +140,33 @@ class AsyncClient:
     def _with_own_client(self, call: Any) -> Any:
         with Client(self._seeds, timeout=self._timeout) as client:
             return call(client)
+
+    async def _run(self, call: Call[T], undo: Undo | None = None) -> T:
+        async with self._threads:
+            return await self._run_on_thread(call, undo)
+
+    async def _run_on_thread(self, call: Call[T], undo: Undo | None) -> T:
+        if not self._handle:
+            raise InvalidArgument("the client is not open: use it within 'async with'")
+        handle = self._idle_handles.pop() if self._idle_handles else Handle(self._seeds, self._timeout, 0)
+        background = Background(handle.open(), call)
+        self._calls[background] = handle
+        try:
+            background.start()
+            await _until_done(background)
+        except (asyncio.CancelledError, RuntimeError):  # RuntimeError: no thread is left
+            background.interrupt()
+            await _until_done(background)
+            if undo and (obtained := background.result_or_none()):
+                with contextlib.suppress(Error):
+                    await self._run_on_thread(undo(obtained), None)
+            raise
+        finally:
+            if background.future.done() and background in self._calls:  # Otherwise close() frees the handle.
+                self._idle_handles.append(self._calls.pop(background))
+        if background.future.cancelled():
+            raise Canceled("the client was closed")
+        return background.future.result()
 
     async def _do(
         self, op: int, key: str | bytes, data: bytes | bytearray | memoryview, base: c.Tag | None, timeout: float | None

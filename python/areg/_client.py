@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import os
 import threading
@@ -10,12 +11,12 @@ from types import TracebackType
 from typing import Any, Generic, TypeVar
 
 from . import _library as c
+from ._calls import Call
+from ._coordination import Coordination
 from ._errors import Error, InvalidArgument, NotFound
+from ._waiting import Background, Undo
 
 T = TypeVar("T")
-
-# The longest time until a blocking call notices a signal, such as Ctrl-C.
-_WAIT_MS = 50
 
 
 def _read_value(result: c.CResult) -> c.Value:
@@ -153,13 +154,13 @@ class Pending(Generic[T]):
     def result(self) -> T:
         """Wait for the operation, then return or raise like the blocking call."""
         while not self._has_ended:
-            self._client._turn(_WAIT_MS)
+            self._client._turn(c.SIGNAL_WAIT_MS)
         if self._error:
             raise self._error
         return self._value  # type: ignore[return-value]
 
 
-class Client:
+class Client(Coordination):
     """
     Reads and writes registers, and waits for each operation. Use one client per thread; all clients share
     the process's connections.
@@ -173,6 +174,7 @@ class Client:
     def __init__(
         self, seeds: str | Iterable[str] | None = None, *, timeout: float | None = None, inflight_max: int = 1024
     ) -> None:
+        self._timeout = timeout
         self._lock = threading.Lock()
         self._pending: dict[int, Pending[Any]] = {}
         self._result = c.CResult()
@@ -238,7 +240,7 @@ class Client:
         base: c.Tag | None = None,
         timeout: float | None = None,
     ) -> c.Tag:
-        """Write. With a base, raise Stale if the register has another tag; concurrent writes may still all succeed."""
+        """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
         return self._wait(self.begin_put(key, data, base=base, timeout=timeout))
 
     def delete(self, key: str | bytes, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
@@ -297,6 +299,26 @@ class Client:
             operation = self._handle.submit(op, key, data, base, timeout)
             pending = self._pending[operation] = Pending(self, op, operation)
             return pending
+
+    def _run(self, call: Call[T], undo: Undo | None = None) -> T:
+        with self._alone():
+            handle = self._handle.open()
+            if threading.current_thread() is not threading.main_thread():
+                return call(handle)
+            # Python handles signals in the main thread, and only while that thread is outside the library.
+            background = Background(handle, call)
+            try:
+                background.start()
+                return background.wait()
+            except BaseException:
+                while not background.future.done():
+                    with contextlib.suppress(BaseException):  # a second Ctrl-C, while the handle is still in use
+                        background.interrupt()
+                        background.wait()
+                if undo and (obtained := background.result_or_none()):
+                    with contextlib.suppress(Error):
+                        undo(obtained)(handle)
+                raise
 
     def _wait(self, pending: Pending[T]) -> T:
         try:

@@ -38,7 +38,7 @@ class NotFound(NoEffect, KeyError):
 
 
 class Stale(NoEffect):
-    """The register has another tag than `base`; `tag` is that of the newer value."""
+    """The register has another tag than `base` (see `tag`); or a token, or a position in a log, is out of date."""
 
 
 class InvalidArgument(NoEffect, ValueError):
@@ -50,7 +50,7 @@ class TooBig(NoEffect, ValueError):
 
 
 class Busy(NoEffect):
-    """Too many operations are under way."""
+    """Too many operations are under way, or the lock is held."""
 
 
 class Unavailable(NoEffect, ConnectionError):
@@ -58,7 +58,7 @@ class Unavailable(NoEffect, ConnectionError):
 
 
 class Full(NoEffect):
-    """Too many hosts have no free space for the value."""
+    """Too many hosts have no free space for the value, or the queue is full."""
 
 
 class AccessDenied(NoEffect, PermissionError):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import os
-from ctypes import POINTER, c_bool, c_char, c_char_p, c_int, c_size_t, c_uint32, c_uint64, c_void_p
+from ctypes import POINTER, c_bool, c_char, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
 from typing import Any, NamedTuple
 
 from ._errors import BY_CODE, Error
@@ -13,6 +13,11 @@ GET, PUT, DEL, STAT = 1, 2, 3, 4
 NO_WAIT = 0
 KEEP = c_void_p(1)
 FOREVER = 0xFFFFFFFF
+LEAVE, WRITE = 0, 1
+TIMEOUT_SECONDS = 5
+
+# The longest time until a blocking call notices a signal, such as Ctrl-C.
+SIGNAL_WAIT_MS = 50
 
 
 class Tag(NamedTuple):
@@ -107,8 +112,39 @@ class CHost(ctypes.Structure):
     ]
 
 
+class CLeaseOptions(ctypes.Structure):
+    _fields_ = [("timeout_ms", c_uint32), ("lease_ms", c_uint32), ("wait_ms", c_uint32)]
+
+
+class CJob(ctypes.Structure):
+    _fields_ = [("id", c_uint64), ("token", c_uint64), ("attempt", c_uint32), ("value", c_void_p)]
+
+
+class CRecord(ctypes.Structure):
+    _fields_ = [
+        ("position", c_uint64),
+        ("tags", POINTER(c_uint64)),
+        ("tag_count", c_size_t),
+        ("data", POINTER(c_char)),
+        ("data_bytes", c_size_t),
+    ]
+
+
+class CAppendOptions(ctypes.Structure):
+    _fields_ = [("timeout_ms", c_uint32), ("after", POINTER(c_uint64)), ("tag", c_uint64)]
+
+
+class CReadOptions(ctypes.Structure):
+    _fields_ = [("timeout_ms", c_uint32), ("wait_ms", c_uint32), ("tag", c_uint64)]
+
+
+UPDATE_FN = ctypes.CFUNCTYPE(c_int, c_void_p, c_size_t, c_void_p, c_void_p)
+RECORD_FN = ctypes.CFUNCTYPE(c_bool, POINTER(CRecord), c_void_p)
 KEY_FN = ctypes.CFUNCTYPE(c_bool, POINTER(c_char), c_size_t, CTag, c_void_p)
 HOST_FN = ctypes.CFUNCTYPE(None, POINTER(CHost), c_void_p)
+
+_ON_KEY = [c_void_p, c_char_p, c_size_t]
+_OPTIONS, _LEASE, _NUMBER = POINTER(COpOptions), POINTER(CLeaseOptions), POINTER(c_uint64)
 
 # name -> return type and argument types
 FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
@@ -120,11 +156,32 @@ FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
     "areg_submit": (c_int, [c_void_p, POINTER(CRequest), c_size_t, POINTER(c_uint64)]),
     "areg_next": (c_bool, [c_void_p, c_uint32, POINTER(CResult)]),
     "areg_cancel": (c_int, [c_void_p, c_uint64]),
+    "areg_run": (c_size_t, [c_void_p, c_uint32]),
+    "areg_interrupt": (None, [c_void_p]),
     "areg_fd": (c_int, [c_void_p]),
+    "areg_value_bytes": (c_size_t, [c_void_p]),
     "areg_value_data": (c_void_p, [c_void_p]),
     "areg_value_free": (None, [c_void_p]),
     "areg_list": (c_int, [c_void_p, c_char_p, c_size_t, POINTER(COpOptions), KEY_FN, c_void_p]),
     "areg_ping": (c_int, [c_void_p, POINTER(COpOptions), HOST_FN, c_void_p]),
+    "areg_update": (c_int, [*_ON_KEY, _OPTIONS, UPDATE_FN, c_void_p, POINTER(CTag)]),
+    "areg_increment": (c_int, [*_ON_KEY, c_int64, _OPTIONS, POINTER(c_int64)]),
+    "areg_lock_acquire": (c_int, [*_ON_KEY, _LEASE, _NUMBER]),
+    "areg_lock_renew": (c_int, [*_ON_KEY, c_uint64, _LEASE]),
+    "areg_lock_release": (c_int, [*_ON_KEY, c_uint64, _OPTIONS]),
+    "areg_fenced_get": (c_int, [*_ON_KEY, c_uint64, _OPTIONS, POINTER(c_void_p)]),
+    "areg_fenced_put": (c_int, [*_ON_KEY, c_uint64, c_char_p, c_size_t, _OPTIONS]),
+    "areg_queue_push": (c_int, [*_ON_KEY, c_char_p, c_size_t, _OPTIONS, _NUMBER]),
+    "areg_queue_take": (c_int, [*_ON_KEY, _LEASE, POINTER(CJob)]),
+    "areg_queue_renew": (c_int, [*_ON_KEY, c_uint64, _LEASE]),
+    "areg_queue_finish": (c_int, [*_ON_KEY, c_uint64, _OPTIONS]),
+    "areg_queue_release": (c_int, [*_ON_KEY, c_uint64, _OPTIONS]),
+    "areg_queue_count": (c_int, [*_ON_KEY, _OPTIONS, _NUMBER, _NUMBER]),
+    "areg_log_append": (c_int, [*_ON_KEY, POINTER(CRecord), c_size_t, POINTER(CAppendOptions), _NUMBER]),
+    "areg_log_next": (c_int, [*_ON_KEY, c_uint64, POINTER(CReadOptions), RECORD_FN, c_void_p, _NUMBER]),
+    "areg_log_prev": (c_int, [*_ON_KEY, c_uint64, POINTER(CReadOptions), RECORD_FN, c_void_p]),
+    "areg_log_tail": (c_int, [*_ON_KEY, _OPTIONS, _NUMBER, _NUMBER]),
+    "areg_log_trim": (c_int, [*_ON_KEY, c_uint64, _OPTIONS]),
 }
 
 
@@ -137,6 +194,8 @@ def _load() -> ctypes.CDLL:
             f"areg's C library cannot be loaded ({error}): install it, or name its path in $AREG_LIBRARY"
         ) from None
     for name, (result, arguments) in FUNCTIONS.items():
+        if not hasattr(library, name):
+            raise ImportError(f"{path} is older than this package, and lacks {name}(): upgrade the library")
         function = getattr(library, name)
         function.restype = result
         function.argtypes = arguments
@@ -170,11 +229,16 @@ def tag_of(tag: CTag) -> Tag:
 def take_bytes(result: CResult) -> bytes:
     """Copy the value that was read, and free the library's memory."""
     value, result.value = result.value, None
+    return take_value(value, result.value_bytes)
+
+
+def take_value(value: int | None, value_bytes: int | None = None) -> bytes:
+    """Copy a struct areg_value, and free it."""
     try:
         data = lib.areg_value_data(value)
         if not data:
             raise error_of(12, None)
-        return ctypes.string_at(data, result.value_bytes)
+        return ctypes.string_at(data, lib.areg_value_bytes(value) if value_bytes is None else value_bytes)
     finally:
         lib.areg_value_free(value)
 
@@ -193,10 +257,16 @@ def data_bytes(data: bytes | bytearray | memoryview) -> bytes:
     return data if isinstance(data, bytes) else bytes(memoryview(data))
 
 
-def milliseconds(timeout: float | None) -> int:
+def milliseconds(timeout: float | None, what: str = "a timeout") -> int:
     """Convert seconds to the library's milliseconds; None selects the default."""
     if timeout is None:
         return 0
     if not timeout > 0:
-        raise ValueError("a timeout is above 0 seconds")
-    return min(max(round(timeout * 1000), 1), FOREVER)
+        raise ValueError(f"{what} is above 0 seconds")
+    return max(round(min(timeout * 1000, FOREVER)), 1)
+
+
+def wait_milliseconds(wait: float) -> int:
+    if not wait >= 0:
+        raise ValueError("a time to wait is 0 seconds or more")
+    return milliseconds(wait) if wait else NO_WAIT

@@ -79,12 +79,17 @@ class Python(Languages):
 
     test_cpp = test_node = test_java = test_go = test_rust = None
 
+    def run_boxes(self, text):
+        boxes = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+        (self.cluster.dir / "page.py").write_text("".join(boxes).replace('"tcp://h1:7600,tcp://h2:7600"', ""))
+        return self.run_here(self.python, "page.py")
+
     def test_the_page(self):
-        boxes = re.findall(r"```python\n(.*?)```", (SOURCE_DIR / "docs" / "python.md").read_text(), re.DOTALL)
-        program = "".join(boxes).replace('"tcp://h1:7600,tcp://h2:7600"', "")
-        (self.cluster.dir / "page.py").write_text(program)
-        self.assertIn("b'hello' True [b'greeting']", self.run_here(self.python, "page.py"))
+        plain, decided = (SOURCE_DIR / "docs" / "python.md").read_text().split("\n## Coordination and logs\n")
+        self.assertIn("b'hello' True [b'greeting']", self.run_boxes(plain))
         self.assertEqual(harness.must(self.cluster.areg("get", "greeting")).stdout, b"hello!")
+        harness.must(self.cluster.reconfig("apply", "decided"))
+        self.assertEqual(self.run_boxes(decided).splitlines(), re.findall(r"# prints (.*)", decided))
 
     def test_every_operation(self):
         self.run_here(self.python, str(SOURCE_DIR / "tests" / "programs" / "operations.py"))

@@ -1,0 +1,299 @@
+"""
+Updates, counters, locks, queues and logs for AsyncClient, as _coordination.py has them for Client.
+
+Tasks wait for a lock or a job in the event loop. In the library they would use up the threads that the holder needs.
+"""
+
+from __future__ import annotations
+
+import abc
+import asyncio
+import contextlib
+import math
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from typing import TypeVar
+
+from . import _calls as calls
+from . import _library as c
+from ._calls import Call, Data, JobCounts, Record, Tail
+from ._errors import Busy, Error, NotFound, Stale, Unavailable
+from ._waiting import Backoff, Undo
+
+T = TypeVar("T")
+
+
+class AsyncCoordination(abc.ABC):
+    """The methods of AsyncClient that need a decided pool. In a plain pool, they raise InvalidArgument."""
+
+    _timeout: float | None
+
+    @abc.abstractmethod
+    async def _run(self, call: Call[T], undo: Undo | None = None) -> T:
+        """Run a blocking call of the library."""
+
+    @abc.abstractmethod
+    async def put(
+        self, key: str | bytes, data: Data, *, base: c.Tag | None = None, timeout: float | None = None
+    ) -> c.Tag:
+        """Write."""
+
+    @abc.abstractmethod
+    async def delete(self, key: str | bytes, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
+        """Delete."""
+
+    @abc.abstractmethod
+    async def stat(self, key: str | bytes, *, timeout: float | None = None) -> c.Size:
+        """The value's size and tag."""
+
+    async def update(
+        self,
+        key: str | bytes,
+        change: Callable[[bytes | None], Data | calls.Change | Awaitable[Data | calls.Change]],
+        *,
+        timeout: float | None = None,
+    ) -> bytes | None:
+        """
+        Replace the value by change(value) in one atomic step, and return the new value. None stands for no value.
+
+        `change` returns bytes, areg.DELETE or areg.LEAVE. It runs again after each conflict, for up to `timeout`
+        seconds, and never after MaybeApplied. If it raises, nothing is written.
+        """
+        backoff = Backoff(timeout or self._timeout or c.TIMEOUT_SECONDS)
+        while True:
+            old, tag = await self._run(calls.read_decided(key, timeout))
+            wanted = change(old)
+            if isinstance(wanted, Awaitable):
+                wanted = await wanted
+            if wanted is calls.LEAVE:
+                return old
+            new = calls.changed_value(wanted)
+            try:
+                if new is None:
+                    await self.delete(key, base=tag, timeout=timeout)
+                else:
+                    await self.put(key, new, base=tag, timeout=timeout)
+                return new
+            except Stale:
+                await asyncio.sleep(backoff.pause_after_conflict())
+
+    async def increment(self, key: str | bytes, delta: int = 1, *, timeout: float | None = None) -> int:
+        """Add to a counter, which begins at 0, and return the sum. A delta of 0 only reads."""
+        return await self._run(calls.increment(key, delta, timeout))
+
+    async def fenced_get(self, key: str | bytes, *, token: int | None, timeout: float | None = None) -> bytes | None:
+        """Read a fenced register, which refuses smaller tokens from now on. token=None only reads."""
+        return await self._run(calls.fenced_get(key, token, timeout))
+
+    async def fenced_put(self, key: str | bytes, data: Data, *, token: int, timeout: float | None = None) -> None:
+        """Write a fenced register. Raises Stale if a larger token has read or written it."""
+        await self._run(calls.fenced_put(key, data, token, timeout))
+
+    def lock(
+        self, key: str | bytes, *, lease: float = 10, wait: float = math.inf, timeout: float | None = None
+    ) -> AsyncLock:
+        """The lock in this register, not yet acquired. Acquiring it raises Busy after `wait` seconds."""
+        return AsyncLock(self, key, lease, wait, timeout)
+
+    def queue(self, key: str | bytes, *, lease: float = 10, timeout: float | None = None) -> AsyncQueue:
+        """The queue in this register. A job that is not finished within `lease` seconds can be taken again."""
+        return AsyncQueue(self, key, lease, timeout)
+
+    def log(self, name: str | bytes, *, timeout: float | None = None) -> AsyncLog:
+        """The log with this name. The first append creates it."""
+        return AsyncLog(self, name, timeout)
+
+
+class AsyncLock:
+    """A lock with a lease, for one holder; a context manager. The lease is not renewed automatically."""
+
+    def __init__(
+        self, client: AsyncCoordination, key: str | bytes, lease: float, wait: float, timeout: float | None
+    ) -> None:
+        self._client, self._key, self._lease, self._wait, self._timeout = client, key, lease, wait, timeout
+        self._token: int | None = None
+        self._is_in_use = False
+
+    @property
+    def token(self) -> int:
+        """The fencing token, which is larger than that of every earlier holder."""
+        if self._token is None:
+            raise RuntimeError("the lock is not acquired")
+        return self._token
+
+    async def acquire(self) -> int:
+        """Wait for the lock, and return the token."""
+        if self._is_in_use:
+            raise RuntimeError("this lock object is in use: call client.lock() for each holder")
+        self._is_in_use = True
+        try:
+            self._token = await self._wait_for_token()
+        finally:
+            self._is_in_use = self._token is not None
+        return self._token
+
+    async def renew(self) -> None:
+        """Begin a new lease. Raises Stale if another client has acquired the lock."""
+        call = calls.renew_lease(c.lib.areg_lock_renew, self._key, self.token, self._lease, self._timeout)
+        await self._client._run(call)
+
+    async def release(self) -> None:
+        """Raises Stale like renew(). After any other error, the lock is free when its lease ends."""
+        token, self._token, self._is_in_use = self.token, None, False
+        await self._client._run(self._releasing(token))
+
+    async def __aenter__(self) -> AsyncLock:
+        await self.acquire()
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        try:
+            if self._token is not None:
+                await self.release()
+        except Error:
+            if kind is None:  # Otherwise the block's own exception matters more.
+                raise
+
+    async def _wait_for_token(self) -> int:
+        backoff = Backoff(self._wait)
+        while True:
+            try:
+                return await self._client._run(calls.acquire(self._key, self._lease, 0, self._timeout), self._releasing)
+            except Busy:
+                if not backoff.left():
+                    raise
+            await asyncio.sleep(backoff.pause())
+
+    def _releasing(self, token: int) -> Call[None]:
+        return calls.end_lease(c.lib.areg_lock_release, self._key, token, self._timeout)
+
+
+class AsyncQueue:
+    """Gives each job to one worker at a time."""
+
+    def __init__(self, client: AsyncCoordination, key: str | bytes, lease: float, timeout: float | None) -> None:
+        self._client, self._key, self._lease, self._timeout = client, key, lease, timeout
+
+    async def push(self, data: Data) -> int:
+        """Add a job, and return its id."""
+        return await self._client._run(calls.push(self._key, data, self._timeout))
+
+    async def take(self, *, wait: float = 0) -> AsyncJob | None:
+        """The oldest job without a running lease; None if there is none after `wait` seconds."""
+        backoff = Backoff(wait)
+        while True:
+            taken = await self._client._run(calls.take(self._key, self._lease, 0, self._timeout), self._releasing)
+            if taken or not backoff.left():
+                return AsyncJob(self, taken) if taken else None
+            await asyncio.sleep(backoff.pause())
+
+    async def counts(self) -> JobCounts:
+        """How many jobs are waiting, and how many are taken."""
+        return await self._client._run(calls.count(self._key, self._timeout))
+
+    def _releasing(self, job: calls.Taken | AsyncJob) -> Call[None]:
+        return calls.end_lease(c.lib.areg_queue_release, self._key, job.token, self._timeout)
+
+
+class AsyncJob:
+    """
+    A job that was taken; `attempt` is 1 the first time. As a context manager, it is finished at the end of the block,
+    or released if the block raises. Its methods raise Stale if another worker has taken it.
+    """
+
+    def __init__(self, queue: AsyncQueue, taken: calls.Taken) -> None:
+        self.id, self.token, self.attempt, self.data = taken
+        self._queue = queue
+        self._has_ended = False
+
+    async def renew(self) -> None:
+        """Begin a new lease."""
+        queue = self._queue
+        call = calls.renew_lease(c.lib.areg_queue_renew, queue._key, self.token, queue._lease, queue._timeout)
+        await queue._client._run(call)
+
+    async def finish(self) -> None:
+        """Remove the job from the queue."""
+        await self._end(calls.end_lease(c.lib.areg_queue_finish, self._queue._key, self.token, self._queue._timeout))
+
+    async def release(self) -> None:
+        """Give the job back, so that it can be taken again at once."""
+        await self._end(self._queue._releasing(self))
+
+    async def __aenter__(self) -> AsyncJob:
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if self._has_ended:
+            return
+        if kind is None:
+            await self.finish()
+        else:
+            with contextlib.suppress(Error):  # The block's own exception matters more.
+                await self.release()
+
+    async def _end(self, call: Call[None]) -> None:
+        self._has_ended = True
+        await self._queue._client._run(call)
+
+
+class AsyncLog:
+    """A sequence of records, in the same order for all readers. Positions begin at 1 and rise, with gaps."""
+
+    def __init__(self, client: AsyncCoordination, name: str | bytes, timeout: float | None) -> None:
+        self._client, self._name, self._timeout = client, name, timeout
+
+    async def append(
+        self, data: Data, *, tags: Iterable[int] = (), after: int | None = None, after_tag: int | None = None
+    ) -> int:
+        """Append a record, and return its position. Raises Stale if a record (with `after_tag`) is above `after`."""
+        return await self.extend([Record(c.data_bytes(data), tuple(tags))], after=after, after_tag=after_tag)
+
+    async def extend(
+        self, records: Iterable[Record | Data], *, after: int | None = None, after_tag: int | None = None
+    ) -> int:
+        """Append 1 to 256 records at consecutive positions, all or none, and return the last position."""
+        return await self._client._run(calls.append(self._name, records, after, after_tag, self._timeout))
+
+    async def read(
+        self, start: int | None = None, *, tag: int | None = None, backward: bool = False
+    ) -> AsyncIterator[Record]:
+        """The records from the position `start` on. Reading forward raises Stale if the next record was trimmed."""
+        read_page = calls.previous_page if backward else calls.next_page
+        has_more = True
+        while has_more:
+            records, start, has_more = await self._client._run(read_page(self._name, start, tag, self._timeout))
+            for record in records:
+                yield record
+
+    async def follow(self, start: int | None = None, *, tag: int | None = None) -> AsyncIterator[Record]:
+        """Like read(), then each new record, without end. After a first successful read, it retries through outages."""
+        page = await self._client._run(calls.next_page(self._name, start, tag, self._timeout))
+        while True:
+            for record in page.records:
+                yield record
+            page = await self._wait_for_page(page.resume, tag)
+
+    async def tail(self) -> Tail:
+        """The last position that was appended, and the last one that was trimmed."""
+        return await self._client._run(calls.tail(self._name, self._timeout))
+
+    async def trim(self, before: int) -> None:
+        """Remove the records below this position."""
+        await self._client._run(calls.trim(self._name, before, self._timeout))
+
+    def __aiter__(self) -> AsyncIterator[Record]:
+        return self.read()
+
+    async def _wait_for_page(self, start: int, tag: int | None) -> calls.Page:
+        """Poll the tag of the log's register, so that an idle log transfers no values."""
+        backoff = Backoff(math.inf)
+        seen = None
+        while True:
+            with contextlib.suppress(Unavailable, NotFound):
+                head = await self._client.stat(self._name, timeout=self._timeout)
+                if head != seen:
+                    page = await self._client._run(calls.next_page(self._name, start, tag, self._timeout))
+                    if page.records:
+                        return page
+                    seen, start = head, page.resume
+            await asyncio.sleep(backoff.pause())

@@ -1,0 +1,200 @@
+"""Updates, counters, locks, queues and logs of the Python package, on a real cluster."""
+
+import asyncio
+import importlib
+import math
+import os
+import pathlib
+import signal
+import sys
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import harness
+
+os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
+sys.path.insert(0, str(pathlib.Path(__file__).parents[2] / "python"))
+areg = importlib.import_module("areg")
+
+cluster = harness.Cluster(3, "repl:3", name="python", sync="none", decided=True)
+
+
+def setUpModule():
+    unittest.enterModuleContext(cluster)
+
+
+class Blocking(unittest.TestCase):
+    def setUp(self):
+        self.client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
+        self.key = self.id()
+
+    def test_concurrent_updates_and_increments_all_count(self):
+        def work(_):
+            with areg.Client(cluster.seeds, timeout=30) as client:
+                client.update(self.key, lambda old: (old or b"") + b"x")
+                return client.increment("counter")
+
+        with ThreadPoolExecutor(4) as pool:
+            self.assertEqual(sorted(pool.map(work, range(40))), list(range(1, 41)))
+        self.assertEqual(self.client[self.key], b"x" * 40)
+
+    def test_an_update_can_leave_delete_and_create_again(self):
+        tag = self.client.put(self.key, b"")
+        self.assertEqual(self.client.update(self.key, lambda _: areg.LEAVE), b"")
+        self.assertEqual(self.client.stat(self.key).tag, tag)
+        self.assertIsNone(self.client.update(self.key, lambda _: areg.DELETE))
+        self.assertEqual(self.client.update(self.key, lambda old: repr(old).encode()), b"None")
+
+    def test_a_failed_update_writes_nothing(self):
+        def conflict(_):
+            self.client[self.key] = b"kept"
+            return b"lost"
+
+        self.assertRaises((areg.Unavailable, areg.MaybeApplied), self.client.update, self.key, conflict, timeout=0.3)
+        self.client[self.key] = b"kept"
+        self.assertRaises(ZeroDivisionError, self.client.update, self.key, lambda _: 1 / 0)
+        for wrong in (None, "text", 5):
+            self.assertRaises(TypeError, self.client.update, self.key, lambda _: wrong)
+        self.assertEqual(self.client[self.key], b"kept")
+
+    def test_a_lock_excludes_others_and_is_released_after_an_exception(self):
+        other = self.client.lock(self.key, wait=0)
+        with self.assertRaises(ZeroDivisionError), self.client.lock(self.key, lease=math.inf) as lock:
+            self.assertRaises(areg.Busy, other.acquire)
+            self.assertRaises(RuntimeError, lock.acquire)
+            lock.renew()
+            raise ZeroDivisionError
+        other.acquire()
+
+    def test_a_holder_whose_lease_has_ended_is_fenced_off(self):
+        late = self.client.lock(self.key, lease=0.01)
+        late.acquire()
+        with self.client.lock(self.key) as lock:
+            self.assertIsNone(self.client.fenced_get("fenced", token=lock.token))
+            self.assertRaises(areg.Stale, self.client.fenced_put, "fenced", b"late", token=late.token)
+            self.client.fenced_put("fenced", b"new", token=lock.token)
+        self.assertRaises(areg.Stale, late.__exit__, None)
+        self.assertEqual(self.client.fenced_get("fenced", token=None), b"new")
+
+    def test_a_job_returns_to_the_queue_until_it_is_finished(self):
+        queue = self.client.queue(self.key)
+        job_id = queue.push(b"a\0b")
+        late = self.client.queue(self.key, lease=0.01).take()
+        with self.assertRaises(ZeroDivisionError), queue.take(wait=30):
+            raise ZeroDivisionError
+        self.assertRaises(areg.Stale, late.finish)
+        with queue.take() as job:
+            job.renew()
+            self.assertEqual((job.id, job.data, job.attempt, queue.counts()), (job_id, b"a\0b", 3, (0, 1)))
+        self.assertEqual((queue.take(), queue.counts()), (None, (0, 0)))
+
+    def test_iterators_return_every_record_across_pages(self):
+        log = self.client.log(self.key)
+        values = [os.urandom(1 << 20), *(os.urandom(i % 50) for i in range(1499))]
+        for i in range(0, 1500, 250):
+            last = log.extend(values[i : i + 250])
+        self.assertEqual([record.data for record in log], values)
+        self.assertEqual([record.data for record in reversed(log)], values[::-1])
+        position = log.append(b"x", tags=[7, 2**64 - 1], after=last)
+        self.assertRaises(areg.Stale, log.append, b"y", after=last, after_tag=7)
+        self.assertEqual(list(log.read(tag=7)), [(b"x", (7, 2**64 - 1), position)])
+        log.trim(position)
+        self.assertEqual(log.tail(), (position, last))
+        self.assertRaises(areg.Stale, next, log.follow(1))
+
+    def test_follow_continues_after_an_outage(self):
+        log = self.client.log(self.key)
+        log.append(b"a")
+        records = self.client.log(self.key, timeout=0.5).follow()
+        self.assertEqual(next(records).data, b"a")
+        log.append(b"b")
+        cluster.pause()
+        outage = threading.Timer(0.7, cluster.resume)
+        outage.start()
+        self.addCleanup(outage.join)
+        self.assertEqual(next(records).data, b"b")
+
+    def test_numbers_that_do_not_fit_are_refused(self):
+        log = self.client.log(self.key)
+        self.assertRaises(ValueError, self.client.increment, self.key, 2**64 + 1)
+        self.assertRaises(TypeError, self.client.increment, self.key, 1.5)
+        self.assertRaises(ValueError, log.trim, -1)
+        self.assertRaises(ValueError, log.append, b"", tags=[0])
+        self.assertRaises(ValueError, log.extend, [b""] * 257)
+        self.assertRaises(ValueError, self.client.lock(self.key, lease=0).acquire)
+        self.assertRaises(ValueError, self.client.queue(self.key).take, wait=-1)
+        self.assertNotIn(self.key, self.client)
+
+    def test_ctrl_c_ends_every_wait_and_the_client_stays_usable(self):
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        self.client.lock(self.key, lease=math.inf).acquire()
+        for wait in (
+            self.client.lock(self.key).acquire,
+            lambda: self.client.queue("empty").take(wait=math.inf),
+            lambda: next(self.client.log("empty").follow()),
+        ):
+            with self.assertRaises(KeyboardInterrupt):
+                threading.Timer(0.05, os.kill, (os.getpid(), signal.SIGINT)).start()
+                wait()
+            self.assertEqual(self.client.increment("empty", 0), 0)
+
+    def test_an_update_refuses_a_plain_pool(self):
+        with harness.Cluster(3, "repl:3", sync="none") as plain, areg.Client(plain.seeds) as client:
+            self.assertRaisesRegex(areg.InvalidArgument, "areg-reconfig apply", client.update, "k", self.fail)
+
+
+class Async(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        self.client = await self.enterAsyncContext(areg.AsyncClient(cluster.seeds, timeout=30))
+        self.key = self.id()
+
+    async def test_more_tasks_than_threads_take_turns_with_a_lock(self):
+        async def work():
+            async with self.client.lock(self.key, lease=60) as lock:
+                old = await self.client.fenced_get("turns", token=lock.token)
+                await self.client.fenced_put("turns", (old or b"") + b"x", token=lock.token)
+
+        await asyncio.gather(*(work() for _ in range(20)))
+        self.assertEqual(await self.client.fenced_get("turns", token=None), b"x" * 20)
+
+    async def test_the_function_of_an_update_may_await(self):
+        async def change(old):
+            return (old or b"") + await self.client.get("empty", b"x")
+
+        await asyncio.gather(*(self.client.update(self.key, change) for _ in range(10)))
+        with self.assertRaises(ZeroDivisionError):
+            await self.client.update(self.key, lambda _: 1 / 0)
+        self.assertEqual(await self.client.get(self.key), b"x" * 10)
+
+    async def test_waiting_tasks_get_jobs_and_records_from_other_tasks(self):
+        queue, log = self.client.queue(self.key), self.client.log("done")
+
+        async def work():
+            async with await queue.take(wait=30) as job:
+                await log.append(job.data)
+
+        record, *_ = await asyncio.gather(anext(log.follow()), work(), queue.push(b"job"))
+        self.assertEqual([record], [each async for each in log])
+        self.assertEqual((record.data, await queue.counts()), (b"job", (0, 0)))
+
+    async def test_a_cancellation_does_not_affect_the_next_call(self):
+        for i in range(50):
+            task = asyncio.create_task(self.client.increment(self.key, 0))
+            asyncio.get_running_loop().call_later(i / 50_000, task.cancel)
+            await asyncio.wait([task])
+            self.assertEqual(await self.client.increment(self.key, 0), 0)
+
+    async def test_cancelling_and_closing_end_calls_during_an_outage(self):
+        cluster.pause()
+        self.addCleanup(cluster.resume)
+        other = asyncio.create_task(self.client.increment(self.key, timeout=math.inf))
+        with self.assertRaises(asyncio.TimeoutError):
+            await asyncio.wait_for(self.client.increment(self.key, timeout=math.inf), 0.05)
+        await self.client.close()
+        with self.assertRaises(areg.Canceled):
+            await other
+
+
+if __name__ == "__main__":
+    harness.main()
