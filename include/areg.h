@@ -190,7 +190,7 @@ struct areg_result {
     uint64_t id; /* from areg_submit() */
     enum areg_error error;
     /* AREG_OK: tag of the value read or written; AREG_ENOTFOUND: of the delete, or {0,0}; AREG_ESTALE: of the newer
-     * value; AREG_EMAYBE: of this write, if it had one already. */
+     * value; AREG_EMAYBE: of this write, or {0,0} if it had none yet or, in a decided pool, has tried several. */
     struct areg_tag tag;
     struct areg_value *value; /* GET, AREG_OK: the callback frees it with areg_value_free(); else NULL */
     uint64_t value_bytes;     /* GET, STAT */
@@ -406,7 +406,7 @@ AREG_API enum areg_error areg_increment(struct areg_client *client, const void *
  * old token is refused, although its holder may still be running.
  */
 struct areg_lease_options {
-    uint32_t timeout_ms; /* the time spent in `wait_ms` does not count */
+    uint32_t timeout_ms; /* starts again after each pause within `wait_ms` */
     uint32_t lease_ms;   /* counted from now; 0 = 10000; AREG_FOREVER = until it is released */
     uint32_t wait_ms;    /* acquire, take: how long to wait for the lock or a job; 0 = AREG_NO_WAIT; or AREG_FOREVER */
 };
