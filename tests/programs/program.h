@@ -1,5 +1,5 @@
 /*
- * Helpers for programs that use only the installed library. tests/cluster/test_programs.py builds and runs each
+ * Helpers for programs that use only the installed library. A test in tests/cluster/ builds and runs each
  * of them on a cluster ($AREG_SEEDS); it ends with 0 if every claim holds.
  */
 #ifndef TESTS_PROGRAMS_PROGRAM_H

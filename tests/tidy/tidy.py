@@ -353,7 +353,7 @@ def rule_guards(tree):
 def rule_types(tree):
     for path in tree.files(C_NAMES):
         for line, text in numbered(tree.code(path)):
-            if re.match(r"\s*typedef\s+(struct|union|enum)\b", text):
+            if re.match(r"\s*typedef\s+(struct|union|enum)\b(?! \w+ \w+_fn\()", text):
                 yield path, line, "a typedef of a struct, union or enum"
 
 
@@ -362,7 +362,7 @@ def rule_cmake(tree):
     else's by the test that builds it."""
     for path in tree.files((".c",)):
         folder = os.path.dirname(path)
-        builder = tree.text.get("tests/cluster/test_programs.py", "")
+        builder = "".join(tree.text.get(f"tests/cluster/test_{name}.py", "") for name in ("programs", "coordination"))
         if folder == "tests/programs" and f'"{os.path.basename(path)}"' in builder:
             continue
         while folder and f"{folder}/CMakeLists.txt" not in tree.text:

@@ -169,16 +169,16 @@ static void start_host(struct local_hosts *hosts, unsigned host_index)
     CHECK(pthread_create(&host->thread, NULL, serve, host) == 0);
 }
 
-struct local_hosts *local_hosts_start(const char *code, unsigned shard_count)
+static struct local_hosts *start_pool(const char *code, const struct pool *wanted)
 {
     struct local_hosts *hosts = calloc(1, sizeof *hosts);
     CHECK(hosts != NULL);
     struct pool *pool = &hosts->cluster.pools[0];
+    *pool = *wanted;
     CHECK(code_parse(code, &pool->code) == AREG_OK && pool->code.n <= LOCAL_HOST_MAX);
     hosts->count = pool->code.n;
     snprintf(hosts->cluster.name, sizeof hosts->cluster.name, "test");
     snprintf(pool->name, sizeof pool->name, "default");
-    pool->shard_count = (uint16_t)shard_count;
     hosts->cluster.pool_count = 1;
     hosts->cluster.host_count = (uint16_t)hosts->count;
     for (unsigned i = 0; i < hosts->count; i++)
@@ -189,6 +189,16 @@ struct local_hosts *local_hosts_start(const char *code, unsigned shard_count)
     for (unsigned i = 0; i < hosts->count; i++)
         start_host(hosts, i);
     return hosts;
+}
+
+struct local_hosts *local_hosts_start(const char *code, unsigned shard_count)
+{
+    return start_pool(code, &(struct pool){.shard_count = (uint16_t)shard_count});
+}
+
+struct local_hosts *local_hosts_start_decided(const char *code, unsigned shard_count)
+{
+    return start_pool(code, &(struct pool){.shard_count = (uint16_t)shard_count, .is_decided = true});
 }
 
 void local_hosts_stop(struct local_hosts *hosts)

@@ -23,6 +23,7 @@ enum local_fault {
 
 /** Start `code.n` hosts with one pool of that code, "rs:5,3"; fails the test if it cannot. */
 struct local_hosts *local_hosts_start(const char *code, unsigned shard_count);
+struct local_hosts *local_hosts_start_decided(const char *code, unsigned shard_count);
 void local_hosts_stop(struct local_hosts *hosts);
 
 /** Addresses of all hosts, as areg_open() wants them. */

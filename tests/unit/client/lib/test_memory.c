@@ -4,10 +4,13 @@
  */
 #include "local_hosts.h"
 
+#include "client/lib/value.h"
+
 #include <areg.h>
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,10 +21,11 @@
 static _Thread_local unsigned countdown; /* the allocation after so many fails; 0: none does */
 static _Thread_local bool is_for_good;   /* and all after it */
 static _Thread_local bool has_failed;
+static _Thread_local bool spares_engine; /* allocations under the hub's lock do not count; tests/fault has those */
 
 static bool fails_now(void)
 {
-    if (countdown == 0 || --countdown > 0)
+    if (countdown == 0 || (spares_engine && value_is_held()) || --countdown > 0)
         return false;
     countdown = is_for_good;
     has_failed = true;
@@ -242,6 +246,72 @@ static void listings_and_pings_end_as_they_may(void **state)
     areg_close(client);
 }
 
+/* ---------------------------------------------------------------- decided pools */
+
+enum recipe { INCREMENT, ACQUIRE, FENCED_PUT, FENCED_GET, PUSH, TAKE, APPEND, NEXT, TRIM, RECIPE_COUNT };
+
+static bool check_record(const struct areg_record *record, void *arg)
+{
+    (void)arg;
+    assert_non_null(record->data);
+    return true;
+}
+
+static enum areg_error use_recipe(struct areg_client *client, enum recipe recipe, const char *key)
+{
+    static const uint8_t bytes[5000];
+    const struct areg_record record = {.data = bytes, .data_bytes = sizeof bytes};
+    const size_t key_bytes = strlen(key);
+    struct areg_job job = {0};
+    const enum areg_error error = recipe == INCREMENT    ? areg_increment(client, key, key_bytes, 1, NULL, NULL)
+                                  : recipe == ACQUIRE    ? areg_lock_acquire(client, key, key_bytes, NULL, NULL)
+                                  : recipe == FENCED_PUT ? areg_fenced_put(client, key, key_bytes, 1, bytes, 100, NULL)
+                                  : recipe == FENCED_GET ? areg_fenced_get(client, key, key_bytes, 2, NULL, &job.value)
+                                  : recipe == PUSH   ? areg_queue_push(client, key, key_bytes, bytes, 100, NULL, NULL)
+                                  : recipe == TAKE   ? areg_queue_take(client, key, key_bytes, NULL, &job)
+                                  : recipe == APPEND ? areg_log_append(client, key, key_bytes, &record, 1, NULL, NULL)
+                                  : recipe == NEXT
+                                      ? areg_log_next(client, key, key_bytes, 0, NULL, check_record, NULL, NULL)
+                                      : areg_log_trim(client, key, key_bytes, AREG_LOG_END, NULL);
+    areg_value_free(job.value);
+    return error;
+}
+
+/* Whether the call reached its `nth` allocation. */
+static bool fail_a_recipe(struct areg_client *client, enum recipe recipe, unsigned nth)
+{
+    char key[32];
+    struct areg_tag before, after;
+    snprintf(key, sizeof key, "%d-%u", recipe, nth);
+    if (recipe == FENCED_GET || recipe == TAKE || recipe > APPEND)
+        assert_int_equal(use_recipe(client, recipe > APPEND ? APPEND : recipe - 1, key), AREG_OK);
+    const enum areg_error found = areg_stat(client, key, strlen(key), NULL, &before, NULL);
+    fail_allocation(nth);
+    const enum areg_error error = use_recipe(client, recipe, key);
+    const bool has_failed_now = failure_came();
+    assert_true(has_failed_now || nth > 1);
+    if (error && (!has_failed_now || (error != AREG_ENOMEM && error != AREG_EMAYBE)))
+        fail_msg("recipe %d, allocation %u: %s", recipe, nth, areg_error_name(error));
+    if (error == AREG_ENOMEM) {
+        assert_int_equal(areg_stat(client, key, strlen(key), NULL, &after, NULL), found);
+        assert_memory_equal(&before, &after, sizeof before);
+    }
+    return has_failed_now;
+}
+
+static void a_recipe_that_reports_no_memory_has_no_effect(void **state)
+{
+    struct areg_client *client;
+    *state = local_hosts_start_decided("repl:3", 1);
+    assert_int_equal(areg_open(&client, local_hosts_seeds(*state), NULL), AREG_OK);
+    spares_engine = true;
+    for (enum recipe recipe = 0; recipe < RECIPE_COUNT; recipe++)
+        for (unsigned nth = 1; fail_a_recipe(client, recipe, nth); nth++)
+            assert_true(nth < ALLOCATION_COUNT_MAX);
+    spares_engine = false;
+    areg_close(client);
+}
+
 /* ---------------------------------------------------------------- no memory at all */
 
 enum call { CALL_GET, CALL_PUT, CALL_LIST, CALL_PING, CALL_COUNT };
@@ -291,6 +361,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_write_and_a_read_end_as_they_may, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_call_without_memory_does_not_blame_the_hosts, set_up, tear_down),
         cmocka_unit_test_setup_teardown(listings_and_pings_end_as_they_may, set_up, tear_down),
+        cmocka_unit_test_teardown(a_recipe_that_reports_no_memory_has_no_effect, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,1 @@
+areg_unit_test(client/log log LIBRARIES areg_log)

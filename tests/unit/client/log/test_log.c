@@ -1,0 +1,384 @@
+/*
+ * The log's state machine, on registers in memory. Tests stop an operation at a chosen step, and let others overtake
+ * it.
+ */
+#include "client/log/log.h"
+
+#include "tests/unit/seed.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+/* ---------------------------------------------------------------- registers */
+
+static struct cell {
+    struct slice key;
+    struct slice value; /* empty: none */
+    struct tag tag;
+} cells[1024]; /* the first one is the head */
+static unsigned cell_count;
+
+static struct cell *cell_of(struct slice key)
+{
+    for (unsigned i = 0; i < cell_count; i++)
+        if (slice_equal(cells[i].key, key))
+            return &cells[i];
+    assert_true(cell_count < sizeof cells / sizeof cells[0]);
+    cells[cell_count] = (struct cell){.key = slice_copy(key)};
+    return &cells[cell_count++];
+}
+
+static void set_cell(struct cell *cell, struct slice value)
+{
+    slice_unref(&cell->value);
+    cell->value = slice_copy(value);
+    cell->tag.z++;
+}
+
+static unsigned count_values(void)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < cell_count; i++)
+        count += cells[i].value.bytes > 0;
+    return count;
+}
+
+static int clear(void **state)
+{
+    (void)state;
+    for (; cell_count > 0; cell_count--) {
+        slice_unref(&cells[cell_count - 1].key);
+        slice_unref(&cells[cell_count - 1].value);
+    }
+    return 0;
+}
+
+/* ---------------------------------------------------------------- operations */
+
+/* A record is a letter, which is also its tag. Capitals are large records. Two records fill a part. */
+struct run {
+    struct log_op *op;
+    const struct log_step *step;
+    struct areg_record records[4];
+    uint64_t tags[4];
+    char letters[64]; /* that were read */
+    struct log_step done;
+};
+
+#define AT(part, place) ((uint64_t)(part) << 16 | (place))
+
+static void begin(struct run *run, struct log_request request, const char *letters)
+{
+    static uint64_t seed;
+    *run = (struct run){0};
+    for (size_t i = 0; letters[i]; i++, request.record_count++) {
+        run->tags[i] = (uint64_t)letters[i];
+        run->records[i] = (struct areg_record){0, &run->tags[i], 1, &run->tags[i], letters[i] < 'a' ? 8 : 1};
+    }
+    request.name = slice_borrow("log", 3);
+    request.records = run->records;
+    request.random_seed = ++seed;
+    request.part_bytes = 30;
+    request.inline_bytes_max = 1;
+    run->op = log_op_create(&request);
+    run->step = log_op_step(run->op);
+}
+
+static struct log_outcome carry_out(struct run *run)
+{
+    const struct log_step *step = run->step;
+    if (step->kind == LOG_STEP_RECORD) {
+        assert_memory_equal(step->record.data, step->record.tags, step->record.data_bytes);
+        run->letters[strlen(run->letters)] = (char)step->record.tags[0];
+    }
+    if (step->kind == LOG_STEP_RECORD || step->kind == LOG_STEP_PAUSE)
+        return (struct log_outcome){0};
+    struct cell *cell = cell_of(step->key);
+    if (step->kind == LOG_STEP_GET)
+        return (struct log_outcome){cell->value.bytes ? AREG_OK : AREG_ENOTFOUND, cell->tag, cell->value, false};
+    if (step->kind == LOG_STEP_PUT && !tag_equal(step->base, cell->tag))
+        return (struct log_outcome){.error = AREG_ESTALE};
+    set_cell(cell, step->value);
+    return (struct log_outcome){0};
+}
+
+static void resume(struct run *run, struct log_outcome outcome)
+{
+    log_op_resume(run->op, &outcome);
+    run->step = log_op_step(run->op);
+}
+
+static void answer(struct run *run, enum areg_error error)
+{
+    resume(run, (struct log_outcome){.error = error});
+}
+
+static void run_until(struct run *run, enum log_step_kind kind)
+{
+    while (run->step->kind != kind)
+        resume(run, carry_out(run));
+}
+
+static enum areg_error finish(struct run *run)
+{
+    run_until(run, LOG_STEP_DONE);
+    run->done = *run->step;
+    log_op_destroy(run->op);
+    return run->done.error;
+}
+
+static struct run last;
+static const struct log_request append = {.kind = LOG_APPEND};
+
+static enum areg_error perform(enum log_op_kind kind, uint64_t position, uint64_t tag, const char *letters)
+{
+    begin(&last, (struct log_request){.kind = kind, .position = position, .tag = tag, .is_conditional = true}, letters);
+    return finish(&last);
+}
+
+static void append_each(const char *letters)
+{
+    for (; *letters; letters++) {
+        begin(&last, append, (char[]){*letters, 0});
+        assert_int_equal(finish(&last), AREG_OK);
+    }
+}
+
+static const char *letters_of(enum log_op_kind kind, uint64_t from, uint64_t tag)
+{
+    assert_int_equal(perform(kind, from, tag, ""), AREG_OK);
+    return last.letters;
+}
+
+static void trim(uint64_t before)
+{
+    assert_int_equal(perform(LOG_TRIM, before, 0, ""), AREG_OK);
+}
+
+/* ---------------------------------------------------------------- cases */
+
+static void records_are_read_both_ways_across_parts_and_gaps(void **state)
+{
+    (void)state;
+    assert_string_equal(letters_of(LOG_NEXT, 0, 0), "");
+    assert_string_equal(letters_of(LOG_PREV, AREG_LOG_END, 0), "");
+    trim(AREG_LOG_END);
+    assert_int_equal(count_values(), 0);
+    append_each("aBcaE");
+    assert_int_equal(last.done.position, AT(2, 1));
+    assert_string_equal(letters_of(LOG_NEXT, 0, 0), "aBcaE");
+    assert_string_equal(letters_of(LOG_NEXT, 3, 0), "caE");
+    assert_string_equal(letters_of(LOG_NEXT, 1, 'a'), "aa");
+    assert_int_equal(last.done.position, AT(2, 2));
+    assert_string_equal(letters_of(LOG_NEXT, AREG_LOG_END, 0), "");
+    assert_string_equal(letters_of(LOG_PREV, AREG_LOG_END, 0), "EacBa");
+    assert_string_equal(letters_of(LOG_PREV, AT(2, 0), 0), "acBa");
+}
+
+static void a_condition_counts_only_records_with_its_tag(void **state)
+{
+    (void)state;
+    assert_int_equal(perform(LOG_APPEND, 1, 0, "x"), AREG_ESTALE);
+    assert_int_equal(perform(LOG_APPEND, 0, 0, "ab"), AREG_OK);
+    assert_int_equal(last.done.position, 2);
+    append_each("cde");
+    assert_int_equal(perform(LOG_APPEND, 2, 0, "x"), AREG_ESTALE);
+    assert_int_equal(perform(LOG_APPEND, 1, 'b', "x"), AREG_ESTALE);
+    assert_int_equal(perform(LOG_APPEND, 1, 'a', "f"), AREG_OK);
+    trim(3);
+    assert_int_equal(perform(LOG_APPEND, 1, 'a', "x"), AREG_ESTALE);
+    assert_int_equal(perform(LOG_APPEND, 2, 'a', "g"), AREG_OK);
+    assert_string_equal(letters_of(LOG_NEXT, 0, 0), "cdefg");
+}
+
+static void a_refused_append_deletes_its_large_records(void **state)
+{
+    (void)state;
+    struct run slow;
+    begin(&slow, (struct log_request){.kind = LOG_APPEND, .is_conditional = true}, "XyZ");
+    run_until(&slow, LOG_STEP_PUT);
+    append_each("a");
+    assert_int_equal(finish(&slow), AREG_ESTALE);
+    assert_int_equal(cell_count, 3);
+    assert_int_equal(count_values(), 1);
+}
+
+static void a_put_that_lands_after_the_writer_has_looked_counts_once(void **state)
+{
+    (void)state;
+    struct run slow;
+    begin(&slow, (struct log_request){.kind = LOG_APPEND, .is_conditional = true}, "a");
+    run_until(&slow, LOG_STEP_PUT);
+    struct slice late = slice_ref(slow.step->value);
+    answer(&slow, AREG_EMAYBE);
+    run_until(&slow, LOG_STEP_PUT);
+    set_cell(&cells[0], late);
+    slice_unref(&late);
+    append_each("bcde");
+    assert_int_equal(finish(&slow), AREG_OK);
+    assert_int_equal(slow.done.position, 1);
+    assert_string_equal(letters_of(LOG_NEXT, 0, 0), "abcde");
+}
+
+static void an_outcome_stays_unknown_at_the_deadline_and_after_a_trim(void **state)
+{
+    for (int is_trimmed = 0; is_trimmed < 2; is_trimmed++, clear(state)) {
+        struct run slow;
+        begin(&slow, append, "A");
+        run_until(&slow, LOG_STEP_PUT);
+        resume(&slow, carry_out(&slow));
+        carry_out(&slow);
+        answer(&slow, AREG_EMAYBE);
+        append_each("bcd");
+        if (is_trimmed)
+            trim(AT(1, 2));
+        else
+            answer(&slow, AREG_EUNAVAIL);
+        assert_int_equal(finish(&slow), AREG_EMAYBE);
+        assert_string_equal(letters_of(LOG_NEXT, 0, 0), is_trimmed ? "d" : "Abcd");
+    }
+}
+
+static void a_slow_sealer_does_not_bring_a_trimmed_part_back(void **state)
+{
+    (void)state;
+    struct run slow;
+    append_each("ab");
+    begin(&slow, append, "x");
+    run_until(&slow, LOG_STEP_PUT);
+    append_each("c");
+    trim(AREG_LOG_END);
+    assert_int_equal(finish(&slow), AREG_OK);
+    assert_int_equal(count_values(), 1);
+    assert_string_equal(letters_of(LOG_NEXT, 0, 0), "x");
+}
+
+static void a_reader_is_stale_only_if_it_has_missed_a_record(void **state)
+{
+    (void)state;
+    struct run forward, backward, fresh;
+    append_each("abcDefg");
+    trim(AT(1, 1));
+    assert_int_equal(perform(LOG_NEXT, 2, 0, ""), AREG_ESTALE);
+    assert_string_equal(letters_of(LOG_NEXT, 3, 0), "cDefg");
+    begin(&forward, (struct log_request){.kind = LOG_NEXT}, "");
+    begin(&fresh, (struct log_request){.kind = LOG_NEXT}, "");
+    begin(&backward, (struct log_request){.kind = LOG_PREV, .position = AREG_LOG_END}, "");
+    run_until(&forward, LOG_STEP_RECORD);
+    run_until(&backward, LOG_STEP_RECORD);
+    resume(&fresh, carry_out(&fresh));
+    trim(AT(2, 2));
+    assert_int_equal(finish(&forward), AREG_ESTALE);
+    assert_int_equal(forward.done.position, AT(1, 2));
+    assert_int_equal(finish(&backward), AREG_OK);
+    assert_string_equal(backward.letters, "gfe");
+    assert_int_equal(finish(&fresh), AREG_OK);
+    assert_string_equal(fresh.letters, "fg");
+}
+
+static void any_trim_completes_one_that_failed_at_any_step(void **state)
+{
+    enum areg_error error = AREG_EUNAVAIL;
+    for (unsigned step_count = 0; error; step_count++, clear(state)) {
+        struct run failing;
+        append_each("AbCDEF");
+        begin(&failing, (struct log_request){.kind = LOG_TRIM, .position = AT(2, 2)}, "");
+        for (unsigned i = 0; failing.step->kind != LOG_STEP_DONE; i++)
+            resume(&failing, i < step_count ? carry_out(&failing) : (struct log_outcome){.error = AREG_EUNAVAIL});
+        error = finish(&failing);
+        trim(0);
+        assert_string_equal(letters_of(LOG_NEXT, 0, 0), error == AREG_EUNAVAIL ? "AbCDEF" : "F");
+        assert_int_equal(count_values(), error == AREG_EUNAVAIL ? 8 : 2);
+    }
+}
+
+static void a_lost_part_is_reported_and_can_be_trimmed(void **state)
+{
+    (void)state;
+    append_each("abcd");
+    set_cell(&cells[1], slice_borrow("other", 5));
+    assert_int_equal(perform(LOG_NEXT, 0, 0, ""), AREG_ECORRUPT);
+    set_cell(&cells[1], (struct slice){0});
+    assert_int_equal(perform(LOG_NEXT, 0, 0, ""), AREG_ECORRUPT);
+    trim(AT(1, 2));
+    assert_string_equal(letters_of(LOG_NEXT, 0, 0), "d");
+}
+
+static void a_log_that_is_begun_again_does_not_use_the_old_parts(void **state)
+{
+    (void)state;
+    append_each("abc");
+    set_cell(&cells[0], (struct slice){0});
+    append_each("xyz");
+    assert_string_equal(letters_of(LOG_NEXT, 0, 0), "xyz");
+}
+
+static void step_unreliably(struct run *run, struct random_source *random)
+{
+    if (run->step->kind != LOG_STEP_PUT || random_below(random, 3) > 0) {
+        resume(run, carry_out(run));
+        return;
+    }
+    if (random_below(random, 2))
+        carry_out(run);
+    answer(run, AREG_EMAYBE);
+}
+
+static void concurrent_appends_with_unknown_outcomes_count_once(void **state)
+{
+    static const char letters[] = "abCdeFgh";
+    enum { WRITER_COUNT = sizeof letters - 1 };
+    struct random_source random = test_random();
+    for (unsigned round = 0; round < 500; round++, clear(state)) {
+        struct run writers[WRITER_COUNT];
+        for (unsigned i = 0; i < WRITER_COUNT; i++)
+            begin(&writers[i], append, (char[]){letters[i], 0});
+        for (unsigned i = 0; i < 200; i++) {
+            struct run *writer = &writers[random_below(&random, WRITER_COUNT)];
+            if (writer->step->kind != LOG_STEP_DONE)
+                step_unreliably(writer, &random);
+        }
+        for (unsigned i = 0; i < WRITER_COUNT; i++) {
+            const enum areg_error error = finish(&writers[i]);
+            assert_true(!error || (error == AREG_EUNAVAIL && letters[i] < 'a'));
+            assert_int_equal(strlen(letters_of(LOG_NEXT, 0, writers[i].tags[0])), !error);
+            assert_true(error || letters_of(LOG_PREV, writers[i].done.position, 0)[0] == letters[i]);
+        }
+        trim(AREG_LOG_END);
+        assert_int_equal(count_values(), 1);
+    }
+}
+
+static void the_stored_form_of_version_1_is_read(void **state)
+{
+    (void)state;
+    static const char head[] = "areglog\1LOG-ID-1\2\0\0\0\0\0\0\0\2\0\1\0\0\0\0\0\1\0\0\0\0\0\0\0\0\1\0"
+                               "RECORDID\1\0\0\0\0\1q\0\0\0\0\0\0\0q";
+    set_cell(cell_of(slice_borrow("log", 3)), slice_borrow(head, sizeof head - 1));
+    assert_string_equal(letters_of(LOG_NEXT, AT(2, 1), 0), "q");
+    assert_int_equal(perform(LOG_TAIL, 0, 0, ""), AREG_OK);
+    assert_int_equal(last.done.position, AT(2, 1));
+    assert_int_equal(last.done.trimmed, AT(1, 2));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(records_are_read_both_ways_across_parts_and_gaps, clear),
+        cmocka_unit_test_teardown(a_condition_counts_only_records_with_its_tag, clear),
+        cmocka_unit_test_teardown(a_refused_append_deletes_its_large_records, clear),
+        cmocka_unit_test_teardown(a_put_that_lands_after_the_writer_has_looked_counts_once, clear),
+        cmocka_unit_test_teardown(an_outcome_stays_unknown_at_the_deadline_and_after_a_trim, clear),
+        cmocka_unit_test_teardown(a_slow_sealer_does_not_bring_a_trimmed_part_back, clear),
+        cmocka_unit_test_teardown(a_reader_is_stale_only_if_it_has_missed_a_record, clear),
+        cmocka_unit_test_teardown(any_trim_completes_one_that_failed_at_any_step, clear),
+        cmocka_unit_test_teardown(a_lost_part_is_reported_and_can_be_trimmed, clear),
+        cmocka_unit_test_teardown(a_log_that_is_begun_again_does_not_use_the_old_parts, clear),
+        cmocka_unit_test_teardown(concurrent_appends_with_unknown_outcomes_count_once, clear),
+        cmocka_unit_test_teardown(the_stored_form_of_version_1_is_read, clear),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
