@@ -3,7 +3,7 @@
 # touches no network and prints nothing.
 #
 #   --tests  install the extra packages for tests of applications and reports: the languages of docs/languages.md,
-#            valgrind, matplotlib, which draws reports, and a browser, about 1 GB together
+#            valgrind, spin, matplotlib, which draws reports, and a browser, about 1 GB together
 set -euo pipefail
 
 packages=(
@@ -12,7 +12,7 @@ packages=(
     libcmocka-dev clang-format flake8 mypy
 )
 if [[ ${1-} == --tests ]]; then
-    packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv valgrind)
+    packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin valgrind)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)

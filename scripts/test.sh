@@ -16,8 +16,9 @@ thread sanitizers. The release preset is built, too, because its optimisation re
 
   --preset NAME  only this preset (see CMakePresets.json); may be repeated
   --quick        only the dev preset, without the tests of real clusters
-  --full         also run two long tests, each for AREG_TEST_SECONDS (default: 3600): the simulator with new seeds,
-                 and real clusters with network faults
+  --full         also run the long tests: the whole model of decided pools, 100 rounds of the coordination tests, and,
+                 each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds and real clusters with
+                 network faults
 EOT
 }
 
@@ -99,6 +100,9 @@ run_long() {
     echo "test: $name, $((SECONDS - started)) s: $outcome"
 }
 if [[ $is_full ]] && scripts/build.sh release; then
+    run_long model tests/model/check.sh
+    run_long coordination env -u AREG_TEST_SECONDS AREG_TEST_ROUNDS=100 AREG_BIN_DIR="$PWD/build/release/bin" \
+        AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_coordination.py
     export AREG_TEST_SECONDS=${AREG_TEST_SECONDS:-3600}
     run_long campaign tests/sim/campaign.sh build/release/bin/areg-lab "$AREG_TEST_SECONDS"
     run_long torture env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
