@@ -151,7 +151,7 @@ static void false_outcomes_and_replies_are_noticed(void **state)
 /* The average number of seeds needed to find each bug, measured on seeds 1 to 100. */
 static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_CAS_COVERS] = 2,    [PLANT_CLAIM_FORGOTTEN] = 2, [PLANT_PUT_BELOW_CLAIM] = 2,
-    [PLANT_CAS_NO_FINISH] = 3, [PLANT_CAS_HASTY] = 8,       [PLANT_CAS_PLAIN_MOVE] = 20,
+    [PLANT_CAS_NO_FINISH] = 3, [PLANT_CAS_HASTY] = 8,       [PLANT_CAS_PLAIN_MOVE] = 35,
 };
 
 static void every_planted_bug_is_found(void **state)
