@@ -401,9 +401,9 @@ AREG_API enum areg_error areg_increment(struct areg_client *client, const void *
 /**
  * Options for the lease of a lock or a job; NULL or zeroed for the defaults.
  *
- * When a lease has ended, another client may take the lock or the job. The clients' wall clocks decide when that is,
- * and nothing else. Each new holder gets a *token* above 0 and above all earlier tokens of this key. From then on the
- * old token is refused, although its holder may still be running.
+ * When a lease has ended, another client may take the lock or the job. The clients' wall clocks affect only when that
+ * is. Each new holder gets a *token* above 0 and above all earlier tokens of this key. From then on the old token is
+ * refused, although its holder may still be running.
  */
 struct areg_lease_options {
     uint32_t timeout_ms; /* starts again after each pause within `wait_ms` */
@@ -430,7 +430,7 @@ AREG_API enum areg_error areg_lock_release(struct areg_client *client, const voi
 
 /**
  * Read a fenced register: one that stores, beside its value, the largest token that has read or written it. All its
- * tokens must come from the same lock or queue. On AREG_OK the caller frees `*value`.
+ * tokens must come from the same lock, or the same job. On AREG_OK the caller frees `*value`.
  *
  * @token   From now on, smaller tokens are refused, also after AREG_ENOTFOUND. Storing a new token is a write, so
  *          AREG_EMAYBE is possible; the call is safe to repeat. 0 reads without a token, and is never refused.
@@ -464,7 +464,7 @@ AREG_API enum areg_error areg_queue_push(struct areg_client *client, const void 
                                          const void *data, size_t data_bytes, const struct areg_op_options *options,
                                          uint64_t *id) AREG_MUST_USE;
 /**
- * Take the oldest job that has no running lease. The job stays in the queue until areg_queue_finish().
+ * Take the first job that has no running lease. The job stays in the queue until areg_queue_finish().
  * Returns AREG_ENOTFOUND if there is none after `wait_ms`. After AREG_EMAYBE, a job may stay unavailable for one lease.
  */
 AREG_API enum areg_error areg_queue_take(struct areg_client *client, const void *key, size_t key_bytes,
@@ -475,7 +475,7 @@ AREG_API enum areg_error areg_queue_renew(struct areg_client *client, const void
 /** Remove the job from the queue; succeeds at most once for each job. AREG_ESTALE as for areg_queue_renew(). */
 AREG_API enum areg_error areg_queue_finish(struct areg_client *client, const void *key, size_t key_bytes,
                                            uint64_t token, const struct areg_op_options *options) AREG_MUST_USE;
-/** Give the job back, so that it can be taken again at once. AREG_ESTALE as for areg_queue_renew(). */
+/** End the lease, and move the job to the back of the queue. AREG_ESTALE as for areg_queue_renew(). */
 AREG_API enum areg_error areg_queue_release(struct areg_client *client, const void *key, size_t key_bytes,
                                             uint64_t token, const struct areg_op_options *options) AREG_MUST_USE;
 /** Count the jobs that can be taken, and those with a running lease. */
@@ -553,7 +553,7 @@ AREG_API enum areg_error areg_log_tail(struct areg_client *client, const void *l
                                        uint64_t *trimmed) AREG_MUST_USE;
 /**
  * Remove the records below `before` (AREG_LOG_END: all that exist now), and free their space. The timeout starts again
- * with each register that is freed. After AREG_EMAYBE, repeat the call to complete it.
+ * with each register that is freed. After AREG_EMAYBE, repeat it; but AREG_LOG_END then covers newer records too.
  */
 AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *log, size_t log_bytes, uint64_t before,
                                        const struct areg_op_options *options) AREG_MUST_USE;

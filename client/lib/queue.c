@@ -16,9 +16,9 @@ struct queue_call {
     uint64_t taken_count;
 };
 
-/* Write the jobs of `front`, then `job` unless it is NULL, then the jobs in `rest`. */
+/* Write the jobs of `front` and of `rest`, with `job` between or after them, unless it is NULL. */
 static enum areg_error write_queue(struct edit *edit, const struct stored_queue *front, const struct stored_job *job,
-                                   struct slice rest)
+                                   struct slice rest, bool is_last)
 {
     const size_t jobs_bytes = front->jobs.bytes + (job ? JOB_HEADER_BYTES + job->value.bytes : 0) + rest.bytes;
     struct bytes_writer writer;
@@ -26,9 +26,11 @@ static enum areg_error write_queue(struct edit *edit, const struct stored_queue 
     if (error)
         return error;
     stored_queue_put(&writer, front);
-    if (job)
+    if (job && !is_last)
         stored_job_put(&writer, job);
     bytes_put_raw(&writer, rest.at, rest.bytes);
+    if (job && is_last)
+        stored_job_put(&writer, job);
     return AREG_OK;
 }
 
@@ -38,7 +40,7 @@ static enum areg_error push_job(struct edit *edit, struct queue_call *call, stru
         return edit_refuse(edit, AREG_EFULL, "the queue is full (1 MiB); the job was not added, finish others first");
     call->job.id = queue->last_token = edit_next_token(edit, queue->last_token);
     const struct stored_job job = {.id = call->job.id, .value = call->pushed};
-    return write_queue(edit, queue, &job, (struct slice){0});
+    return write_queue(edit, queue, &job, (struct slice){0}, true);
 }
 
 static void count_jobs(struct queue_call *call, const struct stored_queue *queue, uint64_t now_ms)
@@ -97,7 +99,8 @@ static enum areg_error change_job(struct edit *edit, struct queue_call *call, st
             return error;
     }
     job.lease = call->kind == QUEUE_RELEASE ? (struct lease){0} : lease_begin(call->job.token, now_ms, call->lease_ms);
-    return write_queue(edit, queue, call->kind == QUEUE_FINISH ? NULL : &job, rest);
+    /* A released job goes to the back, or one that always fails would block all others. */
+    return write_queue(edit, queue, call->kind == QUEUE_FINISH ? NULL : &job, rest, call->kind == QUEUE_RELEASE);
 }
 
 static enum areg_error edit_queue(struct edit *edit, void *arg)

@@ -154,7 +154,10 @@ static enum areg_error add_delta(struct edit *edit, void *arg)
 {
     struct increment *increment = arg;
     int64_t sum = 0;
-    if (edit->has_value && !stored_counter_decode(edit->value, &sum))
+    struct slice digits = edit->value;
+    while (digits.bytes > 0 && (digits.at[digits.bytes - 1] == '\n' || digits.at[digits.bytes - 1] == '\r'))
+        digits.bytes--; /* as from `echo 5 | areg put` */
+    if (edit->has_value && !stored_counter_decode(digits, &sum))
         return edit_refuse(edit, AREG_EINVAL,
                            "the register holds something other than a counter, and is unchanged; use another key");
     if (__builtin_add_overflow(sum, increment->delta, &increment->sum))

@@ -123,7 +123,9 @@ static void after_head(struct log_op *op, const struct log_outcome *outcome)
     else if ((log_id != 0 && log_id != op->head.header.log_id) || log_part_last(&op->head) < last)
         log_fail(op, AREG_ECORRUPT, "the log's register was deleted or overwritten during this call");
     else if (op->missing > op->head.header.trimmed)
-        log_fail(op, AREG_ECORRUPT, "a register of the log was deleted, and its records are lost; trim past them");
+        log_fail(op, AREG_ECORRUPT,
+                 "a register of the log was deleted or overwritten, and its records are lost; "
+                 "a backward read shows the records after them");
     else
         advance(op);
 }
@@ -166,12 +168,14 @@ static void after_part(struct log_op *op, const struct log_outcome *outcome)
     }
     log_part_fini(&op->sealed);
     const struct log_header *header = &op->sealed.header;
-    if (log_part_init(&op->sealed, outcome->value) == AREG_ENOMEM)
+    if (log_part_init(&op->sealed, outcome->value) == AREG_ENOMEM) {
         log_fail(op, AREG_ENOMEM, NULL);
-    else if (header->log_id != op->head.header.log_id || header->number != op->wanted_number)
-        log_fail(op, AREG_ECORRUPT, "a part of the log was overwritten, and its records are lost");
-    else
+    } else if (header->log_id != op->head.header.log_id || header->number != op->wanted_number) {
+        log_part_fini(&op->sealed);
+        log_note_missing(op, log_position(op->wanted_number, LOG_PLACE_END));
+    } else {
         advance(op);
+    }
 }
 
 const struct log_part *log_need_part(struct log_op *op, uint64_t position)

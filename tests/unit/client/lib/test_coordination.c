@@ -179,8 +179,8 @@ static void only_the_last_worker_of_a_job_can_finish_it(void **state)
     assert_ok(areg_queue_push(client, "k", 1, "b", 1, NULL, &second));
     assert_int_equal(areg_queue_finish(client, "k", 1, 0, NULL), AREG_ESTALE);
     assert_ok(areg_queue_release(client, "k", 1, take(first, 1), NULL));
-    take(first, 2);
     const uint64_t old = take(second, 1);
+    take(first, 2);
     assert_ok(areg_queue_renew(client, "k", 1, old, &brief));
     const uint64_t token = take(second, 2);
     assert_int_equal(areg_queue_finish(client, "k", 1, old, NULL), AREG_ESTALE);

@@ -303,6 +303,7 @@ static void a_lost_part_is_reported_and_can_be_trimmed(void **state)
     assert_int_equal(perform(LOG_NEXT, 0, 0, ""), AREG_ECORRUPT);
     set_cell(&cells[1], (struct slice){0});
     assert_int_equal(perform(LOG_NEXT, 0, 0, ""), AREG_ECORRUPT);
+    set_cell(&cells[1], slice_borrow("other", 5));
     trim(AT(1, 2));
     assert_string_equal(letters_of(LOG_NEXT, 0, 0), "d");
 }
