@@ -91,3 +91,26 @@ void cli_print_escaped(const void *data, size_t bytes)
             printf("\\x%02x", at[i]);
     }
 }
+
+void cli_print_escaped_member(const char *name, const void *data, size_t bytes)
+{
+    const uint8_t *at = data;
+    if (!json_is_utf8(at, bytes)) {
+        json_print_member(stdout, name, data, bytes);
+        return;
+    }
+    printf("\"%s\":\"", name);
+    for (size_t i = 0; i < bytes; i++) {
+        if (begins_wide_control(at + i))
+            printf("\\u%04x", at[++i]);
+        else if (at[i] == '\n' || at[i] == '\t')
+            fputs(at[i] == '\n' ? "\\n" : "\\t", stdout);
+        else if (at[i] < 0x20 || at[i] == 0x7F)
+            printf("\\u%04x", at[i]);
+        else if (at[i] == '"' || at[i] == '\\')
+            printf("\\%c", at[i]);
+        else
+            putchar(at[i]);
+    }
+    putchar('"');
+}

@@ -3,8 +3,6 @@
  */
 #include "client/cli/log.h"
 
-#include "text/json.h"
-
 #include <inttypes.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -51,10 +49,30 @@ bool cli_log_is_interrupted(void)
     return is_interrupted;
 }
 
+const char *cli_log_why(const struct areg_client *client, enum areg_error error, char why[CLI_LOG_WHY_BYTES])
+{
+    const char *detail = is_interrupted ? "interrupted" : areg_detail(client);
+    const bool lacks_quorum = error == AREG_EUNAVAIL || error == AREG_EMAYBE;
+    const char *sentence = lacks_quorum ? "no quorum of hosts answered in time" : areg_strerror(error);
+    /* A list of hosts needs the error's sentence. Other details are complete, and the sentence may not fit them. */
+    if (strstr(detail, "://"))
+        snprintf(why, CLI_LOG_WHY_BYTES, "%s: %s", sentence, detail);
+    else
+        snprintf(why, CLI_LOG_WHY_BYTES, "%s", detail[0] ? detail : sentence);
+    return why;
+}
+
+enum exit_code cli_log_fail(const struct call *call, const struct areg_client *client, enum areg_error error)
+{
+    char why[CLI_LOG_WHY_BYTES];
+    return call_fail_error(call, error, "%s%s", cli_log_why(client, error, why),
+                           error == AREG_EUNAVAIL && call->command->is_write ? "; nothing was written" : "");
+}
+
 void cli_log_begin_json(const struct call *call)
 {
     fputs("{\"v\":1,", stdout);
-    json_print_member(stdout, "log", call->words[0], strlen(call->words[0]));
+    cli_print_escaped_member("log", call->words[0], strlen(call->words[0]));
 }
 
 /* ---------------------------------------------------------------- tail */
@@ -69,7 +87,7 @@ static enum exit_code run_tail(struct call *call)
     uint64_t trimmed;
     const enum areg_error error = areg_log_tail(client, call->words[0], strlen(call->words[0]), NULL, &last, &trimmed);
     if (error) {
-        code = cli_fail(call, client, error);
+        code = cli_log_fail(call, client, error);
     } else if (call->flags.json) {
         cli_log_begin_json(call);
         printf(",\"last\":%" PRIu64 ",\"trimmed\":%" PRIu64 "}\n", last, trimmed);
@@ -124,11 +142,12 @@ static enum exit_code run_trim(struct call *call)
             call, AREG_EINVAL,
             "the log ends at position %" PRIu64 "; nothing was removed. To remove all records, use --all", last);
     } else if (error == AREG_EMAYBE) {
-        code = call_fail_error(
-            call, error, "outcome unknown: the trim was interrupted; to complete it, repeat it with --before %" PRIu64,
-            before);
+        char why[CLI_LOG_WHY_BYTES];
+        code =
+            call_fail_error(call, error, "outcome unknown: %s. To complete the trim, repeat it with --before %" PRIu64,
+                            cli_log_why(client, error, why), before);
     } else if (error) {
-        code = cli_fail(call, client, error);
+        code = cli_log_fail(call, client, error);
     } else if (call->flags.json) {
         cli_log_begin_json(call);
         printf(",\"before\":%" PRIu64 "}\n", before);

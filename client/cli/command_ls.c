@@ -23,8 +23,7 @@ static bool print_key(const void *key, size_t key_bytes, struct areg_tag tag, vo
         fputs(printer->is_first ? "{" : ",{", stdout);
         json_print_member(stdout, "key", key, key_bytes);
         printf(",\"tag\":\"%s\"}", areg_tag_print(tag, tag_text));
-    } else if (printer->is_terminal || memchr(key, 0, key_bytes)) {
-        /* Logs have keys with a zero byte. Shells and xargs would drop it or cut there, and so name another key. */
+    } else if (printer->is_terminal) {
         cli_print_escaped(key, key_bytes);
         putchar('\n');
     } else {
@@ -63,8 +62,8 @@ const struct command command_ls = {
     .summary = "list the keys that begin with PREFIX",
     .text = "List the keys that begin with PREFIX (all keys without it), one a line, in the order of their bytes.\n"
             "The list is not a snapshot: keys being written or deleted right now may or may not be listed.\n\n"
-            "On a terminal, and in keys with a zero byte (the parts of a log), backslashes and bytes that are not\n"
-            "printable text appear as \\xNN. --json has the exact keys.",
+            "On a terminal, backslashes and bytes that are not printable text appear as \\xNN. A pipe gets the exact\n"
+            "bytes; the keys of a log's parts contain a zero byte.",
     .examples = "  areg ls\n"
                 "  areg ls users/ -q | wc -l\n",
     .word_count_min = 0,

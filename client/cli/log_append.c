@@ -76,8 +76,8 @@ static enum exit_code append_batch(struct appender *appender)
     const enum areg_error error = areg_log_append(appender->client, log, strlen(log), appender->batch,
                                                   appender->batch_count, &appender->options, &position);
     if (error) {
-        const char *detail = areg_detail(appender->client);
-        return fail(appender, error, detail[0] ? detail : areg_strerror(error));
+        char why[CLI_LOG_WHY_BYTES];
+        return fail(appender, error, cli_log_why(appender->client, error, why));
     }
     appender->position = position;
     appender->appended_count += appender->batch_count;
@@ -199,8 +199,7 @@ static enum exit_code run_append(struct call *call)
     if (!call_parse(call, flags, &code))
         return code;
     if (tags && !parse_tags(&appender, tags))
-        return call_fail_usage(call, "--tags takes up to %u numbers above 0, such as 7,12, not \"%s\"",
-                               AREG_LOG_TAGS_MAX, tags);
+        return call_fail_usage(call, "--tags takes up to %u numbers above 0, such as 7,12", AREG_LOG_TAGS_MAX);
     if (appender.position != AREG_LOG_END)
         appender.options.after = &appender.position;
     else if (appender.options.tag)

@@ -3,8 +3,6 @@
  */
 #include "client/cli/log.h"
 
-#include "text/json.h"
-
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
@@ -22,6 +20,7 @@ struct reader {
     bool prints_raw;
     bool is_following;
     uint64_t printed_count;
+    uint64_t reached; /* the highest position that the log has had */
 };
 
 /* Parse the flags of both commands, and the one in which they differ. */
@@ -65,7 +64,7 @@ static void print_json(const struct reader *reader, const struct areg_record *re
     printf("\"position\":%" PRIu64 ",\"tags\":[", record->position);
     print_tags(record);
     fputs("],", stdout);
-    json_print_member(stdout, "value", record->data, record->data_bytes);
+    cli_print_escaped_member("value", record->data, record->data_bytes);
     fputs(reader->is_following ? "}\n" : "}", stdout);
 }
 
@@ -86,6 +85,8 @@ static bool print_record(const struct areg_record *record, void *arg)
         cli_print_escaped(record->data, record->data_bytes);
         putchar('\n');
     }
+    if (record->position > reader->reached)
+        reader->reached = record->position;
     reader->printed_count++;
     return wants_more(reader);
 }
@@ -124,7 +125,7 @@ static enum exit_code run_read(struct call *call)
                                " was trimmed; without --from, read begins at the oldest record that is kept",
                                reader.from);
     else if (error)
-        code = cli_fail(call, client, error);
+        code = cli_log_fail(call, client, error);
     cli_close(call, client);
     return code;
 }
@@ -165,16 +166,33 @@ static enum areg_error skip_trimmed(struct areg_client *client, struct reader *r
     return AREG_OK;
 }
 
+/* AREG_ESTALE if the tail has gone back, which only deleting the log can cause. */
+static enum areg_error check_tail(struct areg_client *client, struct reader *reader)
+{
+    const char *log = reader->call->words[0];
+    uint64_t last;
+    const enum areg_error error = areg_log_tail(client, log, strlen(log), NULL, &last, NULL);
+    if (error)
+        return error;
+    if (last < reader->reached)
+        return AREG_ESTALE;
+    reader->reached = last;
+    return AREG_OK;
+}
+
 static enum areg_error follow(struct areg_client *client, struct reader *reader)
 {
     bool is_unavailable = false;
     reader->is_following = true;
     reader->options.wait_ms = FOLLOW_WAIT_MS;
     while (wants_more(reader) && !is_output_closed(is_unavailable ? FOLLOW_WAIT_MS : 0)) {
+        const uint64_t earlier_count = reader->printed_count;
         enum areg_error error = print_next(client, reader);
         fflush(stdout);
         if (error == AREG_ESTALE)
             error = skip_trimmed(client, reader);
+        else if (!error && reader->printed_count == earlier_count)
+            error = check_tail(client, reader);
         if (error && error != AREG_EUNAVAIL)
             return error;
         if (error && !is_unavailable)
@@ -200,16 +218,20 @@ static enum exit_code run_follow(struct call *call)
     if (!cli_log_open(call, &client, &code))
         return code;
     /* This first read is not retried, so that a wrong address is an error. */
-    uint64_t last;
-    enum areg_error error = areg_log_tail(client, call->words[0], strlen(call->words[0]), NULL, &last, NULL);
+    enum areg_error error = check_tail(client, &reader);
     if (!error && wants_new) {
-        reader.from = last + 1;
-        call_say(call, "waiting for records after position %" PRIu64, last);
+        reader.from = reader.reached + 1;
+        call_say(call, "waiting for records after position %" PRIu64, reader.reached);
     }
     if (!error)
         error = follow(client, &reader);
-    if (error && !cli_log_is_interrupted())
-        code = cli_fail(call, client, error);
+    if (error == AREG_ESTALE)
+        code = call_fail_error(call, error,
+                               "the log was deleted after position %" PRIu64
+                               "; to read a new log of this name, follow it from its beginning",
+                               reader.reached);
+    else if (error && !cli_log_is_interrupted())
+        code = cli_log_fail(call, client, error);
     cli_log_close(call, client);
     return code;
 }
@@ -220,7 +242,8 @@ const struct command command_log_follow = {
     .summary = "print records, and wait for more",
     .text = "Print the records of LOG as read does, then each new one, until Ctrl-C or until the output is closed.\n"
             "Once started, it retries through any outage. If records are trimmed before they are read, it warns on\n"
-            "stderr and continues. --json prints one document for each record, each on its own line.",
+            "stderr and continues. Exit code 5 means that the log was deleted.\n"
+            "--json prints one document for each record, each on its own line.",
     .examples = "  areg log follow orders\n"
                 "  areg log follow orders --new --tag 7 --json\n",
     .word_count_min = 1,

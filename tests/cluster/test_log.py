@@ -73,8 +73,41 @@ class Log(unittest.TestCase):
         self.assertEqual(self.run_log("read", "-n", 2).stdout.decode(), "1\t-\té\\x0a\\x1b[2J\\xc2\\x9b\\x5c\n2\t-\t\n")
         self.assertEqual(self.run_log("read", "--from", 2, "--raw").stdout, large)
         self.assertEqual(base64.b64decode(self.document("read")["records"][2]["value_base64"]), large)
+
+    def test_json_and_errors_contain_no_control_characters(self):
+        self.name += "\x9b"
+        value = "".join(map(chr, range(0x100)))
+        self.append(stdin=value.encode())
+        read, followed = (self.run_log(command, "--json", "-n", 1).stdout for command in ("read", "follow"))
+        self.assertEqual([json.loads(read)["records"][0]["value"], json.loads(followed)["value"]], [value, value])
+        for output in (read, followed, self.run_log("append", "x", "--tags", "\x1b[31m", exit_code=2).stderr):
+            self.assertNotRegex(output.decode().rstrip("\n"), "[\0-\x1f\x7f-\x9f]")
+
+    def test_ls_gives_a_pipe_the_exact_keys_of_a_log(self):
+        self.append("x" * 5000)
         head, part = harness.must(self.cluster.areg("ls", self.name)).stdout.decode().splitlines()
-        self.assertTrue(part.startswith(head + "\\x00") and part.isprintable(), part)
+        self.assertTrue(part.startswith(head + "\0record."), part)
+        listed = json.loads(self.cluster.areg("ls", self.name, "--json").stdout)
+        self.assertEqual([head, part], [each["key"] for each in listed["keys"]])
+
+    def test_a_lost_part_is_reported_as_such(self):
+        self.append(*["x" * 4000] * 9)
+        last = self.append("y")
+        head = harness.must(self.cluster.areg("get", self.name)).stdout
+        self.name += " without its parts"
+        harness.must(self.cluster.areg("put", self.name, stdin=head))
+        self.assertIn(b"read: a register of the log was deleted", self.run_log("read", exit_code=1).stderr)
+        self.assertEqual(self.values("--from", last), ["y"])
+
+    def test_follow_stops_when_the_log_is_deleted(self):
+        self.append("a", "b")
+        follower = self.follow("--new")
+        next_line(follower.stderr)
+        harness.must(self.cluster.areg("del", self.name))
+        self.append("new")
+        result = harness.finish(follower, 30)
+        self.assertEqual((result.returncode, result.stdout), (5, b""))
+        self.assertIn(b"deleted after position 2", result.stderr)
 
     def test_each_line_of_stdin_becomes_a_record(self):
         lines = ["", "x" * 100_000, *(f"line {i:090}" for i in range(1000))]
@@ -135,12 +168,23 @@ class Log(unittest.TestCase):
         self.run_log("trim", "--all")
         self.assertEqual(self.document("tail"), {"v": 1, "log": self.name, "last": 3, "trimmed": 3})
 
+    def test_a_trim_with_an_unknown_outcome_names_the_cause(self):
+        """An outage cannot be timed to begin within a trim, so a stub gives the library's answer."""
+        stub = self.cluster.dir / "stub.so"
+        source = b'int areg_log_trim() { return 14; } const char *areg_detail() { return "s1 tcp://h1: no answer"; }'
+        harness.must(harness.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", stub], stdin=source))
+        preload = ["env", f"LD_PRELOAD={stub}", "ASAN_OPTIONS=verify_asan_link_order=0"]
+        result = harness.run([*preload, harness.program("areg"), "log", "trim", self.name, "--all"], self.cluster.seeds)
+        self.assertEqual(result.returncode, 6, result.stderr)
+        self.assertRegex(result.stderr, b"outcome unknown: no quorum.*h1: no answer.*--before 1")
+
     def test_follow_survives_an_outage_and_ends_on_ctrl_c(self):
         self.append("old")
         follower = self.follow("--new", "--lines", "--timeout", 1000)
         self.assertIn(b"after position 1", next_line(follower.stderr))
         self.kill("s1", "s2")
-        self.assertIn(b"nothing was appended", self.run_log("append", "lost", "--timeout", 100, exit_code=4).stderr)
+        refused = self.run_log("append", "lost", "--timeout", 300, exit_code=4)
+        self.assertRegex(refused.stderr, b"no quorum.*nothing was appended")
         self.assertIn(b"retrying", next_line(follower.stderr))
         self.doCleanups()
         self.append("new")
