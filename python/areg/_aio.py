@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ctypes
+import weakref
 from collections import deque
 from collections.abc import Iterable
 from concurrent import futures
@@ -16,7 +17,7 @@ from ._aio_coordination import AsyncCoordination
 from ._calls import Call
 from ._client import READERS, Client, Handle
 from ._errors import Busy, Canceled, Error, InvalidArgument, NotFound
-from ._waiting import Background, Undo
+from ._waiting import Background, Deadline, Undo
 
 T = TypeVar("T")
 
@@ -52,6 +53,7 @@ class AsyncClient(AsyncCoordination):
         self._waiting: deque[asyncio.Future[None]] = deque()
         self._result = c.CResult()
         self._is_turn_planned = False
+        self._key_locks: weakref.WeakValueDictionary[bytes, asyncio.Lock] = weakref.WeakValueDictionary()
         self._idle_handles: list[Handle] = []
         self._calls: dict[Background[Any], Handle] = {}
 
@@ -141,13 +143,24 @@ class AsyncClient(AsyncCoordination):
         with Client(self._seeds, timeout=self._timeout) as client:
             return call(client)
 
+    def _key_lock(self, key: str | bytes) -> asyncio.Lock:
+        return self._key_locks.setdefault(c.key_bytes(key), asyncio.Lock())
+
     async def _run(self, call: Call[T], undo: Undo | None = None) -> T:
-        async with self._threads:
-            return await self._run_on_thread(call, undo)
+        if not self._handle:
+            raise InvalidArgument("the client is not open: use it within 'async with'")
+        deadline = Deadline(call.timeout, self._timeout)
+        async with contextlib.AsyncExitStack() as held:
+            if call.takes_turns:
+                await held.enter_async_context(deadline.holding(self._key_lock(call.key)))
+            await held.enter_async_context(deadline.holding(self._threads))
+            call.timeout = deadline.timeout()
+            outcome = await self._run_on_thread(call, undo)
+        return outcome
 
     async def _run_on_thread(self, call: Call[T], undo: Undo | None) -> T:
         if not self._handle:
-            raise InvalidArgument("the client is not open: use it within 'async with'")
+            raise Canceled("the client was closed")
         handle = self._idle_handles.pop() if self._idle_handles else Handle(self._seeds, self._timeout, 0)
         background = Background(handle.open(), call)
         self._calls[background] = handle

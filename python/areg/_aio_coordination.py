@@ -16,8 +16,8 @@ from typing import TypeVar
 from . import _calls as calls
 from . import _library as c
 from ._calls import Call, Data, JobCounts, Record, Tail
-from ._errors import Busy, Error, NotFound, Stale, Unavailable
-from ._waiting import Backoff, Undo
+from ._errors import Busy, NotFound, Stale, Unavailable
+from ._waiting import Backoff, Deadline, Undo
 
 T = TypeVar("T")
 
@@ -26,6 +26,10 @@ class AsyncCoordination(abc.ABC):
     """The methods of AsyncClient that need a decided pool. In a plain pool, they raise InvalidArgument."""
 
     _timeout: float | None
+
+    @abc.abstractmethod
+    def _key_lock(self, key: str | bytes) -> asyncio.Lock:
+        """The lock with which this client's tasks take turns to change a register."""
 
     @abc.abstractmethod
     async def _run(self, call: Call[T], undo: Undo | None = None) -> T:
@@ -55,26 +59,27 @@ class AsyncCoordination(abc.ABC):
         """
         Replace the value by change(value) in one atomic step, and return the new value. None stands for no value.
 
-        `change` returns bytes, areg.DELETE or areg.LEAVE. It runs again after each conflict, for up to `timeout`
-        seconds, and never after MaybeApplied. If it raises, nothing is written.
+        `change` returns bytes, areg.DELETE or areg.LEAVE. It runs again after each conflict, and never after
+        MaybeApplied. If it raises, nothing is written. `timeout` covers the whole call, including `change`.
         """
-        backoff = Backoff(timeout or self._timeout or c.TIMEOUT_SECONDS)
-        while True:
-            old, tag = await self._run(calls.read_decided(key, timeout))
-            wanted = change(old)
-            if isinstance(wanted, Awaitable):
-                wanted = await wanted
-            if wanted is calls.LEAVE:
-                return old
-            new = calls.changed_value(wanted)
-            try:
-                if new is None:
-                    await self.delete(key, base=tag, timeout=timeout)
-                else:
-                    await self.put(key, new, base=tag, timeout=timeout)
-                return new
-            except Stale:
-                await asyncio.sleep(backoff.pause_after_conflict())
+        deadline = Deadline(timeout, self._timeout)
+        async with deadline.holding(self._key_lock(key)):
+            while True:
+                old, tag = await self._run(calls.read_decided(key, deadline.timeout()))
+                wanted = change(old)
+                if isinstance(wanted, Awaitable):
+                    wanted = await wanted
+                if wanted is calls.LEAVE:
+                    return old
+                new = calls.changed_value(wanted)
+                try:
+                    if new is None:
+                        await self.delete(key, base=tag, timeout=deadline.timeout())
+                    else:
+                        await self.put(key, new, base=tag, timeout=deadline.timeout())
+                    return new
+                except Stale:
+                    await asyncio.sleep(deadline.pause_after_conflict())
 
     async def increment(self, key: str | bytes, delta: int = 1, *, timeout: float | None = None) -> int:
         """Add to a counter, which begins at 0, and return the sum. A delta of 0 only reads."""
@@ -104,7 +109,10 @@ class AsyncCoordination(abc.ABC):
 
 
 class AsyncLock:
-    """A lock with a lease, for one holder; a context manager. The lease is not renewed automatically."""
+    """
+    A lock with a lease, for one holder. The lease is not renewed automatically. As a context manager, it raises
+    LeaseError after the block if the release fails.
+    """
 
     def __init__(
         self, client: AsyncCoordination, key: str | bytes, lease: float, wait: float, timeout: float | None
@@ -146,12 +154,9 @@ class AsyncLock:
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        try:
-            if self._token is not None:
+        if self._token is not None:
+            with calls.leaving_block(kind, "releasing the lock"):
                 await self.release()
-        except Error:
-            if kind is None:  # Otherwise the block's own exception matters more.
-                raise
 
     async def _wait_for_token(self) -> int:
         backoff = Backoff(self._wait)
@@ -178,7 +183,7 @@ class AsyncQueue:
         return await self._client._run(calls.push(self._key, data, self._timeout))
 
     async def take(self, *, wait: float = 0) -> AsyncJob | None:
-        """The oldest job without a running lease; None if there is none after `wait` seconds."""
+        """The first job without a running lease; None if there is none after `wait` seconds."""
         backoff = Backoff(wait)
         while True:
             taken = await self._client._run(calls.take(self._key, self._lease, 0, self._timeout), self._releasing)
@@ -197,7 +202,8 @@ class AsyncQueue:
 class AsyncJob:
     """
     A job that was taken; `attempt` is 1 the first time. As a context manager, it is finished at the end of the block,
-    or released if the block raises. Its methods raise Stale if another worker has taken it.
+    or released if the block raises. Its methods raise Stale if another worker has taken it; the end of the block
+    raises LeaseError instead, as for any other failure to finish the job.
     """
 
     def __init__(self, queue: AsyncQueue, taken: calls.Taken) -> None:
@@ -216,7 +222,7 @@ class AsyncJob:
         await self._end(calls.end_lease(c.lib.areg_queue_finish, self._queue._key, self.token, self._queue._timeout))
 
     async def release(self) -> None:
-        """Give the job back, so that it can be taken again at once."""
+        """End the lease, and move the job to the back of the queue."""
         await self._end(self._queue._releasing(self))
 
     async def __aenter__(self) -> AsyncJob:
@@ -225,10 +231,10 @@ class AsyncJob:
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
         if self._has_ended:
             return
-        if kind is None:
-            await self.finish()
-        else:
-            with contextlib.suppress(Error):  # The block's own exception matters more.
+        with calls.leaving_block(kind, "finishing the job"):
+            if kind is None:
+                await self.finish()
+            else:
                 await self.release()
 
     async def _end(self, call: Call[None]) -> None:
@@ -261,39 +267,53 @@ class AsyncLog:
         read_page = calls.previous_page if backward else calls.next_page
         has_more = True
         while has_more:
-            records, start, has_more = await self._client._run(read_page(self._name, start, tag, self._timeout))
-            for record in records:
+            page = await self._client._run(read_page(self._name, start, tag, self._timeout))
+            for record in page.records:
                 yield record
+            if page.error:
+                raise page.error
+            start, has_more = page.resume, page.has_more
 
     async def follow(self, start: int | None = None, *, tag: int | None = None) -> AsyncIterator[Record]:
-        """Like read(), then each new record, without end. After a first successful read, it retries through outages."""
-        page = await self._client._run(calls.next_page(self._name, start, tag, self._timeout))
+        """
+        Like read(), then each new record, without end. After a first successful read, it retries through outages.
+        Raises Stale if the tail goes back, because the log was deleted.
+        """
+        follower = calls.Follower(self._name, start, tag, self._timeout)
+        page = await self._client._run(follower.next_page())
         while True:
             for record in page.records:
                 yield record
-            page = await self._wait_for_page(page.resume, tag)
+            follower.pass_page(page)
+            page = await self._wait_for_page(follower)
 
     async def tail(self) -> Tail:
         """The last position that was appended, and the last one that was trimmed."""
         return await self._client._run(calls.tail(self._name, self._timeout))
 
     async def trim(self, before: int) -> None:
-        """Remove the records below this position."""
-        await self._client._run(calls.trim(self._name, before, self._timeout))
+        """Remove the records below this position. Raises InvalidArgument if it is above the last position plus 1."""
+        last, _ = await self.tail()
+        await self._client._run(calls.trim(self._name, before, last, self._timeout))
 
     def __aiter__(self) -> AsyncIterator[Record]:
         return self.read()
 
-    async def _wait_for_page(self, start: int, tag: int | None) -> calls.Page:
+    async def _wait_for_page(self, follower: calls.Follower) -> calls.Page:
         """Poll the tag of the log's register, so that an idle log transfers no values."""
         backoff = Backoff(math.inf)
         seen = None
         while True:
-            with contextlib.suppress(Unavailable, NotFound):
-                head = await self._client.stat(self._name, timeout=self._timeout)
+            with contextlib.suppress(Unavailable):
+                head = c.Size(0, c.Tag(0, 0))
+                with contextlib.suppress(NotFound):
+                    head = await self._client.stat(self._name, timeout=self._timeout)
                 if head != seen:
-                    page = await self._client._run(calls.next_page(self._name, start, tag, self._timeout))
+                    page = await self._client._run(follower.next_page())
                     if page.records:
                         return page
-                    seen, start = head, page.resume
+                    follower.pass_page(page)
+                    last, _ = await self.tail()
+                    follower.check_tail(last)
+                    seen = head
             await asyncio.sleep(backoff.pause())

@@ -5,18 +5,19 @@ which Client and AsyncClient run in their own ways. No code of the application r
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import enum
+import math
 import operator
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from ctypes import byref, c_uint64, c_void_p
-from typing import Any, Final, NamedTuple, TypeVar, Union
+from typing import Any, Final, Generic, NamedTuple, TypeVar, Union
 
 from . import _library as c
-from ._errors import InvalidArgument, NotFound
+from ._errors import Error, InvalidArgument, LeaseError, NotFound, Stale, Unavailable
 
 T = TypeVar("T")
-Call = Callable[[c_void_p], T]
 Data = Union[bytes, bytearray, memoryview]
 
 LOG_END = 2**64 - 1
@@ -70,6 +71,47 @@ class Page(NamedTuple):
     records: list[Record]
     resume: int
     has_more: bool
+    error: Error | None  # met after the records
+
+
+class Call(Generic[T]):
+    """
+    A function of the library, with its arguments after the handle and the key.
+
+    recover      gives the result after an error, or raises
+    takes_turns  a write that would conflict with other writes of the key, so AsyncClient runs them one by one
+    """
+
+    def __init__(
+        self,
+        function: Any,
+        key: str | bytes,
+        *arguments: Any,
+        result: Callable[[], T],
+        recover: Callable[[Error], T] | None = None,
+        takes_turns: bool = False,
+    ) -> None:
+        self.key, self.takes_turns = c.key_bytes(key), takes_turns
+        self._function, self._arguments, self._result, self._recover = function, arguments, result, recover
+        self._options = next(argument for argument in arguments if hasattr(argument, "timeout_ms"))
+
+    @property
+    def timeout(self) -> float | None:
+        timeout_ms: int = self._options.timeout_ms
+        return math.inf if timeout_ms == c.FOREVER else timeout_ms / 1000 or None
+
+    @timeout.setter
+    def timeout(self, seconds: float | None) -> None:
+        self._options.timeout_ms = c.milliseconds(seconds)
+
+    def __call__(self, handle: c_void_p) -> T:
+        code = self._function(handle, self.key, len(self.key), *self._arguments)
+        if not code:
+            return self._result()
+        error = c.coordination_error_of(code, c.lib.areg_detail(handle))
+        if self._recover:
+            return self._recover(error)
+        raise error
 
 
 def _integer(what: str, number: int, low: int = 0, high: int = 2**64 - 1) -> int:
@@ -83,38 +125,21 @@ def _filter(tag: int | None) -> int:
     return 0 if tag is None else _integer("a tag", tag, 1)
 
 
-def _options(timeout: float | None) -> Any:
-    return byref(c.COpOptions(c.milliseconds(timeout), None))
+def _options(timeout: float | None) -> c.COpOptions:
+    return c.COpOptions(c.milliseconds(timeout), None)
 
 
-def _lease_options(timeout: float | None, lease: float, wait: float = 0) -> Any:
-    return byref(c.CLeaseOptions(c.milliseconds(timeout), c.milliseconds(lease, "a lease"), c.wait_milliseconds(wait)))
-
-
-def _call(function: Any, key: str | bytes, *arguments: Any, result: Callable[[], T]) -> Call[T]:
-    name = c.key_bytes(key)
-
-    def call(handle: c_void_p) -> T:
-        error = function(handle, name, len(name), *arguments)
-        if error:
-            raise c.error_of(error, c.lib.areg_detail(handle))
-        return result()
-
-    return call
+def _lease_options(timeout: float | None, lease: float, wait: float = 0) -> c.CLeaseOptions:
+    return c.CLeaseOptions(c.milliseconds(timeout), c.lease_milliseconds(lease), c.wait_milliseconds(wait))
 
 
 def _nothing() -> None:
     return None
 
 
-def _or_none(call: Call[T]) -> Call[T | None]:
-    def lenient(handle: c_void_p) -> T | None:
-        try:
-            return call(handle)
-        except NotFound:
-            return None
-
-    return lenient
+def _allow_missing(error: Error) -> None:
+    if not isinstance(error, NotFound):
+        raise error
 
 
 def read_decided(key: str | bytes, timeout: float | None) -> Call[tuple[bytes | None, c.Tag]]:
@@ -130,7 +155,7 @@ def read_decided(key: str | bytes, timeout: float | None) -> Call[tuple[bytes | 
         return c.LEAVE
 
     arguments = _options(timeout), c.UPDATE_FN(note), None, byref(tag)
-    return _call(c.lib.areg_update, key, *arguments, result=lambda: (found[-1], c.tag_of(tag)))
+    return Call(c.lib.areg_update, key, *arguments, result=lambda: (found[-1], c.tag_of(tag)))
 
 
 def changed_value(wanted: object) -> bytes | None:
@@ -144,40 +169,52 @@ def changed_value(wanted: object) -> bytes | None:
 
 def increment(key: str | bytes, delta: int, timeout: float | None) -> Call[int]:
     total = ctypes.c_int64()
-    delta = _integer("delta", delta, -(2**63), 2**63 - 1)
-    return _call(c.lib.areg_increment, key, delta, _options(timeout), byref(total), result=lambda: total.value)
+    arguments = _integer("delta", delta, -(2**63), 2**63 - 1), _options(timeout), byref(total)
+    return Call(c.lib.areg_increment, key, *arguments, result=lambda: total.value, takes_turns=delta != 0)
 
 
 def acquire(key: str | bytes, lease: float, wait: float, timeout: float | None) -> Call[int]:
     token = c_uint64()
     options = _lease_options(timeout, lease, wait)
-    return _call(c.lib.areg_lock_acquire, key, options, byref(token), result=lambda: token.value)
+    return Call(c.lib.areg_lock_acquire, key, options, byref(token), result=lambda: token.value)
 
 
 def renew_lease(function: Any, key: str | bytes, token: int, lease: float, timeout: float | None) -> Call[None]:
-    return _call(function, key, token, _lease_options(timeout, lease), result=_nothing)
+    return Call(function, key, token, _lease_options(timeout, lease), result=_nothing)
 
 
 def end_lease(function: Any, key: str | bytes, token: int, timeout: float | None) -> Call[None]:
-    return _call(function, key, token, _options(timeout), result=_nothing)
+    return Call(function, key, token, _options(timeout), result=_nothing)
+
+
+@contextlib.contextmanager
+def leaving_block(raised: type[BaseException] | None, action: str) -> Iterator[None]:
+    """For ending a lease after a `with` block. A NoEffect error would invite the caller to run the block again."""
+    try:
+        yield
+    except Error as error:
+        if raised is None:  # Otherwise the block's own exception matters more.
+            raise LeaseError(f"the block has run, and its effects stay, but {action} failed ({error})") from error
 
 
 def fenced_get(key: str | bytes, token: int | None, timeout: float | None) -> Call[bytes | None]:
     value = c_void_p()
     arguments = 0 if token is None else _integer("a token", token, 1), _options(timeout), byref(value)
-    return _or_none(_call(c.lib.areg_fenced_get, key, *arguments, result=lambda: c.take_value(value.value)))
+    return Call(
+        c.lib.areg_fenced_get, key, *arguments, result=lambda: c.take_value(value.value), recover=_allow_missing
+    )
 
 
 def fenced_put(key: str | bytes, data: Data, token: int, timeout: float | None) -> Call[None]:
     content = c.data_bytes(data)
     token = _integer("a token", token, 1)
-    return _call(c.lib.areg_fenced_put, key, token, content, len(content), _options(timeout), result=_nothing)
+    return Call(c.lib.areg_fenced_put, key, token, content, len(content), _options(timeout), result=_nothing)
 
 
 def push(key: str | bytes, data: Data, timeout: float | None) -> Call[int]:
     content, job_id = c.data_bytes(data), c_uint64()
     arguments = content, len(content), _options(timeout), byref(job_id)
-    return _call(c.lib.areg_queue_push, key, *arguments, result=lambda: job_id.value)
+    return Call(c.lib.areg_queue_push, key, *arguments, result=lambda: job_id.value, takes_turns=True)
 
 
 def take(key: str | bytes, lease: float, wait: float, timeout: float | None) -> Call[Taken | None]:
@@ -186,13 +223,14 @@ def take(key: str | bytes, lease: float, wait: float, timeout: float | None) -> 
     def result() -> Taken:
         return Taken(job.id, job.token, job.attempt, c.take_value(job.value))
 
-    return _or_none(_call(c.lib.areg_queue_take, key, _lease_options(timeout, lease, wait), byref(job), result=result))
+    options = _lease_options(timeout, lease, wait)
+    return Call(c.lib.areg_queue_take, key, options, byref(job), result=result, recover=_allow_missing)
 
 
 def count(key: str | bytes, timeout: float | None) -> Call[JobCounts]:
     waiting, taken = c_uint64(), c_uint64()
     arguments = _options(timeout), byref(waiting), byref(taken)
-    return _call(c.lib.areg_queue_count, key, *arguments, result=lambda: JobCounts(waiting.value, taken.value))
+    return Call(c.lib.areg_queue_count, key, *arguments, result=lambda: JobCounts(waiting.value, taken.value))
 
 
 def _c_record(record: Record | Data) -> c.CRecord:
@@ -211,8 +249,8 @@ def append(
     elif after_tag is not None:
         raise InvalidArgument("after_tag needs after")
     batch, position = [_c_record(record) for record in records], c_uint64()
-    arguments = (c.CRecord * len(batch))(*batch), len(batch), byref(options), byref(position)
-    return _call(c.lib.areg_log_append, log, *arguments, result=lambda: position.value)
+    arguments = (c.CRecord * len(batch))(*batch), len(batch), options, byref(position)
+    return Call(c.lib.areg_log_append, log, *arguments, result=lambda: position.value, takes_turns=True)
 
 
 class _Collector:
@@ -236,17 +274,23 @@ class _Collector:
         self.is_full = len(self.records) >= _PAGE_RECORDS or self._bytes >= _PAGE_BYTES
         return not self.is_full
 
-    def page(self, resume: int) -> Page:
+    def page(self, resume: int, error: Error | None) -> Page:
         if self._raised:
             raise self._raised
-        return Page(self.records, resume, self.is_full)
+        if error and not self.records:
+            raise error
+        return Page(self.records, resume, self.is_full, error)
 
 
 def next_page(log: str | bytes, start: int | None, tag: int | None, timeout: float | None) -> Call[Page]:
     found, resume = _Collector(), c_uint64()
     options = c.CReadOptions(c.milliseconds(timeout), c.NO_WAIT, _filter(tag))
-    arguments = _integer("a position", start or 0), byref(options), c.RECORD_FN(found.note), None, byref(resume)
-    return _call(c.lib.areg_log_next, log, *arguments, result=lambda: found.page(resume.value))
+    arguments = _integer("a position", start or 0), options, c.RECORD_FN(found.note), None, byref(resume)
+
+    def page(error: Error | None = None) -> Page:
+        return found.page(resume.value, error)
+
+    return Call(c.lib.areg_log_next, log, *arguments, result=page, recover=page)
 
 
 def previous_page(log: str | bytes, start: int | None, tag: int | None, timeout: float | None) -> Call[Page]:
@@ -254,17 +298,47 @@ def previous_page(log: str | bytes, start: int | None, tag: int | None, timeout:
     options = c.CReadOptions(c.milliseconds(timeout), c.NO_WAIT, _filter(tag))
     start = LOG_END if start is None else _integer("a position", start)
 
-    def result() -> Page:
-        return found.page(found.records[-1].position - 1 if found.records else 0)
+    def page(error: Error | None = None) -> Page:
+        return found.page(found.records[-1].position - 1 if found.records else 0, error)
 
-    return _call(c.lib.areg_log_prev, log, start, byref(options), c.RECORD_FN(found.note), None, result=result)
+    return Call(c.lib.areg_log_prev, log, start, options, c.RECORD_FN(found.note), None, result=page, recover=page)
+
+
+class Follower:
+    """The progress of follow()."""
+
+    def __init__(self, log: str | bytes, start: int | None, tag: int | None, timeout: float | None) -> None:
+        self._log, self._start, self._tag, self._timeout = log, start, tag, timeout
+        self._reached = 0  # the highest position that the log has had
+
+    def next_page(self) -> Call[Page]:
+        return next_page(self._log, self._start, self._tag, self._timeout)
+
+    def pass_page(self, page: Page) -> None:
+        if page.error and not isinstance(page.error, Unavailable):
+            raise page.error
+        self._start = page.resume
+        if page.records:
+            self._reached = max(self._reached, page.records[-1].position)
+
+    def check_tail(self, last: int) -> None:
+        if last < self._reached:
+            raise Stale(
+                f"the log was deleted after position {self._reached}; "
+                "to read a new log of this name, follow it from its beginning"
+            )
+        self._reached = last
 
 
 def tail(log: str | bytes, timeout: float | None) -> Call[Tail]:
     last, trimmed = c_uint64(), c_uint64()
     arguments = _options(timeout), byref(last), byref(trimmed)
-    return _call(c.lib.areg_log_tail, log, *arguments, result=lambda: Tail(last.value, trimmed.value))
+    return Call(c.lib.areg_log_tail, log, *arguments, result=lambda: Tail(last.value, trimmed.value))
 
 
-def trim(log: str | bytes, before: int, timeout: float | None) -> Call[None]:
-    return _call(c.lib.areg_log_trim, log, _integer("a position", before), _options(timeout), result=_nothing)
+def trim(log: str | bytes, before: int, last: int, timeout: float | None) -> Call[None]:
+    if _integer("a position", before) > last + 1:  # One digit too many must not empty the log.
+        raise InvalidArgument(
+            f"the log ends at position {last}; nothing was removed. To remove all records, use trim({last + 1})"
+        )
+    return Call(c.lib.areg_log_trim, log, before, _options(timeout), result=_nothing)

@@ -12,8 +12,8 @@ from typing import TypeVar
 from . import _calls as calls
 from . import _library as c
 from ._calls import Call, Data, JobCounts, Record, Tail
-from ._errors import Error, NotFound, Stale, Unavailable
-from ._waiting import Backoff, Undo
+from ._errors import NotFound, Stale, Unavailable
+from ._waiting import Backoff, Deadline, Undo
 
 T = TypeVar("T")
 
@@ -49,24 +49,24 @@ class Coordination(abc.ABC):
         """
         Replace the value by change(value) in one atomic step, and return the new value. None stands for no value.
 
-        `change` returns bytes, areg.DELETE or areg.LEAVE. It runs again after each conflict, for up to `timeout`
-        seconds, and never after MaybeApplied. If it raises, nothing is written.
+        `change` returns bytes, areg.DELETE or areg.LEAVE. It runs again after each conflict, and never after
+        MaybeApplied. If it raises, nothing is written. `timeout` covers the whole call, including `change`.
         """
-        backoff = Backoff(timeout or self._timeout or c.TIMEOUT_SECONDS)
+        deadline = Deadline(timeout, self._timeout)
         while True:
-            old, tag = self._run(calls.read_decided(key, timeout))
+            old, tag = self._run(calls.read_decided(key, deadline.timeout()))
             wanted = change(old)
             if wanted is calls.LEAVE:
                 return old
             new = calls.changed_value(wanted)
             try:
                 if new is None:
-                    self.delete(key, base=tag, timeout=timeout)
+                    self.delete(key, base=tag, timeout=deadline.timeout())
                 else:
-                    self.put(key, new, base=tag, timeout=timeout)
+                    self.put(key, new, base=tag, timeout=deadline.timeout())
                 return new
             except Stale:
-                time.sleep(backoff.pause_after_conflict())
+                time.sleep(deadline.pause_after_conflict())
 
     def increment(self, key: str | bytes, delta: int = 1, *, timeout: float | None = None) -> int:
         """Add to a counter, which begins at 0, and return the sum. A delta of 0 only reads."""
@@ -96,7 +96,10 @@ class Coordination(abc.ABC):
 
 
 class Lock:
-    """A lock with a lease, for one holder; a context manager. The lease is not renewed automatically."""
+    """
+    A lock with a lease, for one holder. The lease is not renewed automatically. As a context manager, it raises
+    LeaseError after the block if the release fails.
+    """
 
     def __init__(
         self, client: Coordination, key: str | bytes, lease: float, wait: float, timeout: float | None
@@ -138,12 +141,9 @@ class Lock:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        try:
-            if self._token is not None:
+        if self._token is not None:
+            with calls.leaving_block(kind, "releasing the lock"):
                 self.release()
-        except Error:
-            if kind is None:  # Otherwise the block's own exception matters more.
-                raise
 
     def _wait_for_token(self) -> int:
         return self._client._run(calls.acquire(self._key, self._lease, self._wait, self._timeout), self._releasing)
@@ -163,7 +163,7 @@ class Queue:
         return self._client._run(calls.push(self._key, data, self._timeout))
 
     def take(self, *, wait: float = 0) -> Job | None:
-        """The oldest job without a running lease; None if there is none after `wait` seconds."""
+        """The first job without a running lease; None if there is none after `wait` seconds."""
         taken = self._client._run(calls.take(self._key, self._lease, wait, self._timeout), self._releasing)
         return Job(self, taken) if taken else None
 
@@ -178,7 +178,8 @@ class Queue:
 class Job:
     """
     A job that was taken; `attempt` is 1 the first time. As a context manager, it is finished at the end of the block,
-    or released if the block raises. Its methods raise Stale if another worker has taken it.
+    or released if the block raises. Its methods raise Stale if another worker has taken it; the end of the block
+    raises LeaseError instead, as for any other failure to finish the job.
     """
 
     def __init__(self, queue: Queue, taken: calls.Taken) -> None:
@@ -197,7 +198,7 @@ class Job:
         self._end(calls.end_lease(c.lib.areg_queue_finish, self._queue._key, self.token, self._queue._timeout))
 
     def release(self) -> None:
-        """Give the job back, so that it can be taken again at once."""
+        """End the lease, and move the job to the back of the queue."""
         self._end(self._queue._releasing(self))
 
     def __enter__(self) -> Job:
@@ -206,10 +207,10 @@ class Job:
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         if self._has_ended:
             return
-        if kind is None:
-            self.finish()
-        else:
-            with contextlib.suppress(Error):  # The block's own exception matters more.
+        with calls.leaving_block(kind, "finishing the job"):
+            if kind is None:
+                self.finish()
+            else:
                 self.release()
 
     def _end(self, call: Call[None]) -> None:
@@ -242,23 +243,32 @@ class Log:
         read_page = calls.previous_page if backward else calls.next_page
         has_more = True
         while has_more:
-            records, start, has_more = self._client._run(read_page(self._name, start, tag, self._timeout))
-            yield from records
+            page = self._client._run(read_page(self._name, start, tag, self._timeout))
+            yield from page.records
+            if page.error:
+                raise page.error
+            start, has_more = page.resume, page.has_more
 
     def follow(self, start: int | None = None, *, tag: int | None = None) -> Iterator[Record]:
-        """Like read(), then each new record, without end. After a first successful read, it retries through outages."""
-        page = self._client._run(calls.next_page(self._name, start, tag, self._timeout))
+        """
+        Like read(), then each new record, without end. After a first successful read, it retries through outages.
+        Raises Stale if the tail goes back, because the log was deleted.
+        """
+        follower = calls.Follower(self._name, start, tag, self._timeout)
+        page = self._client._run(follower.next_page())
         while True:
             yield from page.records
-            page = self._wait_for_page(page.resume, tag)
+            follower.pass_page(page)
+            page = self._wait_for_page(follower)
 
     def tail(self) -> Tail:
         """The last position that was appended, and the last one that was trimmed."""
         return self._client._run(calls.tail(self._name, self._timeout))
 
     def trim(self, before: int) -> None:
-        """Remove the records below this position."""
-        self._client._run(calls.trim(self._name, before, self._timeout))
+        """Remove the records below this position. Raises InvalidArgument if it is above the last position plus 1."""
+        last, _ = self.tail()
+        self._client._run(calls.trim(self._name, before, last, self._timeout))
 
     def __iter__(self) -> Iterator[Record]:
         return self.read()
@@ -266,16 +276,21 @@ class Log:
     def __reversed__(self) -> Iterator[Record]:
         return self.read(backward=True)
 
-    def _wait_for_page(self, start: int, tag: int | None) -> calls.Page:
+    def _wait_for_page(self, follower: calls.Follower) -> calls.Page:
         """Poll the tag of the log's register, so that an idle log transfers no values."""
         backoff = Backoff(math.inf)
         seen = None
         while True:
-            with contextlib.suppress(Unavailable, NotFound):
-                head = self._client.stat(self._name, timeout=self._timeout)
+            with contextlib.suppress(Unavailable):
+                head = c.Size(0, c.Tag(0, 0))
+                with contextlib.suppress(NotFound):
+                    head = self._client.stat(self._name, timeout=self._timeout)
                 if head != seen:
-                    page = self._client._run(calls.next_page(self._name, start, tag, self._timeout))
+                    page = self._client._run(follower.next_page())
                     if page.records:
                         return page
-                    seen, start = head, page.resume
+                    follower.pass_page(page)
+                    last, _ = self.tail()
+                    follower.check_tail(last)
+                    seen = head
             time.sleep(backoff.pause())

@@ -4,6 +4,7 @@ Exceptions, grouped by the operation's effect on the register.
     Error
       NoEffect      the operation has not changed anything, and never will: it may be repeated
       MaybeApplied  the write may take effect now, later, or never
+      LeaseError    the block of a lock or a job has run, but its lease was lost or could not be ended
 """
 
 from __future__ import annotations
@@ -24,6 +25,13 @@ class Error(Exception):
 
 class MaybeApplied(Error):
     """The write may take effect now, later, or never."""
+
+
+class LeaseError(Error):
+    """
+    A `with` block has run, but releasing its lock or finishing its job failed. The block's effects stay.
+    `__cause__` is the reason: Stale if another client has taken the lock or the job.
+    """
 
 
 class NoEffect(Error):
@@ -66,7 +74,7 @@ class AccessDenied(NoEffect, PermissionError):
 
 
 class OtherVersion(NoEffect):
-    """A host speaks another version of the protocol."""
+    """A host speaks another version of the protocol, or the C library is too old for this call."""
 
 
 class Corrupt(NoEffect):

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 import os
 from ctypes import POINTER, c_bool, c_char, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
 from typing import Any, NamedTuple
 
-from ._errors import BY_CODE, Error
+from ._errors import BY_CODE, Canceled, Error, MaybeApplied, OtherVersion
 
 GET, PUT, DEL, STAT = 1, 2, 3, 4
 NO_WAIT = 0
@@ -185,6 +186,10 @@ FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
 }
 
 
+def _refuse(path: str, name: str, *_: object) -> None:
+    raise OtherVersion(f"{path} is older than this package, and lacks {name}(): upgrade the library to use this call")
+
+
 def _load() -> ctypes.CDLL:
     path = os.environ.get("AREG_LIBRARY", "libareg.so.0")
     try:
@@ -193,9 +198,12 @@ def _load() -> ctypes.CDLL:
         raise ImportError(
             f"areg's C library cannot be loaded ({error}): install it, or name its path in $AREG_LIBRARY"
         ) from None
+    if not hasattr(library, "areg_open"):
+        raise ImportError(f"{path} is not areg's C library: name the path of libareg.so.0 in $AREG_LIBRARY")
     for name, (result, arguments) in FUNCTIONS.items():
         if not hasattr(library, name):
-            raise ImportError(f"{path} is older than this package, and lacks {name}(): upgrade the library")
+            setattr(library, name, functools.partial(_refuse, path, name))
+            continue
         function = getattr(library, name)
         function.restype = result
         function.argtypes = arguments
@@ -220,6 +228,14 @@ def error_of(code: int, detail: bytes | None, tag: CTag | None = None) -> Error:
     more = _text(detail)
     message = f"{sentence}: {more}" if more and more != sentence else sentence
     return BY_CODE.get(code, Error)(message, tag_of(tag) if tag is not None and tag.z else None)
+
+
+def coordination_error_of(code: int, detail: bytes | None) -> Error:
+    """The same for locks, queues and logs. Their details are complete, unless they list hosts or omit the outcome."""
+    kind = BY_CODE.get(code, Error)
+    if not detail or b"://" in detail or kind in (MaybeApplied, Canceled):
+        return error_of(code, detail)
+    return kind(_text(detail))
 
 
 def tag_of(tag: CTag) -> Tag:
@@ -266,7 +282,15 @@ def milliseconds(timeout: float | None, what: str = "a timeout") -> int:
     return max(round(min(timeout * 1000, FOREVER)), 1)
 
 
+def lease_milliseconds(lease: float) -> int:
+    if lease is None:
+        raise TypeError("lease is a number of seconds, not None; math.inf lasts until it is released")
+    return milliseconds(lease, "a lease")
+
+
 def wait_milliseconds(wait: float) -> int:
+    if wait is None:
+        raise TypeError("wait is a number of seconds, not None; 0 does not wait, and math.inf waits without limit")
     if not wait >= 0:
         raise ValueError("a time to wait is 0 seconds or more")
     return milliseconds(wait) if wait else NO_WAIT

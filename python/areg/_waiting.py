@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
+import math
 import random
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from concurrent import futures
 from ctypes import c_void_p
 from typing import Any, Generic, TypeVar
@@ -86,7 +89,34 @@ class Backoff:
         self._pause_max = min(2 * self._pause_max, 0.1)
         return min(_RANDOM.uniform(0, self._pause_max), self.left())
 
+
+class Deadline(Backoff):
+    """One timeout for all steps of a call."""
+
+    def __init__(self, timeout: float | None, client_timeout: float | None) -> None:
+        c.milliseconds(timeout)  # checks it
+        super().__init__(timeout or client_timeout or c.TIMEOUT_SECONDS)
+        self._reason = "the timeout ended before the call was complete"
+
+    def timeout(self) -> float:
+        """The timeout for the next step."""
+        if left := self.left():
+            return left
+        raise Unavailable(f"{self._reason}; nothing was written")
+
     def pause_after_conflict(self) -> float:
-        if not self.left():
-            raise Unavailable("other writers were faster until the timeout; nothing was written") from None
+        self._reason = "other writers were faster until the timeout"
         return self.pause()
+
+    @contextlib.asynccontextmanager
+    async def holding(self, gate: asyncio.Lock | asyncio.Semaphore) -> AsyncIterator[None]:
+        """Like `async with gate`, within the timeout. Before Python 3.12, wait_for() could lose a cancellation."""
+        entering = asyncio.create_task(gate.acquire())
+        try:
+            await asyncio.wait([entering], timeout=None if self.left() == math.inf else self.left())
+            if not entering.done():
+                raise Unavailable("earlier calls of this client lasted until the timeout; nothing was written")
+            yield
+        finally:
+            if not entering.cancel() and not entering.cancelled():
+                gate.release()

@@ -6,6 +6,7 @@ import math
 import os
 import pathlib
 import signal
+import subprocess
 import sys
 import threading
 import unittest
@@ -22,6 +23,13 @@ cluster = harness.Cluster(3, "repl:3", name="python", sync="none", decided=True)
 
 def setUpModule():
     unittest.enterModuleContext(cluster)
+
+
+def make_damaged_log(name):
+    """The records a and c, and a lost one between them."""
+    with areg.Client(cluster.seeds, timeout=30) as client:
+        client.log(name).extend([b"a", b"b" * 5000, b"c"])
+        client.delete(client.list_keys(name + "\0")[0].key)
 
 
 class Blocking(unittest.TestCase):
@@ -58,6 +66,41 @@ class Blocking(unittest.TestCase):
             self.assertRaises(TypeError, self.client.update, self.key, lambda _: wrong)
         self.assertEqual(self.client[self.key], b"kept")
 
+    def test_the_timeout_of_an_update_covers_its_function(self):
+        def slow(_):
+            return self.client.queue("empty").take(wait=0.2) or b"late"
+
+        self.assertRaises(areg.Unavailable, self.client.update, self.key, slow, timeout=0.15)
+        self.assertNotIn(self.key, self.client)
+
+    def test_a_counter_may_end_with_a_newline(self):
+        self.client[self.key] = b"5\n"
+        self.assertEqual(self.client.increment(self.key), 6)
+
+    def test_a_lease_that_is_lost_in_a_block_is_not_reported_as_no_effect(self):
+        queue = self.client.queue(self.key + " queue", lease=0.01)
+        queue.push(b"job")
+        for held, take_away in (
+            (self.client.lock(self.key, lease=0.01), self.client.lock(self.key).acquire),
+            (queue.take(), lambda: queue.take(wait=30)),
+        ):
+            with self.assertRaises(areg.LeaseError) as caught, held:
+                take_away()
+            self.assertNotIsInstance(caught.exception, areg.NoEffect)
+            self.assertIsInstance(caught.exception.__cause__, areg.Stale)
+
+    def test_an_outage_after_a_block_is_not_reported_as_no_effect(self):
+        self.addCleanup(cluster.resume)
+        with self.assertRaisesRegex(areg.LeaseError, "no quorum"), self.client.lock(self.key) as lock:
+            lock._timeout = 0.2  # only for the release
+            cluster.pause()
+
+    def test_a_released_job_moves_to_the_back(self):
+        queue = self.client.queue(self.key)
+        first, second = queue.push(b"a"), queue.push(b"b")
+        queue.take().release()
+        self.assertEqual([queue.take().id, queue.take().id], [second, first])
+
     def test_a_lock_excludes_others_and_is_released_after_an_exception(self):
         other = self.client.lock(self.key, wait=0)
         with self.assertRaises(ZeroDivisionError), self.client.lock(self.key, lease=math.inf) as lock:
@@ -74,7 +117,7 @@ class Blocking(unittest.TestCase):
             self.assertIsNone(self.client.fenced_get("fenced", token=lock.token))
             self.assertRaises(areg.Stale, self.client.fenced_put, "fenced", b"late", token=late.token)
             self.client.fenced_put("fenced", b"new", token=lock.token)
-        self.assertRaises(areg.Stale, late.__exit__, None)
+        self.assertRaisesRegex(areg.Stale, "^this token does not hold the lock", late.release)
         self.assertEqual(self.client.fenced_get("fenced", token=None), b"new")
 
     def test_a_job_returns_to_the_queue_until_it_is_finished(self):
@@ -103,6 +146,31 @@ class Blocking(unittest.TestCase):
         self.assertEqual(log.tail(), (position, last))
         self.assertRaises(areg.Stale, next, log.follow(1))
 
+    def test_iterators_return_the_records_before_an_error(self):
+        make_damaged_log(self.key)
+        log = self.client.log(self.key)
+        for records, first in ((log.read(), b"a"), (log.follow(), b"a"), (reversed(log), b"c")):
+            self.assertEqual(next(records).data, first)
+            self.assertRaisesRegex(areg.Corrupt, "^a register of the log was deleted", next, records)
+
+    def test_follow_stops_when_the_log_is_deleted(self):
+        log = self.client.log(self.key)
+        log.extend([b"a", b"b"])
+        early, late = log.follow(2), log.follow(2)
+        self.assertEqual(next(early), next(late))
+        del self.client[self.key]
+        self.assertRaisesRegex(areg.Stale, "deleted after position 2", next, early)
+        log.append(b"new")
+        self.assertRaisesRegex(areg.Stale, "deleted after position 2", next, late)
+
+    def test_a_trim_beyond_the_end_removes_nothing(self):
+        log = self.client.log(self.key)
+        log.append(b"a")
+        self.assertRaisesRegex(areg.InvalidArgument, "ends at position 1", log.trim, 3)
+        self.assertEqual(log.tail(), (1, 0))
+        log.trim(2)
+        self.assertEqual(log.tail(), (1, 1))
+
     def test_follow_continues_after_an_outage(self):
         log = self.client.log(self.key)
         log.append(b"a")
@@ -123,6 +191,9 @@ class Blocking(unittest.TestCase):
         self.assertRaises(ValueError, log.append, b"", tags=[0])
         self.assertRaises(ValueError, log.extend, [b""] * 257)
         self.assertRaises(ValueError, self.client.lock(self.key, lease=0).acquire)
+        self.assertRaisesRegex(TypeError, "^lease .*math.inf", self.client.lock(self.key, lease=None).acquire)
+        self.assertRaisesRegex(TypeError, "^wait .*math.inf", self.client.lock(self.key, wait=None).acquire)
+        self.assertRaises(ValueError, self.client.update, self.key, self.fail, timeout=0)
         self.assertRaises(ValueError, self.client.queue(self.key).take, wait=-1)
         self.assertNotIn(self.key, self.client)
 
@@ -138,6 +209,18 @@ class Blocking(unittest.TestCase):
                 threading.Timer(0.05, os.kill, (os.getpid(), signal.SIGINT)).start()
                 wait()
             self.assertEqual(self.client.increment("empty", 0), 0)
+
+    def test_an_older_library_fails_only_the_calls_that_it_lacks(self):
+        library = pathlib.Path(os.environ["AREG_LIBRARY"]).read_bytes()
+        for name in (b"update", b"increment", b"lock_", b"fenced_", b"queue_", b"log_"):
+            library = library.replace(b"\0areg_" + name, b"\0gone_" + name)
+        older = cluster.dir / "older.so"
+        older.write_bytes(library)
+        script = "import areg; c = areg.Client(); c['old'] = b'1'; print(c['old']); c.increment('old')"
+        variables = harness.environment(cluster.seeds) | {"AREG_LIBRARY": str(older), "PYTHONPATH": sys.path[0]}
+        result = subprocess.run([sys.executable, "-c", script], env=variables, capture_output=True, timeout=60)
+        self.assertEqual(result.stdout, b"b'1'\n", result.stderr)
+        self.assertRegex(result.stderr, b"OtherVersion: .* lacks areg_increment.*upgrade")
 
     def test_an_update_refuses_a_plain_pool(self):
         with harness.Cluster(3, "repl:3", sync="none") as plain, areg.Client(plain.seeds) as client:
@@ -166,6 +249,53 @@ class Async(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(ZeroDivisionError):
             await self.client.update(self.key, lambda _: 1 / 0)
         self.assertEqual(await self.client.get(self.key), b"x" * 10)
+
+    async def test_updates_of_one_key_take_turns_without_conflicts(self):
+        runs = []
+
+        def change(old):
+            runs.append(old)
+            return b"%d" % (int(old or 0) + 1)
+
+        await asyncio.gather(
+            *(self.client.update(self.key, change) if i % 2 else self.client.increment(self.key) for i in range(100))
+        )
+        self.assertEqual((await self.client.get(self.key), len(runs)), (b"100", 50))
+
+    async def test_the_timeout_covers_the_wait_for_a_thread_or_a_key(self):
+        cluster.pause()
+        self.addCleanup(cluster.resume)
+        earlier = asyncio.gather(*(self.client.increment(f"{self.key}{i}") for i in range(8)))
+        for call in (
+            self.client.increment(self.key, timeout=0.05),
+            self.client.update(f"{self.key}0", self.fail, timeout=0.05),
+        ):
+            with self.assertRaisesRegex(areg.Unavailable, "earlier calls"):
+                await asyncio.create_task(call)
+        cluster.resume()
+        self.assertEqual(await earlier, [1] * 8)
+        self.assertEqual(await self.client.increment(f"{self.key}0"), 2)
+
+    async def test_a_lease_that_is_lost_in_a_block_is_not_reported_as_no_effect(self):
+        with self.assertRaises(areg.LeaseError):
+            async with self.client.lock(self.key, lease=0.01):
+                await self.client.lock(self.key).acquire()
+        queue = self.client.queue(self.key + " queue", lease=0.01)
+        await queue.push(b"job")
+        with self.assertRaises(areg.LeaseError):
+            async with await queue.take():
+                await queue.take(wait=30)
+
+    async def test_iterators_report_a_lost_record_and_a_deleted_log(self):
+        make_damaged_log(self.key)
+        log = self.client.log(self.key)
+        read, followed = log.read(), log.follow(3)
+        self.assertEqual([(await anext(records)).data for records in (read, followed)], [b"a", b"c"])
+        with self.assertRaises(areg.Corrupt):
+            await anext(read)
+        await self.client.delete(self.key)
+        with self.assertRaises(areg.Stale):
+            await anext(followed)
 
     async def test_waiting_tasks_get_jobs_and_records_from_other_tasks(self):
         queue, log = self.client.queue(self.key), self.client.log("done")
