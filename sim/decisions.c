@@ -292,12 +292,19 @@ static bool is_crowded_out(const struct sim *sim, const struct sim_op *op)
     return count == LINEAGE_WRITER_COUNT_MAX;
 }
 
+/* Its base is the tag of an unfinished write, and the register has no complete value that could rule out its put. */
+static bool has_unfinished_base(const struct sim *sim, const struct sim_op *op)
+{
+    return op->has_base && !tag_is_zero(op->base) && sim->keys[op->key_index].chain.count == 0;
+}
+
 static void check_unknown(struct sim *sim, const struct sim_op *op)
 {
     const bool is_cut_short = op->is_canceled || process_now(sim, op->client_index) >= op->deadline_ns;
     if (tag_is_zero(op->sent.first) && tag_is_zero(op->sent.plain))
         broken(sim, "outcome", "a write has an unknown outcome, but has never sent its value");
-    else if (!is_cut_short && sim->report->fault_counts[FAULT_FULL] == 0 && !is_crowded_out(sim, op))
+    else if (!is_cut_short && sim->report->fault_counts[FAULT_FULL] == 0 && !is_crowded_out(sim, op) &&
+             !has_unfinished_base(sim, op))
         accuse(sim, "outcome", op->key_index, op->sent.last, "has an unknown outcome, without a cause");
 }
 
