@@ -191,7 +191,7 @@ static void check_effect(struct sim *sim, const struct sim_op *op)
     if (op->error != AREG_OK && op->error != AREG_EMAYBE)
         accuse(sim, "outcome", op->key_index, effective, "took effect, but its write has failed");
     else if (!tag_is_zero(op->tag) && !tag_equal(op->tag, effective))
-        accuse(sim, "outcome", op->key_index, effective, "took effect, but its write has reported another one");
+        accuse(sim, "outcome", op->key_index, effective, "took effect, but its write reported a different version");
 }
 
 /* Returns the version's place. */

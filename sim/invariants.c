@@ -208,9 +208,9 @@ static void watch_dropped(struct sim *sim, struct register_place place, const st
     /* A list at the hard limit drops its smallest entry without a confirmation, and stays full. */
     const bool is_at_limit = found->entry_count == ENTRY_COUNT_MAX;
     if (tag_compare(found->trimmed, shadow->trimmed) < 0)
-        accuse(sim, "I7", "is the new `trimmed`, which has decreased", place, found->trimmed);
+        accuse(sim, "I7", "has replaced a larger `trimmed`", place, found->trimmed);
     if (tag_compare(found->confirmed, shadow->confirmed) < 0)
-        accuse(sim, "I7", "is the new `confirmed`, which has decreased", place, found->confirmed);
+        accuse(sim, "I7", "has replaced a larger `confirmed`", place, found->confirmed);
     for (uint32_t i = 0; i < shadow->entry_count; i++) {
         const struct tag tag = shadow->tags[i];
         if (lists(found, tag))
@@ -244,7 +244,7 @@ static void watch_decided(struct sim *sim, struct register_place place, struct s
 {
     const struct tag promised = decisions_promise(found);
     if (tag_compare(promised, shadow->promised) < 0)
-        accuse(sim, "D1", "is the new promise, which has decreased", place, promised);
+        accuse(sim, "D1", "has replaced a larger promise", place, promised);
     shadow->promised = promised;
     for (uint32_t i = 0; i < found->entry_count; i++)
         decisions_stored(sim, place.host_index, place.number, place.key_index, found->entries[i].entry.tag);

@@ -220,20 +220,20 @@ static const char *next_problem(const struct reply *reply)
 {
     const struct link *next = &reply->next;
     if (next->status > LINK_FINALIZED)
-        return "an unknown status of next";
+        return "the successor's status is unknown";
     if (next->descriptor.bytes > CONFIG_ENCODED_BYTES_MAX)
-        return "next's descriptor is too long";
+        return "the successor's descriptor is too long";
     if ((next->status == LINK_NONE) != (next->descriptor.bytes == 0))
-        return "a next without its descriptor, or a descriptor without its next";
+        return "the successor's status and descriptor do not match";
     if (reply->status == REPLY_RETIRED && next->status != LINK_FINALIZED)
         return "a RETIRED reply lacks the finalized configuration";
     if (reply->status == REPLY_UNKNOWN_CONFIG && next->status == LINK_PENDING)
-        return "a pending successor of an unknown configuration";
+        return "an UNKNOWN_CONFIG reply names a pending successor";
     if (reply->status != REPLY_OK)
         return NULL;
     if (reply->kind == MESSAGE_HINT)
         return next->status == LINK_FINALIZED ? NULL : "a hint without a finalized configuration";
-    return next->status == LINK_FINALIZED ? "superseded by a finalized configuration, but not retired" : NULL;
+    return next->status == LINK_FINALIZED ? "an OK reply names a finalized successor" : NULL;
 }
 
 /* Why the reply is invalid, as a static text; NULL: it is valid. Used before encoding and after decoding. */
@@ -280,9 +280,10 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     reply->op = field_get_number(reader, UINT64_MAX, "the operation is not a number");
     reply->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is not a 32-bit number");
     reply->status = (enum reply_status)field_get_number(reader, REPLY_OVERTAKEN, "an unknown status");
-    reply->next.status = (enum link_status)field_get_number(reader, LINK_FINALIZED, "an unknown status of next");
+    reply->next.status =
+        (enum link_status)field_get_number(reader, LINK_FINALIZED, "the successor's status is unknown");
     reply->next.descriptor =
-        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "next's descriptor is malformed or too long");
+        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the successor's descriptor is malformed or too long");
     reply->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
     const struct reply_kind *kind = kind_of(number, reply->status);
     if (!kind) {

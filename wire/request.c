@@ -42,7 +42,7 @@ static const char *get_data_problem(const struct request *request)
 {
     const struct get_data *get = &request->get_data;
     if (get->want > WANT_TAG)
-        return "an unknown kind of want";
+        return "the choice of fragment is invalid";
     return get->want == WANT_TAG && tag_is_zero(get->tag) ? "the wanted tag is zero" : NULL;
 }
 
@@ -57,7 +57,7 @@ static void put_get_data(struct bytes_writer *writer, const struct request *requ
 
 static void get_get_data(struct field_reader *reader, struct request *request)
 {
-    request->get_data.want = (enum want)field_get_number(reader, WANT_TAG, "an unknown kind of want");
+    request->get_data.want = (enum want)field_get_number(reader, WANT_TAG, "the choice of fragment is invalid");
     if (request->get_data.want == WANT_TAG)
         request->get_data.tag = field_get_tag(reader, "the wanted tag is malformed");
     else

@@ -306,7 +306,7 @@ static enum areg_error submit_all(struct areg_client *client, const struct areg_
     if (count > client->ticket_max)
         return handle_detail(client, AREG_EINVAL, "more than inflight_max operations at once");
     if (count > client->ticket_max - client->ticket_count || count > room)
-        return handle_detail(client, AREG_EBUSY, "inflight_max operations are under way");
+        return handle_detail(client, AREG_EBUSY, "the handle has reached inflight_max; wait for an operation to end");
     for (size_t i = 0; i < count; i++) {
         const enum areg_error error = validate(client, &requests[i]);
         if (error)

@@ -243,7 +243,7 @@ static enum areg_error load_sweeps(struct loading *loading, const config_setting
             return error;
         for (unsigned j = 0; j < experiment->sweep_count; j++)
             if (strcmp(experiment->sweeps[j].setting, sweep->setting) == 0)
-                return conf_blame(group, loading->why, "%s is swept twice", sweep->setting);
+                return conf_blame(group, loading->why, "%s is in two sweeps", sweep->setting);
         experiment->sweep_count++;
         loading->blamed_line = sweep->line;
         experiment->point_count *= sweep->value_count;

@@ -298,7 +298,7 @@ static void end_change(struct local_trial *run)
 static void note_undone(struct local_trial *run)
 {
     static const char late[] = "it did not finish in time";
-    static const char never[] = "the load had ended before it could begin";
+    static const char never[] = "the load ended before the event could begin";
     if (run->change_fd >= 0) {
         struct trial_note *note = &run->result->notes[run->change_note];
         note->end_ns = since_begin_ns(run);

@@ -45,7 +45,7 @@ enum areg_error load_client_init(struct load_client *client, struct load_shared 
     }
     uint64_t seed;
     if (getrandom(&seed, sizeof seed, 0) != sizeof seed) {
-        snprintf(why, LOAD_WHY_BYTES, "the kernel gives no random bits");
+        snprintf(why, LOAD_WHY_BYTES, "cannot get random numbers from the kernel");
         return AREG_EIO;
     }
     client->random.state = seed;

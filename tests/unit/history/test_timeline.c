@@ -79,13 +79,14 @@ static void one_operation_and_one_without_an_end_are_shown(void **state)
            "  A  client 9  read  00000000000000a1  |\n"
            "  A  operation 0: version none, 0.000000000 s .. 0.000000000 s, ok\n");
     static const struct short_op early[] = {{'r', 1, 0xa1, 5, 6, 'o'}, {'w', -1, 0xa1, 7, 0, 'i'}};
-    expect(early, 2, CHECKER_VERSIONS, NULL,
-           "not linearizable by versions: register \"k\\\"1\": a read returned what was written only after it had "
-           "ended\n"
-           "  A  client 9   read   1.1   |=======|\n"
-           "  B  client 10  write  none                  |=======>\n"
-           "  A  operation 0: value 00000000000000a1, 0.000000000 s .. 0.000000001 s, ok\n"
-           "  B  operation 1: value 00000000000000a1, 0.000000002 s .. ?, info\n");
+    expect(
+        early, 2, CHECKER_VERSIONS, NULL,
+        "not linearizable by versions: register \"k\\\"1\": a read returned a value whose write began after the read "
+        "ended\n"
+        "  A  client 9   read   1.1   |=======|\n"
+        "  B  client 10  write  none                  |=======>\n"
+        "  A  operation 0: value 00000000000000a1, 0.000000000 s .. 0.000000001 s, ok\n"
+        "  B  operation 1: value 00000000000000a1, 0.000000002 s .. ?, info\n");
 }
 
 static void four_operations_with_long_versions_fit_80_columns(void **state)

@@ -207,7 +207,7 @@ static void a_body_that_is_not_right_is_refused(void **state)
     static const struct refused_notation refused[] = {
         {"[1 1 2 3 #16 #0 - -]", "a field is missing"},
         {"[1 1 2 3 #16 #0 - - 1]", "`wants cluster` is not a boolean"},
-        {"[3 1 2 3 #16 #1 - - 3 -]", "an unknown kind of want"},
+        {"[3 1 2 3 #16 #1 - - 3 -]", "the choice of fragment is invalid"},
         {"[3 1 2 3 #16 #1 - - 0 [0 1]]", "an unexpected tag"},
         {"[3 1 2 3 #16 #1 - - 2 -]", "the wanted tag is malformed"},
         {"[3 1 2 3 #16 #1 - - 2 [1 -1]]", "the wanted tag is malformed"},
