@@ -146,7 +146,13 @@ static void print_reservations(const struct check *check, enum checker checker)
     char value[48] = "";
     const bool is_of_base = op->has_base && opinion->left_out[0] == opinion->left_out[1] &&
                             (checker == CHECKER_VALUES || op->has_version || op->status != HISTORY_OK);
-    if (checker == CHECKER_VALUES && op->has_value && !is_of_base)
+    if (checker == CHECKER_VALUES && is_of_base) {
+        printf("%" PRIu64
+               " operations could not be checked by values alone: compare-and-set, as at %s, needs versions\n",
+               opinion->ops_left_out, example);
+        return;
+    }
+    if (checker == CHECKER_VALUES && op->has_value)
         snprintf(value, sizeof value, ", which both write %016" PRIx64, op->value_hash);
     printf("%s %" PRIu64 " of %" PRIu64 " registers are linearizable; of the others, %" PRIu64
            " operations could not be checked (%s), the first because of %s%s\n",

@@ -114,7 +114,7 @@ static void describe(const struct watch *watch, const struct sum *sum, double sh
     char rate[UNITS_TEXT_BYTES];
     char left[UNITS_TEXT_BYTES];
     size_t used_bytes = (size_t)snprintf(to, room_bytes, "%" PRIu64, sum->register_count);
-    if (watch->register_count >= 1)
+    if (watch->register_count >= 1 && watch->register_count + 1 > (double)sum->register_count)
         used_bytes +=
             (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, " of about %.0f", watch->register_count);
     used_bytes += (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, " registers, %s, %s/s",
