@@ -30,6 +30,7 @@ void fuzz_packet(const uint8_t *at, size_t bytes, struct packet *packet)
     for (unsigned i = 0; i < packet->payload_count; i++)
         packet->payloads[i] = slice_ref(slice_of(frames, 0, bytes_get_u16(&reader)));
     packet->header = sealed(reader.at, reader.left_bytes);
+    packet->validated_bytes = 0;
     buffer_unref(frames);
 }
 
