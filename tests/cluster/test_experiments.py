@@ -124,7 +124,7 @@ class Measured(unittest.TestCase):
             result = exp("run", file, "-o", workspace.dir / "local", "--repeats", 1, "--set", "cluster.code=repl:3",
                          "--set", "cluster.delay=0ms", "--set", "cluster.delay_max=0ms")
             self.assertEqual(result.returncode, 1)
-            self.assertIn(b"and an event failed: kill s1: failed: the load had ended before", result.stderr)
+            self.assertIn(b"and an event failed: kill s1: failed: the load ended before", result.stderr)
 
     def test_a_run_that_is_refused_stays_as_it_was(self):
         with harness.Workspace("exp-refused") as workspace:
