@@ -43,6 +43,8 @@ void log_append_undo(struct log_op *op, enum areg_error error, const char *detai
 {
     op->append.error = error;
     op->append.detail = detail;
+    op->append.stored_count += op->append.may_be_stored;
+    op->append.may_be_stored = false;
     while (op->append.stored_count > 0) {
         const struct log_entry entry = entry_of(op, --op->append.stored_count);
         if (entry.is_large) {
@@ -55,13 +57,18 @@ void log_append_undo(struct log_op *op, enum areg_error error, const char *detai
 
 static void after_large(struct log_op *op, const struct log_outcome *outcome)
 {
-    op->append.stored_count += outcome->error == AREG_OK || outcome->error == AREG_EMAYBE;
-    if (outcome->error == AREG_ESTALE)
-        log_fail(op, AREG_EUNAVAIL, "the random id of a record is in use; nothing was appended, try again");
-    else if (outcome->error)
-        log_fail(op, outcome->error == AREG_EMAYBE ? AREG_EUNAVAIL : outcome->error, NULL);
-    else
+    if (outcome->error == AREG_OK || (outcome->error == AREG_ESTALE && op->append.may_be_stored)) {
+        op->append.stored_count++;
+        op->append.may_be_stored = false;
         log_append_advance(op);
+    } else if (outcome->error == AREG_EMAYBE) {
+        op->append.may_be_stored = true;
+        log_retry(op);
+    } else if (outcome->error == AREG_ESTALE) {
+        log_fail(op, AREG_EUNAVAIL, "the random id of a record is in use; nothing was appended, try again");
+    } else {
+        log_fail(op, outcome->error, NULL);
+    }
 }
 
 /* This function and the three like it below return true if the append can go on, and else set the next step. */

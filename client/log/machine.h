@@ -17,6 +17,7 @@ typedef void log_then_fn(struct log_op *op, const struct log_outcome *outcome);
 struct log_append {
     uint64_t first_id;     /* the records have consecutive ids */
     size_t stored_count;   /* the large ones among so many records have their registers */
+    bool may_be_stored;    /* a put of the next large record had an unknown outcome */
     uint64_t sealed_count; /* so many parts are known to be sealed */
     uint64_t put_position; /* of the first record, in the last put of the head */
     struct tag put_base;

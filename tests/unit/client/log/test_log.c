@@ -223,6 +223,25 @@ static void a_put_that_lands_after_the_writer_has_looked_counts_once(void **stat
     assert_string_equal(letters_of(LOG_NEXT, 0, 0), "abcde");
 }
 
+static void a_large_record_is_put_again_after_an_unknown_outcome(void **state)
+{
+    for (int i = 0; i < 4; i++, clear(state)) {
+        const bool has_landed = i & 1, is_full = i & 2;
+        struct run run;
+        begin(&run, append, "A");
+        run_until(&run, LOG_STEP_PUT);
+        if (has_landed)
+            carry_out(&run);
+        answer(&run, AREG_EMAYBE);
+        run_until(&run, LOG_STEP_PUT);
+        if (is_full)
+            answer(&run, AREG_EFULL);
+        assert_int_equal(finish(&run), is_full ? AREG_EFULL : AREG_OK);
+        assert_string_equal(letters_of(LOG_NEXT, 0, 0), is_full ? "" : "A");
+        assert_int_equal(count_values(), is_full ? 0 : 2);
+    }
+}
+
 static void an_outcome_stays_unknown_at_the_deadline_and_after_a_trim(void **state)
 {
     for (int is_trimmed = 0; is_trimmed < 2; is_trimmed++, clear(state)) {
@@ -343,10 +362,9 @@ static void concurrent_appends_with_unknown_outcomes_count_once(void **state)
                 step_unreliably(writer, &random);
         }
         for (unsigned i = 0; i < WRITER_COUNT; i++) {
-            const enum areg_error error = finish(&writers[i]);
-            assert_true(!error || (error == AREG_EUNAVAIL && letters[i] < 'a'));
-            assert_int_equal(strlen(letters_of(LOG_NEXT, 0, writers[i].tags[0])), !error);
-            assert_true(error || letters_of(LOG_PREV, writers[i].done.position, 0)[0] == letters[i]);
+            assert_int_equal(finish(&writers[i]), AREG_OK);
+            assert_int_equal(strlen(letters_of(LOG_NEXT, 0, writers[i].tags[0])), 1);
+            assert_true(letters_of(LOG_PREV, writers[i].done.position, 0)[0] == letters[i]);
         }
         trim(AREG_LOG_END);
         assert_int_equal(count_values(), 1);
@@ -372,6 +390,7 @@ int main(void)
         cmocka_unit_test_teardown(a_condition_counts_only_records_with_its_tag, clear),
         cmocka_unit_test_teardown(a_refused_append_deletes_its_large_records, clear),
         cmocka_unit_test_teardown(a_put_that_lands_after_the_writer_has_looked_counts_once, clear),
+        cmocka_unit_test_teardown(a_large_record_is_put_again_after_an_unknown_outcome, clear),
         cmocka_unit_test_teardown(an_outcome_stays_unknown_at_the_deadline_and_after_a_trim, clear),
         cmocka_unit_test_teardown(a_slow_sealer_does_not_bring_a_trimmed_part_back, clear),
         cmocka_unit_test_teardown(a_reader_is_stale_only_if_it_has_missed_a_record, clear),
