@@ -11,14 +11,14 @@ usage: scripts/test.sh [--preset NAME]... [--quick | --full]
 
 With TEST: run the tests whose names contain TEST in the dev build, and show their output.
 
-Without arguments: run all tests in the dev build, then the relevant ones with the address, undefined-behaviour and
+Without arguments: run the tests in the dev build, then the relevant ones with the address, undefined-behaviour and
 thread sanitizers. The release preset is built, too, because its optimisation reveals more warnings.
 
   --preset NAME  only this preset (see CMakePresets.json); may be repeated
   --quick        only the dev preset, without the tests of real clusters
-  --full         also run the long tests: the whole model of decided pools, 100 rounds of the coordination tests, and,
-                 each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds and real clusters with
-                 network faults
+  --full         also run the long tests: slow tests of the laboratory, the whole model of decided pools, 100 rounds of
+                 the coordination tests, and, each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds
+                 and real clusters with network faults
 EOT
 }
 
@@ -72,13 +72,19 @@ for preset in "${builds[@]}"; do
     scripts/build.sh "$preset" || failed_presets+=("$preset (build)")
 done
 declare -A targets=([tsan]=threads_tests) # build only the tests that run with this preset
+# Slow tests of the laboratory, which need --full. Those listed for asan always run in the dev build.
+declare -A slow=(
+    [dev]='^cluster.(bench|experiments)$'
+    [asan]='^(cluster.(lab|report)|sim.regress|unit.sim.(run|study)|unit.lab.scale.scale)$'
+)
+[[ -z $is_full ]] || slow=()
 for preset in "${presets[@]}"; do
     scripts/build.sh "$preset" ${targets[$preset]:+"${targets[$preset]}"} ||
         { failed_presets+=("$preset (build)") && continue; }
     log=build/$preset/test.log
     echo "test: $preset"
-    ctest --preset "$preset" --no-label-summary "${ctest_options[@]}" 2>&1 | tee "$log" |
-        grep -vE "$noise"
+    ctest --preset "$preset" --no-label-summary "${ctest_options[@]}" ${slow[$preset]:+-E "${slow[$preset]}"} 2>&1 |
+        tee "$log" | grep -vE "$noise"
     [[ ${PIPESTATUS[0]} == 0 ]] || failed_presets+=("$preset")
     if [[ $(grep -E "$summary" "$log" | tail -n 1) =~ ,\ ([0-9]+)\ tests?\ failed\ out\ of\ ([0-9]+) ]]; then
         failed_count=$((failed_count + BASH_REMATCH[1]))

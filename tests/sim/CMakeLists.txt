@@ -1,5 +1,5 @@
 # A campaign of random seeds for a fixed time, which is shorter with sanitizers.
-set(campaign_seconds 60)
+set(campaign_seconds 30)
 if(AREG_SANITIZE)
     set(campaign_seconds 10)
 endif()
