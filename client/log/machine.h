@@ -1,6 +1,6 @@
 /*
  * The inside of a log operation. log.c reads the head and the sealed parts. After each, it calls the _advance()
- * function of the operation's kind, which chooses the next step from what is known by now.
+ * function of the operation's kind, which chooses the next step from the results so far.
  *
  * Only conditional writes of the head change a log. Every other register is created on base {0,0} before the head
  * refers to it, and deleted only after the head shows it as trimmed. Its tombstone then refuses any late writer.

@@ -33,7 +33,7 @@ enum areg_error workers_set_pace(const struct admin *admin, const struct shard *
 struct voters workers_busy(const struct workers *workers);
 /** List the workers that did not answer: "s3 (tcp://...), s4 (tcp://...)". */
 void workers_list_silent(const struct workers *workers, char *to, size_t room_bytes);
-/** List the stuck workers: "s3: 2 registers cannot be moved: see its log, s4: ..."; empty if there are none. */
+/** Name each worker that has registers it cannot move, with their count. Empty if there is no such worker. */
 void workers_list_stuck(const struct workers *workers, char *to, size_t room_bytes);
 
 #endif
