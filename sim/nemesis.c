@@ -232,8 +232,12 @@ static bool may_be_forgotten(const struct sim *sim)
     const struct sim_config *genesis = config_of(sim, 0);
     const unsigned tolerance = code_tolerance(genesis->config.code);
     unsigned unaware_count = 0;
-    for (unsigned i = 0; i < genesis->config.member_count; i++)
-        unaware_count += sequence_has_forgotten(sim, 0, i) && sim->hosts[genesis->hosts[i]].final == CONFIG_NONE;
+    for (unsigned i = 0; i < genesis->config.member_count; i++) {
+        /* `final` describes the lost disk until the host is renewed. An empty host then takes genesis as final. */
+        const struct sim_host *host = &sim->hosts[genesis->hosts[i]];
+        const bool knows_retirement = !host->is_lost && host->final != CONFIG_NONE && host->final != 0;
+        unaware_count += sequence_has_forgotten(sim, 0, i) && !knows_retirement;
+    }
     return genesis->config.member_count > 1 && unaware_count < (tolerance > 1 ? tolerance : 1);
 }
 
