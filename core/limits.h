@@ -48,6 +48,16 @@ enum {
     CONFIG_ENCODED_BYTES_MAX = 8 << 10,
     CLUSTER_ENCODED_BYTES_MAX = 256 << 10,
 
+    /* The allow-list, with the records of removed keys. It travels whole, as one payload. */
+    ALLOW_RECORD_COUNT_MAX = 4096,
+    ALLOW_ENCODED_BYTES_MAX = 256 << 10,
+    GRANT_PREFIX_COUNT_MAX = 8,
+    GRANT_PREFIX_BYTES_MAX = 128,
+    /* Unfinished handshakes of one host, about 2 KiB each; a further one replaces the oldest. */
+    HANDSHAKE_COUNT_MAX = 16384,
+    /* Addresses with open connections that a host remembers, for the admin who wants to close the cluster. */
+    OPEN_CALLER_COUNT_MAX = 64,
+
     /* One page of a key listing: bounds the time of a read transaction and the size of the reply. */
     KEY_PAGE_COUNT_MAX = 1000,
     KEY_PAGE_BYTES_MAX = 256 << 10,

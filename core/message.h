@@ -10,8 +10,10 @@
 #ifndef CORE_MESSAGE_H
 #define CORE_MESSAGE_H
 
+#include "core/access.h"
 #include "core/buffer.h"
 #include "core/config.h"
+#include "core/digest.h"
 #include "core/limits.h"
 #include "core/lineage.h"
 #include "core/tag.h"
@@ -41,6 +43,9 @@ enum message_kind {
     MESSAGE_REGISTER = 17,    /* record a member's incarnation, before that member serves `config` */
     /* Only in decided configurations. */
     MESSAGE_CLAIM = 18, /* promise to refuse smaller tags; the reply is that of a GET_DATA without a fragment */
+    /* Only on sealed connections. */
+    MESSAGE_SETTLE = 19, /* do the helping steps that the sender's role forbids */
+    MESSAGE_ALLOW = 20,  /* read the allow-list, and merge the payload into it, if there is one */
     /* Never on the wire: a worker reports a completed registration, or transfer progress, to its own host. */
     MESSAGE_REGISTERED = 254,
     MESSAGE_TRANSFERRED = 255,
@@ -157,6 +162,11 @@ struct registration {
     uint64_t incarnation;
 };
 
+/** The payload is empty, or an encoded list of changes (core/allow.h). */
+struct allow {
+    uint8_t known[DIGEST_BYTES]; /* of the list that the sender has; zeroes: none */
+};
+
 struct request {
     enum message_kind kind;
     uint64_t op;
@@ -182,6 +192,7 @@ struct request {
         struct transfer transfer;
         struct transferred transferred;
         struct registration registration;
+        struct allow allow;
     };
     struct slice payload;
 };
@@ -239,6 +250,11 @@ struct adopt_reply {
     bool is_adopted; /* false: the fragment must be sent */
 };
 
+/** The payload is the list on the host's disk, unless that is the known one. Changes show in it a moment later. */
+struct allow_reply {
+    bool is_fresh; /* the host has just compared its list with a majority; otherwise it ignores changes */
+};
+
 struct reply {
     enum message_kind kind; /* of the request */
     uint64_t op;
@@ -253,6 +269,8 @@ struct reply {
         struct consensus_reply consensus;
         struct adopt_reply adopt;
         struct transfer_progress transfer;
+        struct allow_reply allow;
+        enum denial denial; /* REPLY_DENIED */
     };
     struct slice payload; /* STATUS: a JSON object */
 };

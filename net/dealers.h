@@ -21,6 +21,7 @@
 #define NET_DEALERS_H
 
 #include "core/limits.h"
+#include "net/keyring.h"
 #include "wire/packet.h"
 
 #include <stdbool.h>
@@ -45,6 +46,8 @@ void dealers_free(struct dealers *dealers);
  * AREG_EINVAL (no such address), AREG_EBUSY (DEALER_COUNT_MAX peers).
  */
 enum areg_error dealers_add(struct dealers *dealers, const char *address) MUST_USE;
+/** The same for a sealed connection; the keyring is referenced. NULL: an open one. */
+enum areg_error dealers_add_sealed(struct dealers *dealers, const char *address, struct keyring *keyring) MUST_USE;
 /** Close a connection, and drop what is queued for it. */
 void dealers_remove(struct dealers *dealers, unsigned peer_index);
 /** The peer has been silent for too long: connect to it anew. */
@@ -59,6 +62,17 @@ unsigned dealers_count(const struct dealers *dealers);
 bool dealers_next_change(struct dealers *dealers, unsigned *peer_index, bool *is_up);
 /** The peer's state as last reported by dealers_next_change(). */
 bool dealers_is_up(const struct dealers *dealers, unsigned peer_index);
+
+/** What the handshake of a connection has shown. Zeroed for an open one. */
+struct proof {
+    struct host_id host; /* check it: an attacker can lead any address to any host */
+    enum role role;      /* of our own key */
+};
+/** Of a peer that is up. */
+struct proof dealers_proof(const struct dealers *dealers, unsigned peer_index);
+/** An attempt to connect has ended in a refusal, by the host or of the host. Attempts go on. False: there is no more.
+ */
+bool dealers_next_refusal(struct dealers *dealers, unsigned *peer_index, enum denial *denial);
 
 /** Send a packet, which is taken in any case. False: dropped (not connected, or PEER_QUEUE_BYTES_MAX reached). */
 bool dealers_send(struct dealers *dealers, unsigned peer_index, struct packet *packet);

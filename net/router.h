@@ -7,6 +7,7 @@
 #define NET_ROUTER_H
 
 #include "net/frames.h"
+#include "net/gate.h"
 
 struct router;
 
@@ -27,6 +28,11 @@ enum { NET_WHY_BYTES = 256 };
  * Returns AREG_EINVAL (no such address here), AREG_EBUSY (in use), AREG_EIO, AREG_ENOMEM; `why` is a sentence.
  */
 enum areg_error router_create(struct router **router, const char *address, char why[NET_WHY_BYTES]) MUST_USE;
+/** The same for a host with a key: the socket is a gate, and cipher_load() must have succeeded. */
+enum areg_error router_create_gate(struct router **router, const char *address, const struct gate_options *options,
+                                   char why[NET_WHY_BYTES]) MUST_USE;
+/** NULL after router_create(). */
+struct gate *router_gate(const struct router *router);
 /** Sends queued packets for up to `linger_ms` (at least 200 ms), then closes. NULL is allowed. */
 void router_destroy(struct router *router, uint32_t linger_ms);
 

@@ -49,9 +49,10 @@ struct ping;
 struct areg_client {
     struct client *engine;
     struct hub_seat seat;
-    struct ping *ping;   /* the running areg_ping(), or NULL */
-    struct codec *codec; /* encodes large values outside the lock; NULL: not needed yet */
-    struct code code;    /* of `codec` */
+    struct keyring *keyring; /* one reference; NULL: its connections are open */
+    struct ping *ping;       /* the running areg_ping(), or NULL */
+    struct codec *codec;     /* encodes large values outside the lock; NULL: not needed yet */
+    struct code code;        /* of `codec` */
     uint32_t timeout_ms;
     bool may_throttle; /* its small operations may slow down the large values of the process */
 
@@ -78,6 +79,9 @@ struct areg_client {
 
 /** For the project's own programs, which need more than areg.h offers. Errors as areg_open(). */
 enum areg_error handle_open(struct areg_client **client, const char *const *seeds, unsigned seed_count) MUST_USE;
+/** The same with sealed connections; the keyring is referenced. NULL: open ones. */
+enum areg_error handle_open_sealed(struct areg_client **client, const char *const *seeds, unsigned seed_count,
+                                   struct keyring *keyring) MUST_USE;
 /** CLOCK_MONOTONIC in nanoseconds; never 0. */
 uint64_t handle_now_ns(void);
 /** The deadline of an operation that begins now with this timeout. */

@@ -21,7 +21,7 @@ import sys
 FLOORS = {
     "core": 0,
     "text": 1, "codec": 1, "wire": 1,
-    "history": 2, "dap": 2, "store": 2,
+    "history": 2, "dap": 2, "store": 2, "secure": 2,
     "link": 3, "reconfig": 3,
     "reconfig/plan": 4, "client": 4, "client/log": 4, "server": 4,
     "worker": 5,
