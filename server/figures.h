@@ -21,4 +21,21 @@
 #define FIGURE_GETS "service.gets"
 #define FIGURE_HEARD_MS "heard_ms" /* an object: "s2@tcp://10.0.0.2:7600": milliseconds */
 
+/* Older releases report none of these. A host without a key reports only the state. */
+#define FIGURE_SECURITY_STATE "security.state" /* "off" (no key), "open" or "closed" */
+#define FIGURE_SECURITY_KEY "security.key"
+#define FIGURE_SECURITY_CIPHER "security.cipher"
+#define FIGURE_SECURITY_IS_CONFIRMED "security.is_confirmed"
+#define FIGURE_SECURITY_LIST "security.list"
+#define FIGURE_SEALED_CONNECTIONS "security.sealed_connections"
+#define FIGURE_OPEN_CONNECTIONS "security.open_connections"
+#define FIGURE_HANDSHAKES "security.handshakes"
+#define FIGURE_REFUSED_UNLISTED "security.refused_unlisted"
+#define FIGURE_REFUSED_REMOVED "security.refused_removed"
+#define FIGURE_REFUSED_OPEN "security.refused_open"
+#define FIGURE_REFUSED_HANDSHAKES "security.refused_handshakes"
+#define FIGURE_FORGED_PACKETS "security.forged_packets"
+#define FIGURE_DENIED_REQUESTS "security.denied_requests"
+#define FIGURE_OPEN_CALLERS "security.open_callers" /* [{"address":"10.0.0.5","connections":2,"idle_s":0}] */
+
 #endif
