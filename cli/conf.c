@@ -124,6 +124,8 @@ enum areg_error conf_open(config_t *conf, const char *path, char why[CONF_WHY_BY
         snprintf(why, CONF_WHY_BYTES, "%s: %s", path, strerror(errno));
         return AREG_EINVAL;
     }
+    if (strncmp(text, "\xef\xbb\xbf", 3) == 0)
+        memset(text, ' ', 3); /* a byte-order mark, which some editors write */
     enum areg_error error = find_traps(path, text, why);
     if (error == AREG_OK) {
         config_init(conf);
