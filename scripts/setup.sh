@@ -3,16 +3,20 @@
 # touches no network and prints nothing.
 #
 #   --tests  install the extra packages for tests of applications and reports: the languages of docs/languages.md,
-#            valgrind, spin, matplotlib, which draws reports, and a browser, about 1 GB together
+#            valgrind, spin, tcpdump, a second implementation of the handshake, matplotlib, which draws reports, and a
+#            browser, about 1 GB together
 set -euo pipefail
 
 packages=(
     build-essential ccache cmake ninja-build pkg-config python3
-    libconfig-dev libisal-dev liblmdb-dev libmsgpack-dev libsodium-dev libxxhash-dev libzmq3-dev
+    libconfig-dev libisal-dev liblmdb-dev libmsgpack-dev libsodium-dev libssl-dev libxxhash-dev libzmq3-dev
     libcmocka-dev clang-format flake8 mypy
 )
+# The faster of the two cipher libraries exists only for this architecture.
+[[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
 if [[ ${1-} == --tests ]]; then
-    packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin valgrind)
+    packages=(chromium fonts-dejavu-core libjna-java python3-dissononce python3-matplotlib python3-venv spin tcpdump
+              valgrind)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)

@@ -40,8 +40,12 @@ ALSO = {("dap", "store/store.h"), ("reconfig/cli", "client/lib/handle.h")}
 PURE_FLOOR_MAX = 5
 PURE_HEADERS = set("""areg.h assert.h ctype.h errno.h inttypes.h limits.h stdalign.h stdarg.h stdatomic.h stdbool.h
     stddef.h stdint.h stdio.h stdlib.h string.h""".split())
+# These load the cipher's library, read key files, and draw random numbers.
+SECURE_IMPURE_FILES = r"secure/(bindings|cipher\w*|key_file|secret_file|value_keys)\.c"
 # The libraries of the pure floors: (file, header), both as regular expressions.
 LIBRARY_HEADERS = [
+    (r"secure/.*", r"sodium(/\w+)?\.h"),
+    (SECURE_IMPURE_FILES, r".*"),
     (r"core/buffer\.c", r"sanitizer/asan_interface\.h"),
     (r"core/digest\.c", r"sodium/crypto_generichash\.h"),
     (r"core/key\.c", r"sodium/crypto_shorthash\.h"),
@@ -61,13 +65,17 @@ IMPURE_CALLS = re.compile(r"""(?<![\w.>])(
     getenv|setenv|putenv|exit|atexit|getpid|setlocale
     )\s*\(""", re.VERBOSE)
 IMPURE_FILES = [
+    SECURE_IMPURE_FILES,
     r"store/(store_lmdb\w*|fragment_file)\.c",
     r"core/check\.c",  # says which claim failed before it aborts
     r"text/json\.c|history/(history|timeline)\.c",  # print to the stream that they are given
 ]
 
 # What the pure floors may keep in writable memory.
-GLOBALS = {("core", "kept")}  # freed buffers, as malloc keeps them
+GLOBALS = {
+    ("core", "kept"),  # freed buffers, as malloc keeps them
+    ("secure", "loaded"), ("secure", "ipsec"), ("secure", "openssl"),  # the cipher's library and its functions
+}
 
 FILE_LINES_MAX = 800
 FUNCTION_LINES_MAX = 90
