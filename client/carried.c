@@ -60,8 +60,7 @@ enum areg_error carried_cut(struct operation *operation, const struct view *view
     return AREG_OK;
 }
 
-/* Concatenate the pieces of a value. A single piece is referenced instead of copied. */
-static enum areg_error join(struct slice *pieces, unsigned piece_count, size_t value_bytes, struct slice *value)
+enum areg_error client_join(const struct slice *pieces, unsigned piece_count, size_t value_bytes, struct slice *value)
 {
     *value = (struct slice){0};
     if (piece_count == 1 || value_bytes == 0) {
@@ -93,7 +92,7 @@ static enum areg_error recode(const struct carried *carried, const struct view *
     if (error != AREG_OK)
         return error;
     struct slice whole;
-    error = join(pieces, k, from->entry.value_bytes, &whole);
+    error = client_join(pieces, k, from->entry.value_bytes, &whole);
     if (error == AREG_OK)
         error = codec_encode(view->codec, whole, voters_all(view->config.member_count), value->fragments);
     slice_unref(&whole);

@@ -167,6 +167,7 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->rounds = 0;
     outcome->configuration = 0;
     outcome->wrote_back = false;
+    outcome->denial = DENIAL_NONE;
     outcome->detail[0] = 0;
     outcome->page = outcome->more_after = outcome->current = outcome->pending = (struct slice){0};
     outcome->has_more = false;
@@ -392,11 +393,34 @@ static void resend(struct client *client, unsigned peer_index, uint64_t before_n
     }
 }
 
+void client_peer_proved(struct client *client, unsigned peer_index, const struct host_id *host, enum role role)
+{
+    CHECK(peer_index < client->peer_count);
+    client->peers[peer_index].proved = *host;
+    client->peers[peer_index].role = role;
+}
+
+void client_peer_refused(struct client *client, uint64_t now_ns, unsigned peer_index, enum denial denial)
+{
+    CHECK(peer_index < client->peer_count && denial != DENIAL_NONE);
+    client->peers[peer_index].denial = denial;
+    client->peers[peer_index].refused_ns = now_ns;
+}
+
+enum denial client_seeds_denial(const struct client *client)
+{
+    for (unsigned i = 0; i < client->seed_count; i++)
+        if (client->peers[i].denial == DENIAL_NONE)
+            return DENIAL_NONE;
+    return client->peers[0].denial;
+}
+
 void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
 {
     CHECK(peer_index < client->peer_count);
     struct client_peer *peer = &client->peers[peer_index];
     peer->is_up = true;
+    peer->denial = DENIAL_NONE;
     peer->absent_since_ns = 0;
     peer->speaks_other_version = false;
     peer->hello_ns = now_ns;

@@ -68,6 +68,7 @@ enum reconfigure_goal {
     RECONFIGURE_LOOK,   /* find the end of the shard's sequence; changes nothing */
     RECONFIGURE_FINISH, /* also finish a pending change; afterwards, no earlier proposal can take effect */
     RECONFIGURE_CHANGE, /* also make `wanted` the next configuration */
+    RECONFIGURE_LINK, /* make a deciding quorum store the successor of `config_index`; AREG_ENOTFOUND: none is shown */
 };
 
 /**
@@ -115,6 +116,7 @@ struct client_op {
                                     current by now */
     bool is_held;                /* CHANGE: when all members have joined, wait for client_reconfigure_propose() */
     uint64_t bytes_per_s;        /* CHANGE, FINISH: rate limit of each worker; 0: no limit */
+    uint32_t config_index;       /* LINK */
 };
 
 /**
@@ -140,6 +142,19 @@ void client_flush(struct client *client, uint64_t now_ns);
 void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply);
 /** The peer uses an incompatible protocol version: operations that need it fail with AREG_EVERSION. */
 void client_peer_speaks_other_version(struct client *client, uint64_t now_ns, unsigned peer_index);
+/**
+ * Call this before each client_peer_up(): the handshake has proved that the peer is this host, and has given the client
+ * this role. For an open connection, the id is empty and the role is ROLE_OPEN. A peer with an id is asked and counted
+ * only as the member with that id.
+ */
+void client_peer_proved(struct client *client, unsigned peer_index, const struct host_id *host, enum role role);
+/**
+ * An attempt to connect to a peer that is down was refused, by the host or by this side. An operation ends with
+ * AREG_EACCES when the refusals since its submission leave no quorum, so attempts must repeat at least once a second.
+ */
+void client_peer_refused(struct client *client, uint64_t now_ns, unsigned peer_index, enum denial denial);
+/** The most frequent reason, if all seeds have refused within the last seconds; otherwise DENIAL_NONE. */
+enum denial client_seeds_denial(const struct client *client);
 /** The connection to a peer came up or went down. Unanswered requests are resent at once, or go to other peers. */
 void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index);
 void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_index);
@@ -186,6 +201,8 @@ struct client_done {
     uint32_t rounds;
     uint32_t configuration; /* index of the newest one that was asked */
     bool wrote_back;        /* a read that needed a second round */
+    bool is_decided;        /* the operation has reached a decided configuration */
+    enum denial denial;     /* why access was denied, if that has ended the operation */
     char detail[256];       /* hosts that did not answer */
     /* LIST: keys in order, tombstones left out. */
     struct slice page; /* of core/key_page.h; the driver takes over the reference */
@@ -202,6 +219,10 @@ struct client_done {
     uint64_t moved_bytes; /* network traffic of these moves */
 };
 bool client_next_done(struct client *client, struct client_done *done);
+/** Concatenate the pieces of a value into a counted slice. A single piece is referenced, not copied. AREG_ENOMEM only.
+ */
+enum areg_error client_join(const struct slice *pieces, unsigned piece_count, size_t value_bytes,
+                            struct slice *value) MUST_USE;
 /** Whether client_next_done() would return true. */
 bool client_has_done(const struct client *client);
 /** Report an outcome to the throttle if the operation was small. Returns as throttle_note_small() does. */

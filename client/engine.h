@@ -40,6 +40,10 @@ struct client_peer {
     uint64_t hello_ns;         /* seeds: when to send the next HELLO */
     uint64_t greeted_ns;       /* time of the last HELLO for client_greet(); 0: none on this connection */
     struct client_peer_name name;
+    struct host_id proved; /* by the handshake of the last connection; empty: that was an open one */
+    enum role role;        /* of this client on that connection */
+    enum denial denial;    /* of the last attempt to connect, until REFUSAL_NS has passed */
+    uint64_t refused_ns;
 };
 
 /* Interval between retries of an unanswered HELLO. */

@@ -302,6 +302,7 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     if (operation->ask.config)
         operation_close_ask(client, operation);
     change_state(operation, OP_ENDED);
+    outcome->is_decided = operation->decision.view != NULL;
     release_means(operation);
     timers_remove(&client->timers, operation);
     outcome->error = error;

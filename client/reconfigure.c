@@ -7,6 +7,8 @@
  *    v                                                                                           |
  *   LOOK --> GREET --> JOIN --> PREPARE --> ACCEPT --> INSTALL --> TRANSFER --> FINALIZE --------+--> ended
  *    `------------- found something pending --------------^
+ *
+ * A worker that serves a SETTLE only looks and installs (RECONFIGURE_LINK).
  */
 #include "client/engine.h"
 
@@ -19,7 +21,7 @@
 
 enum step {
     STEP_LOOK,        /* for the end of the sequence */
-    STEP_LOOK_BEYOND, /* the goal is only to look, and something is pending: is it finalized by now? */
+    STEP_LOOK_BEYOND, /* the goal is to look or to link, and something is pending: is it finalized by now? */
     STEP_GREET,
     STEP_JOIN,
     STEP_PREPARE,
@@ -32,7 +34,7 @@ enum step {
 
 typedef void step_fn(struct client *client, struct operation *operation, uint64_t now_ns);
 static step_fn after_look, join, after_join, propose, install_accepted;
-static step_fn transfer, finalize_current, finalize_target, finish;
+static step_fn after_install, finalize_current, finalize_target, finish;
 
 /*
  * Each step sends one question to the members of one configuration: the current one, or the target (its future
@@ -50,7 +52,7 @@ static const struct {
     [STEP_JOIN] = {ASK_JOIN, TARGET, after_join, RECONFIGURE_JOINING},
     [STEP_PREPARE] = {ASK_PREPARE, CURRENT, propose, RECONFIGURE_PROPOSING},
     [STEP_ACCEPT] = {ASK_ACCEPT, CURRENT, install_accepted, RECONFIGURE_PROPOSING},
-    [STEP_INSTALL] = {ASK_WRITE_CONFIG, CURRENT, transfer, RECONFIGURE_INSTALLING},
+    [STEP_INSTALL] = {ASK_WRITE_CONFIG, CURRENT, after_install, RECONFIGURE_INSTALLING},
     [STEP_TRANSFER] = {ASK_TRANSFER, TARGET, finalize_current, RECONFIGURE_TRANSFERRING},
     [STEP_FINALIZE_CURRENT] = {ASK_FINALIZE, CURRENT, finalize_target, RECONFIGURE_FINALIZING},
     [STEP_FINALIZE_TARGET] = {ASK_FINALIZE, TARGET, finish, RECONFIGURE_FINALIZING},
@@ -61,6 +63,7 @@ struct reconfiguration {
     enum step step;
     struct config wanted;
     struct config_id expected;
+    uint32_t config_index;
     uint64_t bytes_per_s;
     uint64_t patience_ns; /* timeout without progress; UINT64_MAX: none */
     struct view *current; /* the last configuration that is known to be finalized; one reference */
@@ -91,6 +94,7 @@ enum areg_error reconfigure_submit(struct operation *operation, const struct cli
     if (op->goal == RECONFIGURE_CHANGE)
         made->wanted = *op->wanted;
     made->expected = op->expected;
+    made->config_index = op->config_index;
     made->is_held = op->is_held;
     made->bytes_per_s = op->bytes_per_s;
     made->patience_ns = op->deadline_ns == UINT64_MAX ? UINT64_MAX : op->deadline_ns - now_ns;
@@ -163,7 +167,8 @@ void reconfigure_give_up(struct client *client, struct operation *operation, enu
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     const struct view *own = reconfiguration->own;
     const bool is_shown = is_own(reconfiguration) && reconfiguration->step >= STEP_INSTALL; /* in outcome.pending */
-    if (reconfiguration->step == STEP_LOOK_BEYOND && error == AREG_EUNAVAIL) {
+    const bool is_beyond = reconfiguration->goal == RECONFIGURE_LOOK && reconfiguration->step == STEP_LOOK_BEYOND;
+    if (is_beyond && (error == AREG_EUNAVAIL || error == AREG_EACCES)) {
         error = AREG_OK; /* The pending configuration was found; only its successor is unknown. */
     } else if (own && !is_shown) {
         const enum areg_error effect = outcome_of_own(reconfiguration);
@@ -182,6 +187,8 @@ static void extend(struct operation *operation, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     uint64_t patience_ns = reconfiguration->patience_ns;
+    if (reconfiguration->goal == RECONFIGURE_LINK)
+        return;
     if (reconfiguration->step == STEP_LOOK_BEYOND && patience_ns > LOOK_BEYOND_NS)
         patience_ns = LOOK_BEYOND_NS;
     operation->deadline_ns = patience_ns < UINT64_MAX - now_ns ? now_ns + patience_ns : UINT64_MAX;
@@ -216,6 +223,9 @@ static void begin(struct client *client, struct operation *operation, enum step 
         extend(operation, now_ns);
     const enum areg_error error =
         config_ask_begin(&operation->ask, &options, steps[step].question, &reconfiguration->question, now_ns);
+    /* The successor to be linked may be stored by a single member, which need not be among the first to answer. */
+    if (reconfiguration->goal == RECONFIGURE_LINK && steps[step].question == ASK_READ_CONFIG)
+        operation->ask.patience_ns = ASK_PATIENCE_NS;
     if (error == AREG_OK)
         operation_enter(client, operation, OP_RECONFIGURING, now_ns);
     else
@@ -237,12 +247,21 @@ static void begin_with_target(struct client *client, struct operation *operation
 
 /* ---------------------------------------------------------------- looking */
 
+/* Whether RECONFIGURE_LINK is done, given that `view` is installed or finalized; so are all before it. */
+static bool is_linked(const struct reconfiguration *reconfiguration, const struct view *view)
+{
+    return reconfiguration->goal == RECONFIGURE_LINK && view && view->config.index > reconfiguration->config_index;
+}
+
 static void look(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     view_set(&reconfiguration->current, view_ref(sequence_current(client, operation->shard)));
     view_set(&reconfiguration->target, NULL);
-    begin(client, operation, STEP_LOOK, now_ns);
+    if (is_linked(reconfiguration, reconfiguration->current))
+        end(client, operation, AREG_OK);
+    else
+        begin(client, operation, STEP_LOOK, now_ns);
 }
 
 /*
@@ -396,6 +415,17 @@ static void transfer(struct client *client, struct operation *operation, uint64_
     begin(client, operation, STEP_TRANSFER, now_ns);
 }
 
+static void after_install(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (reconfiguration->goal != RECONFIGURE_LINK)
+        transfer(client, operation, now_ns);
+    else if (is_linked(reconfiguration, reconfiguration->target))
+        end(client, operation, AREG_OK);
+    else
+        begin(client, operation, STEP_LOOK_BEYOND, now_ns);
+}
+
 static void finalize_current(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     begin_with_target(client, operation, STEP_FINALIZE_CURRENT, now_ns);
@@ -434,6 +464,8 @@ static void after_look(struct client *client, struct operation *operation, uint6
                  current->index);
     if (reconfiguration->goal == RECONFIGURE_LOOK)
         end(client, operation, AREG_OK);
+    else if (reconfiguration->goal == RECONFIGURE_LINK)
+        end(client, operation, AREG_ENOTFOUND);
     else if (effect != AREG_ESTALE)
         end(client, operation, effect);
     else if (reconfiguration->goal == RECONFIGURE_FINISH)
@@ -466,8 +498,9 @@ static bool follow_next(struct client *client, struct operation *operation, uint
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     const enum step step = reconfiguration->step;
-    const bool matters = step == STEP_LOOK ? operation->ask.state == ASK_DONE
-                                           : step == STEP_LOOK_BEYOND || steps[step].shown == RECONFIGURE_PROPOSING;
+    const bool matters = step == STEP_LOOK
+                             ? operation->ask.state == ASK_DONE || reconfiguration->goal == RECONFIGURE_LINK
+                             : step == STEP_LOOK_BEYOND || steps[step].shown == RECONFIGURE_PROPOSING;
     if (!matters)
         return false;
     struct slice next = slice_ref(operation->ask.next);
@@ -501,7 +534,10 @@ static void after_failure(struct client *client, struct operation *operation, ui
                 ? "the host at a member's address has another id or belongs to another cluster; check the addresses"
                 : "a host refuses to join: its id or incarnation has changed, or its release does not support this "
                   "code");
-    end(client, operation, step == STEP_LOOK_BEYOND ? AREG_OK : error);
+    if (error == AREG_EACCES || operation->reconfiguration->goal == RECONFIGURE_LINK)
+        reconfigure_give_up(client, operation, error);
+    else
+        end(client, operation, step == STEP_LOOK_BEYOND ? AREG_OK : error);
 }
 
 /*

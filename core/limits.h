@@ -109,6 +109,10 @@ enum {
     TRANSFER_INFLIGHT_MAX = 64,
     /* Their bytes in flight, which a single move may exceed: enough for 10 Gbit/s and ten milliseconds. */
     TRANSFER_INFLIGHT_BYTES_MAX = 16 << 20,
+    /* SETTLE requests that one host's worker holds; further ones are answered BUSY. Most take a few milliseconds. */
+    SETTLE_COUNT_MAX = 128,
+    /* The worker begins no further one while it reads values of this many bytes for them. */
+    SETTLE_BYTES_MAX = 16 << 20,
     /* Memberships of one host, counting retired ones until it restarts; at the limit, it refuses to join. */
     MEMBERSHIP_COUNT_MAX = 4 * SHARD_COUNT_MAX,
 

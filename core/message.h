@@ -162,6 +162,20 @@ struct registration {
     uint64_t incarnation;
 };
 
+/** The numbers are those on the wire. */
+enum settle_goal {
+    SETTLE_SUCCESSOR = 0, /* make a deciding quorum store the successor of a configuration; there is no key */
+    SETTLE_TAG = 1,       /* read the register, for a stat */
+    SETTLE_VALUE = 2,     /* the same for a get */
+};
+
+struct settle {
+    enum settle_goal goal;
+    uint32_t config_index; /* SUCCESSOR: of that configuration */
+    struct tag tag;        /* TAG, VALUE: what the sender has found, as applications see it, */
+    uint32_t value_bytes;  /* and its size */
+};
+
 /** The payload is empty, or an encoded list of changes (core/allow.h). */
 struct allow {
     uint8_t known[DIGEST_BYTES]; /* of the list that the sender has; zeroes: none */
@@ -173,7 +187,7 @@ struct request {
     uint32_t phase;
     uint32_t shard;
     struct config_id config;
-    struct slice key; /* GET_TAG, GET_DATA, PUT_DATA, CONFIRM, ADOPT, CLAIM */
+    struct slice key; /* GET_TAG, GET_DATA, PUT_DATA, CONFIRM, ADOPT, CLAIM; SETTLE of a register */
     struct slice
         descriptor; /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE; TRANSFER: of the configuration before; else empty */
     union {
@@ -192,6 +206,7 @@ struct request {
         struct transfer transfer;
         struct transferred transferred;
         struct registration registration;
+        struct settle settle;
         struct allow allow;
     };
     struct slice payload;
@@ -250,6 +265,20 @@ struct adopt_reply {
     bool is_adopted; /* false: the fragment must be sent */
 };
 
+/** The numbers are those on the wire. */
+enum settle_result {
+    SETTLED_NOTHING = 0, /* the host has found no successor, or could not read the register */
+    SETTLED_SAME = 1,    /* the sender may use the successor or the value that it has found */
+    SETTLED_OTHER = 2,   /* the register has another value; for SETTLE_VALUE, it is the payload */
+    SETTLED_ABSENT = 3,  /* the register has no value */
+};
+
+struct settle_reply {
+    enum settle_result result;
+    struct tag tag;       /* OTHER, ABSENT */
+    uint32_t value_bytes; /* OTHER */
+};
+
 /** The payload is the list on the host's disk, unless that is the known one. Changes show in it a moment later. */
 struct allow_reply {
     bool is_fresh; /* the host has just compared its list with a majority; otherwise it ignores changes */
@@ -269,8 +298,9 @@ struct reply {
         struct consensus_reply consensus;
         struct adopt_reply adopt;
         struct transfer_progress transfer;
+        struct settle_reply settle;
         struct allow_reply allow;
-        enum denial denial; /* REPLY_DENIED */
+        enum denial denial; /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */
     };
     struct slice payload; /* STATUS: a JSON object */
 };
@@ -286,13 +316,14 @@ static inline bool message_is_read_only(enum message_kind kind)
     case MESSAGE_STATUS:
     case MESSAGE_READ_CONFIG:
     case MESSAGE_HINT:
+    case MESSAGE_ALLOW:
         return true;
     default:
         return false;
     }
 }
 
-/** Whether a message concerns one register. */
+/** Whether every message of this kind concerns one register. */
 static inline bool message_has_key(enum message_kind kind)
 {
     switch (kind) {
@@ -306,6 +337,11 @@ static inline bool message_has_key(enum message_kind kind)
     default:
         return false;
     }
+}
+
+static inline bool request_has_key(const struct request *request)
+{
+    return request->kind == MESSAGE_SETTLE ? request->settle.goal != SETTLE_SUCCESSOR : message_has_key(request->kind);
 }
 
 #endif

@@ -146,6 +146,7 @@ enum areg_error config_answer_register(const struct seat *seat, uint64_t own_inc
         known = (unsigned)member_index == seat->member_index ? own_incarnation : incarnations[member_index];
     if (known != 0) {
         reply->status = known == asked->incarnation ? REPLY_OK : REPLY_DENIED;
+        reply->denial = DENIAL_NONE;
         return AREG_OK;
     }
     incarnations[member_index] = asked->incarnation;

@@ -49,8 +49,8 @@ enum areg_error replica_create(struct replica **replica, const struct replica_op
 void replica_destroy(struct replica *replica);
 
 /**
- * Answer a read-only message, except STATUS, which the driver answers. An invalid request gets REPLY_INVALID. The
- * caller releases the counted `reply->payload`; the slices of `reply->next` are lent until the transaction ends.
+ * Answer a read-only message, except STATUS and ALLOW, which the driver answers. An invalid request gets REPLY_INVALID.
+ * The caller releases the counted `reply->payload`; the slices of `reply->next` are lent until the transaction ends.
  *
  * Fails only with errors of the store, and then there is no reply. AREG_EIO and AREG_ENOMEM affect the whole host.
  */

@@ -169,6 +169,57 @@ static void get_transfer(struct field_reader *reader, struct reply *reply)
         (uint32_t)field_get_number(reader, UINT32_MAX, "the count of stuck registers is not a 32-bit number");
 }
 
+static const char *settle_problem(const struct reply *reply)
+{
+    const struct settle_reply *settle = &reply->settle;
+    if (settle->result > SETTLED_ABSENT)
+        return "the result of a settle is invalid";
+    if (settle->value_bytes > (settle->result == SETTLED_OTHER ? AREG_VALUE_BYTES_MAX : 0))
+        return "the size of the settled value is out of range";
+    return reply->payload.bytes == 0 || reply->payload.bytes == settle->value_bytes
+               ? NULL
+               : "the settled value is not of the announced size";
+}
+
+static void put_settle(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_number(writer, reply->settle.result);
+    field_put_tag(writer, reply->settle.tag);
+    field_put_number(writer, reply->settle.value_bytes);
+}
+
+static void get_settle(struct field_reader *reader, struct reply *reply)
+{
+    struct settle_reply *settle = &reply->settle;
+    settle->result = (enum settle_result)field_get_number(reader, SETTLED_ABSENT, "the result of a settle is invalid");
+    settle->tag = field_get_tag(reader, "the settled tag is malformed");
+    settle->value_bytes = (uint32_t)field_get_number(reader, UINT32_MAX, "a size that is not a 32-bit number");
+}
+
+static void put_allow(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_bool(writer, reply->allow.is_fresh);
+}
+
+static void get_allow(struct field_reader *reader, struct reply *reply)
+{
+    reply->allow.is_fresh = field_get_bool(reader, "`is fresh` is not a boolean");
+}
+
+static void put_denial(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_number(writer, reply->denial);
+}
+
+/* Older releases send no reason. One that only a later release knows is reported as a matter of the role. */
+static void get_denial(struct field_reader *reader, struct reply *reply)
+{
+    if (!field_has_more(reader))
+        return;
+    const uint64_t number = field_get_number(reader, UINT64_MAX, "the reason of a denial is not a number");
+    reply->denial = number <= DENIAL_MAX ? (enum denial)number : DENIAL_ROLE;
+}
+
 /* ---------------------------------------------------------------- the kinds */
 
 struct reply_kind {
@@ -200,10 +251,13 @@ static const struct reply_kind kinds[] = {
     [MESSAGE_TRANSFER] = {0, false, 7, NULL, put_transfer, get_transfer},
     [MESSAGE_REGISTER] = {0},
     [MESSAGE_CLAIM] = {0, false, 4, data_problem, put_data, get_data},
+    [MESSAGE_SETTLE] = {AREG_VALUE_BYTES_MAX, true, 3, settle_problem, put_settle, get_settle},
+    [MESSAGE_ALLOW] = {ALLOW_ENCODED_BYTES_MAX, true, 1, NULL, put_allow, get_allow},
 };
 
 /* The formats of replies with any other status. */
 static const struct reply_kind version_kind = {0, false, 4, hello_problem, put_hello, get_hello};
+static const struct reply_kind denial_kind = {0, false, 1, NULL, put_denial, get_denial};
 static const struct reply_kind refusal_kind = {0};
 
 static const struct reply_kind *kind_of(uint64_t number, enum reply_status status)
@@ -212,6 +266,8 @@ static const struct reply_kind *kind_of(uint64_t number, enum reply_status statu
         return NULL;
     if (status == REPLY_OK)
         return &kinds[number];
+    if (status == REPLY_DENIED)
+        return &denial_kind;
     return status == REPLY_VERSION ? &version_kind : &refusal_kind;
 }
 

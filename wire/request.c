@@ -238,6 +238,45 @@ static void get_registration(struct field_reader *reader, struct request *reques
     request->registration.incarnation = field_get_number(reader, UINT64_MAX, "the incarnation is not a number");
 }
 
+static const char *settle_problem(const struct request *request)
+{
+    if (request->settle.goal > SETTLE_VALUE)
+        return "the goal of a settle is invalid";
+    return request->settle.value_bytes <= AREG_VALUE_BYTES_MAX ? NULL
+                                                               : "the size in a settle exceeds the largest value";
+}
+
+static void put_settle(struct bytes_writer *writer, const struct request *request)
+{
+    field_put_number(writer, request->settle.goal);
+    field_put_number(writer, request->settle.config_index);
+    field_put_tag(writer, request->settle.tag);
+    field_put_number(writer, request->settle.value_bytes);
+}
+
+static void get_settle(struct field_reader *reader, struct request *request)
+{
+    struct settle *settle = &request->settle;
+    settle->goal = (enum settle_goal)field_get_number(reader, SETTLE_VALUE, "the goal of a settle is invalid");
+    settle->config_index =
+        (uint32_t)field_get_number(reader, UINT32_MAX, "the configuration's index is not a 32-bit number");
+    settle->tag = field_get_tag(reader, "the tag in a settle is malformed");
+    settle->value_bytes = (uint32_t)field_get_number(reader, UINT32_MAX, "a size that is not a 32-bit number");
+}
+
+static void put_allow(struct bytes_writer *writer, const struct request *request)
+{
+    field_put_bin(writer, slice_borrow(request->allow.known, DIGEST_BYTES));
+}
+
+static void get_allow(struct field_reader *reader, struct request *request)
+{
+    const struct slice known =
+        field_get_bin(reader, DIGEST_BYTES, DIGEST_BYTES, "the allow-list's digest is malformed");
+    if (known.bytes)
+        memcpy(request->allow.known, known.at, DIGEST_BYTES);
+}
+
 /* ---------------------------------------------------------------- the kinds */
 
 /* Whether a kind of request carries a descriptor. */
@@ -306,6 +345,14 @@ static const struct request_kind kinds[] = {
                           .put_body = put_registration,
                           .get_body = get_registration},
     [MESSAGE_CLAIM] = {.body_field_count = 3, .problem = claim_problem, .put_body = put_claim, .get_body = get_claim},
+    [MESSAGE_SETTLE] = {.body_field_count = 4,
+                        .problem = settle_problem,
+                        .put_body = put_settle,
+                        .get_body = get_settle},
+    [MESSAGE_ALLOW] = {.payload_bytes_max = ALLOW_ENCODED_BYTES_MAX,
+                       .body_field_count = 1,
+                       .put_body = put_allow,
+                       .get_body = get_allow},
 };
 
 static const struct request_kind *kind_of(uint64_t number)
@@ -319,7 +366,7 @@ static const char *request_problem(const struct request *request)
     const struct request_kind *kind = kind_of(request->kind);
     if (!kind)
         return "an unknown kind of request";
-    const bool has_key = message_has_key(request->kind);
+    const bool has_key = request_has_key(request);
     if (has_key && !key_is_valid(request->key))
         return "the key is empty or too long";
     if (!has_key && request->key.bytes > 0)

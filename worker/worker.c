@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/key.h"
 #include "worker/lookout.h"
+#include "worker/settler.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -102,6 +103,7 @@ struct worker {
     uint64_t wake_ns;
     struct slice lent; /* of the last note */
     struct lookout lookout;
+    struct settler settler;
 };
 
 struct worker *worker_create(const struct registration *self)
@@ -145,6 +147,7 @@ void worker_destroy(struct worker *worker)
     }
     free(worker->register_jobs);
     lookout_fini(&worker->lookout);
+    settler_fini(&worker->settler);
     slice_unref(&worker->lent);
     free(worker);
 }
@@ -541,6 +544,8 @@ static void step_registration(struct worker *worker, struct client *client, uint
 void worker_step(struct worker *worker, struct client *client, uint64_t now_ns)
 {
     worker->wake_ns = lookout_step(&worker->lookout, client, now_ns, worker);
+    const uint64_t settler_ns = settler_step(&worker->settler, client, now_ns, worker);
+    worker->wake_ns = settler_ns < worker->wake_ns ? settler_ns : worker->wake_ns;
     for (unsigned i = 0; i < worker->register_job_count; i++)
         step_registration(worker, client, now_ns, worker->register_jobs[i]);
     worker->turn++;
@@ -585,19 +590,20 @@ static void note_stuck(struct transfer_job *job, struct slice key, const struct 
     memcpy(job->stuck.detail, done->detail, sizeof job->stuck.detail);
 }
 
-static void note_registration(struct register_job *job, enum areg_error error, uint64_t now_ns)
+static void note_registration(struct register_job *job, const struct client_done *done, uint64_t now_ns)
 {
     job->is_asking = false;
-    job->is_registered = job->has_note = error == AREG_OK;
-    job->has_refusal = error == AREG_EACCES;
-    job->is_given_up = error == AREG_EACCES || error == AREG_ESTALE;
+    job->is_registered = job->has_note = done->error == AREG_OK;
+    /* If the others have refused this host's key instead of its incarnation, the key may be listed later. */
+    job->has_refusal = done->error == AREG_EACCES && done->denial == DENIAL_NONE;
+    job->is_given_up = job->has_refusal || done->error == AREG_ESTALE;
     job->again_ns = now_ns + AGAIN_NS;
 }
 
 void worker_done(struct worker *worker, struct client *client, uint64_t now_ns, struct client_done *done)
 {
     struct task *task = worker->tasks;
-    if (lookout_done(&worker->lookout, &worker->self, done)) {
+    if (lookout_done(&worker->lookout, &worker->self, done) || settler_done(&worker->settler, done)) {
         worker->wake_ns = 0;
         return;
     }
@@ -616,7 +622,7 @@ void worker_done(struct worker *worker, struct client *client, uint64_t now_ns, 
     if (done->error == AREG_ESTALE && done->current.bytes > 0)
         lookout_hear(&worker->lookout, &worker->self, done->current);
     if (!job) {
-        note_registration(register_job, done->error, now_ns);
+        note_registration(register_job, done, now_ns);
         return;
     }
     if (done->kind == CLIENT_LIST) {
@@ -714,6 +720,17 @@ bool worker_next_note(struct worker *worker, struct request *note)
         return true;
     }
     return false;
+}
+
+enum areg_error worker_settle(struct worker *worker, uint64_t now_ns, uint64_t token, const struct request *request)
+{
+    worker->wake_ns = 0;
+    return settler_add(&worker->settler, now_ns, token, request);
+}
+
+bool worker_next_settled(struct worker *worker, uint64_t *token, struct reply *reply)
+{
+    return settler_next_reply(&worker->settler, token, reply);
 }
 
 uint64_t worker_wake_ns(const struct worker *worker)

@@ -7,6 +7,8 @@
  * If the host loses its disk later, the others notice that it is a new incarnation (docs/protocol.md, "Who may
  * answer").
  *
+ * It also serves the SETTLE requests of readers and writers (settler.h).
+ *
  * The worker is a pure state machine beside a client engine. Its driver, the agent, runs both. The jobs and their
  * progress are on the host's disk, so the worker continues after a restart. The driver
  *   - calls worker_load() at the start, whenever replica_has_news_for_worker() says so, and once a minute, since a note
@@ -14,6 +16,8 @@
  *   - after every event of the engine, gives the outcomes of operations whose context is worker_context() to
  *     worker_done(), and then calls worker_step();
  *   - hands the requests of worker_next_note() to the host's writer, which makes the progress durable;
+ *   - gives each SETTLE that the guard has passed to worker_settle(), instead of the replica, and calls worker_step();
+ *   - after every worker_step(), sends the replies of worker_next_settled();
  *   - calls worker_step() at worker_wake_ns(), too.
  */
 #ifndef WORKER_WORKER_H
@@ -53,6 +57,14 @@ bool worker_next_stuck(struct worker *worker, struct worker_stuck *stuck);
 /** The next request for the host's own writer, which records it: MESSAGE_TRANSFERRED, MESSAGE_REGISTERED, or FINALIZE
  * (for a configuration that the host has missed, lookout.h). Its slices are lent until the next call. */
 bool worker_next_note(struct worker *worker, struct request *note);
+/**
+ * Take a SETTLE request, which is copied. After AREG_OK, worker_next_settled() returns `token` exactly once, within
+ * SETTLE_NS. After AREG_EBUSY (SETTLE_COUNT_MAX requests are held) or AREG_ENOMEM, the driver replies REPLY_BUSY.
+ */
+enum areg_error worker_settle(struct worker *worker, uint64_t now_ns, uint64_t token,
+                              const struct request *request) MUST_USE;
+/** The next reply to a SETTLE. The caller takes the reference of its payload, which may be a whole value. */
+bool worker_next_settled(struct worker *worker, uint64_t *token, struct reply *reply);
 /** When to call worker_step() if no event comes before; UINT64_MAX: not at all. */
 uint64_t worker_wake_ns(const struct worker *worker);
 /** The `context` of all the worker's operations. */

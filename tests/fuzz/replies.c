@@ -30,12 +30,18 @@ static void check_consensus(const struct consensus_reply *consensus)
 /* What a client relies on, said independently of how wire/ judges it. */
 static void check_promises(const struct reply *reply)
 {
-    CHECK(reply->kind >= MESSAGE_HELLO && reply->kind <= MESSAGE_CLAIM);
+    CHECK(reply->kind >= MESSAGE_HELLO && reply->kind <= MESSAGE_ALLOW);
     CHECK(reply->status <= REPLY_OVERTAKEN);
     check_next(reply);
     CHECK(reply->payload.bytes == 0 || (reply->status == REPLY_OK && reply->payload.owner));
     if (reply->status == REPLY_OK && (reply->kind == MESSAGE_PREPARE || reply->kind == MESSAGE_ACCEPT))
         check_consensus(&reply->consensus);
+    CHECK(reply->status != REPLY_DENIED || (int)reply->denial <= DENIAL_MAX);
+    if (reply->status == REPLY_OK && reply->kind == MESSAGE_SETTLE) {
+        CHECK(reply->settle.result <= SETTLED_ABSENT && reply->settle.value_bytes <= AREG_VALUE_BYTES_MAX);
+        CHECK(reply->payload.bytes == 0 ||
+              (reply->settle.result == SETTLED_OTHER && reply->payload.bytes == reply->settle.value_bytes));
+    }
     if ((reply->kind != MESSAGE_GET_DATA && reply->kind != MESSAGE_CLAIM) || reply->status != REPLY_OK)
         return;
     CHECK(reply->data.entry_count <= ENTRY_COUNT_MAX);

@@ -10,15 +10,16 @@
 static void check_promises(const struct request *request)
 {
     const enum message_kind kind = request->kind;
-    const bool has_key =
-        (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT || kind == MESSAGE_CLAIM;
-    CHECK(kind >= MESSAGE_HELLO && kind <= MESSAGE_CLAIM);
+    const bool has_key = (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT ||
+                         kind == MESSAGE_CLAIM || (kind == MESSAGE_SETTLE && request->settle.goal != SETTLE_SUCCESSOR);
+    CHECK(kind >= MESSAGE_HELLO && kind <= MESSAGE_ALLOW);
     CHECK(has_key ? key_is_valid(request->key) : request->key.bytes == 0);
     const bool has_descriptor =
         kind == MESSAGE_WRITE_CONFIG || kind == MESSAGE_ACCEPT || kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;
     CHECK(request->descriptor.bytes <= CONFIG_ENCODED_BYTES_MAX);
     CHECK(kind == MESSAGE_TRANSFER || (request->descriptor.bytes > 0) == has_descriptor);
-    CHECK(request->payload.bytes == 0 || (kind == MESSAGE_PUT_DATA && request->payload.owner));
+    CHECK(request->payload.bytes == 0 ||
+          ((kind == MESSAGE_PUT_DATA || kind == MESSAGE_ALLOW) && request->payload.owner));
     if (kind == MESSAGE_PUT_DATA) {
         CHECK(!tag_is_zero(request->put_data.entry.tag));
         CHECK(request->put_data.entry.value_bytes <= AREG_VALUE_BYTES_MAX);
@@ -39,6 +40,10 @@ static void check_promises(const struct request *request)
     } else if (kind == MESSAGE_REGISTER) {
         CHECK(name_is_valid(request->registration.host.text, HOST_ID_BYTES_MAX));
         CHECK(request->registration.incarnation > 0);
+    } else if (kind == MESSAGE_SETTLE) {
+        CHECK(request->settle.goal <= SETTLE_VALUE && request->settle.value_bytes <= AREG_VALUE_BYTES_MAX);
+    } else if (kind == MESSAGE_ALLOW) {
+        CHECK(request->payload.bytes <= ALLOW_ENCODED_BYTES_MAX);
     }
 }
 

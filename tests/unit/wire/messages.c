@@ -151,6 +151,16 @@ static void random_transfer(struct message_source *source, struct request *reque
         request->descriptor = random_descriptor(source);
 }
 
+static void random_settle(struct message_source *source, struct request *request)
+{
+    request->settle.goal = (enum settle_goal)random_below(&source->random, SETTLE_VALUE + 1);
+    request->settle.config_index = (uint32_t)random_number(source, UINT32_MAX);
+    request->settle.tag = random_tag(source);
+    request->settle.value_bytes = (uint32_t)random_number(source, AREG_VALUE_BYTES_MAX);
+    if (request->settle.goal != SETTLE_SUCCESSOR)
+        request->key = random_slice(source, 1, AREG_KEY_BYTES_MAX);
+}
+
 static bool needs_descriptor(enum message_kind kind)
 {
     return kind == MESSAGE_WRITE_CONFIG || kind == MESSAGE_ACCEPT || kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;
@@ -209,6 +219,13 @@ static void random_request_body(struct message_source *source, size_t payload_by
     case MESSAGE_REGISTER:
         request->registration.host = random_host_id(source);
         request->registration.incarnation = random_number(source, UINT64_MAX) | 1;
+        break;
+    case MESSAGE_SETTLE:
+        random_settle(source, request);
+        break;
+    case MESSAGE_ALLOW:
+        memcpy(request->allow.known, random_slice(source, DIGEST_BYTES, DIGEST_BYTES).at, DIGEST_BYTES);
+        request->payload = random_payload(source, ALLOW_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
     default:
         break;
@@ -283,6 +300,17 @@ static struct transfer_progress random_progress(struct message_source *source)
     };
 }
 
+static void random_settled(struct message_source *source, size_t payload_bytes_max, struct reply *reply)
+{
+    reply->settle.result = (enum settle_result)random_below(&source->random, SETTLED_ABSENT + 1);
+    reply->settle.tag = random_tag(source);
+    if (reply->settle.result != SETTLED_OTHER)
+        return;
+    reply->payload = random_payload(source, AREG_VALUE_BYTES_MAX, payload_bytes_max);
+    reply->settle.value_bytes =
+        (uint32_t)(reply->payload.bytes ? reply->payload.bytes : random_number(source, AREG_VALUE_BYTES_MAX));
+}
+
 static void random_reply_body(struct message_source *source, size_t payload_bytes_max, struct reply *reply)
 {
     switch (reply->kind) {
@@ -319,6 +347,13 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
     case MESSAGE_TRANSFER:
         reply->transfer = random_progress(source);
         break;
+    case MESSAGE_SETTLE:
+        random_settled(source, payload_bytes_max, reply);
+        break;
+    case MESSAGE_ALLOW:
+        reply->allow.is_fresh = random_bool(source);
+        reply->payload = random_payload(source, ALLOW_ENCODED_BYTES_MAX, payload_bytes_max);
+        break;
     default:
         break;
     }
@@ -349,6 +384,8 @@ void random_reply(struct message_source *source, enum message_kind kind, enum re
         random_reply_body(source, payload_bytes_max, reply);
     else if (status == REPLY_VERSION)
         random_hello(source, &reply->hello);
+    else if (status == REPLY_DENIED)
+        reply->denial = (enum denial)random_below(&source->random, DENIAL_MAX + 1);
 }
 
 /* ---------------------------------------------------------------- comparison */
@@ -436,6 +473,15 @@ static void assert_request_body_equal(const struct request *actual, const struct
         assert_memory_equal(&actual->registration.host, &expected->registration.host, sizeof(struct host_id));
         assert_true(actual->registration.incarnation == expected->registration.incarnation);
         break;
+    case MESSAGE_SETTLE:
+        assert_int_equal(actual->settle.goal, expected->settle.goal);
+        assert_int_equal(actual->settle.config_index, expected->settle.config_index);
+        assert_tag_equal(actual->settle.tag, expected->settle.tag);
+        assert_int_equal(actual->settle.value_bytes, expected->settle.value_bytes);
+        break;
+    case MESSAGE_ALLOW:
+        assert_memory_equal(actual->allow.known, expected->allow.known, DIGEST_BYTES);
+        break;
     default:
         break;
     }
@@ -503,6 +549,8 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
     assert_slice_equal(actual->payload, expected->payload);
     if (expected->status == REPLY_VERSION || (expected->status == REPLY_OK && expected->kind == MESSAGE_HELLO))
         assert_hello_equal(&actual->hello, &expected->hello);
+    if (expected->status == REPLY_DENIED)
+        assert_int_equal(actual->denial, expected->denial);
     if (expected->status != REPLY_OK)
         return;
     if (expected->kind == MESSAGE_GET_TAG) {
@@ -518,5 +566,11 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_int_equal(actual->adopt.is_adopted, expected->adopt.is_adopted);
     } else if (expected->kind == MESSAGE_TRANSFER) {
         assert_progress_equal(&actual->transfer, &expected->transfer);
+    } else if (expected->kind == MESSAGE_SETTLE) {
+        assert_int_equal(actual->settle.result, expected->settle.result);
+        assert_tag_equal(actual->settle.tag, expected->settle.tag);
+        assert_int_equal(actual->settle.value_bytes, expected->settle.value_bytes);
+    } else if (expected->kind == MESSAGE_ALLOW) {
+        assert_int_equal(actual->allow.is_fresh, expected->allow.is_fresh);
     }
 }

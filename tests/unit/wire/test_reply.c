@@ -46,7 +46,8 @@ static void every_kind_arrives_as_it_was_sent(void **state)
         assert_reply_equal(&received, &sent);
         const bool is_sealed =
             sent.status == REPLY_OK &&
-            (sent.kind == MESSAGE_HELLO || sent.kind == MESSAGE_LIST_KEYS || sent.kind == MESSAGE_STATUS);
+            (sent.kind == MESSAGE_HELLO || sent.kind == MESSAGE_LIST_KEYS || sent.kind == MESSAGE_STATUS ||
+             sent.kind == MESSAGE_SETTLE || sent.kind == MESSAGE_ALLOW);
         assert_int_equal(seal.is_there, is_sealed);
         assert_true(seal.sum == (is_sealed ? seal_of(sent.payload) : 0));
     }
@@ -141,6 +142,9 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[7 1 2 0 0 - 65536 9]",
         "[8 1 2 0 0 - -]",
         "[8 1 2 0 1 #8192 - 7]",
+        "[17 1 2 5 0 - -]", /* the denial of an older release */
+        "[3 1 2 5 0 - - 99]",
+        "[20 1 2 0 0 - 262144 t 0]",
         "[9 1 2 0 1 #1 -]",
         "[10 1 2 0 0 - - t [0 0] [0 0] -]",
         "[10 1 2 0 1 #1 - f [0 1] [1 0] #8192 7]",
@@ -174,7 +178,12 @@ static void a_head_that_is_not_right_is_refused(void **state)
         {"[]", "a field is missing"},
         {"[- 1 2 0 0 - -]", "the kind of a reply is not a number"},
         {"[0 1 2 0 0 - -]", "an unknown kind of reply"},
-        {"[19 1 2 0 0 - -]", "an unknown kind of reply"},
+        {"[21 1 2 0 0 - -]", "an unknown kind of reply"},
+        {"[19 1 2 0 0 - - 4 [0 0] 0 0]", "the result of a settle is invalid"},
+        {"[19 1 2 0 0 - 1 1 [0 0] 1 0]", "the size of the settled value is out of range"},
+        {"[19 1 2 0 0 - 2 2 [1 1] 3 0]", "the settled value is not of the announced size"},
+        {"[20 1 2 0 0 - 262145 t 0]", "the payload is too large, or does not belong there"},
+        {"[3 1 2 5 0 - - t]", "the reason of a denial is not a number"},
         {"[255 1 2 0 0 - -]", "an unknown kind of reply"},
         {"[255 1 2 6 0 - -]", "an unknown kind of reply"},
         {"[0x100000004 1 2 0 0 - -]", "an unknown kind of reply"},
