@@ -127,6 +127,7 @@ static void list_flags(struct call *call, const struct flag *own, char timeout_h
     const struct flag cluster[] = {
         {"seeds", 0, FLAG_TEXT, &to->seeds, "LIST", "addresses of some hosts: tcp://h1:7600,tcp://h2:7600", 0, 0},
         {"config", 0, FLAG_TEXT, &to->config, "FILE", "client settings: seeds = [ ... ]; timeout = \"5 s\";", 0, 0},
+        {"secret", 0, FLAG_TEXT, &to->secret, "FILE", "the key file, if the seeds have keys: tcp://h1:7600/KEY", 0, 0},
         {0}};
     const struct flag common[] = {{"timeout", 0, FLAG_COUNT, &to->timeout_ms, "MS", timeout_help, 1, UINT32_MAX - 1},
                                   {"json", 0, FLAG_SWITCH, &to->json, NULL, "print one JSON document", 0, 0},
@@ -320,7 +321,8 @@ bool call_open(const struct call *call, struct areg_client **client, enum exit_c
     char detail[512];
     const struct areg_options options = {
         .timeout_ms = (uint32_t)flags->timeout_ms, .detail = detail, .detail_bytes = sizeof detail};
-    const enum areg_error error = areg_open(client, where, &options);
+    const enum areg_error error =
+        areg_open_with_keys(client, where, &options, &(struct areg_keys){.secret = flags->secret});
     if (error)
         *code = call_fail_error(call, error, "%s", detail);
     return !error;

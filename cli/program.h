@@ -38,7 +38,7 @@ struct program {
     const char *timeout_help;              /* help for --timeout, without its default */
     const char *timeout_default;           /* shown for commands whose `timeout_ms` is 0 */
     const char *verbose_help;              /* help for --verbose */
-    bool has_cluster_flags;                /* all of its commands take --seeds and --config */
+    bool has_cluster_flags;                /* all of its commands take --seeds, --config and --secret */
     bool names_errors;                     /* its JSON documents name errors like "AREG_EUNAVAIL", not "unavailable" */
     const struct command *const *commands; /* ends with a NULL */
     const char *const *unsupported_commands; /* reserved names, refused as "not supported"; ends with a NULL */
@@ -48,6 +48,7 @@ struct program {
 struct common_flags {
     const char *seeds;
     const char *config;
+    const char *secret;
     uint64_t timeout_ms;
     bool json;
     bool quiet;

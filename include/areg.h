@@ -169,6 +169,17 @@ struct areg_options {
 AREG_API enum areg_error areg_open(struct areg_client **client, const char *where,
                                    const struct areg_options *options) AREG_MUST_USE;
 
+/** Key files of one handle. NULL selects the file that the settings or the environment name; "" selects none. */
+struct areg_keys {
+    const char *secret; /* as security.secret */
+    const char *values; /* as security.values */
+};
+
+/** Like areg_open(), with key files that override the settings and the environment. `keys` is borrowed, or NULL. */
+AREG_API enum areg_error areg_open_with_keys(struct areg_client **client, const char *where,
+                                             const struct areg_options *options,
+                                             const struct areg_keys *keys) AREG_MUST_USE;
+
 /**
  * Close the handle. Operations in progress are completed first, with AREG_ECANCELED or AREG_EMAYBE; their callbacks run
  * inside this call, and cannot submit new ones. Data for slow hosts is still sent, for up to one second. NULL is

@@ -37,13 +37,18 @@ struct dealer {
     unsigned attempt_count;             /* since the last stable connection */
     uint64_t due_ns; /* when the present attempt is given up, or the next one begins; UINT64_MAX: it is connected */
     uint64_t up_ns;
-    bool is_starved;     /* the last attempt failed for lack of a descriptor, a thread or memory */
-    bool is_up;          /* the stream's actual state */
-    bool was_lost;       /* went down since the last reported change */
-    bool is_told_up;     /* the state last reported by dealers_next_change() */
-    bool may_have_input; /* the peer is in `ready` */
-    bool awaits_room;    /* something is queued */
-    uint64_t left_bytes; /* of former streams */
+    bool is_starved;         /* the last attempt failed for lack of a descriptor, a thread or memory */
+    bool is_up;              /* the stream's actual state */
+    bool was_lost;           /* went down since the last reported change */
+    bool is_told_up;         /* the state last reported by dealers_next_change() */
+    bool may_have_input;     /* the peer is in `ready` */
+    bool awaits_room;        /* something is queued */
+    uint64_t left_bytes;     /* of former streams */
+    struct keyring *keyring; /* one reference; NULL: the connection is open */
+    uint64_t generation;     /* of the keyring, at the last review */
+    struct proof proof;      /* of the connection that was last reported as up */
+    enum denial denial;      /* of the last attempt */
+    bool has_refusal;        /* `denial` is still to be reported */
     char address[ADDRESS_BYTES_MAX + 1];
 };
 
@@ -56,8 +61,9 @@ struct dealers {
     uint64_t due_ns;   /* no peer has an earlier `due_ns` */
     uint64_t timer_ns; /* what the timer is set to */
     bool is_event_set;
-    bool has_changes; /* dealers_next_change() may have something to report */
-    bool is_ending;   /* shutting down: do not reconnect */
+    bool has_changes;  /* dealers_next_change() may have something to report */
+    bool has_refusals; /* the same for dealers_next_refusal() */
+    bool is_ending;    /* shutting down: do not reconnect */
     struct dealers_counters counters;
     struct inbox inbox; /* holds bytes of ready[0] */
     unsigned count;
@@ -147,6 +153,7 @@ void dealers_free(struct dealers *dealers)
     for (unsigned i = 0; i < dealers->count; i++) {
         stream_close(dealers->peers[i].stream);
         lookup_drop(dealers->peers[i].lookup);
+        keyring_unref(dealers->peers[i].keyring);
     }
     free(dealers);
 }
@@ -241,7 +248,7 @@ static void connect_now(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
     memcpy(peer->tried, peer->numbers.at[peer->number_index % peer->numbers.count], sizeof peer->tried);
-    peer->stream = stream_open(peer->tried);
+    peer->stream = stream_open(peer->tried, peer->keyring);
     peer->is_starved = !peer->stream && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM);
     if (peer->stream &&
         watch(dealers, stream_fd(peer->stream), peer_index * WATCHED_KINDS + WATCHED_SOCKET, EPOLLIN | EPOLLOUT)) {
@@ -272,6 +279,9 @@ static void lose(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
     const bool was_useful = peer->is_up && now_ns() >= peer->up_ns + RETRY_NS_MAX;
+    peer->denial = peer->stream ? stream_facts(peer->stream)->denial : DENIAL_NONE;
+    peer->has_refusal = peer->denial != DENIAL_NONE;
+    dealers->has_refusals |= peer->has_refusal;
     close_stream(dealers, peer_index);
     dealers->has_changes |= peer->is_up;
     peer->was_lost |= peer->is_up;
@@ -295,6 +305,29 @@ static void come_up(struct dealers *dealers, unsigned peer_index)
     peer->due_ns = UINT64_MAX;
     memcpy(peer->worked, peer->tried, sizeof peer->worked);
     dealers->has_changes = true;
+}
+
+static bool is_still_trusted(const struct dealer *peer)
+{
+    const struct stream_facts *facts = stream_facts(peer->stream);
+    return facts->is_sealed ? keyring_trusts(peer->keyring, &facts->key) : keyring_allows_open(peer->keyring);
+}
+
+/** After a keyring has changed: leave the hosts that are no longer trusted, and try the refused ones again at once. */
+static void review(struct dealers *dealers)
+{
+    for (unsigned i = 0; i < dealers->count && !dealers->is_ending; i++) {
+        struct dealer *peer = &dealers->peers[i];
+        if (!peer->keyring || peer->generation == keyring_generation(peer->keyring))
+            continue;
+        peer->generation = keyring_generation(peer->keyring);
+        if (peer->is_up && !is_still_trusted(peer)) {
+            lose(dealers, i);
+        } else if (!peer->stream && (peer->denial == DENIAL_HOST_UNTRUSTED || peer->denial == DENIAL_HOST_OPEN)) {
+            peer->has_refusal = false;
+            try_again(dealers, i);
+        }
+    }
 }
 
 /** Time out slow connection attempts, and begin those that are due. */
@@ -339,6 +372,11 @@ static void take_numbers(struct dealers *dealers, unsigned peer_index)
 
 enum areg_error dealers_add(struct dealers *dealers, const char *address)
 {
+    return dealers_add_sealed(dealers, address, NULL);
+}
+
+enum areg_error dealers_add_sealed(struct dealers *dealers, const char *address, struct keyring *keyring)
+{
     unsigned peer_index = 0;
     while (peer_index < dealers->count && dealers->peers[peer_index].is_in_use)
         peer_index++;
@@ -351,6 +389,7 @@ enum areg_error dealers_add(struct dealers *dealers, const char *address)
     *peer = (struct dealer){.may_have_input = peer->may_have_input, .due_ns = UINT64_MAX};
     snprintf(peer->address, sizeof peer->address, "%s", address);
     peer->is_in_use = true;
+    peer->keyring = keyring_ref(keyring);
     if (peer_index == dealers->count)
         dealers->count++;
     (void)numbers_of_number(address, &peer->numbers); /* a name is resolved by try_again() */
@@ -364,7 +403,9 @@ void dealers_remove(struct dealers *dealers, unsigned peer_index)
     struct dealer *peer = &dealers->peers[peer_index];
     close_stream(dealers, peer_index);
     close_lookup(dealers, peer);
-    peer->is_in_use = peer->is_up = peer->was_lost = peer->is_told_up = false;
+    keyring_unref(peer->keyring);
+    peer->keyring = NULL;
+    peer->is_in_use = peer->is_up = peer->was_lost = peer->is_told_up = peer->has_refusal = false;
     while (dealers->count > 0 && !dealers->peers[dealers->count - 1].is_in_use)
         dealers->count--;
 }
@@ -411,6 +452,8 @@ bool dealers_next_change(struct dealers *dealers, unsigned *peer_index, bool *is
         const bool is_loss = peer->is_told_up && (peer->was_lost || !peer->is_up);
         if (!is_loss && peer->is_told_up == peer->is_up)
             continue;
+        if (!is_loss)
+            peer->proof = (struct proof){stream_facts(peer->stream)->host, stream_facts(peer->stream)->role};
         peer->is_told_up = !is_loss;
         peer->was_lost = false;
         *peer_index = i;
@@ -425,6 +468,26 @@ bool dealers_is_up(const struct dealers *dealers, unsigned peer_index)
 {
     CHECK(peer_index < dealers->count);
     return dealers->peers[peer_index].is_told_up;
+}
+
+struct proof dealers_proof(const struct dealers *dealers, unsigned peer_index)
+{
+    CHECK(peer_index < dealers->count);
+    return dealers->peers[peer_index].proof;
+}
+
+bool dealers_next_refusal(struct dealers *dealers, unsigned *peer_index, enum denial *denial)
+{
+    for (unsigned i = 0; dealers->has_refusals && i < dealers->count; i++) {
+        if (!dealers->peers[i].has_refusal)
+            continue;
+        dealers->peers[i].has_refusal = false;
+        *peer_index = i;
+        *denial = dealers->peers[i].denial;
+        return true;
+    }
+    dealers->has_refusals = false;
+    return false;
 }
 
 /* ---------------------------------------------------------------- packets */
@@ -478,15 +541,17 @@ bool dealers_send(struct dealers *dealers, unsigned peer_index, struct packet *p
     return is_queued;
 }
 
-/** Read the greeting. A host sends nothing after it before it is asked, so more bytes are an error. */
+/** Read the handshake. A host sends nothing after an open one before it is asked, so more bytes are an error. */
 static void take_greeting(struct dealers *dealers, unsigned peer_index)
 {
     struct packet packet;
-    switch (stream_receive(dealers->peers[peer_index].stream, &dealers->inbox, &packet)) {
+    const struct dealer *peer = &dealers->peers[peer_index];
+    switch (stream_receive(peer->stream, &dealers->inbox, &packet)) {
     case STREAM_QUIET:
+        watch_room(dealers, peer_index);
         return;
     case STREAM_UP:
-        if (dealers->inbox.begin == dealers->inbox.end) {
+        if (dealers->inbox.begin == dealers->inbox.end && (!peer->keyring || is_still_trusted(peer))) {
             come_up(dealers, peer_index);
             return;
         }
@@ -495,6 +560,7 @@ static void take_greeting(struct dealers *dealers, unsigned peer_index)
         packet_fini(&packet);
         break;
     case STREAM_LOST:
+    case STREAM_FORGED:
         break;
     }
     dealers->inbox.begin = dealers->inbox.end;
@@ -529,31 +595,46 @@ static void collect(struct dealers *dealers, int wait_ms)
     dealers_note(dealers, &news);
 }
 
+/** A sealed packet without a header holds the hosts' keys. False: they cannot be learned, so the host must repeat them.
+ */
+static bool learn_keys(struct keyring *keyring, struct packet *packet)
+{
+    struct allow_list *list = NULL;
+    const bool is_learned = packet->payload_count == 1 && allow_decode(&list, packet->payloads[0]) == AREG_OK &&
+                            keyring_learn(keyring, list) == AREG_OK;
+    allow_unref(list);
+    packet_fini(packet);
+    return is_learned;
+}
+
 bool dealers_receive(struct dealers *dealers, unsigned *peer_index, struct packet *packet)
 {
     if (dealers->ready_count == 0)
         collect(dealers, 0);
     while (dealers->ready_count > 0) {
         const unsigned first = dealers->ready[0];
-        struct stream *stream = dealers->peers[first].stream;
-        const enum stream_news news = stream ? stream_receive(stream, &dealers->inbox, packet) : STREAM_QUIET;
-        switch (news) {
-        case STREAM_PACKET:
-            *peer_index = first;
-            dealers->counters.packets_received++;
-            dealers->counters.bytes_received += packet_bytes(packet);
-            if (dealers->inbox.begin == dealers->inbox.end)
-                rotate_ready(dealers, !stream_is_drained(stream));
-            return true;
-        case STREAM_UP: /* a second handshake is an error */
-        case STREAM_LOST:
-            lose(dealers, first);
+        const struct dealer *peer = &dealers->peers[first];
+        /* The caller must know who is at the other end before it gets a packet. */
+        const bool is_known = peer->is_up && (!peer->keyring || (peer->is_told_up && !peer->was_lost));
+        const enum stream_news news = is_known ? stream_receive(peer->stream, &dealers->inbox, packet) : STREAM_QUIET;
+        const bool has_keys =
+            news == STREAM_PACKET && packet->header.bytes == 0 && stream_facts(peer->stream)->is_sealed;
+        if (news != STREAM_PACKET || (has_keys && !learn_keys(peer->keyring, packet))) {
+            if (news != STREAM_QUIET) /* also a second handshake */
+                lose(dealers, first);
             rotate_ready(dealers, false);
-            break;
-        case STREAM_QUIET:
-            rotate_ready(dealers, false);
-            break;
+            continue;
         }
+        if (dealers->inbox.begin == dealers->inbox.end)
+            rotate_ready(dealers, !stream_is_drained(peer->stream));
+        if (has_keys) {
+            review(dealers);
+            continue;
+        }
+        *peer_index = first;
+        dealers->counters.packets_received++;
+        dealers->counters.bytes_received += packet_bytes(packet);
+        return true;
     }
     return false;
 }
@@ -598,6 +679,7 @@ void dealers_note(struct dealers *dealers, const struct dealers_news *news)
         else
             take_event(dealers, peer_index, news->at[i].events);
     }
+    review(dealers);
     tend(dealers); /* here, too, since a caller may never sleep on the timer */
 }
 
@@ -611,7 +693,7 @@ void dealers_set_timer(struct dealers *dealers, uint64_t wake_ns)
 static bool has_old_news(struct dealers *dealers)
 {
     set_timer(dealers); /* for a peer that is due */
-    return dealers->ready_count > 0 || dealers->has_changes;
+    return dealers->ready_count > 0 || dealers->has_changes || dealers->has_refusals;
 }
 
 static void set_event(struct dealers *dealers, bool is_set)

@@ -13,6 +13,7 @@
  *
  *     dealers_receive()      until it returns false
  *     dealers_next_change()  until it returns false
+ *     dealers_next_refusal() until it returns false
  *     dealers_send() ...
  *     dealers_set_timer()
  *     dealers_wait(), or dealers_arm() and then sleep on dealers_fd() elsewhere

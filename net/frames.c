@@ -152,10 +152,7 @@ bool frames_send(void *socket, struct slice prefix, struct packet *packet, struc
     const bool fits = ledger_queued_bytes(ledger) + bytes <= PEER_QUEUE_BYTES_MAX;
     const bool sent = fits && send_packet(socket, prefix, packet, ledger);
     packet_fini(packet);
-    counters->packets_sent += sent;
-    counters->bytes_sent += sent ? bytes : 0;
-    counters->packets_unsent += !sent;
-    return sent;
+    return net_count_sent(counters, sent, bytes);
 }
 
 /* ---------------------------------------------------------------- receiving */

@@ -40,6 +40,15 @@ struct net_counters {
     uint64_t packets_malformed; /* dropped: too many parts, or too large */
 };
 
+/** Returns `is_sent`. */
+static inline bool net_count_sent(struct net_counters *counters, bool is_sent, uint64_t bytes)
+{
+    counters->packets_sent += is_sent;
+    counters->bytes_sent += is_sent ? bytes : 0;
+    counters->packets_unsent += !is_sent;
+    return is_sent;
+}
+
 /**
  * Send a packet as the (remaining) parts of a message; it is taken, whatever is returned. False: nothing was sent,
  * because the socket would block, the peer is gone, its queue is full, or there is no memory.

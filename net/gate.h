@@ -15,6 +15,7 @@
 #include "secure/key_file.h"
 
 struct gate;
+struct packet;
 struct peer_id;
 
 /** Room for a numeric IP address, without a port. */
@@ -33,7 +34,7 @@ enum refusal {
     REFUSAL_UNLISTED,
     REFUSAL_REMOVED,
     REFUSAL_OPEN,      /* no key, and the cluster is closed */
-    REFUSAL_HANDSHAKE, /* malformed, forged, replayed or too slow */
+    REFUSAL_HANDSHAKE, /* malformed, forged or replayed */
     REFUSAL_FORGED,    /* a sealed packet was changed, invented or replayed */
     REFUSAL_COUNT,
 };
@@ -83,5 +84,14 @@ struct gate_figures {
     struct open_caller open_callers[OPEN_CALLER_COUNT_MAX]; /* those with connections, then the latest others */
 };
 void gate_figures(const struct gate *gate, struct gate_figures *figures);
+
+/* ---------------------------------------------------------------- for the router, whose functions these mirror */
+
+/** Takes `listen_fd`, also after an error. The eventfd `wake_fd` ends gate_wait(). AREG_ENOMEM, AREG_EIO. */
+enum areg_error gate_open(struct gate **gate, int listen_fd, int wake_fd, const struct gate_options *options) MUST_USE;
+void gate_close(struct gate *gate, uint32_t linger_ms);
+bool gate_receive(struct gate *gate, struct peer_id *from, struct packet *packet);
+bool gate_send(struct gate *gate, const struct peer_id *to, struct packet *packet);
+void gate_wait(struct gate *gate, int wait_ms);
 
 #endif

@@ -16,6 +16,7 @@
 enum { LINGER_MS_MIN = 200 };
 
 struct router {
+    struct gate *gate; /* NULL: the next three fields are used */
     void *context;
     void *socket;
     int socket_fd;
@@ -53,21 +54,21 @@ static enum areg_error bind_socket(struct router *router, const char *address, c
         CHECK(zmq_getsockopt(router->socket, ZMQ_LAST_ENDPOINT, router->address, &address_bytes) == 0);
         return AREG_OK;
     }
-    if (errno == EADDRINUSE) {
-        snprintf(why, NET_WHY_BYTES, "the address %s is in use by another process", address);
-        return AREG_EBUSY;
-    }
-    if (errno == ENODEV || errno == EADDRNOTAVAIL || errno == EINVAL) {
-        snprintf(why, NET_WHY_BYTES, "the address %s does not belong to this machine", address);
-        return AREG_EINVAL;
-    }
-    snprintf(why, NET_WHY_BYTES, "cannot listen on %s: %s", address, zmq_strerror(errno));
-    return AREG_EIO;
+    return listener_error(address, errno, why);
 }
 
-static enum areg_error open_parts(struct router *router, const char *address, char why[NET_WHY_BYTES])
+static enum areg_error open_gate(struct router *router, const char *address, const struct gate_options *options,
+                                 char why[NET_WHY_BYTES])
 {
-    router->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    const int listen_fd = router->wake_fd >= 0 ? listener_open(address, router->address) : -1;
+    if (listen_fd < 0)
+        return listener_error(address, errno, why);
+    snprintf(why, NET_WHY_BYTES, "cannot create a socket: out of memory, threads or descriptors");
+    return gate_open(&router->gate, listen_fd, router->wake_fd, options);
+}
+
+static enum areg_error open_zmq(struct router *router, const char *address, char why[NET_WHY_BYTES])
+{
     router->context = zmq_ctx_new();
     if (router->wake_fd >= 0 && router->context)
         router->socket = socket_open(router->context, ZMQ_ROUTER, address);
@@ -101,6 +102,12 @@ static bool can_be_address(const char *address)
 
 enum areg_error router_create(struct router **router, const char *address, char why[NET_WHY_BYTES])
 {
+    return router_create_gate(router, address, NULL, why);
+}
+
+enum areg_error router_create_gate(struct router **router, const char *address, const struct gate_options *options,
+                                   char why[NET_WHY_BYTES])
+{
     if (!can_be_address(address)) {
         snprintf(why, NET_WHY_BYTES, "an address must have the form tcp://HOST:PORT, not \"%.128s\"", address);
         return AREG_EINVAL;
@@ -110,9 +117,9 @@ enum areg_error router_create(struct router **router, const char *address, char 
         snprintf(why, NET_WHY_BYTES, "out of memory");
         return AREG_ENOMEM;
     }
-    made->wake_fd = -1;
+    made->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     made->may_have_input = true;
-    const enum areg_error error = open_parts(made, address, why);
+    const enum areg_error error = options ? open_gate(made, address, options, why) : open_zmq(made, address, why);
     if (error != AREG_OK) {
         router_destroy(made, 0);
         return error;
@@ -125,6 +132,7 @@ void router_destroy(struct router *router, uint32_t linger_ms)
 {
     if (!router)
         return;
+    gate_close(router->gate, linger_ms);
     if (router->socket) {
         /*
          * ZeroMQ aborts if a connection ends while it drops the rest of a half-sent message
@@ -140,6 +148,11 @@ void router_destroy(struct router *router, uint32_t linger_ms)
     free(router);
 }
 
+struct gate *router_gate(const struct router *router)
+{
+    return router->gate;
+}
+
 const char *router_address(const struct router *router)
 {
     return router->address;
@@ -149,6 +162,12 @@ const char *router_address(const struct router *router)
 
 bool router_receive(struct router *router, struct peer_id *from, struct packet *packet)
 {
+    if (router->gate) {
+        const bool has_packet = gate_receive(router->gate, from, packet);
+        router->counters.packets_received += has_packet;
+        router->counters.bytes_received += has_packet ? packet_bytes(packet) : 0;
+        return has_packet;
+    }
     for (;;) {
         const int id_bytes = zmq_recv(router->socket, from->at, sizeof from->at, ZMQ_DONTWAIT);
         if (id_bytes < 0 && errno == EINTR)
@@ -167,6 +186,10 @@ bool router_receive(struct router *router, struct peer_id *from, struct packet *
 
 bool router_send(struct router *router, const struct peer_id *to, struct packet *packet, struct ledger *ledger)
 {
+    if (router->gate) {
+        const uint64_t bytes = packet_bytes(packet);
+        return net_count_sent(&router->counters, gate_send(router->gate, to, packet), bytes);
+    }
     router->may_have_input = true; /* sending may consume the descriptor's signal */
     return frames_send(router->socket, slice_borrow(to->at, to->bytes), packet, ledger, &router->counters);
 }
@@ -175,6 +198,10 @@ bool router_send(struct router *router, const struct peer_id *to, struct packet 
 
 void router_wait(struct router *router, int wait_ms)
 {
+    if (router->gate) {
+        gate_wait(router->gate, wait_ms);
+        return;
+    }
     /* The descriptor is edge-triggered, so first check for input that has already been signalled. */
     if (router->may_have_input && socket_look(router->socket).has_input)
         return;

@@ -1,5 +1,6 @@
 /*
- * A host's socket, a ZeroMQ ROUTER: receives packets from any number of peers, and sends the replies.
+ * A host's socket: receives packets from any number of peers, and sends the replies. It is a ZeroMQ ROUTER, or a gate
+ * (net/gate.h) if the host has a key.
  *
  * All functions except router_wake() belong to one thread. Only router_wait() blocks.
  */
@@ -8,10 +9,11 @@
 
 #include "net/frames.h"
 #include "net/gate.h"
+#include "net/listener.h"
 
 struct router;
 
-/** ZeroMQ's routing id of a packet's sender: opaque, and valid as long as the connection lives. */
+/** The id of a packet's sender: opaque, and valid as long as the connection lives. */
 enum { PEER_ID_BYTES_MAX = 255 };
 struct peer_id {
     uint8_t bytes;
@@ -19,9 +21,6 @@ struct peer_id {
 };
 
 bool peer_id_equal(const struct peer_id *a, const struct peer_id *b);
-
-/** Size of the error text for an address that cannot be bound or connected to. */
-enum { NET_WHY_BYTES = 256 };
 
 /**
  * Bind to `address`, "tcp://HOST:PORT"; the port may be "*" for one that is free.

@@ -4,7 +4,7 @@
 #include "core/check.h"
 #include "core/limits.h"
 #include "net/descriptor.h"
-#include "net/zmtp.h"
+#include "secure/sealed.h"
 
 #include <errno.h>
 #include <linux/sockios.h>
@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -30,7 +31,14 @@ struct stream {
     bool is_broken;  /* nothing can be sent any more; what has come can still be read */
     bool is_drained; /* the last read did not fill its buffers */
     bool is_ended;
-    struct zmtp_reader reader;
+    struct keyring *keyring;
+    struct handshake *handshake; /* a client's, while it is under way; else NULL */
+    struct stream_facts facts;
+    struct lanes lanes;
+    union {
+        struct zmtp_reader reader;
+        struct sealed_reader sealed; /* facts.is_sealed */
+    };
     struct part *parts; /* a ring */
     size_t part_room;   /* a power of two, or 0 */
     size_t first_part;
@@ -55,13 +63,19 @@ static const struct socket_option OPTIONS[] = {
     {IPPROTO_TCP, TCP_KEEPCNT, 3},   {IPPROTO_TCP, TCP_USER_TIMEOUT, TCP_UNCONFIRMED_MS_MAX},
 };
 
+bool stream_set_options(int fd)
+{
+    for (unsigned i = 0; i < sizeof OPTIONS / sizeof OPTIONS[0]; i++)
+        if (setsockopt(fd, OPTIONS[i].level, OPTIONS[i].name, &OPTIONS[i].value, sizeof OPTIONS[i].value) != 0)
+            return false;
+    return true;
+}
+
 static int connect_to(const struct addrinfo *to)
 {
     const int fd = descriptor_above_stderr(socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    int rc = fd < 0 ? -1 : 0;
-    for (unsigned i = 0; rc == 0 && i < sizeof OPTIONS / sizeof OPTIONS[0]; i++)
-        rc = setsockopt(fd, OPTIONS[i].level, OPTIONS[i].name, &OPTIONS[i].value, sizeof OPTIONS[i].value);
-    if (rc == 0 && (connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS || errno == EINTR))
+    if (fd >= 0 && stream_set_options(fd) &&
+        (connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS || errno == EINTR))
         return fd;
     const int cause = errno;
     if (fd >= 0)
@@ -70,15 +84,53 @@ static int connect_to(const struct addrinfo *to)
     return -1;
 }
 
-/** Queue the handshake, to be sent as soon as the connection is up. */
+static bool queue_bytes(struct stream *stream, struct slice bytes);
+
+/** Queue the handshake of an open connection, to be sent as soon as the connection is up. */
 static bool say_hello(struct stream *stream)
 {
     uint8_t hello[ZMTP_HELLO_BYTES];
     zmtp_print_hello(hello);
-    stream->parts[0].body = slice_copy(slice_borrow(hello, sizeof hello));
-    stream->part_count = stream->parts[0].body.owner != NULL;
-    stream->queued_bytes = stream->parts[0].body.bytes;
-    return stream->part_count == 1;
+    return queue_bytes(stream, slice_copy(slice_borrow(hello, sizeof hello)));
+}
+
+/** In the handshake of a sealed connection, the host speaks first. */
+static bool begin_handshake(struct stream *stream, struct keyring *keyring)
+{
+    struct key_pair own;
+    uint8_t random[NOISE_KEY_BYTES];
+    if (getrandom(random, sizeof random, 0) != sizeof random ||
+        !(stream->handshake = malloc(sizeof *stream->handshake)))
+        return false;
+    stream->keyring = keyring;
+    keyring_own(keyring, &own);
+    handshake_init(stream->handshake, &own, random, NULL);
+    key_pair_wipe(&own);
+    explicit_bzero(random, sizeof random);
+    return true;
+}
+
+static void drop_handshake(struct stream *stream)
+{
+    if (stream->handshake)
+        handshake_fini(stream->handshake);
+    free(stream->handshake);
+    stream->handshake = NULL;
+}
+
+/** Go on after a handshake: sealed if it has made lanes, else open, with the bytes of the greeting that it has read. */
+static void follow_handshake(struct stream *stream, struct handshake *handshake)
+{
+    if (!handshake->lanes.in.cipher) {
+        const uint8_t *at = handshake->in;
+        CHECK(zmtp_read(&stream->reader, &at, at + handshake->come_bytes, NULL, NULL) == ZMTP_NOTHING);
+        return;
+    }
+    stream->facts = (struct stream_facts){
+        .is_sealed = true, .key = handshake->noise.remote, .host = handshake->host, .role = handshake->role};
+    stream->lanes = handshake->lanes;
+    handshake->lanes = (struct lanes){0};
+    sealed_reader_init(&stream->sealed);
 }
 
 static struct stream *create(void)
@@ -98,7 +150,7 @@ static struct stream *create(void)
     return stream;
 }
 
-struct stream *stream_open(const char *number)
+struct stream *stream_open(const char *number, struct keyring *keyring)
 {
     char host[ADDRESS_BYTES_MAX + 1];
     const char *port = address_split(number, host);
@@ -109,7 +161,8 @@ struct stream *stream_open(const char *number)
         return NULL;
     }
     struct stream *stream = create();
-    if (stream && say_hello(stream) && (stream->fd = connect_to(to)) >= 0) {
+    if (stream && (keyring ? begin_handshake(stream, keyring) : say_hello(stream)) &&
+        (stream->fd = connect_to(to)) >= 0) {
         freeaddrinfo(to);
         return stream;
     }
@@ -118,6 +171,16 @@ struct stream *stream_open(const char *number)
     stream_close(stream);
     errno = cause;
     return NULL;
+}
+
+struct stream *stream_accept(int fd, struct handshake *handshake)
+{
+    struct stream *stream = create();
+    if (!stream)
+        return NULL;
+    stream->fd = fd;
+    follow_handshake(stream, handshake);
+    return stream;
 }
 
 static void drop_parts(struct stream *stream)
@@ -133,7 +196,12 @@ void stream_close(struct stream *stream)
         return;
     drop_parts(stream);
     free(stream->parts);
-    zmtp_reader_fini(&stream->reader);
+    drop_handshake(stream);
+    lanes_fini(&stream->lanes);
+    if (stream->facts.is_sealed)
+        sealed_reader_fini(&stream->sealed);
+    else
+        zmtp_reader_fini(&stream->reader);
     if (stream->fd >= 0)
         close(stream->fd);
     free(stream);
@@ -158,6 +226,11 @@ bool stream_end(struct stream *stream)
         return true;
     stream->is_ended = true;
     return shutdown(stream->fd, SHUT_WR) != 0;
+}
+
+const struct stream_facts *stream_facts(const struct stream *stream)
+{
+    return &stream->facts;
 }
 
 int stream_fd(const struct stream *stream)
@@ -197,6 +270,18 @@ static void add_part(struct stream *stream, struct slice body, bool has_more)
     part->head_bytes = (uint8_t)zmtp_print_head(part->head, body.bytes, has_more);
     part->body = body;
     stream->queued_bytes += part->head_bytes + body.bytes;
+}
+
+/** Queue bytes that need no frame; takes them. False: they are empty, or there is no memory. */
+static bool queue_bytes(struct stream *stream, struct slice bytes)
+{
+    if (!bytes.owner || !make_room(stream, 1)) {
+        slice_unref(&bytes);
+        return false;
+    }
+    *part_at(stream, stream->part_count++) = (struct part){.body = bytes};
+    stream->queued_bytes += bytes.bytes;
+    return true;
 }
 
 /** Remove `bytes` sent bytes from the queue. */
@@ -273,6 +358,13 @@ static bool own(struct slice *slice)
 
 bool stream_queue(struct stream *stream, struct packet *packet)
 {
+    if (stream->facts.is_sealed) {
+        /* Make room first: a packet that is sealed must be sent, or the next one would not open. */
+        const bool is_queued =
+            !stream->is_broken && make_room(stream, 1) && queue_bytes(stream, sealed_write(&stream->lanes.out, packet));
+        packet_fini(packet);
+        return is_queued;
+    }
     bool ok = make_room(stream, 1 + packet->payload_count) && own(&packet->header);
     for (unsigned i = 0; ok && i < packet->payload_count; i++)
         ok = own(&packet->payloads[i]);
@@ -316,7 +408,9 @@ static enum stream_news fill(struct stream *stream, struct inbox *inbox)
 {
     struct iovec rooms[2];
     size_t body_bytes;
-    uint8_t *body = zmtp_reader_room(&stream->reader, &body_bytes);
+    const bool is_sealed = stream->facts.is_sealed;
+    uint8_t *body =
+        is_sealed ? sealed_reader_room(&stream->sealed, &body_bytes) : zmtp_reader_room(&stream->reader, &body_bytes);
     rooms[0] = (struct iovec){body, body_bytes};
     rooms[1] = (struct iovec){inbox->at, sizeof inbox->at};
     ssize_t come;
@@ -327,7 +421,9 @@ static enum stream_news fill(struct stream *stream, struct inbox *inbox)
     if (come <= 0)
         return come < 0 && errno == EAGAIN ? STREAM_QUIET : STREAM_LOST;
     const size_t direct_bytes = (size_t)come < body_bytes ? (size_t)come : body_bytes;
-    if (direct_bytes)
+    if (is_sealed)
+        sealed_reader_fill(&stream->sealed, direct_bytes);
+    else if (direct_bytes)
         zmtp_reader_fill(&stream->reader, direct_bytes);
     inbox->begin = inbox->at;
     inbox->end = inbox->at + ((size_t)come - direct_bytes);
@@ -336,7 +432,10 @@ static enum stream_news fill(struct stream *stream, struct inbox *inbox)
 
 void stream_offer(struct stream *stream, struct slice place)
 {
-    zmtp_reader_offer(&stream->reader, place);
+    if (stream->facts.is_sealed)
+        sealed_reader_offer(&stream->sealed, place);
+    else
+        zmtp_reader_offer(&stream->reader, place);
 }
 
 bool stream_is_drained(const struct stream *stream)
@@ -344,9 +443,50 @@ bool stream_is_drained(const struct stream *stream)
     return stream->is_drained;
 }
 
-enum stream_news stream_receive(struct stream *stream, struct inbox *inbox, struct packet *packet)
+static enum stream_news refuse(struct stream *stream, enum denial denial)
 {
-    for (bool has_read = false;; has_read = true) {
+    stream->facts.denial = denial;
+    return STREAM_LOST;
+}
+
+/** Act on a step of the handshake. */
+static enum stream_news advance_handshake(struct stream *stream, enum handshake_news news)
+{
+    struct handshake *handshake = stream->handshake;
+    if (news == HANDSHAKE_PROVED && !keyring_trusts(stream->keyring, &handshake->noise.remote))
+        return refuse(stream, DENIAL_HOST_UNTRUSTED);
+    if (news == HANDSHAKE_OPEN && !keyring_allows_open(stream->keyring))
+        return refuse(stream, DENIAL_HOST_OPEN);
+    if (news == HANDSHAKE_DONE && handshake->denial != DENIAL_NONE)
+        return refuse(stream, handshake->denial);
+    if (news == HANDSHAKE_BROKEN || (news == HANDSHAKE_PROVED && !handshake_trust(handshake)) ||
+        (news == HANDSHAKE_OPEN && !say_hello(stream)))
+        return STREAM_LOST;
+    if (handshake->out_bytes > 0 &&
+        !queue_bytes(stream, slice_copy(slice_borrow(handshake->out, handshake->out_bytes))))
+        return STREAM_LOST;
+    stream_write(stream);
+    if (news == HANDSHAKE_DONE || news == HANDSHAKE_OPEN) {
+        follow_handshake(stream, handshake);
+        drop_handshake(stream);
+    }
+    return news == HANDSHAKE_DONE ? STREAM_UP : STREAM_QUIET;
+}
+
+static enum stream_news receive_handshake(struct stream *stream)
+{
+    size_t room_bytes;
+    uint8_t *room = handshake_room(stream->handshake, &room_bytes);
+    const ssize_t come = recv(stream->fd, room, room_bytes, 0);
+    if (come <= 0)
+        return come < 0 && (errno == EAGAIN || errno == EINTR) ? STREAM_QUIET : STREAM_LOST;
+    return advance_handshake(stream, handshake_fill(stream->handshake, (size_t)come));
+}
+
+/** Parse the inbox; STREAM_QUIET: it is empty now. */
+static enum stream_news parse_open(struct stream *stream, struct inbox *inbox, struct packet *packet)
+{
+    for (;;) {
         struct slice text;
         switch (zmtp_read(&stream->reader, &inbox->begin, inbox->end, packet, &text)) {
         case ZMTP_READY:
@@ -355,15 +495,36 @@ enum stream_news stream_receive(struct stream *stream, struct inbox *inbox, stru
             return STREAM_PACKET;
         case ZMTP_PING:
             send_pong(stream, text);
-            continue;
+            break;
+        case ZMTP_REFUSED:
+            return refuse(stream, DENIAL_NO_KEY);
         case ZMTP_BROKEN:
             return STREAM_LOST;
         case ZMTP_NOTHING:
-            break;
-        }
-        if (has_read && stream->is_drained)
             return STREAM_QUIET;
-        const enum stream_news news = fill(stream, inbox);
+        }
+    }
+}
+
+static enum stream_news parse_sealed(struct stream *stream, struct inbox *inbox, struct packet *packet)
+{
+    static const enum stream_news news[] = {[SEALED_NOTHING] = STREAM_QUIET,
+                                            [SEALED_PACKET] = STREAM_PACKET,
+                                            [SEALED_FORGED] = STREAM_FORGED,
+                                            [SEALED_BROKEN] = STREAM_LOST};
+    return news[sealed_read(&stream->sealed, &stream->lanes.in, &inbox->begin, inbox->end, packet)];
+}
+
+enum stream_news stream_receive(struct stream *stream, struct inbox *inbox, struct packet *packet)
+{
+    if (stream->handshake)
+        return receive_handshake(stream);
+    for (bool has_read = false;; has_read = true) {
+        enum stream_news news =
+            stream->facts.is_sealed ? parse_sealed(stream, inbox, packet) : parse_open(stream, inbox, packet);
+        if (news != STREAM_QUIET || (has_read && stream->is_drained))
+            return news;
+        news = fill(stream, inbox);
         if (news != STREAM_PACKET)
             return news;
     }

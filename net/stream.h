@@ -1,9 +1,12 @@
 /*
- * One non-blocking TCP connection to a host, and the packets on it (net/zmtp.h). Reconnecting is left to net/dealers.h.
+ * One non-blocking TCP connection, and the packets on it: open (net/zmtp.h) or sealed (secure/sealed.h). Reconnecting
+ * is left to net/dealers.h.
  */
 #ifndef NET_STREAM_H
 #define NET_STREAM_H
 
+#include "net/handshake.h"
+#include "net/keyring.h"
 #include "wire/packet.h"
 
 #include <stdbool.h>
@@ -21,8 +24,18 @@ struct inbox {
     uint8_t at[16 << 10];
 };
 
-/** Begin to connect to "tcp://127.0.0.1:7600" or "tcp://[::1]:7600"; NULL with errno. */
-struct stream *stream_open(const char *number);
+/**
+ * Begin to connect to "tcp://127.0.0.1:7600" or "tcp://[::1]:7600"; NULL with errno.
+ * @keyring  For a sealed connection, and borrowed for its life; NULL: an open one.
+ */
+struct stream *stream_open(const char *number, struct keyring *keyring);
+/**
+ * A host's end, after the handshake: takes `fd` and the handshake's lanes. Without lanes the connection is open. NULL
+ * if out of memory; then nothing is taken.
+ */
+struct stream *stream_accept(int fd, struct handshake *handshake);
+/** Give a TCP socket the options of all our connections. A listening socket passes them on. */
+bool stream_set_options(int fd);
 /** Close at once. The kernel still sends what it has accepted, unless more input arrives. NULL is allowed. */
 void stream_close(struct stream *stream);
 /** Close only the descriptor, without sending anything: for a forked child, whose parent keeps the connection. */
@@ -31,6 +44,16 @@ void stream_forget(struct stream *stream);
  * Shut down gracefully: call it after each event, and send nothing more. True once the host has received everything.
  */
 bool stream_end(struct stream *stream);
+
+/** What the handshake of a client has shown. */
+struct stream_facts {
+    enum denial denial; /* why the stream is lost, if one end has refused the other */
+    bool is_sealed;     /* the other fields are valid */
+    struct public_key key;
+    struct host_id host;
+    enum role role;
+};
+const struct stream_facts *stream_facts(const struct stream *stream);
 
 int stream_fd(const struct stream *stream);
 
@@ -51,9 +74,10 @@ void stream_offer(struct stream *stream, struct slice place);
 
 enum stream_news {
     STREAM_QUIET,  /* nothing more has come */
-    STREAM_UP,     /* the host takes packets from now on */
+    STREAM_UP,     /* the other end takes packets from now on */
     STREAM_PACKET, /* `*packet` is the caller's, for packet_fini() */
     STREAM_LOST,   /* the caller must close the stream */
+    STREAM_FORGED, /* the same, because a sealed packet had a wrong tag */
 };
 enum stream_news stream_receive(struct stream *stream, struct inbox *inbox, struct packet *packet);
 /** Whether the last read emptied the socket. */

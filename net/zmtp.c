@@ -10,11 +10,12 @@
 enum { FLAG_MORE = 1, FLAG_LONG = 2, FLAG_COMMAND = 4 };
 
 /* The greeting consists of a signature, the version, the name of the security mechanism, and zeroes. */
-enum { VERSION_AT = 10, VERSION = 3, MECHANISM_AT = 12, MECHANISM_BYTES = 20 };
+enum { VERSION_AT = ZMTP_SIGNATURE_BYTES, MECHANISM_AT = 12, MECHANISM_BYTES = 20 };
 
 enum { COMMAND_BYTES_MAX = 4096 };
 
 static const uint8_t no_security[MECHANISM_BYTES] = "NULL";
+static const char refusal[] = "\5ERROR\17areg: needs key";
 
 static void put(uint8_t **at, const void *from, size_t bytes)
 {
@@ -22,19 +23,36 @@ static void put(uint8_t **at, const void *from, size_t bytes)
     *at += bytes;
 }
 
+/** Write the greeting from the byte after the version, and one command; returns the size. */
+static size_t print_rest(uint8_t *at, const char *command, size_t command_bytes)
+{
+    const uint8_t head[] = {FLAG_COMMAND, (uint8_t)command_bytes};
+    const size_t before_bytes = VERSION_AT + 1;
+    uint8_t *to = at + ZMTP_GREETING_BYTES - before_bytes;
+    memset(at, 0, ZMTP_GREETING_BYTES - before_bytes);
+    memcpy(at + MECHANISM_AT - before_bytes, no_security, sizeof no_security);
+    put(&to, head, sizeof head);
+    put(&to, command, command_bytes);
+    return (size_t)(to - at);
+}
+
 void zmtp_print_hello(uint8_t at[ZMTP_HELLO_BYTES])
 {
-    static const uint8_t signature[] = {0xFF, 0, 0, 0, 0, 0, 0, 0, 1, 0x7F, VERSION, 0};
+    static const uint8_t signature[] = {0xFF, 0, 0, 0, 0, 0, 0, 0, 1, 0x7F, ZMTP_VERSION};
     static const char ready[] = "\5READY\13Socket-Type\0\0\0\6DEALER\10Identity\0\0\0"; /* and its final zero */
-    const uint8_t head[] = {FLAG_COMMAND, sizeof ready};
-    uint8_t *to = at;
-    memset(at, 0, ZMTP_HELLO_BYTES);
-    put(&to, signature, sizeof signature);
-    put(&to, no_security, sizeof no_security);
-    to = at + ZMTP_GREETING_BYTES;
-    put(&to, head, sizeof head);
-    put(&to, ready, sizeof ready);
-    CHECK(to == at + ZMTP_HELLO_BYTES);
+    put(&at, signature, sizeof signature);
+    CHECK(sizeof signature + print_rest(at, ready, sizeof ready) == ZMTP_HELLO_BYTES);
+}
+
+size_t zmtp_print_welcome(uint8_t at[ZMTP_HELLO_BYTES])
+{
+    static const char ready[] = "\5READY\13Socket-Type\0\0\0\6ROUTER";
+    return print_rest(at, ready, sizeof ready - 1);
+}
+
+size_t zmtp_print_refusal(uint8_t at[ZMTP_HELLO_BYTES])
+{
+    return print_rest(at, refusal, sizeof refusal - 1);
 }
 
 size_t zmtp_print_head(uint8_t at[ZMTP_HEAD_BYTES_MAX], size_t part_bytes, bool has_more)
@@ -100,10 +118,15 @@ static bool take_head(struct zmtp_reader *reader, const uint8_t **at, const uint
     return reader->head_bytes == head_bytes_needed(reader);
 }
 
-static bool is_greeting(const uint8_t head[ZMTP_GREETING_BYTES])
+bool zmtp_is_signature(const uint8_t at[ZMTP_SIGNATURE_BYTES])
 {
-    return head[0] == 0xFF && (head[9] & 1) && head[VERSION_AT] >= VERSION &&
-           memcmp(head + MECHANISM_AT, no_security, MECHANISM_BYTES) == 0;
+    return at[0] == 0xFF && (at[ZMTP_SIGNATURE_BYTES - 1] & 1);
+}
+
+bool zmtp_is_greeting(const uint8_t at[ZMTP_GREETING_BYTES])
+{
+    return zmtp_is_signature(at) && at[VERSION_AT] >= ZMTP_VERSION &&
+           memcmp(at + MECHANISM_AT, no_security, MECHANISM_BYTES) == 0;
 }
 
 static bool fits(const struct zmtp_reader *reader, uint64_t body_bytes)
@@ -191,7 +214,7 @@ static enum zmtp_news read_command(struct zmtp_reader *reader, struct slice body
     enum { PING_HEAD_BYTES = 7, PING_TEXT_BYTES_MAX = 16 };
     if (reader->stage == STAGE_HANDSHAKE) {
         if (!is_command(body, "READY"))
-            return ZMTP_BROKEN;
+            return slice_equal(body, slice_borrow(refusal, sizeof refusal - 1)) ? ZMTP_REFUSED : ZMTP_BROKEN;
         reader->stage = STAGE_PACKETS;
         return ZMTP_READY;
     }
@@ -247,7 +270,7 @@ enum zmtp_news zmtp_read(struct zmtp_reader *reader, const uint8_t **at, const u
             if (!take_head(reader, at, end))
                 return ZMTP_NOTHING;
             if (reader->stage == STAGE_GREETING) {
-                if (!is_greeting(reader->head))
+                if (!zmtp_is_greeting(reader->head))
                     return ZMTP_BROKEN;
                 reader->stage = STAGE_HANDSHAKE;
                 reader->head_bytes = 0;

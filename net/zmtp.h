@@ -1,6 +1,6 @@
 /*
- * The DEALER side of ZeroMQ's wire protocol [ZMTP 3.0, rfc.zeromq.org/spec/23]: a greeting, then frames. It turns bytes
- * into packets, validates all input, and uses no socket.
+ * ZeroMQ's wire protocol [ZMTP 3.0, rfc.zeromq.org/spec/23], which open connections speak: a greeting, then frames. It
+ * turns bytes into packets, validates all input, and uses no socket.
  *
  * Clients use this instead of ZeroMQ. ZeroMQ would add two threads to the application and several descriptors per host,
  * abort when either runs out, and pass every message between threads.
@@ -13,9 +13,18 @@
 #include <stdbool.h>
 
 enum { ZMTP_GREETING_BYTES = 64, ZMTP_HELLO_BYTES = 107, ZMTP_HEAD_BYTES_MAX = 9 };
+/* The greeting begins with a signature, and one byte for the version. */
+enum { ZMTP_SIGNATURE_BYTES = 10, ZMTP_VERSION = 3 };
 
-/** Write the handshake that precedes the first packet. */
+bool zmtp_is_signature(const uint8_t at[ZMTP_SIGNATURE_BYTES]);
+bool zmtp_is_greeting(const uint8_t at[ZMTP_GREETING_BYTES]);
+
+/** Write a client's handshake, which precedes the first packet. */
 void zmtp_print_hello(uint8_t at[ZMTP_HELLO_BYTES]);
+/** Write the rest of a host's handshake, after its signature and version; returns the size. */
+size_t zmtp_print_welcome(uint8_t at[ZMTP_HELLO_BYTES]);
+/** The same for a host that refuses open connections. */
+size_t zmtp_print_refusal(uint8_t at[ZMTP_HELLO_BYTES]);
 
 /** Write the frame header for one part of a packet; returns its size. */
 size_t zmtp_print_head(uint8_t at[ZMTP_HEAD_BYTES_MAX], size_t part_bytes, bool has_more);
@@ -43,7 +52,8 @@ void zmtp_reader_fini(struct zmtp_reader *reader);
 
 enum zmtp_news {
     ZMTP_NOTHING, /* all bytes are used, and more are needed */
-    ZMTP_READY,   /* the other end is a ROUTER, and takes packets from now on */
+    ZMTP_READY,   /* the other end takes packets from now on */
+    ZMTP_REFUSED, /* the host takes no open connections: close this one */
     ZMTP_PACKET,  /* `*packet` is the caller's, for packet_fini() */
     ZMTP_PING,    /* `*text` is to be sent back (zmtp_print_pong); counted */
     ZMTP_BROKEN,  /* not a host, malformed data, or out of memory: close the connection */

@@ -93,7 +93,8 @@ const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t 
     hub_post(client);
     hub_work(client);
     client->seat.is_curious = true;
-    while (!client_cluster(client->engine) && !hub_is_interrupted(client) && handle_now_ns() < until_ns)
+    while (!client_cluster(client->engine) && !client_seeds_denial(client->engine) && !hub_is_interrupted(client) &&
+           handle_now_ns() < until_ns)
         hub_sleep(client, until_ns);
     client->seat.is_curious = false;
     const struct cluster *cluster = client_cluster(client->engine);

@@ -4,6 +4,7 @@
 #include "client/lib/where.h"
 #include "codec/codec.h"
 #include "core/check.h"
+#include "secure/cipher.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -51,6 +52,7 @@ static void handle_destroy(struct areg_client *client)
     hub_leave(client, LINGER_MS);
     if (client->engine)
         client_destroy(client->engine);
+    keyring_unref(client->keyring);
     codec_destroy(client->codec);
     ticket_drop_kept(client);
     free(client->kept);
@@ -65,7 +67,7 @@ static bool throttle_is(const char *setting)
 }
 
 static enum areg_error handle_create(struct areg_client **client, const struct where *where,
-                                     const struct areg_options *options)
+                                     const struct areg_options *options, struct keyring *keyring)
 {
     struct areg_client *made = calloc(1, sizeof *made);
     if (!made)
@@ -79,6 +81,7 @@ static enum areg_error handle_create(struct areg_client **client, const struct w
         error = hub_join(made);
     if (!error) {
         hub_lock(made);
+        made->keyring = keyring_ref(where->host_key_count ? hub_find_keyring(made, keyring) : keyring);
         error = make_engine(made, where);
         if (!error)
             hub_post(made); /* begins to connect */
@@ -92,9 +95,49 @@ static enum areg_error handle_create(struct areg_client **client, const struct w
     return AREG_OK;
 }
 
-static enum areg_error open_handle(struct areg_client **client, const char *where, const struct areg_options *options)
+enum { WHY_BYTES = KEY_FILE_WHY_BYTES };
+
+/* The path of a key file: the caller's, else that of the settings file, else that of the environment. NULL: none. */
+static const char *choose_path(const char *given, const char *setting, const char *variable)
 {
-    char why[WHERE_WHY_BYTES] = "";
+    const char *path = given ? given : setting[0] ? setting : getenv(variable);
+    return path && path[0] ? path : NULL;
+}
+
+/* `*keyring` stays NULL for open connections. With only half of the keys, a client must not go on in the open. */
+static enum areg_error open_keyring(struct keyring **keyring, const struct where *where, const char *path,
+                                    char why[WHY_BYTES])
+{
+    if (!path && where->host_key_count == 0)
+        return AREG_OK;
+    if (!path) {
+        snprintf(why, WHY_BYTES,
+                 "the seeds have keys, but this client has none: set security.secret or "
+                 "AREG_SECURITY_SECRET to its key file, which areg-reconfig keygen makes");
+        return AREG_EACCES;
+    }
+    if (where->host_key_count == 0) {
+        snprintf(why, WHY_BYTES,
+                 "this client has a key (%.200s), but no seed has one, so no host can be trusted: "
+                 "write seeds as tcp://HOST:PORT/KEY, with the host's public key",
+                 path);
+        return AREG_EACCES;
+    }
+    struct key_pair own;
+    enum areg_error error = cipher_load(why);
+    if (!error)
+        error = key_file_read(path, &own, why);
+    if (!error && !(*keyring = keyring_create(&own, where->host_keys, where->host_key_count)))
+        error = AREG_ENOMEM;
+    key_pair_wipe(&own);
+    return error;
+}
+
+static enum areg_error open_handle(struct areg_client **client, const char *where, const struct areg_options *options,
+                                   const struct areg_keys *keys)
+{
+    char why[WHY_BYTES] = "";
+    struct keyring *keyring = NULL;
     struct where *parsed = malloc(sizeof *parsed);
     enum areg_error error = parsed ? where_parse(where, parsed, why) : AREG_ENOMEM;
     if (!error && options->inflight_max > INFLIGHT_MAX) {
@@ -106,7 +149,11 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
         error = AREG_EINVAL;
     }
     if (!error)
-        error = handle_create(client, parsed, options);
+        error =
+            open_keyring(&keyring, parsed, choose_path(keys->secret, parsed->secret_path, "AREG_SECURITY_SECRET"), why);
+    if (!error)
+        error = handle_create(client, parsed, options, keyring);
+    keyring_unref(keyring);
     free(parsed);
     if (options->detail && options->detail_bytes > 0)
         snprintf(options->detail, options->detail_bytes, "%s", why[0] || !error ? why : areg_strerror(error));
@@ -115,16 +162,29 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
 
 enum areg_error areg_open(struct areg_client **client, const char *where, const struct areg_options *options)
 {
+    return areg_open_with_keys(client, where, options, NULL);
+}
+
+enum areg_error areg_open_with_keys(struct areg_client **client, const char *where, const struct areg_options *options,
+                                    const struct areg_keys *keys)
+{
     static const struct areg_options defaults;
+    static const struct areg_keys no_keys;
     int cancel_state;
     *client = NULL;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
-    const enum areg_error error = open_handle(client, where, options ? options : &defaults);
+    const enum areg_error error = open_handle(client, where, options ? options : &defaults, keys ? keys : &no_keys);
     pthread_setcancelstate(cancel_state, NULL);
     return error;
 }
 
 enum areg_error handle_open(struct areg_client **client, const char *const *seeds, unsigned seed_count)
+{
+    return handle_open_sealed(client, seeds, seed_count, NULL);
+}
+
+enum areg_error handle_open_sealed(struct areg_client **client, const char *const *seeds, unsigned seed_count,
+                                   struct keyring *keyring)
 {
     static const struct areg_options defaults;
     *client = NULL;
@@ -135,7 +195,7 @@ enum areg_error handle_open(struct areg_client **client, const char *const *seed
     where->seed_count = seed_count;
     for (unsigned i = 0; i < seed_count; i++)
         snprintf(where->seeds[i], sizeof where->seeds[i], "%s", seeds[i]);
-    const enum areg_error error = handle_create(client, where, &defaults);
+    const enum areg_error error = handle_create(client, where, &defaults, keyring);
     free(where);
     return error;
 }
@@ -253,7 +313,10 @@ enum areg_error handle_no_cluster(struct areg_client *client)
 {
     hub_lock(client);
     const enum areg_error limit = handle_limit(client);
+    const enum denial denial = client_seeds_denial(client->engine);
     hub_unlock(client);
+    if (denial)
+        return handle_detail(client, AREG_EACCES, denial_sentence(denial));
     if (limit)
         return handle_detail(client, limit, handle_limit_sentence(limit));
     size_t used_bytes = (size_t)snprintf(client->detail, sizeof client->detail, "no answer from");

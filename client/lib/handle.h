@@ -140,7 +140,7 @@ size_t handle_turn(struct areg_client *client);
  * If `until_ns` is UINT64_MAX, also stop when no operation is running.
  */
 size_t handle_run(struct areg_client *client, uint64_t until_ns);
-/** Wait until a host has sent the cluster map; NULL if none has by `until_ns`. */
+/** Wait until a host has sent the cluster map; NULL if none has by `until_ns`, or if all seeds have refused. */
 const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t until_ns);
 /**
  * Check for a local limit that makes healthy hosts seem silent: AREG_ENOMEM if there is no memory for their replies,
@@ -149,7 +149,7 @@ const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t 
 enum areg_error handle_limit(const struct areg_client *client);
 /** The message for an error of handle_limit(). */
 const char *handle_limit_sentence(enum areg_error limit);
-/** The error when no seed has answered: that of handle_limit(), or AREG_EUNAVAIL with the seeds in the detail. */
+/** The error when no seed has answered: AREG_EACCES, that of handle_limit(), or AREG_EUNAVAIL; with a detail. */
 enum areg_error handle_no_cluster(struct areg_client *client);
 /** Before returning to the application: if areg_fd() is in use, make its descriptor readable if there is something to
  * do. */

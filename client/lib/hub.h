@@ -22,6 +22,7 @@
 struct areg_client;
 struct client_done;
 struct hub;
+struct keyring;
 
 enum { LINE_NONE = UINT16_MAX };
 
@@ -95,6 +96,8 @@ void hub_look(struct areg_client *client);
  * the thread is cancelled in it, another thread takes over its work. */
 void hub_sleep(struct areg_client *client, uint64_t until_ns);
 
+/** Handles share connections only if they share a keyring: another handle's that is like this one, else this one. */
+struct keyring *hub_find_keyring(const struct areg_client *client, struct keyring *keyring);
 /** Connect to a host that the engine does not know of; LINE_NONE if that is impossible at present. */
 uint16_t hub_take_line(struct areg_client *client, const char *address);
 void hub_give_line(struct areg_client *client, uint16_t line);

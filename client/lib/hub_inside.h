@@ -17,7 +17,8 @@
 
 /** A connection. */
 struct line {
-    unsigned user_count; /* handles; 0: the line is free */
+    unsigned user_count;           /* handles; 0: the line is free */
+    const struct keyring *keyring; /* of these handles */
     struct peer_link *link;
     struct areg_client *opener; /* the handle whose request comes first in the next packet */
     bool is_due;                /* there are requests to send */

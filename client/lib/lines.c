@@ -25,6 +25,15 @@ static void touch(struct hub *hub, struct areg_client *client)
 
 /* ---------------------------------------------------------------- lines */
 
+struct keyring *hub_find_keyring(const struct areg_client *client, struct keyring *keyring)
+{
+    const struct hub *hub = client->seat.hub;
+    for (unsigned i = 0; i < hub->number_end; i++)
+        if (hub->clients[i] && hub->clients[i]->keyring && keyring_is_like(hub->clients[i]->keyring, keyring))
+            return hub->clients[i]->keyring;
+    return keyring;
+}
+
 uint16_t hub_take_line(struct areg_client *client, const char *address)
 {
     struct hub *hub = client->seat.hub;
@@ -32,19 +41,19 @@ uint16_t hub_take_line(struct areg_client *client, const char *address)
     for (uint16_t i = DEALER_COUNT_MAX; i-- > 0;) {
         if (hub->lines[i].user_count == 0)
             free_line = i;
-        else if (strcmp(hub->lines[i].address, address) == 0) {
+        else if (hub->lines[i].keyring == client->keyring && strcmp(hub->lines[i].address, address) == 0) {
             hub->lines[i].user_count++;
             return i;
         }
     }
     struct peer_link *link = free_line == LINE_NONE ? NULL : link_create_client();
-    if (!link || dealers_add(hub->dealers, address) != AREG_OK) {
+    if (!link || dealers_add_sealed(hub->dealers, address, client->keyring) != AREG_OK) {
         link_destroy(link);
         return LINE_NONE;
     }
     link_set_throttle(link, &hub->throttle);
     struct line *line = &hub->lines[free_line]; /* dealers_add() also takes the lowest free number */
-    *line = (struct line){.user_count = 1, .link = link};
+    *line = (struct line){.user_count = 1, .keyring = client->keyring, .link = link};
     snprintf(line->address, sizeof line->address, "%s", address);
     return free_line;
 }
@@ -68,6 +77,13 @@ bool hub_line_is_up(const struct areg_client *client, uint16_t line)
     return dealers_is_up(client->seat.hub->dealers, line);
 }
 
+static void tell_up(struct areg_client *client, unsigned line_index)
+{
+    const struct proof proof = dealers_proof(client->seat.hub->dealers, line_index);
+    client_peer_proved(client->engine, client->seat.peers[line_index], &proof.host, proof.role);
+    client_peer_up(client->engine, handle_now_ns(), client->seat.peers[line_index]);
+}
+
 /* If there is no descriptor or memory for a connection, this host and all after it are tried again later. */
 static void connect_peers(struct areg_client *client)
 {
@@ -81,7 +97,7 @@ static void connect_peers(struct areg_client *client)
         seat->peers[line] = (uint16_t)peer_index;
         seat->line_count++;
         if (hub_line_is_up(client, line))
-            client_peer_up(client->engine, handle_now_ns(), peer_index);
+            tell_up(client, line);
     }
 }
 
@@ -160,17 +176,29 @@ static struct areg_client *find_client(const struct hub *hub, unsigned number)
     return client && client->engine ? client : NULL;
 }
 
+enum line_event { LINE_UP, LINE_DOWN, LINE_REFUSED, LINE_OTHER_VERSION };
+
 /* Tell all engines that use this host. */
-static void tell_all(struct hub *hub, unsigned line_index, void (*tell)(struct client *, uint64_t, unsigned))
+static void tell_all(struct hub *hub, unsigned line_index, enum line_event event, enum denial denial)
 {
     for (unsigned i = 0; i < hub->number_end; i++) {
         struct areg_client *client = find_client(hub, i);
-        if (!client || (client->seat.peers[line_index] == LINE_NONE && !client->ping))
+        const unsigned peer_index = client ? client->seat.peers[line_index] : LINE_NONE;
+        if (client && client->ping) {
+            if (event == LINE_DOWN)
+                ping_lose(client, line_index);
+            touch(hub, client);
+        }
+        if (peer_index == LINE_NONE)
             continue;
-        if (client->seat.peers[line_index] != LINE_NONE)
-            tell(client->engine, handle_now_ns(), client->seat.peers[line_index]);
-        if (tell == client_peer_down)
-            ping_lose(client, line_index);
+        if (event == LINE_UP)
+            tell_up(client, line_index);
+        else if (event == LINE_DOWN)
+            client_peer_down(client->engine, handle_now_ns(), peer_index);
+        else if (event == LINE_REFUSED)
+            client_peer_refused(client->engine, handle_now_ns(), peer_index, denial);
+        else
+            client_peer_speaks_other_version(client->engine, handle_now_ns(), peer_index);
         touch(hub, client);
     }
 }
@@ -189,7 +217,7 @@ static void deliver(struct hub *hub, unsigned line_index, struct areg_client *cl
 static void read_reply(struct hub *hub, unsigned line_index, const struct reply *reply)
 {
     if (reply->status == REPLY_VERSION)
-        tell_all(hub, line_index, client_peer_speaks_other_version);
+        tell_all(hub, line_index, LINE_OTHER_VERSION, DENIAL_NONE);
     if (reply->op != 0) {
         deliver(hub, line_index, find_client(hub, client_number_of(reply->op)), reply);
         return;
@@ -233,7 +261,7 @@ static void take_change(struct hub *hub, unsigned line_index, bool is_up)
 {
     if (is_up)
         link_connect(hub->lines[line_index].link, handle_now_ns());
-    tell_all(hub, line_index, is_up ? client_peer_up : client_peer_down);
+    tell_all(hub, line_index, is_up ? LINE_UP : LINE_DOWN, DENIAL_NONE);
     if (is_up)
         send_parcels(hub, (uint16_t)line_index);
 }
@@ -260,6 +288,9 @@ bool hub_take_events(struct hub *hub)
     bool is_up;
     while (dealers_next_change(hub->dealers, &line_index, &is_up))
         take_change(hub, line_index, is_up);
+    enum denial denial;
+    while (dealers_next_refusal(hub->dealers, &line_index, &denial))
+        tell_all(hub, line_index, LINE_REFUSED, denial);
     const uint64_t begin_bytes = moved_bytes(hub);
     const uint64_t bytes_max = turn_bytes(hub, handle_now_ns());
     bool has_more = true;

@@ -12,27 +12,31 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A client settings file has two settings, one of which may list 256 addresses. */
+/* A client settings file has a few settings, one of which may list 256 addresses. */
 enum { SETTINGS_BYTES_MAX = 64 << 10 };
 
 /* Append one seed. The error text has no file and line. */
 static enum areg_error add_seed(struct where *where, const char *text, size_t text_bytes, char why[WHERE_WHY_BYTES])
 {
     const int shown_bytes = text_bytes < ADDRESS_BYTES_MAX ? (int)text_bytes : ADDRESS_BYTES_MAX;
-    if (where->seed_count == HOST_COUNT_MAX) {
+    struct seed seed;
+    if (where->seed_count == HOST_COUNT_MAX || where->host_key_count == HOST_COUNT_MAX) {
         snprintf(why, WHERE_WHY_BYTES, "more than %d seeds", HOST_COUNT_MAX);
         return AREG_EINVAL;
     }
-    char *seed = where->seeds[where->seed_count];
-    snprintf(seed, sizeof where->seeds[0], "%.*s", shown_bytes, text);
-    if (text_bytes > ADDRESS_BYTES_MAX || !address_is_valid(seed)) {
-        snprintf(why, WHERE_WHY_BYTES, "a seed must have the form tcp://HOST:PORT, not \"%s\"", seed);
+    if (!seed_parse(text, text_bytes, &seed)) {
+        const size_t scheme_bytes = strlen("tcp://");
+        const bool has_key = text_bytes > scheme_bytes && memchr(text + scheme_bytes, '/', text_bytes - scheme_bytes);
+        snprintf(why, WHERE_WHY_BYTES, "a seed must have the form tcp://HOST:PORT%s, not \"%.*s\"",
+                 has_key ? "/KEY, with a key of 64 hexadecimal digits" : "", shown_bytes, text);
         return AREG_EINVAL;
     }
+    if (seed.has_key)
+        where->host_keys[where->host_key_count++] = seed.key;
     for (unsigned i = 0; i < where->seed_count; i++)
-        if (strcmp(where->seeds[i], seed) == 0)
+        if (strcmp(where->seeds[i], seed.address) == 0)
             return AREG_OK; /* ignore a duplicate */
-    where->seed_count++;
+    memcpy(where->seeds[where->seed_count++], seed.address, sizeof seed.address);
     return AREG_OK;
 }
 
@@ -92,10 +96,50 @@ static enum areg_error read_timeout(const char *path, const config_setting_t *se
     return AREG_OK;
 }
 
+static enum areg_error unknown_setting(const char *path, const config_setting_t *setting, const char *const *names,
+                                       char why[WHERE_WHY_BYTES])
+{
+    const char *near = text_suggest(config_setting_name(setting), names);
+    char problem[64];
+    snprintf(problem, sizeof problem, near ? "unknown setting (did you mean %s?)" : "unknown setting", near);
+    return bad_setting(path, setting, problem, why);
+}
+
+/* A relative path begins in the folder of the settings file. */
+static enum areg_error read_path(const char *path, const config_setting_t *setting, char to[PATH_MAX],
+                                 char why[WHERE_WHY_BYTES])
+{
+    const char *text = config_setting_get_string(setting);
+    const char *slash = strrchr(path, '/');
+    const int folder_bytes = text && text[0] != '/' && slash ? (int)(slash + 1 - path) : 0;
+    if (!text || !text[0] || snprintf(to, PATH_MAX, "%.*s%s", folder_bytes, path, text) >= PATH_MAX)
+        return bad_setting(path, setting, "must be the path of a file, in quotes", why);
+    return AREG_OK;
+}
+
+static enum areg_error read_security(const char *path, const config_setting_t *group, struct where *where,
+                                     char why[WHERE_WHY_BYTES])
+{
+    static const char *const names[] = {"secret", "values", NULL};
+    if (!config_setting_is_group(group))
+        return bad_setting(path, group, "must be a group, { secret = \"FILE\"; }", why);
+    enum areg_error error = AREG_OK;
+    for (int i = 0; !error && i < config_setting_length(group); i++) {
+        const config_setting_t *setting = config_setting_get_elem(group, (unsigned)i);
+        if (strcmp(config_setting_name(setting), "secret") == 0)
+            error = read_path(path, setting, where->secret_path, why);
+        else if (strcmp(config_setting_name(setting), "values") == 0)
+            error = read_path(path, setting, where->values_path, why);
+        else
+            error = unknown_setting(path, setting, names, why);
+    }
+    return error;
+}
+
 static enum areg_error read_settings(const char *path, const config_t *config, struct where *where,
                                      char why[WHERE_WHY_BYTES])
 {
-    static const char *const names[] = {"seeds", "timeout", NULL};
+    static const char *const names[] = {"seeds", "timeout", "security", NULL};
     const config_setting_t *root = config_root_setting(config);
     for (int i = 0; i < config_setting_length(root); i++) {
         const config_setting_t *setting = config_setting_get_elem(root, (unsigned)i);
@@ -105,11 +149,10 @@ static enum areg_error read_settings(const char *path, const config_t *config, s
             error = read_seeds(path, setting, where, why);
         } else if (strcmp(name, "timeout") == 0) {
             error = read_timeout(path, setting, where, why);
+        } else if (strcmp(name, "security") == 0) {
+            error = read_security(path, setting, where, why);
         } else {
-            const char *near = text_suggest(name, names);
-            char problem[64];
-            snprintf(problem, sizeof problem, near ? "unknown setting (did you mean %s?)" : "unknown setting", near);
-            error = bad_setting(path, setting, problem, why);
+            error = unknown_setting(path, setting, names, why);
         }
         if (error)
             return error;
@@ -213,7 +256,8 @@ static enum areg_error parse_file(const char *path, struct where *where, char wh
 
 enum areg_error where_parse(const char *text, struct where *where, char why[WHERE_WHY_BYTES])
 {
-    where->seed_count = 0;
+    where->seed_count = where->host_key_count = 0;
+    where->secret_path[0] = where->values_path[0] = 0;
     where->timeout_ms = 0;
     why[0] = 0;
     if (!text || !*text) {

@@ -4,13 +4,18 @@
 #ifndef CLIENT_LIB_WHERE_H
 #define CLIENT_LIB_WHERE_H
 
-#include "core/error.h"
-#include "core/limits.h"
+#include "core/access.h"
+
+#include <limits.h>
 
 struct where {
     unsigned seed_count; /* at least 1 */
     char seeds[HOST_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
     uint32_t timeout_ms; /* 0: not set */
+    unsigned host_key_count;
+    struct public_key host_keys[HOST_COUNT_MAX]; /* of the seeds */
+    char secret_path[PATH_MAX];                  /* "": not set */
+    char values_path[PATH_MAX];
 };
 
 enum { WHERE_WHY_BYTES = 256 };
