@@ -120,6 +120,7 @@ static void hear(struct zmtp_reader *reader, const uint8_t *at, size_t bytes, st
             slice_unref(&text);
             heard->ping_count++;
             break;
+        case ZMTP_REFUSED:
         case ZMTP_BROKEN:
             fail_msg("a host was taken for none");
         }
