@@ -44,6 +44,7 @@ extern "C" {
 
 #define AREG_KEY_BYTES_MAX 1024u         /* a key has 1..1024 bytes of any content */
 #define AREG_VALUE_BYTES_MAX (16u << 20) /* a value has 0..16 MiB */
+#define AREG_ENCRYPTION_BYTES 48u        /* with encrypted values, limits that derive from 16 MiB are so much lower */
 
 #define AREG_NO_WAIT 0u /* areg_run: do not wait */
 #define AREG_FOREVER UINT32_MAX

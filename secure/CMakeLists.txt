@@ -3,8 +3,8 @@ pkg_check_modules(LIBCRYPTO REQUIRED libcrypto>=3.0)
 find_path(IPSEC_MB_INCLUDE_DIR intel-ipsec-mb.h)
 
 areg_folder(secure
-    SOURCES bindings.c cipher.c cipher_ipsec.c cipher_openssl.c key_file.c lane.c noise.c sealed.c secret_file.c
-            value_keys.c
+    SOURCES bindings.c cipher.c cipher_ipsec.c cipher_openssl.c envelope.c key_file.c lane.c noise.c sealed.c
+            secret_file.c value_keys.c
     LIBRARIES areg_wire areg_core ${CMAKE_DL_LIBS})
 target_include_directories(areg_secure SYSTEM PRIVATE ${LIBCRYPTO_INCLUDE_DIRS})
 if(IPSEC_MB_INCLUDE_DIR AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)

@@ -75,9 +75,9 @@ enum areg_error handle_block(struct areg_client *client, const struct client_op 
     __attribute__((cleanup(leave))) struct call_outcome outcome = {.client = client};
     *result = (struct areg_result){0};
     const struct ticket how = {.done = keep_outcome, .arg = &outcome};
-    enum areg_error error = ticket_begin(client, op, &how, &outcome.id);
+    enum areg_error error = ticket_begin_register(client, *op, how, &outcome.id);
     if (error)
-        return handle_detail(client, error, areg_strerror(error));
+        return error;
     error = await_outcome(&outcome, result);
     *is_interrupted |= outcome.is_interrupted;
     return error;

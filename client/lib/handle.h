@@ -25,7 +25,9 @@ struct ticket {
     outcome_fn *outcome; /* an internal callback; NULL: call the application's `done` */
     areg_done_fn *done;
     void *arg;
-    bool is_kept; /* the operation has ended, and its outcome waits for areg_next() */
+    struct slice key; /* of a GET whose value is to be decrypted; counted */
+    bool is_stat;     /* the caller wants only tag and size, also if the engine runs a GET */
+    bool is_kept;     /* the operation has ended, and its outcome waits for areg_next() */
     uint32_t generation;
     uint32_t next; /* number of the next ticket in the free list or the kept list */
 };
@@ -44,15 +46,17 @@ enum { TICKET_NONE = UINT32_MAX };
  */
 enum { LINGER_MS = 1000 };
 
+struct encryption;
 struct ping;
 
 struct areg_client {
     struct client *engine;
     struct hub_seat seat;
-    struct keyring *keyring; /* one reference; NULL: its connections are open */
-    struct ping *ping;       /* the running areg_ping(), or NULL */
-    struct codec *codec;     /* encodes large values outside the lock; NULL: not needed yet */
-    struct code code;        /* of `codec` */
+    struct keyring *keyring;       /* one reference; NULL: its connections are open */
+    struct ping *ping;             /* the running areg_ping(), or NULL */
+    struct codec *codec;           /* encodes large values outside the lock; NULL: not needed yet */
+    struct code code;              /* of `codec` */
+    struct encryption *encryption; /* NULL: values are stored as they are */
     uint32_t timeout_ms;
     bool may_throttle; /* its small operations may slow down the large values of the process */
 
@@ -105,6 +109,12 @@ enum areg_error handle_step(struct areg_client *client) MUST_USE;
  */
 enum areg_error ticket_begin(struct areg_client *client, const struct client_op *op, const struct ticket *how,
                              uint64_t *id) MUST_USE;
+/**
+ * The same for an operation on a register's value as the application sees it. The value of a PUT may be borrowed; it is
+ * encrypted, if the handle does that, and encoded without the lock. Sets the detail after an error.
+ */
+enum areg_error ticket_begin_register(struct areg_client *client, struct client_op op, struct ticket how,
+                                      uint64_t *id) MUST_USE;
 /** The operation under way with this public id, or NULL. */
 struct ticket *ticket_find(struct areg_client *client, uint64_t id);
 /** Cancel an operation. Its outcome is delivered as usual. */

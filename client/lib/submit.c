@@ -3,6 +3,7 @@
  */
 #include "client/lib/handle.h"
 
+#include "client/lib/encryption.h"
 #include "client/lib/value.h"
 #include "codec/codec.h"
 #include "core/check.h"
@@ -89,7 +90,7 @@ static struct areg_result result_of(const struct ticket *ticket, struct client_d
         .detail = done->detail,
         .arg = ticket->arg,
     };
-    if (done->kind == CLIENT_GET && done->error == AREG_OK) {
+    if (done->kind == CLIENT_GET && done->error == AREG_OK && !ticket->is_stat) {
         result.value = value_of_pieces(done->pieces, done->piece_count);
         done->piece_count = 0;
         if (!result.value)
@@ -118,6 +119,10 @@ static void keep_outcome(struct areg_client *client, struct ticket *ticket, stru
 static void tell_outcome(struct areg_client *client, struct ticket *ticket, struct client_done *done)
 {
     CHECK(ticket->id != 0 && ticket->engine_id == done->id);
+    const bool is_wanted = ticket->done && !ticket->outcome;
+    if (client->encryption && is_wanted && (done->kind == CLIENT_GET || done->kind == CLIENT_STAT))
+        encryption_reveal(client->encryption, ticket->key, done);
+    slice_unref(&ticket->key);
     if (!ticket->outcome && ticket->done == AREG_KEEP) {
         keep_outcome(client, ticket, done);
         return;
@@ -197,18 +202,13 @@ static enum areg_error validate(struct areg_client *client, const struct areg_re
     return AREG_OK;
 }
 
-/* The value to write as a counted slice; `*copy` is to be dropped by the caller. */
-static enum areg_error take_value(const struct areg_request *request, struct slice *value, struct slice *copy)
+/* The bytes to store for the value of a PUT, counted. Encryption takes the place of the copy. */
+static enum areg_error stored_value(struct areg_client *client, const struct client_op *op, struct slice *stored)
 {
-    *copy = (struct slice){0};
-    *value = (struct slice){0};
-    if (request->op != AREG_PUT)
-        return AREG_OK;
-    if (request->value)
-        return value_to_write(request->value, value);
-    *copy = slice_copy(slice_borrow(request->data, request->data_bytes));
-    *value = *copy;
-    return copy->owner || request->data_bytes == 0 ? AREG_OK : AREG_ENOMEM;
+    if (client->encryption)
+        return encryption_seal(client->encryption, op->key, op->value, stored);
+    *stored = op->value.owner ? slice_ref(op->value) : slice_copy(op->value);
+    return stored->owner || op->value.bytes == 0 ? AREG_OK : AREG_ENOMEM;
 }
 
 /* Encode the value without the lock, so that other threads need not wait. If out of memory, the engine does it. */
@@ -225,6 +225,51 @@ static void cut_value(struct areg_client *client, const struct client_op *op, st
     client_cut_init(cut, client->codec, code, op->value);
 }
 
+static enum areg_error begin_put(struct areg_client *client, struct client_op op, const struct ticket *how,
+                                 uint64_t *id)
+{
+    struct slice stored;
+    enum areg_error error = stored_value(client, &op, &stored);
+    if (error)
+        return error;
+    op.value = stored;
+    struct client_cut cut = {0};
+    if (op.value.bytes >= CUT_BYTES_MIN) {
+        cut_value(client, &op, &cut);
+        op.cut = &cut;
+    }
+    error = ticket_begin(client, &op, how, id);
+    client_cut_fini(&cut);
+    slice_unref(&stored); /* the engine holds its own reference */
+    return error;
+}
+
+static enum areg_error begin_decrypting_get(struct areg_client *client, const struct client_op *op, struct ticket how,
+                                            uint64_t *id)
+{
+    how.key = slice_copy(op->key);
+    const enum areg_error error = how.key.owner ? ticket_begin(client, op, &how, id) : AREG_ENOMEM;
+    if (error)
+        slice_unref(&how.key);
+    return error;
+}
+
+enum areg_error ticket_begin_register(struct areg_client *client, struct client_op op, struct ticket how, uint64_t *id)
+{
+    if (how.is_stat && client->encryption && encryption_accepts_plain(client->encryption))
+        op.kind = CLIENT_GET;
+    enum areg_error error;
+    if (op.kind == CLIENT_PUT)
+        error = begin_put(client, op, &how, id);
+    else if (op.kind == CLIENT_GET && client->encryption)
+        error = begin_decrypting_get(client, &op, how, id);
+    else
+        error = ticket_begin(client, &op, &how, id);
+    if (error)
+        handle_detail(client, error, client->encryption ? encryption_sentence(error) : areg_strerror(error));
+    return error;
+}
+
 static enum areg_error submit_one(struct areg_client *client, const struct areg_request *request, uint64_t *id)
 {
     static const enum client_op_kind kinds[] = {
@@ -238,23 +283,17 @@ static enum areg_error submit_one(struct areg_client *client, const struct areg_
         op.is_conditional = true;
         op.expected_tag = (struct tag){request->base->z, request->base->writer};
     }
-    const struct ticket how = {.done = request->done, .arg = request->arg};
     if (request->done == AREG_KEEP && !client->kept)
         client->kept = calloc(client->ticket_max, sizeof *client->kept);
-    if (request->done == AREG_KEEP && !client->kept)
-        return AREG_ENOMEM;
-    struct slice copy;
-    struct client_cut cut = {0};
-    enum areg_error error = take_value(request, &op.value, &copy);
-    if (!error && op.value.bytes >= CUT_BYTES_MIN) {
-        cut_value(client, &op, &cut);
-        op.cut = &cut;
-    }
-    if (!error)
-        error = ticket_begin(client, &op, &how, id);
-    client_cut_fini(&cut);
-    slice_unref(&copy); /* the engine holds its own reference */
-    return error;
+    enum areg_error error = request->done == AREG_KEEP && !client->kept ? AREG_ENOMEM : AREG_OK;
+    if (!error && request->op == AREG_PUT && request->value)
+        error = value_to_write(request->value, &op.value);
+    else if (request->op == AREG_PUT)
+        op.value = slice_borrow(request->data, request->data_bytes);
+    if (error)
+        return handle_detail(client, error, areg_strerror(error));
+    const struct ticket how = {.done = request->done, .arg = request->arg, .is_stat = request->op == AREG_STAT};
+    return ticket_begin_register(client, op, how, id);
 }
 
 static enum areg_error cancel(struct areg_client *client, const struct ticket *ticket)
@@ -318,7 +357,7 @@ static enum areg_error submit_all(struct areg_client *client, const struct areg_
         const enum areg_error error = submit_one(client, &requests[i], &id);
         if (error) {
             withdraw(client, begun);
-            return handle_detail(client, error, areg_strerror(error));
+            return error;
         }
         struct ticket *ticket = ticket_find(client, id);
         ticket->next = begun;
