@@ -1,9 +1,9 @@
 # All of the program but main(), for its tests.
 areg_folder(daemon
-    SOURCES agent.c cores.c genesis.c heap.c host.c latency.c log.c peers.c service.c settings.c status.c work.c
-            writer.c
+    SOURCES agent.c amendment.c cores.c credentials.c errands.c genesis.c heap.c host.c keeper.c latency.c log.c peers.c
+            puller.c refusals.c roll.c service.c settings.c status.c work.c writer.c
     LIBRARIES areg_lib areg_worker areg_client areg_link areg_router areg_server areg_store areg_wire areg_cli areg_core
-              Threads::Threads)
+              areg_secure Threads::Threads)
 areg_program(aregd SOURCES main.c LIBRARIES areg_daemon)
 # Below /usr and /usr/local, systemd finds it there.
 install(FILES ${PROJECT_SOURCE_DIR}/packaging/aregd.service DESTINATION lib/systemd/system)

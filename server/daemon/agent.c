@@ -23,6 +23,7 @@
 struct agent {
     struct host *host;
     struct work_queue *jobs;
+    struct errands *errands;
     struct areg_client *client;
     struct worker *worker;
     pthread_t thread;
@@ -35,12 +36,17 @@ struct agent {
     struct log_limit trouble;
 };
 
-void agent_wake(struct agent *agent)
+void agent_nudge(struct agent *agent)
 {
     const uint64_t one = 1;
-    atomic_store(&agent->has_news, true);
     if (write(agent->wake_fd, &one, sizeof one) < 0)
         return; /* The counter is full, so the thread wakes anyway. */
+}
+
+void agent_wake(struct agent *agent)
+{
+    atomic_store(&agent->has_news, true);
+    agent_nudge(agent);
 }
 
 bool agent_print_heard(struct agent *agent, char *to, size_t room_bytes)
@@ -187,10 +193,12 @@ static void *run(void *arg)
             load(agent);
         if (atomic_exchange(&agent->is_curious, false))
             greet(agent);
+        errands_begin(agent->errands, agent->worker, handle_now_ns());
         hub_lock(agent->client);
         worker_step(agent->worker, agent->client->engine, handle_now_ns());
         hub_unlock(agent->client);
         areg_run(agent->client, AREG_NO_WAIT);
+        errands_end(agent->errands, agent->worker);
         tell_refusals(agent);
         tell_stuck(agent);
         host_watch_descriptors(agent->host);
@@ -222,7 +230,7 @@ static void agent_free(struct agent *agent)
 static enum areg_error open_client(struct agent *agent, const char *address)
 {
     const char *seeds[] = {address};
-    const enum areg_error error = handle_open(&agent->client, seeds, 1);
+    const enum areg_error error = handle_open_sealed(&agent->client, seeds, 1, agent->host->keyring);
     if (error != AREG_OK)
         return error;
     agent->client->direct = worker_ended;
@@ -230,13 +238,15 @@ static enum areg_error open_client(struct agent *agent, const char *address)
     return AREG_OK;
 }
 
-enum areg_error agent_start(struct agent **agent, struct host *host, struct work_queue *jobs, const char *address)
+enum areg_error agent_start(struct agent **agent, struct host *host, struct work_queue *jobs, struct errands *errands,
+                            const char *address)
 {
     struct agent *made = calloc(1, sizeof *made);
     if (!made)
         return AREG_ENOMEM;
     made->host = host;
     made->jobs = jobs;
+    made->errands = errands;
     atomic_init(&made->has_news, true);
     const struct registration self = {.host = host->id, .incarnation = host->incarnation};
     made->worker = worker_create(&self);

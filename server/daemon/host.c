@@ -2,7 +2,9 @@
 
 #include "client/lib/handle.h"
 #include "core/check.h"
+#include "server/daemon/amendment.h"
 #include "server/daemon/clock.h"
+#include "server/daemon/credentials.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -134,6 +136,98 @@ static enum areg_error open_store(struct host *host, const struct settings *sett
     return error;
 }
 
+/* ---------------------------------------------------------------- keys */
+
+static const char LIST_NAME[] = "allow";
+
+/** An empty list if the store has none. */
+static enum areg_error load_list(const struct host *host, struct allow_list **list)
+{
+    struct store_txn *txn = NULL;
+    struct slice encoded;
+    enum areg_error error = store_begin(host->store, STORE_READ, &txn);
+    if (error == AREG_OK)
+        error = store_meta_get(txn, LIST_NAME, &encoded);
+    if (error == AREG_OK)
+        error = allow_decode(list, encoded);
+    else if (error == AREG_ENOTFOUND)
+        error = allow_create(list, NULL, 0, (struct allow_closing){0});
+    store_abort(txn);
+    return error == AREG_EINVAL ? AREG_ECORRUPT : error;
+}
+
+enum areg_error host_store_list(const struct host *host, const struct allow_list *list)
+{
+    struct store_txn *txn = NULL;
+    enum areg_error error = store_begin(host->store, STORE_WRITE, &txn);
+    if (error == AREG_OK)
+        error = store_meta_put(txn, LIST_NAME, list->encoded);
+    if (error == AREG_OK)
+        return store_commit(txn);
+    store_abort(txn);
+    return error;
+}
+
+void host_allow_open(const struct host *host, const struct allow_list *list)
+{
+    /* Until a keyed seed has sent its list, the cluster may be closed, and an open reply may be an impostor's. */
+    const bool awaits_list = host->has_keyed_seed && list->record_count == 0;
+    keyring_allow_open(host->keyring, !list->closing.is_closed && !awaits_list);
+}
+
+/** The keyring trusts the keys of the seeds, the host's own key, and the hosts in the list. */
+static enum areg_error make_keyring(struct host *host, const struct key_pair *own)
+{
+    struct public_key anchors[1 + HOST_COUNT_MAX] = {own->public};
+    unsigned anchor_count = 1;
+    struct seed seed;
+    for (const char *rest = host->seeds; settings_next_seed(&rest, &seed);)
+        if (seed.has_key)
+            anchors[anchor_count++] = seed.key;
+    host->has_keyed_seed = anchor_count > 1;
+    host->first_key = own->public;
+    host->keyring = keyring_create(own, anchors, anchor_count);
+    if (!host->keyring)
+        return AREG_ENOMEM;
+    host_allow_open(host, host->first_list);
+    return keyring_learn(host->keyring, host->first_list);
+}
+
+static enum areg_error take_credentials(struct host *host, const struct credentials *credentials, const char *path)
+{
+    bool is_partial;
+    char text[AMENDMENT_TEXT_BYTES];
+    const enum areg_error error =
+        amendment_merge(&host->first_list, host->first_stored, credentials->file, &is_partial);
+    if (error != AREG_OK)
+        return error;
+    if (is_partial)
+        log_write(host->log, LOG_ERROR, "keys from %s were not added to the allow-list: the list is full", path);
+    if (amendment_print(host->first_stored, host->first_list, text))
+        log_write(host->log, LOG_INFO, "allow-list, from the file: %s", text);
+    return make_keyring(host, &credentials->own);
+}
+
+static enum areg_error open_list(struct host *host, const struct settings *settings,
+                                 const struct credentials *credentials, char why[HOST_WHY_BYTES])
+{
+    enum areg_error error = load_list(host, &host->first_stored);
+    if (error == AREG_OK && settings->secret)
+        error = take_credentials(host, credentials, settings->allow);
+    if (error != AREG_OK) {
+        snprintf(why, HOST_WHY_BYTES, "%s: cannot load the allow-list: %s", settings->data,
+                 store_error_sentence(error));
+        return error;
+    }
+    if (settings->secret || !host->first_stored->closing.is_closed)
+        return AREG_OK;
+    snprintf(why, HOST_WHY_BYTES,
+             "%s: the cluster is closed, and without a key this host would serve its data to everybody. Give --secret "
+             "FILE, or security.secret in the settings file",
+             settings->data);
+    return AREG_EINVAL;
+}
+
 /* ---------------------------------------------------------------- the cluster, for a host that joins */
 
 /** How long a joining host waits at its first start for a seed to send the cluster map. */
@@ -154,16 +248,26 @@ static const struct cluster *await_cluster(struct areg_client *client)
     return known;
 }
 
+static enum areg_error open_seeds(const struct host *host, struct areg_client **client)
+{
+    struct seed seeds[HOST_COUNT_MAX + 1];
+    const char *addresses[HOST_COUNT_MAX];
+    unsigned count = 0;
+    for (const char *rest = host->seeds; settings_next_seed(&rest, &seeds[count]); count++)
+        addresses[count] = seeds[count].address;
+    return handle_open_sealed(client, addresses, count, host->keyring);
+}
+
 /** Fetch the cluster map from the seeds. */
-static enum areg_error ask_for_cluster(const char *seeds, struct cluster *cluster, char why[HOST_WHY_BYTES])
+static enum areg_error ask_for_cluster(struct host *host, char why[HOST_WHY_BYTES])
 {
     struct areg_client *client;
-    enum areg_error error = areg_open(&client, seeds, NULL);
+    enum areg_error error = open_seeds(host, &client);
     if (error != AREG_OK)
         return error;
     const struct cluster *known = await_cluster(client);
     if (known) {
-        *cluster = *known;
+        *host->cluster = *known;
     } else {
         error = handle_no_cluster(client);
         snprintf(why, HOST_WHY_BYTES, "%s", areg_detail(client));
@@ -173,7 +277,7 @@ static enum areg_error ask_for_cluster(const char *seeds, struct cluster *cluste
 }
 
 /** Load the cluster map from the store, or, at the first start, from the seeds. */
-static enum areg_error learn_cluster(struct host *host, const char *seeds, char why[HOST_WHY_BYTES])
+static enum areg_error learn_cluster(struct host *host, char why[HOST_WHY_BYTES])
 {
     struct store_txn *txn = NULL;
     struct slice known;
@@ -186,8 +290,8 @@ static enum areg_error learn_cluster(struct host *host, const char *seeds, char 
     store_abort(txn);
     if (error != AREG_ENOTFOUND)
         return error;
-    log_write(host->log, LOG_INFO, "getting the description of the cluster from %s", seeds);
-    return ask_for_cluster(seeds, host->cluster, why);
+    log_write(host->log, LOG_INFO, "getting the description of the cluster from %s", host->seeds);
+    return ask_for_cluster(host, why);
 }
 
 static enum areg_error record_cluster(const struct host *host, struct store_txn *txn)
@@ -231,16 +335,25 @@ static enum areg_error open_replica(struct host *host, const struct settings *se
 enum areg_error host_open(struct host *host, const struct settings *settings, struct cluster *cluster,
                           const struct log *log, char why[HOST_WHY_BYTES])
 {
-    *host = (struct host){.started_ns = clock_now_ns(), .sync = settings->sync, .log = log, .cluster = cluster};
+    *host = (struct host){
+        .started_ns = clock_now_ns(), .sync = settings->sync, .log = log, .cluster = cluster, .seeds = settings->join};
     why[0] = 0;
     CHECK(host_id_parse(settings->id, &host->id));
     if (!settings->join && cluster_host_index(cluster, &host->id) < 0) {
         snprintf(why, HOST_WHY_BYTES, "%s: there is no host \"%s\" in it", settings->genesis, settings->id);
         return AREG_EINVAL;
     }
-    enum areg_error error = open_store(host, settings, why);
+    struct credentials credentials = {0};
+    enum areg_error error = settings->secret ? credentials_load(&credentials, settings, why) : AREG_OK;
+    if (error != AREG_OK)
+        return error;
+    why[0] = 0;
+    error = open_store(host, settings, why);
+    if (error == AREG_OK)
+        error = open_list(host, settings, &credentials, why);
+    credentials_fini(&credentials);
     if (error == AREG_OK && settings->join)
-        error = learn_cluster(host, settings->join, why);
+        error = learn_cluster(host, why);
     if (error == AREG_OK)
         error = open_replica(host, settings, why);
     if (error != AREG_OK)
@@ -253,6 +366,11 @@ void host_close(struct host *host)
     replica_destroy(host->replica);
     if (host->store)
         store_close(host->store);
+    keyring_unref(host->keyring);
+    allow_unref(host->first_stored);
+    allow_unref(host->first_list);
+    host->keyring = NULL;
+    host->first_stored = host->first_list = NULL;
     host->replica = NULL;
     host->store = NULL;
 }

@@ -8,6 +8,7 @@
 #define SERVER_DAEMON_HOST_H
 
 #include "core/cluster.h"
+#include "net/keyring.h"
 #include "server/daemon/log.h"
 #include "server/daemon/settings.h"
 #include "server/replica.h"
@@ -23,8 +24,15 @@ struct host {
     struct cluster *cluster; /* borrowed */
     struct store *store;
     struct replica *replica;
-    atomic_bool has_lost_data; /* others know another incarnation of it; set by the agent */
-    uint64_t no_room_ns;       /* when host_note_no_room() has logged last; 0: never */
+    const char *seeds;       /* borrowed; NULL: the host has started from genesis */
+    struct keyring *keyring; /* NULL: the host has no key */
+    bool has_keyed_seed;
+    /* As at the start. The keeper has the present ones. */
+    struct public_key first_key;
+    struct allow_list *first_stored; /* on the disk; empty if there is none */
+    struct allow_list *first_list;   /* merged with the file */
+    atomic_bool has_lost_data;       /* others know another incarnation of it; set by the agent */
+    uint64_t no_room_ns;             /* when host_note_no_room() has logged last; 0: never */
     struct {
         uint64_t looked_ns;
         uint64_t logged_ns; /* when the shortage was last logged; 0: never */
@@ -42,6 +50,11 @@ enum { HOST_WHY_BYTES = 512 };
 enum areg_error host_open(struct host *host, const struct settings *settings, struct cluster *cluster,
                           const struct log *log, char why[HOST_WHY_BYTES]) MUST_USE;
 void host_close(struct host *host);
+
+/** Let the keyring reach hosts without a key, if this allow-list permits it. */
+void host_allow_open(const struct host *host, const struct allow_list *list);
+/** Write the allow-list in a transaction of its own. Errors of the store. */
+enum areg_error host_store_list(const struct host *host, const struct allow_list *list) MUST_USE;
 
 /** A client was told that there is no room for a fragment: log it, once a minute at most. For the network thread. */
 void host_note_no_room(struct host *host, uint64_t fragment_bytes);

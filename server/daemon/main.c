@@ -5,6 +5,7 @@
 #include "cli/exit_code.h"
 #include "cli/standard_fds.h"
 #include "core/check.h"
+#include "secure/cipher.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
 #include "server/daemon/service.h"
@@ -45,8 +46,8 @@ static const char EXAMPLES[] =
     "Flags override the environment (AREG_STORAGE_QUOTA for storage.quota), which overrides the settings file.\n"
     "--check shows the value of each setting, and where it comes from.\n"
     "\n"
-    "signals: TERM and INT finish the accepted requests, then exit; HUP reloads quota, reserve and inflight from the\n"
-    "settings file; USR1 writes the host's status to the log.\n"
+    "signals: TERM and INT finish the accepted requests, then exit; HUP reloads quota, reserve, inflight, the key\n"
+    "file and the allow file; USR1 writes the host's status to the log.\n"
     "\n"
     "exit codes: 0 ok, 1 error, 2 usage or settings.\n"
     "\n"
@@ -54,6 +55,7 @@ static const char EXAMPLES[] =
     "  aregd --genesis /etc/areg/genesis.conf --id s1 --data /var/lib/areg/s1\n"
     "  aregd --join tcp://10.0.0.1:7601,tcp://10.0.0.2:7601 --id s6 --data /var/lib/areg/s6 --listen "
     "tcp://10.0.0.6:7601\n"
+    "  aregd -c /etc/areg/aregd.conf --secret /etc/areg/s1.secret --allow /etc/areg/allow.conf\n"
     "  aregd -c /etc/areg/aregd.conf --log-format json\n"
     "  aregd --check -c /etc/areg/aregd.conf\n"
     "  AREG_STORAGE_QUOTA='200 GiB' aregd -c /etc/areg/aregd.conf\n";
@@ -74,7 +76,7 @@ static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT
          .help = "read settings from FILE"},
         {.name = "check",
          .to = &options->wants_check,
-         .help = "check and show the settings and the cluster file, then exit"},
+         .help = "check and show the settings and the files that they name, then exit"},
         {.name = "ready-fd",
          .kind = FLAG_COUNT,
          .to = &options->ready_fd,
@@ -137,6 +139,32 @@ static void print_cluster(const struct cluster *cluster, const char *path)
                pool->name, pool->prefix, code_print(pool->code, code), pool->is_decided ? ", decided" : "", pool->delta,
                pool->shard_count, code_tolerance(pool->code));
     }
+}
+
+/** For --check: read the key file and the allow file, and show what they hold. */
+static enum exit_code check_credentials(const struct settings *settings)
+{
+    struct credentials credentials;
+    char why[CONF_WHY_BYTES];
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    if (!settings->secret) {
+        printf("\nThe host has no key: it is open to everybody.\n");
+        return EXIT_CODE_OK;
+    }
+    const enum areg_error error = credentials_load(&credentials, settings, why);
+    if (error != AREG_OK) {
+        fprintf(stderr, "aregd: %s\n", why);
+        return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
+    }
+    printf("\n%s: public key %s, cipher library %s\n", settings->secret, public_key_print(&credentials.own.public, key),
+           cipher_library());
+    if (settings->allow)
+        printf("%s: %u key%s, %s that of this host%s\n", settings->allow, credentials.file->record_count,
+               credentials.file->record_count == 1 ? "" : "s",
+               allow_find(credentials.file, &credentials.own.public) ? "with" : "without",
+               credentials.file->closing.is_closed ? "; closed" : "");
+    credentials_fini(&credentials);
+    return EXIT_CODE_OK;
 }
 
 /* ---------------------------------------------------------------- running */
@@ -202,12 +230,29 @@ static void say_ready(const struct host_program *program)
         close(fd);
 }
 
+/** On an error nothing changes. */
+static enum areg_error reload_credentials(struct host_program *program, const struct settings *after,
+                                          char why[CONF_WHY_BYTES])
+{
+    struct credentials credentials;
+    if (!program->settings.secret || !after->secret)
+        return AREG_OK;
+    const enum areg_error error = credentials_load(&credentials, after, why);
+    if (error != AREG_OK)
+        return error;
+    service_set_credentials(program->service, &credentials);
+    credentials_fini(&credentials);
+    return AREG_OK;
+}
+
 static void reload(struct host_program *program)
 {
     struct settings after;
     char why[CONF_WHY_BYTES];
-    if (settings_load(&after, &program->options.sources, why) != AREG_OK) {
+    if (settings_load(&after, &program->options.sources, why) != AREG_OK ||
+        reload_credentials(program, &after, why) != AREG_OK) {
         log_write(&program->log, LOG_ERROR, "settings are unchanged: %s", why);
+        settings_fini(&after);
         return;
     }
     const enum setting_id changed = settings_changed(&program->settings, &after);
@@ -241,6 +286,19 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
     }
 }
 
+/** With a key, the keeper logs whether the cluster is open. */
+static void say_key(const struct host_program *program)
+{
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    if (program->host.keyring)
+        log_write(&program->log, LOG_INFO, "public key %s, cipher library %s",
+                  public_key_print(&program->host.first_key, key), cipher_library());
+    else
+        log_write(&program->log, LOG_INFO,
+                  "this host is open to everybody: without security.secret, connections are neither encrypted nor "
+                  "authenticated");
+}
+
 /** Open the data directory, and serve until a signal stops the host. */
 static enum exit_code serve_until_told(struct host_program *program, const sigset_t *awaited)
 {
@@ -256,6 +314,7 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
     if (!program->settings.sync)
         log_write(&program->log, LOG_WARN,
                   "sync = none: a power failure may lose acknowledged writes; use it only for experiments");
+    say_key(program);
     const char *listen = program->settings.listen;
     if (!listen)
         listen = program->cluster->hosts[cluster_host_index(program->cluster, &program->host.id)].address;
@@ -306,6 +365,9 @@ static enum exit_code run(struct host_program *program)
     program->log = (struct log){.level = settings->log_level, .format = settings->log_format, .host = settings->id};
     if (!program->options.wants_check)
         return serve(program);
+    const enum exit_code code = check_credentials(settings);
+    if (code != EXIT_CODE_OK)
+        return code;
     if (!settings->genesis) {
         printf("\nThe host gets the description of the cluster from %s.\n", settings->join);
         return EXIT_CODE_OK;

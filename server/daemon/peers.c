@@ -32,6 +32,7 @@ struct peer {
 
 struct peers {
     struct router *router;
+    struct gate *gate; /* of the router; NULL: none */
     struct room *room; /* for incoming values */
     struct random_source random;
     unsigned count;
@@ -54,6 +55,7 @@ struct peers *peers_create(struct router *router, uint64_t memory_bytes, uint64_
     if (!peers)
         return NULL;
     peers->router = router;
+    peers->gate = router_gate(router);
     peers->random.state = random_seed;
     peers->last_parked = &peers->first_parked;
     peers->reply_bytes_max = memory_bytes / 16 * 3;
@@ -190,6 +192,12 @@ struct peer_link *peer_link_of(const struct peer *peer)
 
 /* ---------------------------------------------------------------- sending */
 
+/** Memory of all queued replies. Sealing releases a payload, and queues a copy. */
+static uint64_t used_reply_bytes(const struct peers *peers)
+{
+    return atomic_load(&peers->reply_bytes) + (peers->gate ? gate_sealed_bytes(peers->gate) : 0);
+}
+
 void peers_note_due(struct peers *peers, struct peer *peer)
 {
     if (peer->is_due)
@@ -219,7 +227,7 @@ void peers_send(struct peers *peers, uint64_t now_ns)
         send_due(peers, peer, now_ns);
         peer_release(peer);
     }
-    if (peers->parked_count > 0 && atomic_load(&peers->reply_bytes) >= peers->reply_bytes_max / 2)
+    if (peers->parked_count > 0 && used_reply_bytes(peers) >= peers->reply_bytes_max / 2)
         while (peers->oldest && peers->oldest->heard_ns + STALLED_NS < now_ns)
             forget(peers, peers->oldest);
 }
@@ -231,8 +239,10 @@ enum { SHARE = 8 };
 
 bool peers_have_room(const struct peers *peers, const struct peer *peer)
 {
-    const uint64_t used_bytes = atomic_load(&peers->reply_bytes);
-    const uint64_t own_bytes = link_queued_bytes(peer->link) + ledger_queued_bytes(peer->ledger);
+    const uint64_t used_bytes = used_reply_bytes(peers);
+    const uint64_t socket_bytes =
+        peers->gate ? gate_queued_bytes(peers->gate, &peer->id) : ledger_queued_bytes(peer->ledger);
+    const uint64_t own_bytes = link_queued_bytes(peer->link) + socket_bytes;
     return own_bytes < LINK_CLOG_BYTES && used_bytes + SHARE * own_bytes < peers->reply_bytes_max;
 }
 

@@ -6,6 +6,7 @@
 #include "server/daemon/cores.h"
 #include "server/daemon/peers.h"
 #include "server/daemon/status.h"
+#include "server/guard.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>
@@ -31,7 +32,11 @@ enum { LINGER_MS = 1000 };
 struct service {
     struct host *host;
     struct router *router;
+    struct gate *gate; /* NULL, like `keeper`: the host has no key */
+    struct keeper *keeper;
+    struct refusals *refusals;
     struct peers *peers;
+    struct errands *errands;
     struct work_queue *jobs;
     struct done_queue *done;
     struct writer *writer;
@@ -43,6 +48,7 @@ struct service {
     struct log_limit malformed;
     struct log_limit trouble;
     uint64_t now_ns;       /* of this turn */
+    bool is_confirmed;     /* the allow-list, at the start of this turn; true without a key */
     struct store_txn *txn; /* a snapshot for all reads of this turn, opened by the first */
     size_t read_bytes;     /* of fragments, in this turn */
     struct packet packet;  /* the packet being handled */
@@ -57,6 +63,19 @@ static void add_reply(struct service *service, struct peer *to, const struct rep
 {
     if (link_post_reply(peer_link_of(to), service->now_ns, reply) != AREG_OK)
         service->figures.unsent_count++;
+}
+
+/** Answer BUSY. Confirmations have no reply, and may be lost. */
+static void answer_busy(struct service *service, struct peer *from, const struct request *request)
+{
+    if (request->kind == MESSAGE_CONFIRM) {
+        service->figures.confirm_dropped_count++;
+        return;
+    }
+    const struct reply reply = {
+        .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_BUSY};
+    service->figures.busy_count++;
+    add_reply(service, from, &reply);
 }
 
 /** Post the writer's replies, and end their jobs. */
@@ -102,6 +121,12 @@ static struct slice print_status(struct service *service, struct store_txn *txn)
         complain(service, "cannot read the figures of the store", AREG_EIO);
     work_queue_figures(service->jobs, &queue);
     writer_figures(service->writer, &writer);
+    struct security_figures security;
+    if (service->gate) {
+        keeper_figures(service->keeper, &security.keeper);
+        gate_figures(service->gate, &security.gate);
+        refusals_figures(service->refusals, &security.refusals);
+    }
     char heard[STATUS_BYTES_MAX / 2];
     const struct status_sources sources = {
         .host = service->host,
@@ -112,6 +137,7 @@ static struct slice print_status(struct service *service, struct store_txn *txn)
         .writer = &writer,
         .service = &service->figures,
         .net = router_counters(service->router),
+        .security = service->gate ? &security : NULL,
     };
     char text[STATUS_BYTES_MAX];
     const size_t text_bytes = status_print(&sources, text, sizeof text);
@@ -186,22 +212,6 @@ static bool answer_parked(struct service *service)
 
 /* ---------------------------------------------------------------- mutating */
 
-/** The queue is full: answer BUSY to all requests that have a reply. Confirmations have none, and may be lost. */
-static void refuse_mutating(struct service *service, struct peer *from)
-{
-    for (unsigned i = 0; i < service->mutating_count; i++) {
-        const struct request *request = &service->mutating[i];
-        if (request->kind == MESSAGE_CONFIRM) {
-            service->figures.confirm_dropped_count++;
-            continue;
-        }
-        const struct reply reply = {
-            .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_BUSY};
-        service->figures.busy_count++;
-        add_reply(service, from, &reply);
-    }
-}
-
 static void hand_over_mutating(struct service *service, struct peer *from)
 {
     if (service->mutating_count == 0)
@@ -223,7 +233,73 @@ static void hand_over_mutating(struct service *service, struct peer *from)
             peer_release(from);
         job_destroy(job);
     }
-    refuse_mutating(service, from);
+    for (unsigned i = 0; i < service->mutating_count; i++)
+        answer_busy(service, from, &service->mutating[i]);
+}
+
+/* ---------------------------------------------------------------- access */
+
+/** The sender of the packet being handled. */
+struct sender {
+    struct peer *peer;
+    const struct caller *caller; /* NULL: the host has no key */
+    const struct grant *grant;
+};
+
+static void note_refusal(enum refusal refusal, const struct caller *caller, void *arg)
+{
+    refusals_note(arg, clock_now_ns(), refusal, caller);
+}
+
+static void deny(struct service *service, const struct sender *from, const struct request *request, enum denial denial)
+{
+    const struct reply reply = {
+        .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_DENIED, .denial = denial};
+    if (from->caller)
+        refusals_note_denied(service->refusals, service->now_ns, denial, from->caller, from->grant->role, request);
+    if (request->kind != MESSAGE_CONFIRM)
+        add_reply(service, from->peer, &reply);
+}
+
+/** What a host answers before its allow-list is confirmed: enough to compare lists, and to find whom to ask. */
+static bool needs_no_confirmation(enum message_kind kind)
+{
+    return kind == MESSAGE_HELLO || kind == MESSAGE_STATUS || kind == MESSAGE_ALLOW || kind == MESSAGE_HINT ||
+           kind == MESSAGE_READ_CONFIG;
+}
+
+static void answer_allow(struct service *service, const struct sender *from, const struct request *request)
+{
+    CHECK(from->caller && from->caller->has_key); /* the guard denies it to open connections */
+    struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase};
+    keeper_answer(service->keeper, &from->caller->key, request, &reply);
+    add_reply(service, from->peer, &reply);
+    slice_unref(&reply.payload);
+}
+
+static void take_settle(struct service *service, struct peer *from, const struct request *request)
+{
+    if (errands_add(service->errands, from, request))
+        agent_nudge(service->agent);
+    else
+        answer_busy(service, from, request);
+}
+
+static void take_request(struct service *service, const struct sender *from, const struct request *request)
+{
+    const enum denial denial = guard_judge(from->grant, request);
+    if (denial != DENIAL_NONE)
+        deny(service, from, request, denial);
+    else if (!service->is_confirmed && !needs_no_confirmation(request->kind))
+        answer_busy(service, from->peer, request);
+    else if (request->kind == MESSAGE_ALLOW)
+        answer_allow(service, from, request);
+    else if (request->kind == MESSAGE_SETTLE)
+        take_settle(service, from->peer, request);
+    else if (message_is_read_only(request->kind))
+        take_read(service, from->peer, request);
+    else
+        service->mutating[service->mutating_count++] = *request;
 }
 
 /* ---------------------------------------------------------------- packets */
@@ -255,6 +331,10 @@ static void answer_version(struct service *service, struct peer *from)
 /** The requests of a packet that link_receive() has accepted. */
 static void answer_packet(struct service *service, struct peer *from)
 {
+    static const struct grant OPEN = {.role = ROLE_OPEN};
+    struct sender sender = {.peer = from, .grant = &OPEN};
+    if (service->gate)
+        sender.caller = gate_caller(service->gate, &sender.grant);
     struct packet_reader reader;
     uint32_t version;
     enum areg_error error = packet_open(&reader, &service->packet, &version);
@@ -262,12 +342,8 @@ static void answer_packet(struct service *service, struct peer *from)
     while (error == AREG_OK) {
         struct request request;
         error = packet_next_request(&reader, &request);
-        if (error != AREG_OK)
-            break;
-        if (message_is_read_only(request.kind))
-            take_read(service, from, &request);
-        else
-            service->mutating[service->mutating_count++] = request;
+        if (error == AREG_OK)
+            take_request(service, &sender, &request);
     }
     if (error != AREG_ENOTFOUND)
         note_malformed(service, packet_why(&reader));
@@ -300,6 +376,8 @@ static bool take_turn(struct service *service)
     unsigned packet_count = 0;
     service->now_ns = clock_now_ns();
     service->read_bytes = 0;
+    /* Before receiving, so that no packet of this turn was let in by an earlier list. */
+    service->is_confirmed = !service->keeper || keeper_is_confirmed(service->keeper);
     bool has_more = true;
     while (has_more && packet_count < PACKETS_PER_TURN && has_time(service)) {
         has_more = router_receive(service->router, &from, &service->packet);
@@ -315,6 +393,7 @@ static bool take_turn(struct service *service)
     store_abort(service->txn);
     service->txn = NULL;
     take_done(service);
+    errands_post(service->errands, service->peers, service->now_ns);
     peers_send(service->peers, service->now_ns);
     return has_more || has_parked;
 }
@@ -339,6 +418,7 @@ static void dump_status(struct service *service)
 static void finish(struct service *service)
 {
     work_queue_close(service->jobs);
+    errands_abandon(service->errands);
     bool is_last;
     do {
         struct peer_id from;
@@ -378,25 +458,52 @@ static void *run(void *arg)
 static void free_parts(struct service *service, uint32_t linger_ms)
 {
     agent_stop(service->agent);
+    keeper_stop(service->keeper);
     router_destroy(service->router, linger_ms);
+    refusals_destroy(service->refusals);
+    errands_destroy(service->errands);
     peers_destroy(service->peers);
     work_queue_destroy(service->jobs);
     done_queue_destroy(service->done);
     free(service);
 }
 
+/** Bind the socket of a host with a key, and start its keeper. */
+static enum areg_error open_gate(struct service *service, const char *address, char why[NET_WHY_BYTES])
+{
+    struct host *host = service->host;
+    struct key_pair own;
+    snprintf(why, NET_WHY_BYTES, "out of memory");
+    service->refusals = refusals_create(host->log);
+    if (!service->refusals)
+        return AREG_ENOMEM;
+    keyring_own(host->keyring, &own);
+    const struct gate_options options = {
+        .host = host->id, .own = &own, .list = host->first_list, .refused = note_refusal, .arg = service->refusals};
+    const enum areg_error error = router_create_gate(&service->router, address, &options, why);
+    key_pair_wipe(&own);
+    if (error != AREG_OK)
+        return error;
+    service->gate = router_gate(service->router);
+    snprintf(why, NET_WHY_BYTES, "out of memory, threads or file descriptors");
+    return keeper_start(&service->keeper, host, service->gate);
+}
+
 static enum areg_error start(struct service *service, const char *address, const struct limits *limits,
                              char why[NET_WHY_BYTES])
 {
-    const enum areg_error error = router_create(&service->router, address, why);
+    const enum areg_error error =
+        service->host->keyring ? open_gate(service, address, why) : router_create(&service->router, address, why);
     if (error != AREG_OK)
         return error;
     snprintf(why, NET_WHY_BYTES, "out of memory");
     service->jobs = work_queue_create(limits->inflight_max, limits->memory_bytes / 16 * 3);
     service->done = done_queue_create();
     service->peers = peers_create(service->router, limits->memory_bytes, service->host->incarnation ^ clock_now_ns());
-    if (!service->jobs || !service->done || !service->peers ||
-        agent_start(&service->agent, service->host, service->jobs, router_address(service->router)) != AREG_OK)
+    service->errands = errands_create(service->router);
+    if (!service->jobs || !service->done || !service->peers || !service->errands ||
+        agent_start(&service->agent, service->host, service->jobs, service->errands, router_address(service->router)) !=
+            AREG_OK)
         return AREG_ENOMEM;
     const struct writer_options options = {
         .host = service->host,
@@ -451,6 +558,11 @@ void service_stop(struct service *service)
 void service_set_inflight(struct service *service, unsigned inflight_max)
 {
     work_queue_set_limit(service->jobs, inflight_max);
+}
+
+void service_set_credentials(struct service *service, const struct credentials *credentials)
+{
+    keeper_reload(service->keeper, credentials);
 }
 
 void service_dump(struct service *service)

@@ -20,7 +20,7 @@ enum setting_kind {
     KIND_CHOICE,  /* one of a few words */
 };
 
-/** One row of the table. `refusal` is the error for a setting that this version rejects, or accepts only as `false`. */
+/** One row of the table. `refusal` is the error for a setting that this version rejects. */
 struct setting_line {
     const char *name;
     enum setting_kind kind;
@@ -100,19 +100,28 @@ static const struct setting_line LINES[SETTING_COUNT] = {
                             .flag = "log-format",
                             .value_name = "FORMAT",
                             .help = "format of the log: text or json (default: text)"},
-    [SETTING_SECURITY_CURVE] = {.name = "security.curve",
-                                .kind = KIND_SWITCH,
-                                .fallback = "false",
-                                .refusal = "= true " NOT_SUPPORTED ": connections are neither encrypted nor "
-                                           "authenticated"},
+    [SETTING_SECURITY_SECRET] = {.name = "security.secret",
+                                 .kind = KIND_PATH,
+                                 .reloads = true,
+                                 .flag = "secret",
+                                 .value_name = "FILE",
+                                 .help =
+                                     "this host's key, from areg-reconfig keygen (default: none, open to everybody)"},
+    [SETTING_SECURITY_ALLOW] = {.name = "security.allow",
+                                .kind = KIND_PATH,
+                                .reloads = true,
+                                .flag = "allow",
+                                .value_name = "FILE",
+                                .help = "add the keys in FILE to the cluster's allow-list; needs --secret"},
+    /* Files of earlier releases have it. It must agree with security.secret, and has no effect of its own. */
+    [SETTING_SECURITY_CURVE] = {.name = "security.curve", .kind = KIND_SWITCH, .reloads = true},
     [SETTING_JOIN] = {.name = "join",
                       .kind = KIND_SEEDS,
                       .flag = "join",
                       .value_name = "SEEDS",
-                      .help = "join a running cluster: tcp://HOST:PORT of some of its hosts, separated by commas"},
+                      .help =
+                          "join a running cluster: tcp://HOST:PORT[/KEY] of some of its hosts, separated by commas"},
     [SETTING_LIMITS_BACKGROUND] = {.name = "limits.background", .kind = KIND_TEXT, .refusal = NOT_SUPPORTED},
-    [SETTING_SECURITY_SECRET] = {.name = "security.secret", .kind = KIND_TEXT, .refusal = NOT_SUPPORTED},
-    [SETTING_SECURITY_ALLOW] = {.name = "security.allow", .kind = KIND_TEXT, .refusal = NOT_SUPPORTED},
     [SETTING_METRICS_LISTEN] = {.name = "metrics.listen",
                                 .kind = KIND_TEXT,
                                 .refusal = NOT_SUPPORTED,
@@ -285,7 +294,7 @@ static enum areg_error gather_setting(struct settings *settings, const char *pat
                                       unsigned id, char why[CONF_WHY_BYTES])
 {
     const struct setting_line *line = &LINES[id];
-    if (line->refusal && line->kind != KIND_SWITCH)
+    if (line->refusal)
         return conf_blame(setting, why, "%s %s", line->name, line->refusal);
     const char *problem = wrong_type(line, config_setting_type(setting));
     if (problem)
@@ -361,20 +370,31 @@ static enum areg_error validate_choice(const struct settings *settings, enum set
     return blame(settings, id, why, problem);
 }
 
+bool settings_next_seed(const char **rest, struct seed *seed)
+{
+    const char *text = *rest;
+    const size_t text_bytes = text ? strcspn(text, ",") : 0;
+    if (!text || !seed_parse(text, text_bytes, seed))
+        return false;
+    *rest = text[text_bytes] ? text + text_bytes + 1 : NULL;
+    return true;
+}
+
 static bool seeds_are_valid(const char *text)
 {
-    for (unsigned count = 1; count <= HOST_COUNT_MAX; count++) {
-        char seed[ADDRESS_BYTES_MAX + 1];
-        const char *end = text + strcspn(text, ",");
-        if ((size_t)(end - text) >= sizeof seed)
-            return false;
-        snprintf(seed, sizeof seed, "%.*s", (int)(end - text), text);
-        if (!address_is_valid(seed))
-            return false;
-        if (!*end)
+    struct seed seed;
+    unsigned count = 0;
+    while (settings_next_seed(&text, &seed))
+        count++;
+    return !text && count <= HOST_COUNT_MAX;
+}
+
+static bool seeds_have_key(const char *text)
+{
+    struct seed seed;
+    while (settings_next_seed(&text, &seed))
+        if (seed.has_key)
             return true;
-        text = end + 1;
-    }
     return false;
 }
 
@@ -397,7 +417,8 @@ static enum areg_error validate(const struct settings *settings, enum setting_id
     if (line->kind == KIND_ADDRESS && !address_is_valid(setting->text))
         return blame(settings, id, why, "must have the form tcp://HOST:PORT");
     if (line->kind == KIND_SEEDS && !seeds_are_valid(setting->text))
-        return blame(settings, id, why, "must have the form tcp://HOST:PORT, separated by commas");
+        return blame(settings, id, why,
+                     "must have the form tcp://HOST:PORT or tcp://HOST:PORT/KEY, separated by commas");
     if ((line->kind == KIND_PATH || line->kind == KIND_TEXT) && !setting->text[0])
         return blame(settings, id, why, "must not be empty");
     return AREG_OK;
@@ -430,6 +451,34 @@ static enum areg_error validate_required(const struct settings *settings, char w
     return AREG_OK;
 }
 
+static enum areg_error contradict(const struct settings *settings, enum setting_id id, char why[CONF_WHY_BYTES],
+                                  const char *problem)
+{
+    snprintf(why, CONF_WHY_BYTES, "%.200s: %s %s", settings->texts[id].origin, LINES[id].name, problem);
+    return AREG_EINVAL;
+}
+
+#define NEEDS_SECRET                                                                                                   \
+    "needs a key for this host: give --secret FILE, or security.secret (areg-reconfig keygen makes one)"
+
+static enum areg_error validate_security(const struct settings *settings, char why[CONF_WHY_BYTES])
+{
+    const char *curve = settings->texts[SETTING_SECURITY_CURVE].text;
+    if (settings->texts[SETTING_SECURITY_SECRET].text) {
+        if (!curve || strcmp(curve, "true") == 0)
+            return AREG_OK;
+        return contradict(settings, SETTING_SECURITY_CURVE, why,
+                          "= false contradicts security.secret, which turns security on: remove one of them");
+    }
+    if (curve && strcmp(curve, "true") == 0)
+        return contradict(settings, SETTING_SECURITY_CURVE, why, "= true " NEEDS_SECRET);
+    if (settings->texts[SETTING_SECURITY_ALLOW].text)
+        return contradict(settings, SETTING_SECURITY_ALLOW, why, NEEDS_SECRET);
+    if (seeds_have_key(settings->texts[SETTING_JOIN].text))
+        return contradict(settings, SETTING_JOIN, why, "with the key of a seed " NEEDS_SECRET);
+    return AREG_OK;
+}
+
 static int choice_index(const struct settings *settings, enum setting_id id)
 {
     for (int i = 0; LINES[id].choices[i]; i++)
@@ -456,6 +505,8 @@ static enum areg_error understand(struct settings *settings, char why[CONF_WHY_B
     settings->data = settings->texts[SETTING_DATA].text;
     settings->genesis = settings->texts[SETTING_GENESIS].text;
     settings->join = settings->texts[SETTING_JOIN].text;
+    settings->secret = settings->texts[SETTING_SECURITY_SECRET].text;
+    settings->allow = settings->texts[SETTING_SECURITY_ALLOW].text;
     if (!host_id_parse(settings->id, &host))
         return blame(settings, SETTING_ID, why, "must have 1 to 32 letters, digits, '-', '_' or '.'");
     if (units_parse_count(settings->texts[SETTING_LIMITS_INFLIGHT].text, &inflight) != AREG_OK || inflight < 1 ||
@@ -488,6 +539,8 @@ static enum areg_error load(struct settings *settings, const struct settings_sou
     if (error == AREG_OK)
         error = validate_required(settings, why);
     if (error == AREG_OK)
+        error = validate_security(settings, why);
+    if (error == AREG_OK)
         error = understand(settings, why);
     return error;
 }
@@ -519,13 +572,15 @@ void settings_print(const struct settings *settings, FILE *to)
     for (unsigned i = 0; i < SETTING_COUNT; i++) {
         const struct setting_text *setting = &settings->texts[i];
         const char *text = setting->text ? setting->text : "-";
-        if (setting->text || !LINES[i].refusal)
+        if (setting->text || (!LINES[i].refusal && i != SETTING_SECURITY_CURVE))
             fprintf(to, "%-18s %-28s %s\n", LINES[i].name, text, setting->origin ? setting->origin : "default");
     }
 }
 
 enum setting_id settings_changed(const struct settings *before, const struct settings *after)
 {
+    if (!before->secret != !after->secret) /* a running host can only replace its key */
+        return SETTING_SECURITY_SECRET;
     for (unsigned i = 0; i < SETTING_COUNT; i++) {
         const char *a = before->texts[i].text;
         const char *b = after->texts[i].text;

@@ -8,6 +8,7 @@
 #define SERVER_DAEMON_SETTINGS_H
 
 #include "cli/conf.h"
+#include "core/access.h"
 #include "server/daemon/log.h"
 
 #include <stdbool.h>
@@ -27,11 +28,11 @@ enum setting_id {
     SETTING_LIMITS_MEMORY,
     SETTING_LOG_LEVEL,
     SETTING_LOG_FORMAT,
+    SETTING_SECURITY_SECRET,
+    SETTING_SECURITY_ALLOW,
     SETTING_SECURITY_CURVE,
     /* Known names that this version refuses. */
     SETTING_LIMITS_BACKGROUND,
-    SETTING_SECURITY_SECRET,
-    SETTING_SECURITY_ALLOW,
     SETTING_METRICS_LISTEN,
     SETTING_SCRUB_EVERY,
     SETTING_SCRUB_RATE,
@@ -67,6 +68,8 @@ struct settings {
     const char *data;
     const char *genesis; /* NULL: the host joins a running cluster */
     const char *join;    /* comma-separated seeds; NULL: the host starts from genesis */
+    const char *secret;  /* path of the key file; NULL: the host has no key */
+    const char *allow;   /* path of the allow-list as a file; NULL: none */
     bool sync;
     uint64_t quota_bytes;   /* 0: none */
     uint64_t reserve_bytes; /* 0: none */
@@ -88,6 +91,9 @@ struct settings_sources {
 enum areg_error settings_load(struct settings *settings, const struct settings_sources *sources,
                               char why[CONF_WHY_BYTES]) MUST_USE;
 void settings_fini(struct settings *settings);
+
+/** Take the first seed of `*rest`, which begins as `join`. False: there is no more, or it is malformed. */
+bool settings_next_seed(const char **rest, struct seed *seed);
 
 /** Every setting with its value and its origin, one on each line. */
 void settings_print(const struct settings *settings, FILE *to);

@@ -1,6 +1,7 @@
 #include "server/daemon/status.h"
 
 #include "core/check.h"
+#include "secure/cipher.h"
 #include "server/daemon/clock.h"
 #include "server/figures.h"
 
@@ -150,6 +151,45 @@ static void add_service(struct status_text *text, const struct service_figures *
     add_number(text, "net.bytes_out", net->bytes_sent);
 }
 
+static void add_open_callers(struct status_text *text, const struct gate_figures *gate)
+{
+    add_figure(text, FIGURE_OPEN_CALLERS, "[");
+    for (unsigned i = 0; i < gate->open_caller_count; i++) {
+        const struct open_caller *caller = &gate->open_callers[i];
+        add(text, "%s{\"address\":\"%s\",\"connections\":%u,\"idle_s\":%" PRIu64 "}", i ? "," : "", caller->address,
+            caller->connection_count, caller->idle_ms / 1000);
+    }
+    add(text, "]");
+}
+
+static void add_security(struct status_text *text, const struct security_figures *security)
+{
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    add_figure(text, FIGURE_SECURITY_STATE, "\"%s\"",
+               !security                    ? "off"
+               : security->keeper.is_closed ? "closed"
+                                            : "open");
+    if (!security)
+        return;
+    add_figure(text, FIGURE_SECURITY_KEY, "\"%s\"", public_key_print(&security->keeper.key, key));
+    add_figure(text, FIGURE_SECURITY_CIPHER, "\"%s\"", cipher_library());
+    add_bool(text, FIGURE_SECURITY_IS_CONFIRMED, security->keeper.is_confirmed);
+    add_figure(text, FIGURE_SECURITY_LIST, "\"");
+    for (unsigned i = 0; i < DIGEST_BYTES; i++)
+        add(text, "%02x", security->keeper.digest[i]);
+    add(text, "\"");
+    add_number(text, FIGURE_SEALED_CONNECTIONS, security->gate.sealed_count);
+    add_number(text, FIGURE_OPEN_CONNECTIONS, security->gate.open_count);
+    add_number(text, FIGURE_HANDSHAKES, security->gate.handshake_count);
+    add_number(text, FIGURE_REFUSED_UNLISTED, security->refusals.counts[REFUSAL_UNLISTED]);
+    add_number(text, FIGURE_REFUSED_REMOVED, security->refusals.counts[REFUSAL_REMOVED]);
+    add_number(text, FIGURE_REFUSED_OPEN, security->refusals.counts[REFUSAL_OPEN]);
+    add_number(text, FIGURE_REFUSED_HANDSHAKES, security->refusals.counts[REFUSAL_HANDSHAKE]);
+    add_number(text, FIGURE_FORGED_PACKETS, security->refusals.counts[REFUSAL_FORGED]);
+    add_number(text, FIGURE_DENIED_REQUESTS, security->refusals.denied_count);
+    add_open_callers(text, &security->gate);
+}
+
 size_t status_print(const struct status_sources *sources, char *to, size_t room_bytes)
 {
     struct status_text text = {.at = to, .room_bytes = room_bytes, .path = ""};
@@ -159,6 +199,7 @@ size_t status_print(const struct status_sources *sources, char *to, size_t room_
     add_replica(&text, sources->host->replica);
     add_writer(&text, sources->writer, sources->queue);
     add_service(&text, sources->service, sources->net);
+    add_security(&text, sources->security);
     if (sources->heard)
         add_figure(&text, FIGURE_HEARD_MS, "{%s}", sources->heard);
     add(&text, "%s}", text.group_bytes ? "}" : "");

@@ -4,7 +4,15 @@
 #ifndef SERVER_DAEMON_STATUS_H
 #define SERVER_DAEMON_STATUS_H
 
+#include "server/daemon/keeper.h"
+#include "server/daemon/refusals.h"
 #include "server/daemon/service.h"
+
+struct security_figures {
+    struct keeper_figures keeper;
+    struct gate_figures gate;
+    struct refusal_figures refusals;
+};
 
 /** Everything that a status is made of. Borrowed. */
 struct status_sources {
@@ -16,6 +24,7 @@ struct status_sources {
     const struct writer_figures *writer;
     const struct service_figures *service;
     const struct net_counters *net;
+    const struct security_figures *security; /* NULL: the host has no key */
 };
 
 /** Returns the length without the final NUL, which is below `room_bytes` (STATUS_BYTES_MAX is always enough). */

@@ -108,7 +108,9 @@ class AregdTest(unittest.TestCase):
             is_group = isinstance(value, dict) and name != "heard_ms"
             figures += [f"{name}.{inner}" for inner in value] if is_group else [name]
         with open(os.path.join(os.path.dirname(__file__), "../../docs/figures.md"), encoding="utf-8") as page:
-            self.assertEqual(re.findall(r"^\| `([\w.]+)` \|", page.read(), re.MULTILINE), figures)
+            documented = re.findall(r"^\| `([\w.]+)` \|", page.read(), re.MULTILINE)
+        # The other figures of security need a key; test_allow_list.py compares those.
+        self.assertEqual([name for name in documented if not re.match(r"security\.(?!state)", name)], figures)
 
     def test_help_shows_examples_and_version_the_version(self):
         result = self.run_aregd("--help")

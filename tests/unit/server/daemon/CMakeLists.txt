@@ -1,4 +1,4 @@
-foreach(name cores genesis host latency log peers service settings work writer)
+foreach(name amendment cores genesis host keeper latency log peers refusals roll service settings work writer)
     areg_unit_test(server/daemon ${name} LIBRARIES areg_daemon)
 endforeach()
 

@@ -159,12 +159,42 @@ static void numbers_that_libconfig_would_turn_into_others_are_refused(void **sta
 static void settings_of_later_versions_are_refused_not_ignored(void **state)
 {
     assert_refused(state, "limits: { background = \"1 MiB/s\"; };", "limits.background is not supported");
-    assert_refused(state, "security: { curve = true; };", "security.curve = true is not supported by this version");
-    assert_refused(state, "security: { secret = \"f\"; };", "security.secret is not supported");
-    assert_refused(state, "security: { allow = \"f\"; };", "security.allow is not supported");
     assert_refused(state, "metrics: { listen = \"127.0.0.1:1\"; };", "metrics.listen is not supported");
     assert_refused(state, "scrub: { every = \"7d\"; };", "scrub.every is not supported");
     assert_refused(state, "scrub: { rate = \"1 MiB/s\"; };", "scrub.rate is not supported");
+}
+
+static void security_settings_must_not_contradict_each_other(void **state)
+{
+    struct settings settings;
+    char why[CONF_WHY_BYTES];
+    assert_refused(state, "security: { curve = true; };", "security.curve = true needs a key for this host");
+    assert_refused(state, "security: { allow = \"f\"; };", "security.allow needs a key for this host");
+    assert_refused(state, "security: { curve = false; secret = \"f\"; };", "= false contradicts security.secret");
+    assert_int_equal(load_text(state,
+                               "id = \"s6\"; data = \"d\"; listen = \"tcp://c:1\"; join = [ \"tcp://a:1\", \"tcp://b:1/"
+                               "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef\" ];",
+                               &settings, why),
+                     AREG_EINVAL);
+    assert_contains(why, "join with the key of a seed needs a key for this host");
+}
+
+static void key_files_lie_beside_the_settings_and_a_first_key_needs_a_restart(void **state)
+{
+    struct settings without;
+    struct settings with;
+    char why[CONF_WHY_BYTES];
+    char text[512];
+    char path[SCRATCH_PATH_BYTES];
+    snprintf(text, sizeof text, "%s security: { secret = \"s1.secret\"; allow = \"allow.conf\"; };", MINIMAL);
+    assert_int_equal(load_text(state, MINIMAL, &without, why), AREG_OK);
+    assert_int_equal(load_text(state, text, &with, why), AREG_OK);
+    assert_string_equal(with.secret, scratch_path(*state, "s1.secret", path));
+    assert_string_equal(with.allow, scratch_path(*state, "allow.conf", path));
+    assert_int_equal(settings_changed(&without, &with), SETTING_SECURITY_SECRET);
+    assert_int_equal(settings_changed(&with, &without), SETTING_SECURITY_SECRET);
+    settings_fini(&without);
+    settings_fini(&with);
 }
 
 static void a_host_is_in_genesis_or_joins(void **state)
@@ -259,6 +289,8 @@ int main(void)
         CASE(values_that_mean_nothing_are_refused),
         CASE(numbers_that_libconfig_would_turn_into_others_are_refused),
         CASE(settings_of_later_versions_are_refused_not_ignored),
+        CASE(security_settings_must_not_contradict_each_other),
+        CASE(key_files_lie_beside_the_settings_and_a_first_key_needs_a_restart),
         CASE(a_host_is_in_genesis_or_joins),
         CASE(broken_files_are_told_with_their_line),
         CASE(what_must_be_given_is_asked_for),

@@ -1,0 +1,241 @@
+#include "server/daemon/puller.h"
+
+#include "net/dealers.h"
+#include "server/daemon/clock.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A connection on which a request has had no reply for this long is made anew. */
+#define SILENCE_NS UINT64_C(5000000000)
+
+/** A connection. Its index is its number in the dealers. */
+struct pull {
+    bool is_used;
+    bool is_awaited; /* the last request has no reply yet */
+    unsigned contact_index;
+    uint64_t asked_ns; /* also the `op` of that request; 0: nothing was asked on this connection */
+    bool has_known;
+    uint8_t known[DIGEST_BYTES]; /* of the last list that was merged from this host */
+    const char *obstacle;        /* NULL: none is known */
+};
+
+struct puller {
+    const struct host *host;
+    struct roll *roll;
+    puller_merge_fn *merge;
+    void *arg;
+    struct dealers *dealers;
+    struct packet_writer *writer;
+    uint64_t due_ns; /* of the next round of requests */
+    struct log_limit refusals;
+    struct pull *pull_of[DEALER_COUNT_MAX]; /* by contact; NULL: none */
+    struct pull pulls[DEALER_COUNT_MAX];
+};
+
+enum areg_error puller_create(struct puller **puller, const struct host *host, struct roll *roll,
+                              puller_merge_fn *merge, void *arg)
+{
+    struct puller *made = calloc(1, sizeof *made);
+    if (!made)
+        return AREG_ENOMEM;
+    made->host = host;
+    made->roll = roll;
+    made->merge = merge;
+    made->arg = arg;
+    made->writer = packet_writer_create();
+    const enum areg_error error = made->writer ? dealers_create(&made->dealers) : AREG_ENOMEM;
+    if (error == AREG_OK)
+        *puller = made;
+    else
+        puller_destroy(made);
+    return error;
+}
+
+void puller_destroy(struct puller *puller)
+{
+    if (!puller)
+        return;
+    dealers_destroy(puller->dealers, 0);
+    packet_writer_destroy(puller->writer);
+    free(puller);
+}
+
+/* ---------------------------------------------------------------- connections */
+
+/** After a failure, the next puller_follow() tries again. */
+static void connect_to(struct puller *puller, unsigned contact_index)
+{
+    const char *address = puller->roll->contacts[contact_index].address;
+    if (dealers_add_sealed(puller->dealers, address, puller->host->keyring) != AREG_OK)
+        return;
+    struct pull *pull = puller->pulls;
+    while (pull->is_used)
+        pull++;
+    *pull = (struct pull){.is_used = true, .contact_index = contact_index};
+    puller->pull_of[contact_index] = pull;
+}
+
+void puller_follow(struct puller *puller)
+{
+    for (unsigned i = 0; i < puller->roll->contact_count; i++) {
+        struct pull *pull = puller->pull_of[i];
+        const bool is_wanted = puller->roll->contacts[i].is_wanted;
+        if (is_wanted && !pull) {
+            connect_to(puller, i);
+        } else if (!is_wanted && pull) {
+            dealers_remove(puller->dealers, (unsigned)(pull - puller->pulls));
+            pull->is_used = false;
+            puller->pull_of[i] = NULL;
+        }
+    }
+}
+
+static const char *obstacle_of(enum denial denial)
+{
+    switch (denial) {
+    case DENIAL_UNLISTED:
+        return "its allow-list lacks the key of this host";
+    case DENIAL_REMOVED:
+        return "the key of this host was removed from its allow-list";
+    case DENIAL_HOST_UNTRUSTED:
+        return "its key is neither in the allow-list of this host, nor in a seed";
+    case DENIAL_HOST_OPEN:
+        return "it has no key";
+    default:
+        return "its allow-list does not give the key of this host the role host";
+    }
+}
+
+/** Log an obstacle when it first appears. */
+static void note_obstacle(struct puller *puller, struct pull *pull, const char *obstacle)
+{
+    const struct contact *contact = &puller->roll->contacts[pull->contact_index];
+    uint64_t hidden_count;
+    if (pull->obstacle != obstacle && log_limit_take(&puller->refusals, clock_now_ns(), &hidden_count))
+        log_write(puller->host->log, LOG_WARN, "cannot compare the allow-list with %s at %s: %s",
+                  contact->id.text[0] ? contact->id.text : "the seed", contact->address, obstacle);
+    pull->obstacle = obstacle;
+}
+
+const char *puller_obstacle(const struct puller *puller, unsigned contact_index)
+{
+    const struct pull *pull = puller->pull_of[contact_index];
+    return pull && pull->obstacle ? pull->obstacle : "no reply";
+}
+
+/* ---------------------------------------------------------------- replies */
+
+static bool merge_reply(struct puller *puller, struct pull *pull, struct slice payload, const struct host_id *from)
+{
+    struct allow_list *list;
+    if (payload.bytes == 0)
+        return true; /* it has the list that the request named as known */
+    if (allow_decode(&list, payload) != AREG_OK)
+        return false;
+    const bool is_merged = puller->merge(list, from, puller->arg);
+    if (is_merged) {
+        memcpy(pull->known, list->digest, DIGEST_BYTES);
+        pull->has_known = true;
+    }
+    allow_unref(list);
+    return is_merged;
+}
+
+static void take_reply(struct puller *puller, unsigned peer_index, const struct reply *reply)
+{
+    struct pull *pull = &puller->pulls[peer_index];
+    if (!pull->is_awaited || reply->op != pull->asked_ns || !dealers_is_up(puller->dealers, peer_index))
+        return;
+    pull->is_awaited = false;
+    const struct proof proof = dealers_proof(puller->dealers, peer_index);
+    const bool is_open = proof.role == ROLE_OPEN;
+    if (reply->status == REPLY_DENIED)
+        note_obstacle(puller, pull, obstacle_of(DENIAL_ROLE));
+    if (reply->status != REPLY_OK || reply->kind != (is_open ? MESSAGE_HELLO : MESSAGE_ALLOW))
+        return;
+    const struct hearing hearing = {
+        .host = is_open ? reply->hello.host : proof.host, .is_open = is_open, .asked_ns = pull->asked_ns};
+    if (!is_open && !merge_reply(puller, pull, reply->payload, &proof.host))
+        note_obstacle(puller, pull, "its list cannot be merged");
+    else if (roll_hear(puller->roll, pull->contact_index, &hearing))
+        pull->obstacle = NULL;
+    else if (puller->roll->contacts[pull->contact_index].id.text[0])
+        note_obstacle(puller, pull, "another host replies at this address");
+}
+
+static void take_packet(struct puller *puller, unsigned peer_index, struct packet *packet)
+{
+    struct packet_reader reader;
+    struct reply reply;
+    uint32_t version;
+    if (packet_open(&reader, packet, &version) == AREG_OK && packet_next_reply(&reader, &reply) == AREG_OK)
+        take_reply(puller, peer_index, &reply);
+    packet_fini(packet);
+}
+
+void puller_receive(struct puller *puller)
+{
+    struct packet packet;
+    unsigned peer_index;
+    enum denial denial;
+    bool is_up;
+    /* Bounded, so that a host that floods this one cannot keep the keeper from its other work. */
+    for (unsigned i = 0; i < DEALER_COUNT_MAX && dealers_receive(puller->dealers, &peer_index, &packet); i++)
+        take_packet(puller, peer_index, &packet);
+    while (dealers_next_change(puller->dealers, &peer_index, &is_up)) {
+        puller->pulls[peer_index].is_awaited = false;
+        puller->pulls[peer_index].asked_ns = 0;
+    }
+    while (dealers_next_refusal(puller->dealers, &peer_index, &denial))
+        note_obstacle(puller, &puller->pulls[peer_index], obstacle_of(denial));
+}
+
+/* ---------------------------------------------------------------- requests */
+
+static void ask(struct puller *puller, unsigned peer_index, const struct allow_list *own, uint64_t now_ns)
+{
+    struct pull *pull = &puller->pulls[peer_index];
+    struct request request = {.kind = MESSAGE_HELLO, .op = now_ns};
+    struct packet packet;
+    if (dealers_proof(puller->dealers, peer_index).role != ROLE_OPEN) {
+        request.kind = MESSAGE_ALLOW;
+        memcpy(request.allow.known, pull->has_known ? pull->known : own->digest, DIGEST_BYTES);
+    }
+    pull->asked_ns = now_ns;
+    if (packet_add_request(puller->writer, &request) != AREG_OK)
+        return;
+    packet_take(puller->writer, &packet);
+    pull->is_awaited = dealers_send(puller->dealers, peer_index, &packet);
+}
+
+void puller_ask(struct puller *puller, const struct allow_list *own, uint64_t since_ns)
+{
+    const uint64_t now_ns = clock_now_ns();
+    if (now_ns >= puller->due_ns) {
+        puller->due_ns = now_ns + PULL_NS;
+        since_ns = now_ns;
+    }
+    for (unsigned i = 0; i < dealers_count(puller->dealers); i++) {
+        struct pull *pull = &puller->pulls[i];
+        if (!pull->is_used || !dealers_is_up(puller->dealers, i))
+            continue;
+        if (!pull->is_awaited && (pull->asked_ns == 0 || pull->asked_ns < since_ns)) {
+            ask(puller, i, own, now_ns);
+        } else if (pull->is_awaited && now_ns - pull->asked_ns > SILENCE_NS) {
+            pull->is_awaited = false;
+            dealers_renew(puller->dealers, i);
+        }
+    }
+}
+
+void puller_wait(struct puller *puller, uint64_t until_ns)
+{
+    dealers_set_timer(puller->dealers, puller->due_ns < until_ns ? puller->due_ns : until_ns);
+    dealers_wait(puller->dealers, -1);
+}
+
+void puller_wake(const struct puller *puller)
+{
+    dealers_interrupt(puller->dealers);
+}
