@@ -37,9 +37,21 @@ static enum areg_error parse_number(const struct flag *flag, const char *text, u
         return units_parse_duration(text, number);
     case FLAG_SWITCH:
     case FLAG_TEXT:
+    case FLAG_TEXTS:
         break;
     }
     return AREG_EINVAL;
+}
+
+static enum areg_error append_text(const struct flag *flag, const char *text, char why[COMMAND_LINE_WHY_BYTES])
+{
+    struct flag_texts *texts = flag->to;
+    if (texts->count == FLAG_TEXT_COUNT_MAX) {
+        snprintf(why, COMMAND_LINE_WHY_BYTES, "--%s can be given at most %d times", flag->name, FLAG_TEXT_COUNT_MAX);
+        return AREG_EINVAL;
+    }
+    texts->at[texts->count++] = text;
+    return AREG_OK;
 }
 
 static enum areg_error store_value(const struct flag *flag, const char *text, char why[COMMAND_LINE_WHY_BYTES])
@@ -53,6 +65,8 @@ static enum areg_error store_value(const struct flag *flag, const char *text, ch
         *(const char **)flag->to = text;
         return AREG_OK;
     }
+    if (flag->kind == FLAG_TEXTS)
+        return append_text(flag, text, why);
     uint64_t number;
     if (parse_number(flag, text, &number) != AREG_OK) {
         snprintf(why, COMMAND_LINE_WHY_BYTES, "--%s takes %s, not \"%s\"", flag->name, expectation[flag->kind], text);

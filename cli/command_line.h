@@ -19,6 +19,14 @@ enum flag_kind {
     FLAG_COUNT = 2,    /* `to` is a uint64_t */
     FLAG_BYTES = 3,    /* `to` is a uint64_t, in bytes: "64KiB" */
     FLAG_DURATION = 4, /* `to` is a uint64_t, in nanoseconds: "30s" */
+    FLAG_TEXTS = 5,    /* `to` is a struct flag_texts; the flag may be repeated */
+};
+
+enum { FLAG_TEXT_COUNT_MAX = 8 };
+
+struct flag_texts {
+    unsigned count;
+    const char *at[FLAG_TEXT_COUNT_MAX]; /* lent by argv */
 };
 
 /** One flag of one command. `to` points at its value, which holds the default and keeps it if the flag is not given. */

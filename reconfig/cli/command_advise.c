@@ -197,7 +197,7 @@ static bool consult_cluster(struct consultation *it, enum exit_code *code)
     if (!admin_open(it->admin, code))
         return false;
     if (shards_look(it->admin, &shards, code)) {
-        is_done = consult_shards(it, &shards, code);
+        is_done = shards_are_permitted(it->admin, &shards, code) && consult_shards(it, &shards, code);
         shards_fini(&shards);
     }
     admin_close(it->admin);

@@ -165,9 +165,10 @@ static enum exit_code run(struct apply *apply, bool is_undo)
     if (shards_look(apply->admin, &shards, &code)) {
         kept_configs_add(apply->admin, &shards);
         struct proposal proposal;
-        const bool is_made = is_undo ? proposal_undo(apply->admin, &shards, apply->is_forced, &proposal, &code)
-                                     : check_kept(apply, &shards, &code) &&
-                                           proposal_make(apply->admin, &shards, &apply->change, &proposal, &code);
+        const bool is_made = shards_check_admin(apply->admin, &shards, &code) &&
+                             (is_undo ? proposal_undo(apply->admin, &shards, apply->is_forced, &proposal, &code)
+                                      : check_kept(apply, &shards, &code) &&
+                                            proposal_make(apply->admin, &shards, &apply->change, &proposal, &code));
         if (is_made) {
             code = carry_out(apply, &shards, &proposal);
             proposal_fini(&proposal);

@@ -175,7 +175,7 @@ static enum exit_code run_history(struct call *call)
         admin->pool_name = admin->call->words[0];
     if (!admin_open(admin, &code))
         return code;
-    if (shards_look(admin, &shards, &code)) {
+    if (shards_look(admin, &shards, &code) && shards_are_permitted(admin, &shards, &code)) {
         kept_configs_add(admin, &shards);
         struct history history = {.shards = &shards};
         collect(admin, &history);
@@ -190,8 +190,8 @@ static enum exit_code run_history(struct call *call)
         if (history.is_cut)
             call_say(admin->call, "more than %d configurations, so some are not shown; name a pool", HISTORY_COUNT_MAX);
         free(history.at);
-        shards_fini(&shards);
     }
+    shards_fini(&shards);
     admin_close(admin);
     return code;
 }

@@ -15,15 +15,17 @@ static unsigned count_bits(uint32_t bits)
     return voters_count((struct voters){bits});
 }
 
-/* Open the cluster and read all configurations. On failure, prints the error, closes the cluster and returns false. */
+/* Open the cluster and read all configurations. Only admins may talk to workers. On failure, prints the error, closes
+ * the cluster and returns false. */
 static bool look(struct admin *admin, struct shards *shards, enum exit_code *code)
 {
     if (!admin_open(admin, code))
         return false;
-    if (shards_look(admin, shards, code)) {
+    if (shards_look(admin, shards, code) && shards_check_admin(admin, shards, code)) {
         kept_configs_add(admin, shards);
         return true;
     }
+    shards_fini(shards);
     admin_close(admin);
     return false;
 }
@@ -79,6 +81,10 @@ static void print_progress(const struct shard *shard, const struct workers *work
         const struct host_asked *host = &workers->hosts[i];
         const struct transfer_progress *progress = &host->transfer;
         printf("  %s: ", host->id.text);
+        if (host->denial) {
+            printf("denied: %s\n", denial_sentence(host->denial));
+            continue;
+        }
         if (!host->has_answered || host->status != REPLY_OK) {
             puts(host->is_up ? "up, but reports no progress" : "down");
             continue;

@@ -2,8 +2,9 @@
 #include "reconfig/cli/health.h"
 
 #include "cli/table.h"
-#include "reconfig/cli/kept.h"
+#include "reconfig/cli/exposure.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/view.h"
 #include "text/json.h"
 #include "text/suggest.h"
 #include "text/units.h"
@@ -12,31 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A snapshot of all shards and hosts. */
-struct cluster_view {
-    struct shards shards;
-    struct host_asked *hosts;
-    unsigned host_count;
-};
-
-static bool take_view(struct admin *admin, struct cluster_view *view, enum exit_code *code)
-{
-    if (!shards_look(admin, &view->shards, code))
-        return false;
-    if (shards_ask_hosts(admin, &view->shards, admin_answer_ns(admin), &view->hosts, &view->host_count, code)) {
-        kept_configs_add(admin, &view->shards);
-        return true;
-    }
-    shards_fini(&view->shards);
-    return false;
-}
-
-static void drop_view(struct cluster_view *view)
-{
-    hosts_fini(view->hosts, view->host_count);
-    free(view->hosts);
-    shards_fini(&view->shards);
-}
+/* Hosts compare their allow-lists once a second, so a difference that lasts this long does not heal by itself. */
+#define DRIFT_NS UINT64_C(3000000000)
+#define DRIFT_LOOK_NS UINT64_C(200000000)
 
 static struct shard_health health_of(const struct cluster_view *view, const struct shard *shard)
 {
@@ -85,21 +64,99 @@ static bool is_member_of_selected(const struct cluster_view *view, const struct 
     return false;
 }
 
+/* ---------------------------------------------------------------- security */
+
+/* The hosts whose allow-lists stay different or unconfirmed. */
+struct drift {
+    unsigned count;
+    struct host_id ids[HOST_COUNT_MAX];
+};
+
+static void note_drift(const struct host_asked *hosts, unsigned host_count, struct drift *drift)
+{
+    drift->count = 0;
+    for (unsigned i = 0; i < host_count && drift->count < HOST_COUNT_MAX; i++)
+        if (host_is_adrift(hosts, host_count, &hosts[i]))
+            drift->ids[drift->count++] = hosts[i].id;
+}
+
+static void find_drift(const struct admin *admin, const struct cluster_view *view, struct drift *drift)
+{
+    const uint64_t until_ns = handle_now_ns() + DRIFT_NS;
+    const uint64_t deadline_ns = admin_deadline_ns(admin);
+    note_drift(view->hosts, view->host_count, drift);
+    while (drift->count > 0 && handle_now_ns() < until_ns && handle_now_ns() < deadline_ns) {
+        unsigned host_count;
+        struct host_asked *hosts = view_list_up(view, &host_count);
+        handle_run(admin->client, handle_now_ns() + DRIFT_LOOK_NS);
+        if (hosts && hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin)) == AREG_OK)
+            note_drift(hosts, host_count, drift);
+        hosts_fini(hosts, host_count);
+        free(hosts);
+    }
+}
+
+/* Whether this is the first host key with its name, and no member has that name. */
+static bool is_spare_host(const struct cluster_view *view, unsigned index)
+{
+    const struct allow_record *records = view->list->records;
+    struct host_id id;
+    if (records[index].is_removed || records[index].grant.role != ROLE_HOST || view->shards.unknown_count > 0)
+        return false;
+    for (unsigned i = 0; i < index; i++)
+        if (!records[i].is_removed && records[i].grant.role == ROLE_HOST &&
+            strcmp(records[i].name, records[index].name) == 0)
+            return false;
+    return host_id_parse(records[index].name, &id) && !shards_have_host(&view->shards, &id);
+}
+
+static void print_security(const struct cluster_view *view, const struct drift *drift)
+{
+    printf("security: %s\n", exposure_sentence(exposure_of(view->hosts, view->host_count)));
+    for (unsigned i = 0; i < drift->count; i++)
+        printf("  warning: the allow-list of %s differs from the others or is not confirmed; check that the host "
+               "reaches them\n",
+               drift->ids[i].text);
+    for (unsigned i = 0; view->list && i < view->list->record_count; i++)
+        if (is_spare_host(view, i))
+            printf("  warning: %s is no member, but its key has full access; if it is retired: areg-reconfig allow del "
+                   "%s\n",
+                   view->list->records[i].name, view->list->records[i].name);
+}
+
+static void print_security_json(const struct cluster_view *view, const struct drift *drift)
+{
+    fputs("\"security\":{", stdout);
+    exposure_print_json(exposure_of(view->hosts, view->host_count));
+    fputs(",\"lists_differ\":[", stdout);
+    for (unsigned i = 0; i < drift->count; i++)
+        printf("%s\"%s\"", i > 0 ? "," : "", drift->ids[i].text);
+    fputs("],\"listed_non_members\":[", stdout);
+    for (unsigned i = 0, count = 0; view->list && i < view->list->record_count; i++)
+        if (is_spare_host(view, i))
+            printf("%s\"%s\"", count++ ? "," : "", view->list->records[i].name);
+    fputs("]}", stdout);
+}
+
 /* ---------------------------------------------------------------- text */
 
 enum { STATE_TEXT_BYTES = 192 };
 
-static const char *print_state(enum member_state state, const char *id, char text[STATE_TEXT_BYTES])
+static const char *print_state(enum member_state state, const struct host_asked *host, char text[STATE_TEXT_BYTES])
 {
     static const char *const texts[] = {
         [MEMBER_UP] = "up",
         [MEMBER_DOWN] = "down",
         [MEMBER_STRANGER] = "another host answers at its address",
     };
-    if (state != MEMBER_SILENT)
+    if (state == MEMBER_DENIED)
+        snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
+    else if (state == MEMBER_SILENT)
+        snprintf(text, STATE_TEXT_BYTES,
+                 "not serving: its data is gone (run: areg-reconfig apply replace %s %s), or it is still starting",
+                 host->id.text, host->id.text);
+    else
         return texts[state];
-    snprintf(text, STATE_TEXT_BYTES,
-             "not serving: its data is gone (run: areg-reconfig apply replace %s %s), or it is still starting", id, id);
     return text;
 }
 
@@ -125,7 +182,7 @@ static void fill_row(const struct cluster_view *view, const struct host_asked *h
     if (host_number(host, FIGURE_DISK_FREE_BYTES, &bytes))
         units_print_bytes(bytes, row->free);
     snprintf(row->state, sizeof row->state, "%s%s%s%s%s", is_red ? "\033[31m" : "",
-             print_state(state, host->id.text, state_text), is_red ? "\033[0m" : "",
+             print_state(state, host, state_text), is_red ? "\033[0m" : "",
              host_says(host, FIGURE_IS_FULL, "true") ? ", full" : "",
              host_says(host, FIGURE_SYNC, "none") ? ", sync none" : "");
 }
@@ -186,7 +243,7 @@ static void print_shards(const struct cluster_view *view, unsigned first, unsign
     }
 }
 
-static void print_text_status(const struct admin *admin, const struct cluster_view *view)
+static void print_text_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
     print_hosts(view);
     putchar('\n');
@@ -199,7 +256,9 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
             next++;
         print_shards(view, i, next - 1);
     }
-    printf("\n%s %s: %s\n", admin->pool ? "pool" : "cluster", admin->pool ? admin->pool->name : admin->cluster->name,
+    putchar('\n');
+    print_security(view, drift);
+    printf("%s %s: %s\n", admin->pool ? "pool" : "cluster", admin->pool ? admin->pool->name : admin->cluster->name,
            health_name(worst_health(view)));
 }
 
@@ -207,7 +266,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
 
 static void print_host_json(const struct cluster_view *view, const struct host_asked *host)
 {
-    static const char *const names[] = {"up", "down", "stranger", "silent"};
+    static const char *const names[] = {"up", "down", "stranger", "silent", "denied"};
     printf("{\"id\":\"%s\",\"address\":\"%s\",\"state\":\"%s\",\"round_trip_us\":%" PRIu32 ",\"status\":",
            host->id.text, host->address, names[host_state(view, host)], host->round_trip_us);
     /* A host's status is copied unparsed into our document, so check that it looks like a JSON object. */
@@ -234,7 +293,7 @@ static void print_shard_json(const struct cluster_view *view, const struct shard
     putchar('}');
 }
 
-static void print_json_status(const struct admin *admin, const struct cluster_view *view)
+static void print_json_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
     printf("{\"v\":1,\"cluster\":\"%s\",\"health\":\"%s\",\"hosts\":[", admin->cluster->name,
            health_json_name(worst_health(view)));
@@ -253,7 +312,23 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
             print_shard_json(view, &view->shards.at[i]);
             before = ",";
         }
-    puts("]}");
+    fputs("],", stdout);
+    print_security_json(view, drift);
+    puts("}");
+}
+
+static enum exit_code show_status(const struct admin *admin, const struct cluster_view *view)
+{
+    enum exit_code code;
+    struct drift drift;
+    if (!shards_are_permitted(admin, &view->shards, &code))
+        return code;
+    find_drift(admin, view, &drift);
+    if (admin->call->flags.json)
+        print_json_status(admin, view, &drift);
+    else
+        print_text_status(admin, view, &drift);
+    return health_exit_code(worst_health(view));
 }
 
 static enum exit_code run_status(struct call *call)
@@ -266,14 +341,10 @@ static enum exit_code run_status(struct call *call)
         admin->pool_name = admin->call->words[0];
     if (!admin_open(admin, &code))
         return code;
-    struct cluster_view view = {0};
-    if (take_view(admin, &view, &code)) {
-        if (admin->call->flags.json)
-            print_json_status(admin, &view);
-        else
-            print_text_status(admin, &view);
-        code = health_exit_code(worst_health(&view));
-        drop_view(&view);
+    struct cluster_view view;
+    if (view_take(admin, VIEW_MEMBERS_LIST, &view, &code)) {
+        code = show_status(admin, &view);
+        view_drop(&view);
     }
     admin_close(admin);
     return code;
@@ -285,7 +356,7 @@ const struct command command_status = {
     .summary = "show hosts, configurations, and how many more hosts may fail",
     .text =
         "Show every host and, for each shard, its current configuration, a pending change, which members are up, and\n"
-        "how many more may fail.\n\n"
+        "how many more may fail. Also show whether the cluster is open to everybody.\n\n"
         "Exit code: 0 healthy, 10 degraded (tolerates another failure), 11 at risk (the next failure makes a shard\n"
         "unavailable), 12 unavailable. For all others see areg-reconfig --help.",
     .examples = "  areg-reconfig status\n"
@@ -365,15 +436,16 @@ static enum exit_code run_ok_to_stop(struct call *call)
     struct host_id ids[ADMIN_WORD_COUNT_MAX];
     if (!call_parse(call, NULL, &code) || !parse_hosts(admin, ids, &code) || !admin_open(admin, &code))
         return code;
-    struct cluster_view view = {0};
-    if (take_view(admin, &view, &code)) {
-        code = EXIT_CODE_OK;
+    struct cluster_view view;
+    if (view_take(admin, VIEW_MEMBERS, &view, &code)) {
+        if (shards_are_permitted(admin, &view.shards, &code))
+            code = EXIT_CODE_OK;
         for (unsigned i = 0; i < admin->call->word_count && code == EXIT_CODE_OK; i++)
             if (!shards_have_host(&view.shards, &ids[i]))
                 suggest_host(admin, &view, admin->call->words[i], &code);
         if (code == EXIT_CODE_OK)
             code = check_stop(admin, &view, ids);
-        drop_view(&view);
+        view_drop(&view);
     }
     admin_close(admin);
     return code;

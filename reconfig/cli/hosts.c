@@ -21,12 +21,17 @@
 /* A host that has just started serves nothing until its peers confirm that they know no other host with its id. Allow
  * this much time for that, unless the host already reports that it has lost its disk. */
 #define STARTED_NS UINT64_C(3000000000)
+/* How long to wait for an optional host after the first answer. */
+#define OPTIONAL_NS UINT64_C(200000000)
+/* The retry interval for a host whose allow-list does not show our changes yet: about the time of a commit. */
+#define STORING_NS UINT64_C(20000000)
 /* How often the result of probing an address is polled. */
 #define LOOK_NS UINT64_C(100000000)
 
 /* The state of the connection to one host. */
 struct host_line {
     uint64_t asked_ns; /* 0: not yet */
+    uint64_t again_ns; /* when to retry, once it was asked */
     uint64_t heard_ns; /* when the host first answered HELLO; 0: not yet */
     struct knock *knock;
 };
@@ -34,7 +39,6 @@ struct host_line {
 struct asking {
     struct host_asked *hosts;
     unsigned host_count;
-    unsigned answer_count;
     struct dealers *dealers;
     struct packet_writer *writer;
     uint64_t begun_ns;
@@ -46,7 +50,8 @@ struct asking {
 enum {
     OP_HELLO = 1,
     OP_REQUEST = 2,
-    OP_PROBE = 3, /* probe i uses OP_PROBE + i */
+    OP_LIST = 3,
+    OP_PROBE = 4, /* probe i uses OP_PROBE + i */
 };
 
 static void send_packet(struct asking *asking, unsigned index)
@@ -68,6 +73,29 @@ static void post(struct asking *asking, unsigned index, const struct request *re
         return;
 }
 
+static bool awaits_list(const struct host_asked *host)
+{
+    if (!host->asks_list || host->proof.role < ROLE_ADMIN)
+        return false;
+    return !host->list || (host->changes && !allow_covers(host->list, host->changes));
+}
+
+static bool awaits_request(const struct host_asked *host)
+{
+    return host->request.kind != 0 && !host->has_answered;
+}
+
+static void post_list_request(struct asking *asking, unsigned index)
+{
+    const struct host_asked *host = &asking->hosts[index];
+    struct request request = {.kind = MESSAGE_ALLOW, .op = OP_LIST};
+    if (host->list)
+        memcpy(request.allow.known, host->list->digest, sizeof request.allow.known);
+    if (host->changes)
+        request.payload = host->changes->encoded;
+    post(asking, index, &request);
+}
+
 /* Send the requests that the host has not answered yet. */
 static void ask(struct asking *asking, unsigned index)
 {
@@ -75,8 +103,10 @@ static void ask(struct asking *asking, unsigned index)
     const struct request hello = {.kind = MESSAGE_HELLO, .op = OP_HELLO};
     host->request.op = OP_REQUEST;
     post(asking, index, &hello);
-    if (!host->has_answered)
+    if (awaits_request(host))
         post(asking, index, &host->request);
+    if (awaits_list(host))
+        post_list_request(asking, index);
     for (unsigned i = 0; i < host->probe_count; i++) {
         const struct host_probe *probe = &host->probes[i];
         const struct request request = {
@@ -86,14 +116,17 @@ static void ask(struct asking *asking, unsigned index)
     }
     send_packet(asking, index);
     asking->lines[index].asked_ns = handle_now_ns();
+    asking->lines[index].again_ns = asking->lines[index].asked_ns + ASK_AGAIN_NS;
 }
 
 static bool is_complete(const struct host_asked *host)
 {
+    if (host->denial)
+        return true;
     for (unsigned i = 0; i < host->probe_count; i++)
         if (!host->probes[i].has_answered)
             return false;
-    return host->is_up && host->has_answered;
+    return host->is_up && !awaits_request(host) && !awaits_list(host);
 }
 
 static void hear_request(struct host_asked *host, const struct reply *reply)
@@ -104,6 +137,19 @@ static void hear_request(struct host_asked *host, const struct reply *reply)
         host->transfer = reply->transfer;
     if (reply->kind == MESSAGE_STATUS && reply->status == REPLY_OK && reply->payload.bytes <= STATUS_BYTES_MAX)
         host->text = strndup((const char *)reply->payload.at, reply->payload.bytes);
+}
+
+/* The payload is empty if the list is still the known one. */
+static void hear_list(struct asking *asking, unsigned index, struct slice payload)
+{
+    struct host_asked *host = &asking->hosts[index];
+    struct allow_list *list;
+    if (payload.bytes > 0 && allow_decode(&list, payload) == AREG_OK) {
+        allow_unref(host->list);
+        host->list = list;
+    }
+    if (host->list && awaits_list(host))
+        asking->lines[index].again_ns = handle_now_ns() + STORING_NS;
 }
 
 static void hear_probe(struct asking *asking, unsigned index, struct host_probe *probe, enum reply_status status)
@@ -126,9 +172,13 @@ static void hear_reply(struct asking *asking, unsigned index, const struct reply
         asking->lines[index].heard_ns = handle_now_ns();
         host->is_up = true;
         host->hello = reply->hello;
+        if (host->proof.role != ROLE_OPEN)
+            host->hello.host = host->proof.host;
         host->round_trip_us = round_trip_us < UINT32_MAX ? (uint32_t)round_trip_us : UINT32_MAX;
     } else if (reply->op == OP_REQUEST && reply->kind == host->request.kind && !host->has_answered) {
         hear_request(host, reply);
+    } else if (reply->op == OP_LIST && reply->kind == MESSAGE_ALLOW && reply->status == REPLY_OK) {
+        hear_list(asking, index, reply->payload);
     } else if (reply->op >= OP_PROBE && reply->op - OP_PROBE < host->probe_count &&
                reply->kind == MESSAGE_READ_CONFIG) {
         hear_probe(asking, index, &host->probes[reply->op - OP_PROBE], reply->status);
@@ -140,31 +190,44 @@ static void hear(struct asking *asking, unsigned index, const struct packet *pac
     struct packet_reader reader;
     struct reply reply;
     uint32_t version;
-    const bool was_complete = is_complete(&asking->hosts[index]);
     if (asking->lines[index].asked_ns == 0 || packet_open(&reader, packet, &version) != AREG_OK)
         return;
     while (packet_next_reply(&reader, &reply) == AREG_OK)
         hear_reply(asking, index, &reply);
-    if (was_complete || !is_complete(&asking->hosts[index]))
-        return;
-    if (asking->answer_count++ == 0)
-        asking->first_ns = handle_now_ns();
+}
+
+/* Replies of a host count only for the id that it has proved, so forget them if another host takes its address. */
+static void hear_connected(struct asking *asking, unsigned index)
+{
+    struct host_asked *host = &asking->hosts[index];
+    const struct proof proof = dealers_proof(asking->dealers, index);
+    if (!host_id_equal(&proof.host, &host->proof.host)) {
+        allow_unref(host->list);
+        host->list = NULL;
+        host->is_up = false;
+    }
+    host->proof = proof;
+    host->denial = DENIAL_NONE;
+    if (!is_complete(host))
+        ask(asking, index);
 }
 
 /* How long to wait for this host, counted from the first answer of any host. */
 static uint64_t patience_ns(const struct asking *asking, unsigned index)
 {
     const bool is_there = dealers_is_up(asking->dealers, index) || !knock_is_refused(asking->lines[index].knock);
+    if (asking->hosts[index].is_optional)
+        return OPTIONAL_NS;
     if (asking->hosts[index].is_awaited && is_there)
         return UINT64_MAX;
     return asking->lines[index].asked_ns != 0 ? BUSY_NS : SILENCE_NS;
 }
 
-/* When to stop waiting for the remaining hosts. */
+/* When to stop waiting for the remaining hosts; in the past if there are none. */
 static uint64_t end_ns(const struct asking *asking)
 {
     uint64_t longest_ns = 0;
-    if (asking->answer_count == 0)
+    if (asking->first_ns == 0)
         return asking->until_ns;
     for (unsigned i = 0; i < asking->host_count; i++)
         if (!is_complete(&asking->hosts[i]) && patience_ns(asking, i) > longest_ns)
@@ -178,10 +241,10 @@ static uint64_t press(struct asking *asking, unsigned index, uint64_t now_ns)
 {
     struct host_line *line = &asking->lines[index];
     const uint64_t knock_ns = asking->begun_ns + KNOCK_NS;
-    if (line->asked_ns != 0 && now_ns >= line->asked_ns + ASK_AGAIN_NS)
+    if (line->asked_ns != 0 && now_ns >= line->again_ns)
         ask(asking, index);
     if (dealers_is_up(asking->dealers, index))
-        return line->asked_ns + ASK_AGAIN_NS;
+        return line->again_ns;
     if (!asking->hosts[index].is_awaited)
         return UINT64_MAX;
     if (now_ns < knock_ns)
@@ -196,15 +259,21 @@ static uint64_t take_turn(struct asking *asking)
 {
     unsigned index;
     bool is_up;
+    enum denial denial;
+    while (dealers_next_refusal(asking->dealers, &index, &denial))
+        asking->hosts[index].denial = denial;
     while (dealers_next_change(asking->dealers, &index, &is_up))
-        if (is_up && !is_complete(&asking->hosts[index]))
-            ask(asking, index);
+        if (is_up)
+            hear_connected(asking, index);
     struct packet packet;
     while (dealers_receive(asking->dealers, &index, &packet)) {
         hear(asking, index, &packet);
         packet_fini(&packet);
     }
     const uint64_t now_ns = handle_now_ns();
+    for (unsigned i = 0; i < asking->host_count && asking->first_ns == 0; i++)
+        if (is_complete(&asking->hosts[i]))
+            asking->first_ns = now_ns;
     uint64_t wake_ns = end_ns(asking);
     for (unsigned i = 0; i < asking->host_count; i++) {
         const uint64_t due_ns = is_complete(&asking->hosts[i]) ? UINT64_MAX : press(asking, i, now_ns);
@@ -213,7 +282,7 @@ static uint64_t take_turn(struct asking *asking)
     return wake_ns;
 }
 
-enum areg_error hosts_ask(struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
+enum areg_error hosts_ask(struct keyring *keyring, struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
 {
     struct asking asking = {
         .hosts = hosts, .host_count = host_count, .begun_ns = handle_now_ns(), .until_ns = until_ns};
@@ -223,10 +292,10 @@ enum areg_error hosts_ask(struct host_asked *hosts, unsigned host_count, uint64_
     asking.writer = packet_writer_create();
     enum areg_error error = asking.lines && asking.writer ? dealers_create(&asking.dealers) : AREG_ENOMEM;
     for (unsigned i = 0; i < host_count && !error; i++)
-        error = dealers_add(asking.dealers, hosts[i].address);
+        error = dealers_add_sealed(asking.dealers, hosts[i].address, keyring);
     while (!error) {
         const uint64_t wake_ns = take_turn(&asking);
-        if (asking.answer_count == host_count || handle_now_ns() >= end_ns(&asking))
+        if (handle_now_ns() >= end_ns(&asking))
             break;
         dealers_set_timer(asking.dealers, wake_ns);
         dealers_wait(asking.dealers, -1);
@@ -244,6 +313,8 @@ void hosts_fini(struct host_asked *hosts, unsigned host_count)
     for (unsigned i = 0; i < host_count; i++) {
         free(hosts[i].text);
         free(hosts[i].probes);
+        allow_unref(hosts[i].list);
+        hosts[i].list = NULL;
         hosts[i].text = NULL;
         hosts[i].probes = NULL;
     }
@@ -287,11 +358,48 @@ bool host_says(const struct host_asked *host, const char *path, const char *text
            memcmp(figure.text, text, figure.text_bytes) == 0;
 }
 
+enum areg_error hosts_merge_lists(const struct host_asked *hosts, unsigned host_count, struct allow_list **list)
+{
+    *list = NULL;
+    for (unsigned i = 0; i < host_count; i++) {
+        struct allow_list *earlier = *list;
+        if (!hosts[i].list || (earlier && allow_covers(earlier, hosts[i].list)))
+            continue;
+        *list = earlier ? NULL : allow_ref(hosts[i].list);
+        const enum areg_error error = earlier ? allow_merge(list, earlier, hosts[i].list) : AREG_OK;
+        allow_unref(earlier);
+        if (error)
+            return error;
+    }
+    return AREG_OK;
+}
+
+enum role hosts_role(const struct host_asked *hosts, unsigned host_count)
+{
+    enum role role = ROLE_OPEN;
+    for (unsigned i = 0; i < host_count; i++)
+        role = hosts[i].proof.role > role ? hosts[i].proof.role : role;
+    return role;
+}
+
+bool host_is_proved(const struct host_asked *host)
+{
+    return host->proof.role != ROLE_OPEN && host_id_equal(&host->proof.host, &host->id);
+}
+
+bool host_key(const struct host_asked *host, struct public_key *key)
+{
+    struct json_field figure;
+    char text[PUBLIC_KEY_TEXT_BYTES];
+    return host->text && json_find(host->text, FIGURE_SECURITY_KEY, &figure) &&
+           json_get_string(&figure, text, sizeof text) && public_key_parse(text, key);
+}
+
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host)
 {
     const struct member *member = &config->members[member_index];
     if (!host || !host->is_up)
-        return MEMBER_DOWN;
+        return host && host->denial ? MEMBER_DENIED : MEMBER_DOWN;
     if (!host_id_equal(&member->id, &host->hello.host))
         return MEMBER_STRANGER;
     if (member->incarnation != 0 && member->incarnation != host->hello.incarnation)

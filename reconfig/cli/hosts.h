@@ -1,12 +1,13 @@
 /*
- * Queries hosts for their identity, status and transfer progress, over separate connections. The replies bypass the
- * client engine and never count towards a quorum.
+ * Queries hosts for their identity, status, transfer progress and allow-list, over separate connections. The replies
+ * bypass the client engine and never count towards one of its quorums.
  */
 #ifndef RECONFIG_CLI_HOSTS_H
 #define RECONFIG_CLI_HOSTS_H
 
 #include "core/error.h"
 #include "core/message.h"
+#include "net/dealers.h"
 #include "server/figures.h"
 
 /** A query whether a host serves one configuration. */
@@ -19,35 +20,43 @@ struct host_probe {
 
 /**
  * A query to one host, and its replies. The host gets a HELLO and `request`, a STATUS or TRANSFER that the caller fills
- * in except for `op`.
+ * in except for `op`. If `request` is zeroed, it is left out.
  */
 struct host_asked {
     struct host_id id;         /* used by the caller only */
     unsigned membership_count; /* used by the caller only: current and pending configurations with this host */
     char address[ADDRESS_BYTES_MAX + 1];
     struct request request;
-    bool is_awaited; /* wait for the answer even if it is late */
+    bool is_awaited;                  /* wait for the answer even if it is late */
+    bool is_optional;                 /* the host is probably gone, so hardly wait for it */
+    bool asks_list;                   /* also read its allow-list, if our role allows that */
+    const struct allow_list *changes; /* with `asks_list`: send these until its list covers them; may be NULL */
     unsigned probe_count;
     struct host_probe *probes; /* allocated by host_probe_add(); NULL: no probes */
 
-    bool is_up; /* the host answered HELLO */
-    struct hello_reply hello;
+    enum denial denial; /* why the last attempt to connect was refused, by the host or by us */
+    struct proof proof;
+    bool is_up;               /* the host answered HELLO */
+    struct hello_reply hello; /* on a sealed connection, with the id of `proof` */
     uint32_t round_trip_us;
     bool has_answered; /* the host answered `request` */
     enum reply_status status;
     struct transfer_progress transfer; /* TRANSFER, REPLY_OK */
     char *text;                        /* STATUS: a JSON object, to be freed with hosts_fini(); or NULL */
+    struct allow_list *list;           /* to be released with hosts_fini(); or NULL */
 };
 
 /**
- * Query all hosts in parallel, with retries, until all have answered or CLOCK_MONOTONIC reaches `until_ns`.
+ * Query all hosts in parallel, with retries, until all have answered or refused, or CLOCK_MONOTONIC reaches `until_ns`.
+ * The connections are sealed, unless `keyring` is NULL.
  *
  * After the first answer, the other hosts get one more second, or four if they are connected. A host with `is_awaited`
  * gets until `until_ns`, unless its address refuses connections.
  *
  * Returns AREG_EBUSY (too many hosts), AREG_ENOMEM, AREG_EIO.
  */
-enum areg_error hosts_ask(struct host_asked *hosts, unsigned host_count, uint64_t until_ns) MUST_USE;
+enum areg_error hosts_ask(struct keyring *keyring, struct host_asked *hosts, unsigned host_count,
+                          uint64_t until_ns) MUST_USE;
 void hosts_fini(struct host_asked *hosts, unsigned host_count);
 /** Also ask the host whether it serves `config`. False: out of memory. */
 bool host_probe_add(struct host_asked *host, const struct config *config) MUST_USE;
@@ -58,12 +67,22 @@ const struct host_asked *hosts_find(const struct host_asked *hosts, unsigned hos
 bool host_number(const struct host_asked *host, const char *path, uint64_t *number);
 /** Whether the figure at `path` equals `text`. Booleans compare as "true" and "false". */
 bool host_says(const struct host_asked *host, const char *path, const char *text);
+/** The merge of the hosts' allow-lists; `*list` is NULL if none has sent one. AREG_ENOMEM, AREG_ETOOBIG. */
+enum areg_error hosts_merge_lists(const struct host_asked *hosts, unsigned host_count,
+                                  struct allow_list **list) MUST_USE;
+/** The strongest role that a host has granted to our key; ROLE_OPEN if no sealed connection was made. */
+enum role hosts_role(const struct host_asked *hosts, unsigned host_count);
+/** Whether the handshake has shown that the host at this address is `host->id`. */
+bool host_is_proved(const struct host_asked *host);
+/** The key that the host reports as its present one; false if it reports none. */
+bool host_key(const struct host_asked *host, struct public_key *key) MUST_USE;
 
 enum member_state {
     MEMBER_UP,
     MEMBER_DOWN,
     MEMBER_STRANGER, /* another id answers at its address */
     MEMBER_SILENT,   /* running, but not serving: it has lost its disk, or has only just started */
+    MEMBER_DENIED,   /* running, but the connection was refused */
 };
 /** The state of a member, according to the replies in `host`; NULL means that it was not queried. */
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host);

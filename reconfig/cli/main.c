@@ -2,14 +2,16 @@
 #include "reconfig/cli/program.h"
 
 static const struct command *const commands[] = {
-    &command_status, &command_plan,     &command_advise,     &command_apply,   &command_progress, &command_resume,
-    &command_pause,  &command_throttle, &command_ok_to_stop, &command_history, &command_undo,     NULL};
-static const char *const unsupported_commands[] = {"scrub", "repair", "init", "keygen", "allow", NULL};
+    &command_status,     &command_plan,    &command_advise, &command_apply,
+    &command_progress,   &command_resume,  &command_pause,  &command_throttle,
+    &command_ok_to_stop, &command_history, &command_undo,   &command_keygen,
+    &command_allow,      &command_secure,  &command_seeds,  NULL};
+static const char *const unsupported_commands[] = {"scrub", "repair", "init", NULL};
 
 static const struct program program = {
     .name = "areg-reconfig",
     .help_begin = "usage: areg-reconfig COMMAND [FLAG...] [WORD...]\n\n"
-                  "Show and change the hosts and codes of an areg cluster while it is in use.\n\ncommands:\n",
+                  "Show and change the hosts, codes and keys of an areg cluster while it is in use.\n\ncommands:\n",
     .help_end =
         "\nFor the flags of a command: areg-reconfig COMMAND --help. The cluster is found by --seeds, AREG_SEEDS or\n"
         "--config, in this order.\n\n"

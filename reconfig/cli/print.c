@@ -25,14 +25,25 @@ void print_config(FILE *to, const struct config *config)
         fputs(" (decided pool)", to);
 }
 
+static bool is_printable(unsigned char byte, bool is_in_utf8)
+{
+    return (byte >= 0x20 && byte < 0x7F) || (is_in_utf8 && byte >= 0x80);
+}
+
 void print_text(FILE *to, const char *text)
 {
-    const bool is_text = json_is_utf8(text, strlen(text));
-    for (; *text; text++) {
-        const unsigned char byte = (unsigned char)*text;
-        const bool is_plain = (byte >= 0x20 && byte < 0x7F) || (is_text && byte >= 0x80);
-        fputc(is_plain ? byte : '?', to);
-    }
+    const bool is_utf8 = json_is_utf8(text, strlen(text));
+    for (; *text; text++)
+        fputc(is_printable((unsigned char)*text, is_utf8) ? *text : '?', to);
+}
+
+const char *make_printable(char *text)
+{
+    const bool is_utf8 = json_is_utf8(text, strlen(text));
+    for (char *at = text; *at; at++)
+        if (!is_printable((unsigned char)*at, is_utf8))
+            *at = '?';
+    return text;
 }
 
 void print_members_json(FILE *to, const struct config *config, struct voters which)

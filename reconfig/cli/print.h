@@ -13,6 +13,8 @@ void print_config(FILE *to, const struct config *config);
 void print_members(FILE *to, const struct config *config, struct voters which, const char *separator);
 /** Print free text from a descriptor, with '?' for control characters and invalid UTF-8. */
 void print_text(FILE *to, const char *text);
+/** Make the same replacements in place, in a message that repeats a user's words. Returns `text`. */
+const char *make_printable(char *text);
 
 /** `{"index":3,"id":...,"members":[...]...}`. */
 void print_config_json(FILE *to, const struct config *config);

@@ -1,5 +1,6 @@
 #include "reconfig/cli/program.h"
 
+#include "net/keyring.h"
 #include "text/suggest.h"
 
 #include <string.h>
@@ -39,12 +40,39 @@ bool admin_open(struct admin *admin, enum exit_code *code)
     admin->cluster = handle_await_cluster(admin->client, admin_deadline_ns(admin));
     if (!admin->cluster) {
         const enum areg_error error = handle_no_cluster(admin->client);
-        *code = call_fail_error(admin->call, error, "the cluster cannot be reached: %s", areg_detail(admin->client));
+        *code = call_fail_error(admin->call, error, "%s: %s",
+                                error == AREG_EACCES ? "access denied" : "the cluster cannot be reached",
+                                areg_detail(admin->client));
     }
     if (admin->cluster && find_pool(admin, code))
         return true;
     admin_close(admin);
     return false;
+}
+
+bool admin_check_role(const struct admin *admin, enum role role, enum exit_code *code)
+{
+    if (role == ROLE_OPEN)
+        *code = call_fail(admin->call, EXIT_CODE_DENIED,
+                          "access denied: this command needs an admin's key; give --secret FILE, and seeds with a "
+                          "host's key (tcp://HOST:PORT/KEY)");
+    else if (role < ROLE_ADMIN)
+        *code = call_fail(admin->call, EXIT_CODE_DENIED,
+                          "access denied: your key has the role %s, and this command needs the role admin; give "
+                          "an admin's key with --secret FILE",
+                          role_name(role));
+    return role >= ROLE_ADMIN;
+}
+
+bool admin_own_key(const struct admin *admin, struct public_key *key)
+{
+    struct key_pair own;
+    if (!admin->client || !admin->client->keyring)
+        return false;
+    keyring_own(admin->client->keyring, &own);
+    *key = own.public;
+    key_pair_wipe(&own);
+    return true;
 }
 
 void admin_close(struct admin *admin)

@@ -6,13 +6,17 @@
 #include "client/lib/handle.h"
 
 extern const struct command command_advise;
+extern const struct command command_allow;
 extern const struct command command_apply;
 extern const struct command command_history;
+extern const struct command command_keygen;
 extern const struct command command_ok_to_stop;
 extern const struct command command_pause;
 extern const struct command command_plan;
 extern const struct command command_progress;
 extern const struct command command_resume;
+extern const struct command command_secure;
+extern const struct command command_seeds;
 extern const struct command command_status;
 extern const struct command command_throttle;
 extern const struct command command_undo;
@@ -37,6 +41,10 @@ struct admin {
 /** Open the handle, fetch the cluster's description, and look up --pool. False: exit with `*code`. */
 bool admin_open(struct admin *admin, enum exit_code *code);
 void admin_close(struct admin *admin);
+/** Check that `role`, which the hosts grant to our key, is an admin's. If not, print the reason and return false. */
+bool admin_check_role(const struct admin *admin, enum role role, enum exit_code *code) MUST_USE;
+/** The public half of our key; false if the connections are open. */
+bool admin_own_key(const struct admin *admin, struct public_key *key) MUST_USE;
 /** The current time plus --timeout. */
 uint64_t admin_deadline_ns(const struct admin *admin);
 /**

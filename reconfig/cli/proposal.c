@@ -1,6 +1,7 @@
 #include "reconfig/cli/proposal.h"
 
 #include "core/address.h"
+#include "reconfig/cli/allow_edit.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
 #include "text/units.h"
@@ -211,6 +212,28 @@ static void add_problem(struct problems *problems, enum exit_code code, const ch
     va_end(arguments);
 }
 
+/* Check that the other hosts would admit a member, and we can connect to it. `list` is NULL if we may not read it. */
+static bool check_access(const struct host_asked *host, const struct allow_list *list, struct problems *problems)
+{
+    const char *id = host->id.text;
+    struct public_key key;
+    const bool has_key = host_is_proved(host) && host_key(host, &key);
+    const bool is_unlisted = list && list->closing.is_closed && !allow_has_host(list, &host->id, has_key ? &key : NULL);
+    if (host->denial == DENIAL_HOST_OPEN)
+        add_problem(problems, EXIT_CODE_REFUSED,
+                    "%s has no key: make one with areg-reconfig keygen %s, list it with allow add --role host, and "
+                    "start the host with security.secret",
+                    id, id);
+    else if (host->denial == DENIAL_HOST_UNTRUSTED || (is_unlisted && (has_key || !host->is_up)))
+        add_problem(problems, EXIT_CODE_REFUSED,
+                    "%s is not on the allow-list: add its key with areg-reconfig allow add %s KEY --role host", id, id);
+    else if (host->denial)
+        add_problem(problems, EXIT_CODE_DENIED, "%s denies access: %s", id, denial_sentence(host->denial));
+    else
+        return true;
+    return false;
+}
+
 /* Check that a host can be a member of the new configuration. Adds at most one problem, and returns false then. */
 static bool check_member(const struct plan *plan, unsigned position, const struct host_asked *host,
                          struct problems *problems)
@@ -319,6 +342,7 @@ static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *
                 struct host_asked *host = &hosts[(*host_count)++];
                 host->id = config->members[j].id;
                 host->request.kind = MESSAGE_STATUS;
+                host->asks_list = true;
                 host->is_awaited = pass == 0; /* every member of a new configuration must answer */
                 memcpy(host->address, config->members[j].address, sizeof host->address);
             }
@@ -328,10 +352,12 @@ static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *
 }
 
 static void check_host(const struct proposal *proposal, const double *shard_bytes, const struct host_asked *host,
-                       struct problems *problems)
+                       const struct allow_list *list, struct problems *problems)
 {
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         const int position = config_member_index(&proposal->plans[i].wanted, &host->id);
+        if (position >= 0 && !check_access(host, list, problems))
+            return;
         if (position >= 0 && !check_member(&proposal->plans[i], (unsigned)position, host, problems))
             return;
         if (!check_release(&proposal->plans[i], host, problems))
@@ -362,19 +388,24 @@ bool proposal_check(struct admin *admin, const struct shards *shards, struct pro
     unsigned host_count;
     struct host_asked *hosts = list_hosts(proposal, &host_count);
     double *shard_bytes = calloc(proposal->plan_count, sizeof *shard_bytes);
-    const enum areg_error error =
-        hosts && shard_bytes ? hosts_ask(hosts, host_count, admin_answer_ns(admin)) : AREG_ENOMEM;
+    struct allow_list *list = NULL;
+    enum areg_error error = hosts && shard_bytes
+                                ? hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin))
+                                : AREG_ENOMEM;
+    if (!error)
+        error = hosts_merge_lists(hosts, host_count, &list);
     if (!error) {
         shards_count_memberships(shards, hosts, host_count);
         estimate(shards, hosts, host_count, proposal, shard_bytes);
         for (unsigned i = 0; i < host_count; i++)
-            check_host(proposal, shard_bytes, &hosts[i], problems);
+            check_host(proposal, shard_bytes, &hosts[i], list, problems);
     } else {
         *code = call_fail_error(admin->call, error, "%s", areg_strerror(error));
     }
     hosts_fini(hosts, hosts ? host_count : 0);
     free(hosts);
     free(shard_bytes);
+    allow_unref(list);
     return !error;
 }
 

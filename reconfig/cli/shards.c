@@ -120,8 +120,15 @@ static bool add_hosts(struct host_asked **hosts, unsigned *host_count, unsigned 
     return true;
 }
 
-bool shards_ask_hosts(struct admin *admin, const struct shards *shards, uint64_t until_ns, struct host_asked **hosts,
-                      unsigned *host_count, enum exit_code *code)
+static void drop_hosts(struct host_asked **hosts, unsigned *host_count)
+{
+    hosts_fini(*hosts, *host_count);
+    free(*hosts);
+    *hosts = NULL;
+    *host_count = 0;
+}
+
+bool shards_list_hosts(const struct shards *shards, struct host_asked **hosts, unsigned *host_count)
 {
     unsigned room = 0;
     bool has_memory = true;
@@ -133,15 +140,52 @@ bool shards_ask_hosts(struct admin *admin, const struct shards *shards, uint64_t
     for (unsigned i = 0; i < shards->count && has_memory; i++)
         if (shards->at[i].has_pending)
             has_memory = add_hosts(hosts, host_count, &room, &shards->at[i].pending);
-    const enum areg_error error = has_memory ? hosts_ask(*hosts, *host_count, until_ns) : AREG_ENOMEM;
+    if (!has_memory)
+        drop_hosts(hosts, host_count);
     shards_count_memberships(shards, *hosts, *host_count);
+    return has_memory;
+}
+
+bool shards_ask_hosts(struct admin *admin, const struct shards *shards, uint64_t until_ns, struct host_asked **hosts,
+                      unsigned *host_count, enum exit_code *code)
+{
+    const enum areg_error error = shards_list_hosts(shards, hosts, host_count)
+                                      ? hosts_ask(admin->client->keyring, *hosts, *host_count, until_ns)
+                                      : AREG_ENOMEM;
     if (!error)
         return true;
-    hosts_fini(*hosts, *host_count);
-    free(*hosts);
-    *hosts = NULL;
+    drop_hosts(hosts, host_count);
     *code = call_fail_error(admin->call, error, "%s", areg_strerror(error));
     return false;
+}
+
+bool shards_are_permitted(const struct admin *admin, const struct shards *shards, enum exit_code *code)
+{
+    for (unsigned i = 0; i < shards->count; i++)
+        if (shards->at[i].is_selected && shards->at[i].error == AREG_EACCES) {
+            *code = call_fail(admin->call, EXIT_CODE_DENIED, "pool %s, shard %u: access denied: %s",
+                              shards->at[i].pool->name, i, shards->at[i].detail);
+            return false;
+        }
+    return true;
+}
+
+/* Any host reports our role in its handshake. If none answers, the command itself finds out what is wrong. */
+bool shards_check_admin(const struct admin *admin, const struct shards *shards, enum exit_code *code)
+{
+    struct host_asked *hosts;
+    unsigned host_count;
+    if (!admin->client->keyring || !shards_list_hosts(shards, &hosts, &host_count))
+        return true;
+    for (unsigned i = 0; i < host_count; i++) {
+        hosts[i].request = (struct request){0};
+        hosts[i].probe_count = 0;
+        hosts[i].is_optional = true;
+    }
+    const bool is_asked = hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
+    const enum role role = is_asked ? hosts_role(hosts, host_count) : ROLE_OPEN;
+    drop_hosts(&hosts, &host_count);
+    return role == ROLE_OPEN || admin_check_role(admin, role, code);
 }
 
 void shards_count_memberships(const struct shards *shards, struct host_asked *hosts, unsigned host_count)

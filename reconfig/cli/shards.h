@@ -36,10 +36,17 @@ void shard_take(struct shard *shard, struct client_done *done);
 bool shards_look(struct admin *admin, struct shards *shards, enum exit_code *code) MUST_USE;
 void shards_fini(struct shards *shards);
 
+/** If the hosts have denied access to a selected shard, print the reason and return false. */
+bool shards_are_permitted(const struct admin *admin, const struct shards *shards, enum exit_code *code) MUST_USE;
+/** Check that our key, if we use one, is an admin's. If not, print the reason and return false. */
+bool shards_check_admin(const struct admin *admin, const struct shards *shards, enum exit_code *code) MUST_USE;
+
 /**
- * Query the status of all members of current and pending configurations, listed in that order, until `until_ns` at
- * most. The caller calls hosts_fini() and then frees `*hosts`.
+ * Prepare status queries for all members of current and pending configurations, listed in that order. The caller calls
+ * hosts_fini() and then frees `*hosts`. False: out of memory; the list is empty.
  */
+bool shards_list_hosts(const struct shards *shards, struct host_asked **hosts, unsigned *host_count) MUST_USE;
+/** The same, and query them until `until_ns` at most. On failure, prints the error and returns false. */
 bool shards_ask_hosts(struct admin *admin, const struct shards *shards, uint64_t until_ns, struct host_asked **hosts,
                       unsigned *host_count, enum exit_code *code) MUST_USE;
 

@@ -233,9 +233,10 @@ static enum exit_code worst_code(enum exit_code a, enum exit_code b)
     return a ? a : b;
 }
 
-/* Print the former members that no longer belong to any shard. */
-static void print_discarded(const struct shards *shards, const struct runs *runs, bool is_json)
+/* Print the former members that no longer belong to any shard. Returns their number. */
+static unsigned print_discarded(const struct shards *shards, const struct runs *runs, bool is_json)
 {
+    unsigned count = 0;
     const char *before = is_json ? "" : "can be decommissioned: ";
     for (unsigned i = 0; i < runs->count; i++) {
         const struct config *config = &runs->before[i];
@@ -248,13 +249,16 @@ static void print_discarded(const struct shards *shards, const struct runs *runs
                 continue;
             printf(is_json ? "%s\"%s\"" : "%s%s", before, id->text);
             before = is_json ? "," : " ";
+            count++;
         }
     }
-    if (!is_json && strcmp(before, " ") == 0)
+    if (!is_json && count > 0)
         putchar('\n');
+    return count;
 }
 
-static void print_json(const struct shards *shards, const struct runs *runs, const struct proposal *proposal)
+/* Print all of the document except its last member. */
+static void begin_json(const struct runs *runs, const struct proposal *proposal)
 {
     fputs("{\"v\":1,", stdout);
     if (proposal) {
@@ -276,9 +280,24 @@ static void print_json(const struct shards *shards, const struct runs *runs, con
             fputs("null", stdout);
         putchar('}');
     }
-    fputs("],\"discard\":[", stdout);
-    print_discarded(shards, runs, true);
-    puts("]}");
+    fputs("],", stdout);
+}
+
+static void print_results(const struct shards *shards, const struct runs *runs, const struct proposal *proposal)
+{
+    const struct admin *admin = runs->admin;
+    const bool is_json = admin->call->flags.json;
+    if (is_json) {
+        begin_json(runs, proposal);
+        fputs("\"discard\":[", stdout);
+    }
+    const unsigned discarded_count = print_discarded(shards, runs, is_json);
+    if (is_json)
+        puts("]}");
+    fflush(stdout);
+    if (discarded_count > 0 && admin->client->keyring)
+        call_say(admin->call,
+                 "a removed host keeps full access until you remove its key: areg-reconfig allow del HOST");
 }
 
 enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct runs *runs,
@@ -305,9 +324,6 @@ enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct run
         if (run_code)
             say_failure(admin, &runs->at[i]);
     }
-    if (admin->call->flags.json)
-        print_json(shards, runs, proposal);
-    else
-        print_discarded(shards, runs, false);
+    print_results(shards, runs, proposal);
     return code;
 }

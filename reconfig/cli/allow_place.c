@@ -1,0 +1,260 @@
+#include "reconfig/cli/allow_place.h"
+
+#include "cli/allow_file.h"
+#include "reconfig/cli/print.h"
+#include "text/json.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---------------------------------------------------------------- a file */
+
+static enum exit_code fail_file(const struct allow_place *place, const char *what, int cause)
+{
+    char why[CONF_WHY_BYTES];
+    snprintf(why, sizeof why, "%s: %s: %s", place->path, what, strerror(cause));
+    return call_fail(place->admin->call, EXIT_CODE_ERROR, "%s", make_printable(why));
+}
+
+/* Follow a symbolic link, so that its target is replaced. */
+static void resolve(const char *path, char resolved[PATH_MAX])
+{
+    if (!realpath(path, resolved))
+        snprintf(resolved, PATH_MAX, "%s", path);
+}
+
+/* The file itself cannot carry the lock, because it is replaced. Where locks do not work, go on without one. */
+static bool open_file(struct allow_place *place, enum exit_code *code)
+{
+    char path[PATH_MAX];
+    char why[CONF_WHY_BYTES] = "out of memory";
+    resolve(place->path, path);
+    place->directory_fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (place->directory_fd >= 0)
+        (void)flock(place->directory_fd, LOCK_EX);
+    const bool is_new = place->may_create && access(place->path, F_OK) != 0 && errno == ENOENT;
+    const enum areg_error error = is_new ? allow_create(&place->view.list, NULL, 0, (struct allow_closing){0})
+                                         : allow_file_read(place->path, &place->view.list, why);
+    if (error)
+        *code = call_fail_error(place->admin->call, error, "%s", make_printable(why));
+    return !error;
+}
+
+/* Give the draft the old file's mode and, if permitted, its owner: the host must still be able to read it. */
+static bool copy_rights(const char *path, int draft_fd)
+{
+    struct stat old;
+    if (stat(path, &old) != 0)
+        return true;
+    return (fchown(draft_fd, old.st_uid, old.st_gid) == 0 || errno == EPERM) &&
+           fchmod(draft_fd, old.st_mode & 0777) == 0;
+}
+
+static enum exit_code replace_file(const struct allow_place *place, const struct allow_list *list)
+{
+    char path[PATH_MAX];
+    char draft[PATH_MAX + 32];
+    resolve(place->path, path);
+    snprintf(draft, sizeof draft, "%s.%ld.draft", path, (long)getpid());
+    FILE *file = fopen(draft, "wxe");
+    if (!file)
+        return fail_file(place, "cannot write in its directory", errno);
+    const bool is_replaced = copy_rights(path, fileno(file)) && allow_file_print(file, list) && fflush(file) == 0 &&
+                             !ferror(file) && fsync(fileno(file)) == 0 && rename(draft, path) == 0;
+    const int cause = errno;
+    fclose(file);
+    if (!is_replaced) {
+        unlink(draft);
+        return fail_file(place, "cannot be replaced, and is unchanged", cause);
+    }
+    if (place->directory_fd >= 0 && fsync(place->directory_fd) != 0 && errno != EINVAL)
+        return fail_file(place, "was replaced, but cannot be flushed", errno);
+    return EXIT_CODE_OK;
+}
+
+/* ---------------------------------------------------------------- the cluster */
+
+static bool open_cluster(struct allow_place *place, enum view_kind kind, enum exit_code *code)
+{
+    struct admin *admin = place->admin;
+    if (admin->pool_name) {
+        *code = call_fail_usage(admin->call, "the allow-list belongs to the whole cluster; leave out --pool");
+        return false;
+    }
+    if (!admin_open(admin, code) || (!admin->client->keyring && !admin_check_role(admin, ROLE_OPEN, code)))
+        return false;
+    if (!view_take(admin, kind, &place->view, code))
+        return false;
+    const enum role role = hosts_role(place->view.hosts, place->view.host_count);
+    return role == ROLE_OPEN || admin_check_role(admin, role, code);
+}
+
+/* A host that has stored the removal or demotion of our own key shows us no list any more. Its verdict tells. */
+static bool has_stored(const struct admin *admin, const struct host_asked *host)
+{
+    struct public_key own;
+    const struct allow_record *ours = admin_own_key(admin, &own) ? allow_find(host->changes, &own) : NULL;
+    if (!host_is_proved(host))
+        return false;
+    if (host->list && allow_covers(host->list, host->changes))
+        return true;
+    if (ours && ours->is_removed)
+        return host->denial == DENIAL_REMOVED;
+    return ours && ours->grant.role < ROLE_ADMIN && host->proof.role == ours->grant.role;
+}
+
+/* Whether the host has another admin's change in place of ours. */
+static bool has_overruled(const struct host_asked *host)
+{
+    const struct allow_list *changes = host->changes;
+    if (!host->list || !allow_covers(host->list, changes))
+        return false;
+    for (unsigned i = 0; i < changes->record_count; i++) {
+        const struct allow_record *ours = &changes->records[i];
+        const struct allow_record *stored = allow_find(host->list, &ours->key);
+        if (stored->is_removed != ours->is_removed ||
+            (!ours->is_removed &&
+             (!grant_equal(&stored->grant, &ours->grant) || strcmp(stored->name, ours->name) != 0)))
+            return true;
+    }
+    return changes->closing.version > 0 && host->list->closing.is_closed != changes->closing.is_closed;
+}
+
+/* Send the changes to the hosts that were up, until they have stored them. AREG_ESTALE: the changes were overruled. */
+static enum areg_error send_changes(struct allow_place *place, const struct allow_list *changes)
+{
+    const struct cluster_view *view = &place->view;
+    unsigned host_count;
+    struct host_asked *hosts = view_list_up(view, &host_count);
+    for (unsigned i = 0; i < host_count; i++) {
+        hosts[i].request = (struct request){0};
+        hosts[i].asks_list = true;
+        hosts[i].changes = changes;
+    }
+    place->has_stored = calloc(view->host_count, sizeof *place->has_stored);
+    enum areg_error error = hosts && place->has_stored ? hosts_ask(place->admin->client->keyring, hosts, host_count,
+                                                                   admin_deadline_ns(place->admin))
+                                                       : AREG_ENOMEM;
+    for (unsigned i = 0; i < view->host_count && !error; i++) {
+        const struct host_asked *host = hosts_find(hosts, host_count, &view->hosts[i].id);
+        place->has_stored[i] = host && has_stored(place->admin, host);
+        if (host && has_overruled(host))
+            error = AREG_ESTALE;
+    }
+    hosts_fini(hosts, host_count);
+    free(hosts);
+    return error;
+}
+
+static bool counts_as_stored(const struct host_id *id, const void *arg)
+{
+    const struct allow_place *place = arg;
+    const struct host_asked *host = hosts_find(place->view.hosts, place->view.host_count, id);
+    return host && place->has_stored[host - place->view.hosts];
+}
+
+static bool is_lacking(const struct allow_place *place, unsigned index)
+{
+    return !place->has_stored[index] && place->view.hosts[index].membership_count > 0;
+}
+
+static enum exit_code store_in_cluster(struct allow_place *place, const struct allow_list *changes)
+{
+    const struct call *call = place->admin->call;
+    const enum areg_error error = send_changes(place, changes);
+    if (error == AREG_ESTALE)
+        return call_fail(call, EXIT_CODE_CONFLICT,
+                         "another change was made at the same time, and overrides this one; see areg-reconfig allow "
+                         "list, and repeat the command if it is still wanted");
+    if (error)
+        return call_fail_error(call, error, "%s; nothing was changed", areg_strerror(error));
+    char lacking[1024] = "";
+    for (unsigned i = 0; i < place->view.host_count; i++)
+        if (is_lacking(place, i))
+            snprintf(lacking + strlen(lacking), sizeof lacking - strlen(lacking), " %s", place->view.hosts[i].id.text);
+    const struct shard *shard = view_find_minority(&place->view, counts_as_stored, place);
+    if (shard)
+        return call_fail(call, EXIT_CODE_UNKNOWN_OUTCOME,
+                         "outcome unknown: no majority of pool %s, shard %u has stored the change (missing:%s); it may "
+                         "still take effect; repeat the command when the hosts reach each other",
+                         shard->pool->name, shard->shard, lacking);
+    if (lacking[0])
+        call_warn(call, "not stored yet on:%s; these hosts fetch the change when they reach the others", lacking);
+    return EXIT_CODE_OK;
+}
+
+/* ---------------------------------------------------------------- either */
+
+bool allow_place_open(struct allow_place *place, enum view_kind kind, enum exit_code *code)
+{
+    place->directory_fd = -1;
+    if (place->path ? open_file(place, code) : open_cluster(place, kind, code))
+        return true;
+    allow_place_close(place);
+    return false;
+}
+
+bool allow_place_check(const struct allow_place *place, enum exit_code *code)
+{
+    return place->path || view_check_list(place->admin, &place->view, code);
+}
+
+void allow_place_close(struct allow_place *place)
+{
+    if (place->directory_fd >= 0)
+        close(place->directory_fd);
+    free(place->has_stored);
+    view_drop(&place->view);
+    admin_close(place->admin);
+}
+
+struct allow_list *allow_place_merge(const struct allow_place *place, const struct allow_list *changes,
+                                     enum exit_code *code)
+{
+    struct allow_list *merged;
+    const enum areg_error error = allow_merge(&merged, place->view.list, changes);
+    if (error == AREG_ETOOBIG)
+        *code = call_fail(place->admin->call, EXIT_CODE_REFUSED,
+                          "the allow-list is full (%d keys or %d KiB, with the removed keys); nothing was changed",
+                          ALLOW_RECORD_COUNT_MAX, ALLOW_ENCODED_BYTES_MAX >> 10);
+    else if (error)
+        *code = call_fail_error(place->admin->call, error, "%s", areg_strerror(error));
+    return error ? NULL : merged;
+}
+
+enum exit_code allow_place_store(struct allow_place *place, const struct allow_list *changes)
+{
+    if (!place->path)
+        return store_in_cluster(place, changes);
+    enum exit_code code;
+    struct allow_list *merged = allow_place_merge(place, changes, &code);
+    if (merged)
+        code = replace_file(place, merged);
+    allow_unref(merged);
+    return code;
+}
+
+void allow_place_print_json(const struct allow_place *place)
+{
+    if (place->path) {
+        putchar(',');
+        json_print_member(stdout, "file", place->path, strlen(place->path));
+        return;
+    }
+    fputs(",\"stored\":[", stdout);
+    for (unsigned i = 0, count = 0; i < place->view.host_count; i++)
+        if (place->has_stored[i])
+            printf("%s\"%s\"", count++ ? "," : "", place->view.hosts[i].id.text);
+    fputs("],\"lacking\":[", stdout);
+    for (unsigned i = 0, count = 0; i < place->view.host_count; i++)
+        if (is_lacking(place, i))
+            printf("%s\"%s\"", count++ ? "," : "", place->view.hosts[i].id.text);
+    putchar(']');
+}

@@ -1,0 +1,162 @@
+#include "reconfig/cli/view.h"
+
+#include "reconfig/cli/kept.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* ---------------------------------------------------------------- majorities */
+
+const struct shard *view_find_minority(const struct cluster_view *view, host_counts_fn *counts, const void *arg)
+{
+    for (unsigned i = 0; i < view->shards.count; i++) {
+        const struct shard *shard = &view->shards.at[i];
+        unsigned count = 0;
+        for (unsigned j = 0; shard->has_current && j < shard->current.member_count; j++)
+            count += counts(&shard->current.members[j].id, arg);
+        if (!shard->has_current || count < quorum_majority(shard->current.member_count))
+            return shard;
+    }
+    return NULL;
+}
+
+static bool has_sent_list(const struct host_id *id, const void *arg)
+{
+    const struct cluster_view *view = arg;
+    const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
+    return host && host->list && host_is_proved(host);
+}
+
+static enum exit_code fail_minority(const struct admin *admin, const struct cluster_view *view,
+                                    const struct shard *shard)
+{
+    char missing[MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) + 1] = "";
+    enum denial denial = DENIAL_NONE;
+    for (unsigned i = 0; i < shard->current.member_count; i++) {
+        const struct host_id *id = &shard->current.members[i].id;
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
+        if (has_sent_list(id, view))
+            continue;
+        snprintf(missing + strlen(missing), sizeof missing - strlen(missing), " %s", id->text);
+        denial = host && host->denial ? host->denial : denial;
+    }
+    return call_fail(admin->call, denial ? EXIT_CODE_DENIED : EXIT_CODE_UNAVAILABLE,
+                     "pool %s, shard %u: no majority has sent its allow-list (missing:%s); nothing was changed; %s",
+                     shard->pool->name, shard->shard, missing,
+                     denial ? denial_sentence(denial) : "try again when more hosts are up");
+}
+
+bool view_check_list(const struct admin *admin, const struct cluster_view *view, enum exit_code *code)
+{
+    const enum role role = hosts_role(view->hosts, view->host_count);
+    if (role != ROLE_OPEN && !admin_check_role(admin, role, code))
+        return false;
+    for (unsigned i = 0; i < view->shards.count; i++) {
+        const struct shard *shard = &view->shards.at[i];
+        if (shard->error || !shard->has_current) {
+            *code =
+                call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
+                                "pool %s, shard %u: cannot read its configuration: %s; nothing was changed",
+                                shard->pool->name, i, shard->detail[0] ? shard->detail : areg_strerror(shard->error));
+            return false;
+        }
+    }
+    const struct shard *short_shard = view_find_minority(view, has_sent_list, view);
+    if (short_shard)
+        *code = fail_minority(admin, view, short_shard);
+    return !short_shard;
+}
+
+/* ---------------------------------------------------------------- asking */
+
+static void drop_hosts(struct cluster_view *view)
+{
+    hosts_fini(view->hosts, view->host_count);
+    free(view->hosts);
+    view->hosts = NULL;
+    view->host_count = 0;
+}
+
+/* A host of the cluster map that is no member may still be a client's seed. */
+static bool add_other_hosts(const struct cluster *cluster, struct cluster_view *view)
+{
+    struct host_asked *hosts = realloc(view->hosts, (view->host_count + cluster->host_count) * sizeof *hosts);
+    if (!hosts)
+        return false;
+    view->hosts = hosts;
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        if (hosts_find(hosts, view->host_count, &cluster->hosts[i].id))
+            continue;
+        struct host_asked *host = &hosts[view->host_count++];
+        *host = (struct host_asked){.id = cluster->hosts[i].id, .request.kind = MESSAGE_STATUS, .is_optional = true};
+        memcpy(host->address, cluster->hosts[i].address, sizeof host->address);
+    }
+    return true;
+}
+
+static enum areg_error ask(const struct admin *admin, enum view_kind kind, struct cluster_view *view)
+{
+    if (!shards_list_hosts(&view->shards, &view->hosts, &view->host_count))
+        return AREG_ENOMEM;
+    if (kind >= VIEW_ALL_LIST && !add_other_hosts(admin->cluster, view))
+        return AREG_ENOMEM;
+    for (unsigned i = 0; i < view->host_count; i++) {
+        view->hosts[i].asks_list = kind != VIEW_MEMBERS;
+        if (kind == VIEW_ALL_QUICK) {
+            view->hosts[i].is_awaited = false;
+            view->hosts[i].probe_count = 0;
+        }
+    }
+    return hosts_ask(admin->client->keyring, view->hosts, view->host_count, admin_answer_ns(admin));
+}
+
+bool view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view, enum exit_code *code)
+{
+    *view = (struct cluster_view){0};
+    if (!shards_look(admin, &view->shards, code))
+        return false;
+    enum areg_error error = ask(admin, kind, view);
+    if (!error && kind == VIEW_ALL_QUICK && view->shards.unknown_count == 0 &&
+        hosts_role(view->hosts, view->host_count) >= ROLE_ADMIN && view_find_minority(view, has_sent_list, view)) {
+        drop_hosts(view);
+        error = ask(admin, VIEW_ALL_LIST, view);
+    }
+    if (!error)
+        error = hosts_merge_lists(view->hosts, view->host_count, &view->list);
+    if (error) {
+        view_drop(view);
+        *code = call_fail_error(admin->call, error, "%s",
+                                error == AREG_ETOOBIG ? "the hosts' allow-lists are too large to be merged"
+                                                      : areg_strerror(error));
+        return false;
+    }
+    kept_configs_add(admin, &view->shards);
+    return true;
+}
+
+void view_drop(struct cluster_view *view)
+{
+    drop_hosts(view);
+    allow_unref(view->list);
+    view->list = NULL;
+    shards_fini(&view->shards);
+}
+
+struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_count)
+{
+    struct host_asked *hosts = calloc(view->host_count + 1, sizeof *hosts);
+    *host_count = 0;
+    for (unsigned i = 0; i < view->host_count && hosts; i++) {
+        const struct host_asked *seen = &view->hosts[i];
+        if (!seen->is_up || !host_id_equal(&seen->hello.host, &seen->id))
+            continue;
+        struct host_asked *host = &hosts[(*host_count)++];
+        *host = (struct host_asked){.id = seen->id,
+                                    .membership_count = seen->membership_count,
+                                    .request.kind = MESSAGE_STATUS,
+                                    .is_awaited = !seen->is_optional,
+                                    .is_optional = seen->is_optional};
+        memcpy(host->address, seen->address, sizeof host->address);
+    }
+    return hosts;
+}

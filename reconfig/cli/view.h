@@ -1,0 +1,39 @@
+/* A snapshot of the cluster: the configurations of all shards, the status of their members, and the allow-list. */
+#ifndef RECONFIG_CLI_VIEW_H
+#define RECONFIG_CLI_VIEW_H
+
+#include "reconfig/cli/shards.h"
+
+struct cluster_view {
+    struct shards shards;
+    struct host_asked *hosts;
+    unsigned host_count;
+    struct allow_list *list; /* the merge of the hosts' lists; NULL: not asked for, or our role does not allow it */
+};
+
+enum view_kind {
+    VIEW_MEMBERS,      /* wait for the status of every member that may be running */
+    VIEW_MEMBERS_LIST, /* also read the members' allow-lists */
+    VIEW_ALL_LIST,     /* also query the other hosts of the cluster map, which have no memberships */
+    VIEW_ALL_QUICK,    /* the same, but wait for slow members only if a majority needs them */
+};
+
+/** On a local failure, prints the error and returns false. Otherwise call view_drop(). */
+bool view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view, enum exit_code *code) MUST_USE;
+void view_drop(struct cluster_view *view);
+
+/** Prepare new status queries for the hosts that were up, for hosts_fini() and free(). NULL: out of memory. */
+struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_count);
+
+/** Whether a host counts towards a majority. */
+typedef bool host_counts_fn(const struct host_id *id, const void *arg);
+/** The first shard in whose current configuration no majority counts; NULL: there is none. */
+const struct shard *view_find_minority(const struct cluster_view *view, host_counts_fn *counts, const void *arg);
+
+/**
+ * Check that `view->list` includes every completed change: a majority of every current configuration has sent its list.
+ * If not, or if our role is too weak, print the reason and return false.
+ */
+bool view_check_list(const struct admin *admin, const struct cluster_view *view, enum exit_code *code) MUST_USE;
+
+#endif
