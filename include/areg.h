@@ -56,13 +56,13 @@ enum areg_error {
     AREG_ENOTFOUND = 1,  /* the register holds no value */
     AREG_ESTALE = 2,     /* conditional write: the register has a tag other than `base` */
     AREG_EINVAL = 3,     /* a bad argument */
-    AREG_ETOOBIG = 4,    /* value above AREG_VALUE_BYTES_MAX */
+    AREG_ETOOBIG = 4,    /* value above AREG_VALUE_BYTES_MAX; see also AREG_ENCRYPTION_BYTES */
     AREG_EBUSY = 5,      /* too many operations in flight, or the lock is held; try again */
     AREG_EUNAVAIL = 6,   /* no quorum answered before the deadline */
     AREG_EFULL = 7,      /* too many hosts have no free space for the value, or the queue is full */
-    AREG_EACCES = 8,     /* a host refused this client */
+    AREG_EACCES = 8,     /* this client or operation was refused, or a key is missing or unusable */
     AREG_EVERSION = 9,   /* a host speaks another version of the protocol */
-    AREG_ECORRUPT = 10,  /* the newest value is lost: fewer than k intact fragments are left */
+    AREG_ECORRUPT = 10,  /* the newest value is lost: too few intact fragments, or forged ciphertext */
     AREG_ECANCELED = 11, /* canceled before any effect */
     AREG_ENOMEM = 12,    /* out of memory */
     AREG_EIO = 13,       /* a local file, socket or disk failed */
@@ -91,7 +91,7 @@ struct areg_value;
 AREG_API const char *areg_strerror(enum areg_error error);
 /** The constant's own name, "AREG_EUNAVAIL"; never NULL; static. */
 AREG_API const char *areg_error_name(enum areg_error error);
-/** Whether the same call is safe to repeat, and may succeed later. */
+/** Whether the same call is safe to repeat, and may succeed later. Not AREG_EACCES, which needs a change of keys. */
 AREG_API bool areg_may_retry(enum areg_error error);
 
 /* ---------------------------------------------------------------- tags */
@@ -159,13 +159,24 @@ struct areg_options {
  *           settings file (one that contains no "://"), which holds, in libconfig's syntax,
  *               seeds = [ "tcp://h1:7600", "tcp://h2:7600" ];
  *               timeout = "5 s";      # optional; options->timeout_ms overrides it
+ *               security: { secret = "web.secret"; values = "web.values"; };   # each optional; relative to this file
  *           Copied.
  * @options  NULL for the defaults; copied, but `detail` is written to before this call returns.
+ *
+ * Secret   With a key file (`secret`, else the environment's AREG_SECURITY_SECRET), all connections are authenticated
+ *          and encrypted. At least one seed must then carry its host's public key, as in "tcp://h1:7600/KEY".
+ *          Operations that the hosts refuse fail with AREG_EACCES, and their detail says why.
+ * Values   With a file of value keys (`values`, else AREG_SECURITY_VALUES), the handle encrypts all that it writes,
+ *          in place of the copy of a put; a struct areg_value is copied, too. A read never returns a value that it
+ *          cannot authenticate: AREG_EACCES (unknown key, or not encrypted), AREG_ECORRUPT (changed, or copied from
+ *          another register). A STAT gives the size of the plaintext, but does not authenticate the value. Changes of
+ *          this file take effect within a second.
  *
  * Returns at once, without waiting for a host: operations wait for the cluster, up to their deadlines.
  * A handle cannot be used after fork() in the child: its functions return AREG_EINVAL, and areg_close() only frees
  * memory. The child can open its own handles.
- * Returns  AREG_EINVAL (malformed address, file or option), AREG_ENOMEM, AREG_EIO.
+ * Returns  AREG_EINVAL (malformed address, file or option), AREG_EACCES (a file of keys is missing, unreadable, or
+ *          accessible to other users; or only one of client and seeds has a key), AREG_ENOMEM, AREG_EIO.
  */
 AREG_API enum areg_error areg_open(struct areg_client **client, const char *where,
                                    const struct areg_options *options) AREG_MUST_USE;
@@ -251,7 +262,7 @@ struct areg_request {
  * Returns   AREG_EINVAL (also for more than `inflight_max` at once), AREG_ETOOBIG, AREG_EBUSY (`inflight_max` reached),
  *           AREG_ENOMEM: no operation was started, and areg_detail() explains why.
  * Delivers  GET, STAT: AREG_OK, AREG_ENOTFOUND, AREG_EUNAVAIL, AREG_ECORRUPT, AREG_ECANCELED, AREG_EVERSION,
- *           AREG_ENOMEM, and AREG_EIO if the process has no descriptor or thread left for a connection.
+ *           AREG_EACCES, AREG_ENOMEM, and AREG_EIO if the process has no descriptor or thread left for a connection.
  *           PUT, DEL: AREG_OK, AREG_EMAYBE, AREG_EFULL, and the same errors except AREG_ENOTFOUND and AREG_ECORRUPT;
  *           with `base` also AREG_ESTALE and AREG_ECORRUPT.
  * Cost      GET: one round of messages and one value received, two rounds when hosts disagree. PUT: two
@@ -336,8 +347,8 @@ typedef bool areg_key_fn(const void *key, size_t key_bytes, struct areg_tag tag,
  * first 448 bytes have a fixed, but different order. `each` returns false to stop.
  *
  * The list is not a snapshot: keys being written or deleted during the call may or may not be listed.
- * Returns AREG_OK, AREG_EUNAVAIL, AREG_EINVAL, AREG_ENOMEM, AREG_EIO, AREG_ECANCELED. The deadline is for each page of
- * keys.
+ * Returns AREG_OK, AREG_EUNAVAIL, AREG_EACCES, AREG_EINVAL, AREG_ENOMEM, AREG_EIO, AREG_ECANCELED. The deadline is for
+ * each page of keys.
  */
 AREG_API enum areg_error areg_list(struct areg_client *client, const void *prefix, size_t prefix_bytes,
                                    const struct areg_op_options *options, areg_key_fn *each, void *arg) AREG_MUST_USE;
@@ -355,7 +366,7 @@ typedef void areg_host_fn(const struct areg_host_status *host, void *arg);
  * Ask every host of the cluster for its status.
  *
  * Returns AREG_OK if at least one host answered, else AREG_EUNAVAIL, or AREG_EIO or AREG_ENOMEM if the reason is a
- * limit of this process; AREG_EINVAL, AREG_ECANCELED.
+ * limit of this process, or AREG_EACCES if the hosts refuse this client; AREG_EINVAL, AREG_ECANCELED.
  */
 AREG_API enum areg_error areg_ping(struct areg_client *client, const struct areg_op_options *options,
                                    areg_host_fn *each, void *arg) AREG_MUST_USE;

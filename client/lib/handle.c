@@ -1,5 +1,6 @@
 #include "client/lib/handle.h"
 
+#include "client/lib/encryption.h"
 #include "client/lib/value.h"
 #include "client/lib/where.h"
 #include "codec/codec.h"
@@ -54,7 +55,10 @@ static void handle_destroy(struct areg_client *client)
         client_destroy(client->engine);
     keyring_unref(client->keyring);
     codec_destroy(client->codec);
+    encryption_close(client->encryption);
     ticket_drop_kept(client);
+    for (uint32_t i = 0; ticket_under_way(client) > 0 && i < client->ticket_max; i++)
+        slice_unref(&client->tickets[i].key); /* in a forked child, the parent's operations never end */
     free(client->kept);
     free(client->tickets);
     free(client);
@@ -138,6 +142,7 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
 {
     char why[WHY_BYTES] = "";
     struct keyring *keyring = NULL;
+    struct encryption *encryption = NULL;
     struct where *parsed = malloc(sizeof *parsed);
     enum areg_error error = parsed ? where_parse(where, parsed, why) : AREG_ENOMEM;
     if (!error && options->inflight_max > INFLIGHT_MAX) {
@@ -151,8 +156,15 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
     if (!error)
         error =
             open_keyring(&keyring, parsed, choose_path(keys->secret, parsed->secret_path, "AREG_SECURITY_SECRET"), why);
+    const char *values_path = error ? NULL : choose_path(keys->values, parsed->values_path, "AREG_SECURITY_VALUES");
+    if (values_path)
+        error = encryption_open(&encryption, values_path, why);
     if (!error)
         error = handle_create(client, parsed, options, keyring);
+    if (error)
+        encryption_close(encryption);
+    else
+        (*client)->encryption = encryption;
     keyring_unref(keyring);
     free(parsed);
     if (options->detail && options->detail_bytes > 0)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ctypes
+import os
 import weakref
 from collections import deque
 from collections.abc import Iterable
@@ -15,7 +16,7 @@ from typing import Any, TypeVar
 from . import _library as c
 from ._aio_coordination import AsyncCoordination
 from ._calls import Call
-from ._client import READERS, Client, Handle
+from ._client import READERS, Client, Handle, KeyFiles
 from ._errors import Busy, Canceled, Error, InvalidArgument, NotFound
 from ._waiting import Background, Deadline, Undo
 
@@ -43,9 +44,16 @@ class AsyncClient(AsyncCoordination):
     """
 
     def __init__(
-        self, seeds: str | Iterable[str] | None = None, *, timeout: float | None = None, inflight_max: int = 1024
+        self,
+        seeds: str | Iterable[str] | None = None,
+        *,
+        secret: str | os.PathLike[str] | None = None,
+        values: str | os.PathLike[str] | None = None,
+        timeout: float | None = None,
+        inflight_max: int = 1024,
     ) -> None:
         self._seeds = seeds if seeds is None or isinstance(seeds, str) else list(seeds)
+        self._key_files = KeyFiles(secret, values).absolute()  # further handles are opened later
         self._timeout = timeout
         self._inflight_max = inflight_max
         self._handle: Handle | None = None
@@ -60,7 +68,7 @@ class AsyncClient(AsyncCoordination):
     async def __aenter__(self) -> AsyncClient:
         self._threads = asyncio.Semaphore(_THREAD_COUNT_MAX)
         self._loop = asyncio.get_running_loop()
-        self._handle = Handle(self._seeds, self._timeout, self._inflight_max)
+        self._handle = Handle(self._seeds, self._key_files, self._timeout, self._inflight_max)
         fd = c.lib.areg_fd(self._handle.at)
         if fd < 0:
             self._handle.close()
@@ -140,7 +148,8 @@ class AsyncClient(AsyncCoordination):
         return await asyncio.to_thread(self._with_own_client, lambda client: client.ping(timeout=timeout))
 
     def _with_own_client(self, call: Any) -> Any:
-        with Client(self._seeds, timeout=self._timeout) as client:
+        secret, values = self._key_files
+        with Client(self._seeds, secret=secret, values=values, timeout=self._timeout) as client:
             return call(client)
 
     def _key_lock(self, key: str | bytes) -> asyncio.Lock:
@@ -161,7 +170,8 @@ class AsyncClient(AsyncCoordination):
     async def _run_on_thread(self, call: Call[T], undo: Undo | None) -> T:
         if not self._handle:
             raise Canceled("the client was closed")
-        handle = self._idle_handles.pop() if self._idle_handles else Handle(self._seeds, self._timeout, 0)
+        idle = self._idle_handles
+        handle = idle.pop() if idle else Handle(self._seeds, self._key_files, self._timeout, 0)
         background = Background(handle.open(), call)
         self._calls[background] = handle
         try:

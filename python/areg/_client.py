@@ -5,10 +5,11 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import os
+import pathlib
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from types import TracebackType
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from . import _library as c
 from ._calls import Call
@@ -37,17 +38,36 @@ READERS: dict[int, Callable[[c.CResult], Any]] = {
 }  # fmt: skip
 
 
+class KeyFiles(NamedTuple):
+    """The paths of a client's own key and of its value keys; None: from the settings file or the environment."""
+
+    secret: str | os.PathLike[str] | None
+    values: str | os.PathLike[str] | None
+
+    def absolute(self) -> KeyFiles:
+        return KeyFiles(*(path and pathlib.Path(path).absolute() for path in self))
+
+
 class Handle:
     """A handle of the C library, and the requests made on it."""
 
-    def __init__(self, seeds: str | Iterable[str] | None, timeout: float | None, inflight_max: int) -> None:
+    def __init__(
+        self, seeds: str | Iterable[str] | None, key_files: KeyFiles, timeout: float | None, inflight_max: int
+    ) -> None:
         self.at: ctypes.c_void_p | None = None
         where = os.environ.get("AREG_SEEDS", "") if seeds is None else seeds
         where = where if isinstance(where, str) else ",".join(where)
         detail = ctypes.create_string_buffer(512)
         options = c.COptions(c.milliseconds(timeout), inflight_max, ctypes.addressof(detail), len(detail))
         handle = ctypes.c_void_p()
-        error = c.lib.areg_open(ctypes.byref(handle), os.fsencode(where), ctypes.byref(options))
+        paths = [None if path is None else os.fsencode(path) for path in key_files]
+        if paths == [None, None]:  # also works with a library that knows no keys
+            error = c.lib.areg_open(ctypes.byref(handle), os.fsencode(where), ctypes.byref(options))
+        elif any(b"\0" in path for path in paths if path):
+            raise InvalidArgument("the path of a key file contains a zero byte")
+        else:
+            keys = ctypes.byref(c.CKeys(*paths))
+            error = c.lib.areg_open_with_keys(ctypes.byref(handle), os.fsencode(where), ctypes.byref(options), keys)
         if error:
             raise c.error_of(error, detail.value)
         self.at = handle
@@ -167,18 +187,28 @@ class Client(Coordination):
 
     seeds         addresses of some hosts, "tcp://h1:7600,tcp://h2:7600" or a list of them; or the path of a settings
                   file; without it, $AREG_SEEDS
+    secret        the path of this client's key file, for a secured cluster; without it, from the settings file or
+                  $AREG_SECURITY_SECRET
+    values        the path of a file of value keys, with which values are encrypted; without it, from the settings file
+                  or $AREG_SECURITY_VALUES
     timeout       deadline in seconds, for operations without their own (default: 5)
     inflight_max  limit of concurrent operations (begin_read() and so on)
     """
 
     def __init__(
-        self, seeds: str | Iterable[str] | None = None, *, timeout: float | None = None, inflight_max: int = 1024
+        self,
+        seeds: str | Iterable[str] | None = None,
+        *,
+        secret: str | os.PathLike[str] | None = None,
+        values: str | os.PathLike[str] | None = None,
+        timeout: float | None = None,
+        inflight_max: int = 1024,
     ) -> None:
         self._timeout = timeout
         self._lock = threading.Lock()
         self._pending: dict[int, Pending[Any]] = {}
         self._result = c.CResult()
-        self._handle = Handle(seeds, timeout, inflight_max)
+        self._handle = Handle(seeds, KeyFiles(secret, values), timeout, inflight_max)
 
     def close(self) -> None:
         """Cancel the operations in progress, and release the connections."""

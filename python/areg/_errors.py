@@ -54,7 +54,7 @@ class InvalidArgument(NoEffect, ValueError):
 
 
 class TooBig(NoEffect, ValueError):
-    """A value above 16 MiB."""
+    """A value above 16 MiB, or 48 bytes less if it is encrypted."""
 
 
 class Busy(NoEffect):
@@ -70,7 +70,7 @@ class Full(NoEffect):
 
 
 class AccessDenied(NoEffect, PermissionError):
-    """A host has refused this client."""
+    """The hosts refuse this client or this operation; or a key file is unusable; or no value key fits a value."""
 
 
 class OtherVersion(NoEffect):
@@ -78,7 +78,7 @@ class OtherVersion(NoEffect):
 
 
 class Corrupt(NoEffect):
-    """Too few intact fragments of the newest value are left."""
+    """Too few intact fragments of the newest value are left, or an encrypted value was changed."""
 
 
 class Canceled(NoEffect):

@@ -70,6 +70,10 @@ class COptions(ctypes.Structure):
     _fields_ = [("timeout_ms", c_uint32), ("inflight_max", c_uint32), ("detail", c_void_p), ("detail_bytes", c_size_t)]
 
 
+class CKeys(ctypes.Structure):
+    _fields_ = [("secret", c_char_p), ("values", c_char_p)]
+
+
 class COpOptions(ctypes.Structure):
     _fields_ = [("timeout_ms", c_uint32), ("base", c_void_p)]
 
@@ -152,6 +156,7 @@ FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
     "areg_version": (c_char_p, []),
     "areg_strerror": (c_char_p, [c_int]),
     "areg_open": (c_int, [POINTER(c_void_p), c_char_p, POINTER(COptions)]),
+    "areg_open_with_keys": (c_int, [POINTER(c_void_p), c_char_p, POINTER(COptions), POINTER(CKeys)]),
     "areg_close": (None, [c_void_p]),
     "areg_detail": (c_char_p, [c_void_p]),
     "areg_submit": (c_int, [c_void_p, POINTER(CRequest), c_size_t, POINTER(c_uint64)]),
