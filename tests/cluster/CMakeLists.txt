@@ -58,6 +58,7 @@ areg_cluster_test(demo LABELS install)
 areg_cluster_test(coordination LABELS install)
 areg_cluster_test(programs LABELS install)
 areg_cluster_test(python WAITS LABELS install)
+areg_cluster_test(values WAITS LABELS install)
 areg_cluster_test(languages LABELS install)
 # Its example is a plain program, which cannot load a library with a sanitizer in it.
 areg_cluster_test(readme WAITS LABELS install)
