@@ -213,11 +213,41 @@ static void random_bytes_never_parse_to_nonsense(void **state)
     }
 }
 
+#define KEY "00112233445566778899aabbccddeeff00112233445566778899AABBCCDDEEFF"
+
+static void a_seed_may_carry_its_hosts_key(void **state)
+{
+    (void)state;
+    assert_int_equal(where_parse("tcp://h1:1,tcp://h2:1/" KEY ",tcp://h1:1/" KEY, &where, why), AREG_OK);
+    assert_int_equal(where.seed_count, 2);
+    assert_string_equal(where.seeds[1], "tcp://h2:1");
+    assert_int_equal(where.host_key_count, 2);
+    assert_int_equal(where.host_keys[0].bytes[31], 0xFF);
+    assert_int_equal(where_parse("tcp://h1:1/" KEY "0", &where, why), AREG_EINVAL);
+    assert_non_null(strstr(why, "64 hexadecimal digits"));
+}
+
+static void key_files_are_found_beside_the_settings_file(void **state)
+{
+    (void)state;
+    char path[32];
+    assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security: { secret = \"a\"; values = \"/b\"; };", path),
+                     AREG_OK);
+    assert_string_equal(where.secret_path, "/tmp/a");
+    assert_string_equal(where.values_path, "/b");
+    assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security: { secrte = \"a\"; };", path), AREG_EINVAL);
+    assert_non_null(strstr(why, "did you mean secret?"));
+    assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security: { secret = \"\"; };", path), AREG_EINVAL);
+    assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security = \"a\";", path), AREG_EINVAL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(seeds_are_separated_by_commas),
         cmocka_unit_test(a_seed_said_twice_counts_once),
+        cmocka_unit_test(a_seed_may_carry_its_hosts_key),
+        cmocka_unit_test(key_files_are_found_beside_the_settings_file),
         cmocka_unit_test(bad_seeds_are_named),
         cmocka_unit_test(overlong_seeds_and_lists_are_refused),
         cmocka_unit_test(a_settings_file_gives_seeds_and_timeout),
