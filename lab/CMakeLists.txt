@@ -6,7 +6,8 @@ add_custom_target(areg_revision BYPRODUCTS ${revision_file}
 
 areg_folder(lab
     SOURCES cluster/command_host.c cluster/command_shell.c cluster/command_up.c cluster/local_cluster.c
-            cluster/local_hosts.c cluster/process.c cluster/relay.c experiment/checks.c experiment/columns.c
+            cluster/local_hosts.c cluster/local_keys.c cluster/process.c cluster/relay.c
+            experiment/checks.c experiment/columns.c
             experiment/command_compare.c experiment/command_exp.c experiment/events.c experiment/experiment.c
             experiment/manifest.c experiment/run.c experiment/run_dir.c experiment/settings.c experiment/trial.c
             experiment/trial_local.c experiment/trial_sim.c experiment/trial_watch.c load/bench_report.c
@@ -15,7 +16,7 @@ areg_folder(lab
             report/report.c scale/agenda.c scale/balance.c scale/field.c scale/recovery.c scale/scale.c
             scale/simulator.c scale/slow_hosts.c scale/traffic.c simulator/campaign.c simulator/command_sim.c
             simulator/sim_report.c program.c
-    LIBRARIES libareg areg_sim areg_cli areg_codec areg_core Threads::Threads m)
+    LIBRARIES libareg areg_sim areg_cli areg_secure areg_codec areg_core Threads::Threads m)
 target_sources(areg_lab PRIVATE ${revision_file})
 add_dependencies(areg_lab areg_revision)
 areg_program(areg-lab SOURCES main.c LIBRARIES areg_lab)

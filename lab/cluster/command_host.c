@@ -1,6 +1,7 @@
 /* areg-lab host: lists the hosts of a local cluster, and adds, kills, stops, starts, pauses or resumes them. */
 #include "cli/table.h"
 #include "lab/cluster/local_hosts.h"
+#include "lab/cluster/local_keys.h"
 #include "lab/program.h"
 #include "text/suggest.h"
 
@@ -135,6 +136,8 @@ static int run_add(const char *dir, const char *ids, const struct common_flags *
         return program_fail(error, "%s", why);
     const unsigned first = cluster.host_count;
     error = add_hosts(&cluster, ids, why);
+    if (!error)
+        error = local_keys_create(&cluster, first, why);
     if (!error) {
         bool wanted[HOST_COUNT_MAX] = {false};
         unsigned failed_index;
@@ -254,7 +257,8 @@ const struct command command_host = {
     .text = "List the hosts of a local cluster, or change the state of some and wait until it is reached: kill\n"
             "(SIGKILL), stop (SIGTERM), start (until ready), pause (SIGSTOP), resume (SIGCONT).\n\n"
             "add starts new hosts. They store nothing until areg-reconfig makes them members. Each is printed in\n"
-            "the form that areg-reconfig takes: s6@tcp://127.0.0.1:PORT.",
+            "the form that areg-reconfig takes: s6@tcp://127.0.0.1:PORT. In a secure cluster, each gets a key\n"
+            "and is added to the allow-list.",
     .examples = "  areg-lab host\n"
                 "  areg-lab host s2 kill\n"
                 "  areg-lab host s2,s3 start\n"

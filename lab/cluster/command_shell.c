@@ -15,11 +15,13 @@
 
 static bool set_environment(const struct local_cluster *cluster)
 {
-    char *seeds = local_cluster_seeds(cluster, NULL);
+    char *seeds = local_cluster_where(cluster);
     if (!seeds)
         return false;
     bool done = setenv("AREG_SEEDS", seeds, 1) == 0 && setenv("AREG_LAB_DIR", cluster->dir, 1) == 0;
     free(seeds);
+    /* A key for another cluster would keep clients from using an open one. */
+    done = done && unsetenv("AREG_SECURITY_SECRET") == 0;
     char own_dir[PATH_MAX];
     const char *path = getenv("PATH");
     char *longer;

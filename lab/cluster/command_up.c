@@ -1,6 +1,7 @@
 #include "lab/cluster/command_up.h"
 
 #include "core/check.h"
+#include "lab/cluster/local_keys.h"
 #include "text/json.h"
 
 #include <errno.h>
@@ -31,6 +32,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->delta = up->delta == UINT64_MAX ? DELTA_DEFAULT : (unsigned)up->delta;
     options->shard_count = up->shard_count == UINT64_MAX ? 1 : (unsigned)up->shard_count;
     options->is_decided = up->is_decided;
+    options->is_secure = up->is_secure;
     options->sync = up->sync ? up->sync : "batch";
     if (up->code) {
         if (code_parse(up->code, &options->code) != AREG_OK) {
@@ -108,6 +110,13 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
                  dir);
         error = AREG_EINVAL;
     }
+    if (!error && up->is_secure && !cluster->is_secure) {
+        snprintf(
+            why, LOCAL_WHY_BYTES,
+            "the cluster in %.300s was created without --secure: start it without that flag, or give another --dir",
+            dir);
+        error = AREG_EINVAL;
+    }
     if (up->sync)
         snprintf(cluster->sync, sizeof cluster->sync, "%s", up->sync);
     if (!error && up->aregd && !find_aregd(up->aregd, cluster->aregd)) {
@@ -135,9 +144,9 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         return program_fail(error, "%s", why);
     if (!up->common.quiet) {
         char code[CODE_TEXT_BYTES];
-        fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s, in %s\n", is_new ? "new" : "same",
+        fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s%s, in %s\n", is_new ? "new" : "same",
                 cluster->host_count, cluster->host_count == 1 ? "" : "s", code_print(cluster->code, code),
-                cluster->is_decided ? ", decided" : "", cluster->dir);
+                cluster->is_decided ? ", decided" : "", cluster->is_secure ? ", secure" : "", cluster->dir);
     }
     return EXIT_CODE_OK;
 }
@@ -172,25 +181,51 @@ int up_end(const char *dir, const struct common_flags *common)
 
 /* ---------------------------------------------------------------- up */
 
+static void print_path(const char *field, const char *path)
+{
+    printf(",\"%s\":", field);
+    json_print_string(stdout, path, strlen(path));
+}
+
+static void print_document(const struct local_cluster *cluster, const char *seeds)
+{
+    char code[CODE_TEXT_BYTES];
+    char path[LOCAL_PATH_BYTES];
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    printf("{\"v\":1");
+    print_path("dir", cluster->dir);
+    printf(",\"code\":\"%s\",\"decided\":%s,\"secure\":%s,\"sync\":\"%s\",\"seeds\":\"%s\"",
+           code_print(cluster->code, code), cluster->is_decided ? "true" : "false",
+           cluster->is_secure ? "true" : "false", cluster->sync, seeds);
+    if (cluster->is_secure) {
+        print_path("settings", local_file_path(cluster, LOCAL_CLIENT_NAME, path));
+        print_path("secret", local_key_path(cluster, LOCAL_ADMIN_NAME, path));
+        print_path("allow", local_file_path(cluster, LOCAL_ALLOW_NAME, path));
+    }
+    printf(",\"hosts\":[");
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        const struct local_host *host = &cluster->hosts[i];
+        printf("%s{\"id\":\"%s\",\"address\":\"%s\",\"pid\":%d", i ? "," : "", host->id.text, host->address,
+               (int)host->process.pid);
+        if (cluster->is_secure) {
+            printf(",\"key\":\"%s\"", public_key_print(&host->key, key));
+            print_path("secret", local_key_path(cluster, host->id.text, path));
+        }
+        putchar('}');
+    }
+    printf("]}\n");
+}
+
 static enum exit_code print_up(const struct local_cluster *cluster, bool as_json)
 {
-    char *seeds = local_cluster_seeds(cluster, NULL);
-    if (!seeds)
+    char *text = as_json ? local_cluster_seeds(cluster, NULL) : local_cluster_where(cluster);
+    if (!text)
         return program_fail(AREG_ENOMEM, "out of memory");
-    if (!as_json) {
-        printf("%s\n", seeds);
-    } else {
-        char code[CODE_TEXT_BYTES];
-        printf("{\"v\":1,\"dir\":");
-        json_print_string(stdout, cluster->dir, strlen(cluster->dir));
-        printf(",\"code\":\"%s\",\"decided\":%s,\"sync\":\"%s\",\"seeds\":\"%s\",\"hosts\":[",
-               code_print(cluster->code, code), cluster->is_decided ? "true" : "false", cluster->sync, seeds);
-        for (unsigned i = 0; i < cluster->host_count; i++)
-            printf("%s{\"id\":\"%s\",\"address\":\"%s\",\"pid\":%d}", i ? "," : "", cluster->hosts[i].id.text,
-                   cluster->hosts[i].address, (int)cluster->hosts[i].process.pid);
-        printf("]}\n");
-    }
-    free(seeds);
+    if (as_json)
+        print_document(cluster, text);
+    else
+        printf("%s\n", text);
+    free(text);
     return EXIT_CODE_OK;
 }
 
@@ -216,8 +251,11 @@ const struct command command_up = {
     .summary = "start a cluster on this machine",
     .synopsis = "up [FLAG...]",
     .text = "Start a cluster on this machine and print its seeds. If the directory has a cluster already, start\n"
-            "those of its hosts that are down, with their data. The cluster runs until areg-lab down.",
+            "those of its hosts that are down, with their data. The cluster runs until areg-lab down.\n\n"
+            "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
+            "path of a client settings file with the admin's key is printed; it is used in the same way.",
     .examples = "  export AREG_SEEDS=$(areg-lab up)\n"
+                "  export AREG_SEEDS=$(areg-lab up --secure)\n"
                 "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n",
     .timeout_ms = 10000,
     .run = run_up,

@@ -11,6 +11,7 @@ struct up_flags {
     uint64_t host_count;
     const char *code;
     bool is_decided;
+    bool is_secure;
     uint64_t delta;
     uint64_t shard_count;
     const char *dir;
@@ -28,6 +29,7 @@ struct up_flags {
     {"hosts", 'n', FLAG_COUNT, &(up)->host_count, "N", "hosts to start (default: 5)", 1, HOST_COUNT_MAX},              \
         {"code", 0, FLAG_TEXT, &(up)->code, "CODE", CODE_FORMS " (default: rs:N,N-2)", 0, 0},                          \
         {"decided", 0, FLAG_SWITCH, &(up)->is_decided, NULL, "a decided pool, for compare-and-set", 0, 0},             \
+        {"secure", 0, FLAG_SWITCH, &(up)->is_secure, NULL, "make keys, and admit only listed ones", 0, 0},             \
         {"delta", 0, FLAG_COUNT, &(up)->delta, "D", "superseded values kept under load (default: 8)", 0, DELTA_MAX},   \
         {"shards", 0, FLAG_COUNT, &(up)->shard_count, "N", "shards (default: 1)", 1, SHARD_COUNT_MAX},                 \
         {"dir", 0, FLAG_TEXT, &(up)->dir, "DIR", "its directory (default: $AREG_LAB_DIR or ./areg-cluster)", 0, 0},    \

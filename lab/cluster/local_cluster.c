@@ -1,6 +1,7 @@
 #include "lab/cluster/local_cluster.h"
 
 #include "core/check.h"
+#include "lab/cluster/local_keys.h"
 #include "text/json.h"
 #include "text/json_reader.h"
 
@@ -21,7 +22,6 @@
 #include <unistd.h>
 
 enum {
-    LOCAL_PATH_BYTES = PATH_MAX + 64,
     STATE_LINE_BYTES_MAX = 2 * PATH_MAX + 256,
     PORT_MIN = 10000,
     PORT_TRIES_MAX = 10000,
@@ -34,6 +34,12 @@ static const char genesis_name[] = "genesis.conf";
 static void path_in(const char *dir, const char *name, char path[LOCAL_PATH_BYTES])
 {
     snprintf(path, LOCAL_PATH_BYTES, "%s/%s", dir, name);
+}
+
+const char *local_file_path(const struct local_cluster *cluster, const char *name, char path[LOCAL_PATH_BYTES])
+{
+    path_in(cluster->dir, name, path);
+    return path;
 }
 
 /* Explain a failed system call, from errno. */
@@ -156,7 +162,8 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     fprintf(to, "{\"v\":1,\"boot\":\"%s\",\"code\":\"%s\",\"sync\":\"%s\",\"aregd\":", boot_id,
             code_print(cluster->code, code), cluster->sync);
     json_print_string(to, cluster->aregd, strlen(cluster->aregd));
-    fprintf(to, "%s}\n", cluster->is_decided ? ",\"decided\":true" : "");
+    fprintf(to, "%s%s}\n", cluster->is_decided ? ",\"decided\":true" : "",
+            cluster->is_secure ? ",\"secure\":true" : "");
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
         fprintf(to, "{\"id\":\"%s\",\"address\":\"%s\",\"joins\":%d,\"pid\":%d,\"started_ticks\":%" PRIu64 "}\n",
@@ -164,20 +171,20 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     }
 }
 
-/* Files are written under a temporary name and then renamed, so that readers never see a partial file. */
-static FILE *begin_file(const char *dir, const char *name)
+FILE *local_file_begin(const struct local_cluster *cluster, const char *name)
 {
     char path[LOCAL_PATH_BYTES];
-    snprintf(path, sizeof path, "%s/%s.new", dir, name);
+    snprintf(path, sizeof path, "%s/%s.new", cluster->dir, name);
     return fopen(path, "we");
 }
 
-static enum areg_error finish_file(FILE *file, const char *dir, const char *name, char why[LOCAL_WHY_BYTES])
+enum areg_error local_file_finish(const struct local_cluster *cluster, const char *name, FILE *file,
+                                  char why[LOCAL_WHY_BYTES])
 {
     char from[LOCAL_PATH_BYTES];
     char to[LOCAL_PATH_BYTES];
-    snprintf(from, sizeof from, "%s/%s.new", dir, name);
-    path_in(dir, name, to);
+    snprintf(from, sizeof from, "%s/%s.new", cluster->dir, name);
+    local_file_path(cluster, name, to);
     if (!file)
         return fail_io("cannot write", from, why);
     const bool has_failed = ferror(file);
@@ -188,10 +195,10 @@ static enum areg_error finish_file(FILE *file, const char *dir, const char *name
 
 enum areg_error local_cluster_save(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
 {
-    FILE *file = begin_file(cluster->dir, state_name);
+    FILE *file = local_file_begin(cluster, state_name);
     if (file)
         print_state(cluster, file);
-    return finish_file(file, cluster->dir, state_name, why);
+    return local_file_finish(cluster, state_name, file, why);
 }
 
 /* Parse the first line of the state. `is_this_boot` is false if the machine has rebooted since it was written. */
@@ -215,6 +222,8 @@ static bool read_cluster_line(struct local_cluster *cluster, struct json_reader 
             return false;
         if (json_name_is(&field, "decided"))
             cluster->is_decided = field.kind == JSON_TRUE;
+        if (json_name_is(&field, "secure"))
+            cluster->is_secure = field.kind == JSON_TRUE;
     }
     process_boot_id(boot_now);
     *is_this_boot = strcmp(boot, boot_now) == 0;
@@ -256,7 +265,7 @@ static bool read_host_line(struct local_cluster *cluster, struct json_reader *re
 static enum areg_error read_state(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
 {
     char path[LOCAL_PATH_BYTES];
-    path_in(cluster->dir, state_name, path);
+    local_file_path(cluster, state_name, path);
     FILE *file = fopen(path, "re");
     if (!file)
         return fail_io("cannot read", path, why);
@@ -288,7 +297,7 @@ bool local_cluster_exists(const char *dir)
 static enum areg_error lock_dir(struct local_cluster *cluster, uint32_t wait_ms, char why[LOCAL_WHY_BYTES])
 {
     char path[LOCAL_PATH_BYTES];
-    path_in(cluster->dir, "lock", path);
+    local_file_path(cluster, "lock", path);
     cluster->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
     if (cluster->lock_fd < 0)
         return fail_io("cannot open", path, why);
@@ -350,9 +359,10 @@ bool local_cluster_forget_hosts(struct local_cluster *cluster, unsigned first)
         if (process_is_there(cluster->hosts[i].process))
             return false;
     for (unsigned i = first; i < cluster->host_count; i++) {
-        path_in(cluster->dir, cluster->hosts[i].id.text, path);
+        local_file_path(cluster, cluster->hosts[i].id.text, path);
         local_remove_tree(path);
     }
+    local_keys_remove(cluster, first);
     return true;
 }
 
@@ -361,18 +371,17 @@ bool local_cluster_forget(struct local_cluster *cluster)
     char path[LOCAL_PATH_BYTES];
     if (!local_cluster_forget_hosts(cluster, 0))
         return false;
-    path_in(cluster->dir, genesis_name, path);
+    local_file_path(cluster, genesis_name, path);
     unlink(path);
-    path_in(cluster->dir, state_name, path);
+    local_file_path(cluster, state_name, path);
     unlink(path);
     return true;
 }
 
-/* Whether the file `name` exists already; if so, `why` gets the error message. */
-static bool is_in_the_way(const struct local_cluster *cluster, const char *name, char why[LOCAL_WHY_BYTES])
+bool local_file_is_in_the_way(const struct local_cluster *cluster, const char *name, char why[LOCAL_WHY_BYTES])
 {
     char path[LOCAL_PATH_BYTES];
-    path_in(cluster->dir, name, path);
+    local_file_path(cluster, name, path);
     if (access(path, F_OK) != 0)
         return false;
     snprintf(why, LOCAL_WHY_BYTES, "%.300s exists already, but belongs to no known cluster", path);
@@ -382,28 +391,38 @@ static bool is_in_the_way(const struct local_cluster *cluster, const char *name,
 enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const struct local_options *options,
                                          char why[LOCAL_WHY_BYTES])
 {
-    if (is_in_the_way(cluster, genesis_name, why))
+    if (local_file_is_in_the_way(cluster, genesis_name, why))
         return AREG_EINVAL;
     for (unsigned i = 0; i < cluster->host_count; i++) {
-        if (is_in_the_way(cluster, cluster->hosts[i].id.text, why))
+        if (local_file_is_in_the_way(cluster, cluster->hosts[i].id.text, why))
             return AREG_EINVAL;
         if (!pick_address(cluster, cluster->hosts[i].address)) {
             snprintf(why, LOCAL_WHY_BYTES, "no free port on 127.0.0.1");
             return AREG_EIO;
         }
     }
-    FILE *file = begin_file(cluster->dir, genesis_name);
+    enum areg_error error = local_keys_create(cluster, 0, why);
+    if (error)
+        return error;
+    FILE *file = local_file_begin(cluster, genesis_name);
     if (file)
         print_genesis(cluster, options, file);
-    const enum areg_error error = finish_file(file, cluster->dir, genesis_name, why);
-    return error ? error : local_cluster_save(cluster, why);
+    error = local_file_finish(cluster, genesis_name, file, why);
+    if (!error)
+        error = local_cluster_save(cluster, why);
+    if (error)
+        local_keys_remove(cluster, 0);
+    return error;
 }
 
 enum areg_error local_cluster_create(struct local_cluster *cluster, const char *dir,
                                      const struct local_options *options, uint32_t wait_ms, char why[LOCAL_WHY_BYTES])
 {
-    *cluster = (struct local_cluster){
-        .lock_fd = -1, .code = options->code, .is_decided = options->is_decided, .host_count = options->host_count};
+    *cluster = (struct local_cluster){.lock_fd = -1,
+                                      .code = options->code,
+                                      .is_decided = options->is_decided,
+                                      .is_secure = options->is_secure,
+                                      .host_count = options->host_count};
     CHECK(options->host_count >= 1 && options->host_count <= HOST_COUNT_MAX);
     if (options->host_count < options->code.n) {
         char code[CODE_TEXT_BYTES];
@@ -472,7 +491,7 @@ enum areg_error local_cluster_add(struct local_cluster *cluster, const char *id,
         snprintf(why, LOCAL_WHY_BYTES, "the cluster is at its limit of %u hosts", cluster->host_count);
         return AREG_EINVAL;
     }
-    if (is_in_the_way(cluster, id, why))
+    if (local_file_is_in_the_way(cluster, id, why))
         return AREG_EINVAL;
     cluster->hosts[cluster->host_count] = (struct local_host){.id = parsed, .joins = true};
     if (!pick_address(cluster, cluster->hosts[cluster->host_count].address)) {
@@ -503,13 +522,26 @@ unsigned local_cluster_genesis_count(const struct local_cluster *cluster)
 
 char *local_cluster_seeds(const struct local_cluster *cluster, const struct local_host *except)
 {
-    char *seeds = malloc((size_t)cluster->host_count * (ADDRESS_BYTES_MAX + 1) + 1);
+    char *seeds = malloc((size_t)cluster->host_count * (ADDRESS_BYTES_MAX + PUBLIC_KEY_TEXT_BYTES + 1) + 1);
     if (!seeds)
         return NULL;
     char *at = seeds;
     *at = 0;
-    for (unsigned i = 0; i < cluster->host_count; i++)
-        if (&cluster->hosts[i] != except)
-            at += sprintf(at, "%s%s", at > seeds ? "," : "", cluster->hosts[i].address);
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        const struct local_host *host = &cluster->hosts[i];
+        char key[PUBLIC_KEY_TEXT_BYTES];
+        if (host == except)
+            continue;
+        at += sprintf(at, "%s%s", at > seeds ? "," : "", host->address);
+        if (cluster->is_secure)
+            at += sprintf(at, "/%s", public_key_print(&host->key, key));
+    }
     return seeds;
+}
+
+char *local_cluster_where(const struct local_cluster *cluster)
+{
+    char path[LOCAL_PATH_BYTES];
+    return cluster->is_secure ? strdup(local_file_path(cluster, LOCAL_CLIENT_NAME, path))
+                              : local_cluster_seeds(cluster, NULL);
 }

@@ -7,22 +7,31 @@
  *     DIR/s1.log ...     the hosts' logs
  *     DIR/lock           held while any of these is changed
  *
+ * A secure cluster also has (lab/cluster/local_keys.h):
+ *
+ *     DIR/s1.secret ...  the key files of the hosts, and admin.secret
+ *     DIR/allow.conf     the allow-list that the hosts start with
+ *     DIR/client.conf    client settings with the hosts' keys and the admin's key file
+ *
  * No other file is ever written or removed. The state records which processes were started. To find out which still
  * run, compare pids and start times (lab/cluster/process.h).
  */
 #ifndef LAB_CLUSTER_LOCAL_CLUSTER_H
 #define LAB_CLUSTER_LOCAL_CLUSTER_H
 
+#include "core/access.h"
 #include "core/config.h"
 #include "lab/cluster/process.h"
 
 #include <linux/limits.h>
+#include <stdio.h>
 
 struct local_host {
     struct host_id id;
     char address[ADDRESS_BYTES_MAX + 1];
     char listens_at[ADDRESS_BYTES_MAX + 1]; /* "": at `address`; otherwise a relay forwards from there */
     bool joins;                             /* added later, so not in genesis.conf */
+    struct public_key key;                  /* set by local_keys_publish(); not saved */
     struct process process;
 };
 
@@ -32,6 +41,7 @@ struct local_cluster {
     char sync[8]; /* "batch" or "none" */
     struct code code;
     bool is_decided; /* in genesis.conf */
+    bool is_secure;
     unsigned host_count;
     struct local_host hosts[HOST_COUNT_MAX];
     enum process_bond bond; /* for hosts started from now on; not saved */
@@ -43,13 +53,14 @@ struct local_options {
     unsigned host_count; /* the first code.n of them are members */
     struct code code;
     bool is_decided;
+    bool is_secure;
     unsigned delta;
     unsigned shard_count;
     const char *sync;
     const char *aregd;
 };
 
-enum { LOCAL_WHY_BYTES = 512 };
+enum { LOCAL_WHY_BYTES = 512, LOCAL_PATH_BYTES = PATH_MAX + 64 };
 
 /**
  * Create a cluster in `dir`, and `dir` itself if necessary: pick ports and write the files. No host is started. The
@@ -76,7 +87,7 @@ void local_cluster_close(struct local_cluster *cluster);
  * nothing and returns false.
  */
 bool local_cluster_forget(struct local_cluster *cluster) MUST_USE;
-/** Remove the data of the hosts from index `first` on. If one is still running, removes nothing and returns false. */
+/** Remove the data and keys of the hosts from index `first` on. False: one still runs, and nothing is removed. */
 bool local_cluster_forget_hosts(struct local_cluster *cluster, unsigned first) MUST_USE;
 /** After local_cluster_forget(): pick other ports and write the files again. */
 enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const struct local_options *options,
@@ -98,10 +109,25 @@ unsigned local_cluster_genesis_count(const struct local_cluster *cluster);
 
 /** The index of a host; -1 if it does not exist. */
 int local_cluster_find(const struct local_cluster *cluster, const char *id);
-/** The hosts' addresses, separated by commas, without `except` (may be NULL). The caller frees it; NULL: no memory. */
+/**
+ * The hosts' addresses, separated by commas, without `except` (may be NULL). In a secure cluster they have keys, so the
+ * hosts must have been started through this `cluster`. The caller frees it; NULL: no memory.
+ */
 char *local_cluster_seeds(const struct local_cluster *cluster, const struct local_host *except);
+/** What clients give to areg_open(): the seeds, or the settings file of a secure cluster. Freed like the seeds. */
+char *local_cluster_where(const struct local_cluster *cluster);
 /** Whether there is a cluster in `dir`. */
 bool local_cluster_exists(const char *dir);
+
+/** The path of a file in the cluster's directory. */
+const char *local_file_path(const struct local_cluster *cluster, const char *name, char path[LOCAL_PATH_BYTES]);
+/** Whether the file exists already; if so, `why` gets the error message. */
+bool local_file_is_in_the_way(const struct local_cluster *cluster, const char *name, char why[LOCAL_WHY_BYTES]);
+/** Write under a temporary name, so that readers never see a partial file. NULL on failure. */
+FILE *local_file_begin(const struct local_cluster *cluster, const char *name);
+/** Close and rename the file, or report why `file` is NULL. */
+enum areg_error local_file_finish(const struct local_cluster *cluster, const char *name, FILE *file,
+                                  char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** mkdir -p; false with errno. */
 bool local_make_dirs(const char *dir);
 /** rm -rf; errors are ignored. */

@@ -1,5 +1,7 @@
 #include "lab/cluster/local_hosts.h"
 
+#include "lab/cluster/local_keys.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -9,8 +11,6 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
-
-enum { LOCAL_PATH_BYTES = PATH_MAX + 64 };
 
 static uint64_t now_ms(void)
 {
@@ -31,11 +31,15 @@ static enum areg_error start_one(struct local_cluster *cluster, unsigned host_in
     char genesis[LOCAL_PATH_BYTES];
     char data[LOCAL_PATH_BYTES];
     char log[LOCAL_PATH_BYTES];
+    char secret[LOCAL_PATH_BYTES];
+    char allow[LOCAL_PATH_BYTES];
     char ready[8];
     snprintf(genesis, sizeof genesis, "%s/genesis.conf", cluster->dir);
     snprintf(data, sizeof data, "%s/%s", cluster->dir, host->id.text);
     snprintf(ready, sizeof ready, "%d", PROCESS_READY_FD);
     log_path(cluster, host_index, log);
+    local_key_path(cluster, host->id.text, secret);
+    local_file_path(cluster, LOCAL_ALLOW_NAME, allow);
     if (host->joins && !seeds)
         return AREG_ENOMEM;
     char *const argv[] = {cluster->aregd,
@@ -51,6 +55,10 @@ static enum areg_error start_one(struct local_cluster *cluster, unsigned host_in
                           cluster->sync,
                           (char[]){"--ready-fd"},
                           ready,
+                          cluster->is_secure ? (char[]){"--secret"} : NULL, /* otherwise the list ends here */
+                          secret,
+                          (char[]){"--allow"},
+                          allow,
                           NULL};
     const enum areg_error error = process_spawn(argv, log, cluster->bond, &host->process, ready_fd);
     free(seeds);
@@ -109,12 +117,24 @@ static void end_started(struct local_cluster *cluster, const bool *is_started)
     }
 }
 
+/* The running hosts admit an added host when they have read the allow file again. */
+static void announce_added(const struct local_cluster *cluster, const bool *wanted)
+{
+    bool is_needed = false;
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        is_needed |= wanted[i] && cluster->hosts[i].joins && !process_is_there(cluster->hosts[i].process);
+    for (unsigned i = 0; is_needed && i < cluster->host_count; i++)
+        (void)!process_signal(cluster->hosts[i].process, SIGHUP); /* the others read it when they start */
+}
+
 enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wanted, uint32_t wait_ms, int interrupt_fd,
                                   unsigned *failed_index, char why[LOCAL_WHY_BYTES])
 {
     bool is_started[HOST_COUNT_MAX] = {false};
     int ready_fds[HOST_COUNT_MAX];
-    enum areg_error error = AREG_OK;
+    enum areg_error error = local_keys_publish(cluster, why);
+    if (!error && cluster->is_secure)
+        announce_added(cluster, wanted);
     for (unsigned i = 0; !error && i < cluster->host_count; i++) {
         if (!wanted[i] || process_is_there(cluster->hosts[i].process))
             continue;

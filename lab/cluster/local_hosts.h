@@ -9,6 +9,7 @@
 
 /**
  * Start the wanted hosts that are down, and wait until they are ready. On failure, the started hosts are killed.
+ * In a secure cluster, all hosts first get the present keys (local_keys_publish(), which may fail, too).
  *
  * @wanted        One flag for each host.
  * @interrupt_fd  Cancels the wait when it becomes readable; -1: none.

@@ -195,8 +195,23 @@ enum areg_error process_ask_to_end(struct process process)
     return error ? error : process_signal(process, SIGCONT);
 }
 
+/* For free(); the strings are borrowed. NULL if out of memory. */
+static char **environment_without_keys(void)
+{
+    static const char prefix[] = "AREG_SECURITY_";
+    size_t count = 0;
+    while (environ[count])
+        count++;
+    char **kept = calloc(count + 1, sizeof *kept);
+    for (size_t from = 0, to = 0; kept && from < count; from++)
+        if (strncmp(environ[from], prefix, strlen(prefix)) != 0)
+            kept[to++] = environ[from];
+    return kept;
+}
+
 /* Runs in the child, so it may call only functions that are safe after fork(). */
-_Noreturn static void become(char *const argv[], enum process_bond bond, pid_t parent, int log_fd, int ready_fd)
+_Noreturn static void become(char *const argv[], char *const variables[], enum process_bond bond, pid_t parent,
+                             int log_fd, int ready_fd)
 {
     if (bond == PROCESS_ENDS_WITH_US)
         prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -216,7 +231,7 @@ _Noreturn static void become(char *const argv[], enum process_bond bond, pid_t p
     if (ready_fd == PROCESS_READY_FD ? fcntl(ready_fd, F_SETFD, 0) < 0 : dup2(ready_fd, PROCESS_READY_FD) < 0)
         _exit(127);
     close_range(PROCESS_READY_FD + 1, ~0U, 0);
-    execv(argv[0], argv);
+    execve(argv[0], argv, variables);
     dprintf(STDERR_FILENO, "%s: %s\n", argv[0], strerror(errno));
     _exit(127);
 }
@@ -234,10 +249,12 @@ enum areg_error process_spawn(char *const argv[], const char *log_path, enum pro
         return AREG_EIO;
     }
     const pid_t parent = getpid();
-    const pid_t pid = fork();
+    char **variables = environment_without_keys();
+    const pid_t pid = variables ? fork() : -1;
     if (pid == 0)
-        become(argv, bond, parent, log_fd, pipe_fds[1]);
+        become(argv, variables, bond, parent, log_fd, pipe_fds[1]);
     const int cause = errno;
+    free(variables);
     close(log_fd);
     close(pipe_fds[1]);
     if (pid < 0) {

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { LOCAL_PATH_BYTES = PATH_MAX + 64, BAR_CELLS = 20, LINE_BYTES = 1024 };
+enum { BAR_CELLS = 20, LINE_BYTES = 1024 };
 
 struct running {
     const struct experiment_order *order;

@@ -33,7 +33,6 @@ enum {
     REST_PAUSE_MS = 50,
     REST_STILL_MS = 1000, /* storage is at rest when it has not shrunk for this long */
     REST_WAIT_MS = 4000,
-    LOCAL_PATH_BYTES = PATH_MAX + 64,
     CHANGE_ARGUMENT_MAX = TRIAL_WORDS_BYTES / 2 + 16,
 };
 
@@ -173,6 +172,7 @@ static enum areg_error start_load(struct local_trial *run)
     const struct trial *trial = run->trial;
     struct load_options options = {
         .where = run->seeds,
+        .key_files = {.secret = "", .values = ""}, /* whatever the environment says */
         .prefix = "",
         .reader_count = trial->reader_count,
         .writer_count = trial->writer_count,

@@ -133,7 +133,7 @@ enum areg_error trial_watch_create(struct trial_watch **created, const char *see
     if (!watch)
         return AREG_ENOMEM;
     const struct areg_options options = {.detail = why, .detail_bytes = TRIAL_WHY_BYTES};
-    return areg_open(&watch->handle, seeds, &options);
+    return areg_open_with_keys(&watch->handle, seeds, &options, &(struct areg_keys){.secret = "", .values = ""});
 }
 
 enum areg_error trial_watch_begin(struct trial_watch *watch, struct load *load, uint64_t duration_ns,

@@ -19,6 +19,7 @@ struct bench_flags {
     struct common_flags common;
     const char *seeds;
     const char *config;
+    const char *secret;
     const char *dir;
     const char *mix;
     uint64_t key_count;
@@ -324,7 +325,7 @@ static int find_cluster(struct bench_flags *bench, char **where)
     const char *remote = bench->seeds ? bench->seeds : bench->config;
     if (!remote && !bench->dir)
         remote = cluster_named(NULL, NULL);
-    char *local = error ? NULL : local_cluster_seeds(&cluster, NULL);
+    char *local = error ? NULL : local_cluster_where(&cluster);
     if (local && (!remote || strcmp(remote, local) == 0))
         bench->dir = dir;
     *where = local;
@@ -342,6 +343,7 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
                   struct load_options *options)
 {
     *options = (struct load_options){
+        .key_files.secret = bench->secret,
         .prefix = bench->prefix,
         .read_percent = mix->read_percent,
         .is_updating = mix->is_updating,
@@ -424,6 +426,8 @@ static enum exit_code run_bench(struct call *call)
         {"seeds", 0, FLAG_TEXT, &bench.seeds, "LIST",
          "addresses of some hosts: tcp://h1:7600,tcp://h2:7600 (default: $AREG_SEEDS)", 0, 0},
         {"config", 'c', FLAG_TEXT, &bench.config, "FILE", "client settings with seeds, instead of --seeds", 0, 0},
+        {"secret", 0, FLAG_TEXT, &bench.secret, "FILE", "the key file, if the seeds have keys: tcp://h1:7600/KEY", 0,
+         0},
         {"dir", 0, FLAG_TEXT, &bench.dir, "DIR",
          "a local cluster, whose CPU is measured, too (default: $AREG_LAB_DIR, else ./areg-cluster)", 0, 0},
         {"mix", 0, FLAG_TEXT, &bench.mix, "MIX",

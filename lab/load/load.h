@@ -11,6 +11,8 @@
 #include "lab/load/histogram.h"
 #include "lab/load/key_choice.h"
 
+#include <areg.h>
+
 #include <stdio.h>
 
 struct load;
@@ -26,6 +28,7 @@ enum {
 
 struct load_options {
     const char *where; /* as for areg_open() */
+    struct areg_keys key_files;
     struct key_choice keys;
     const char *prefix;    /* of all keys; up to LOAD_PREFIX_BYTES_MAX */
     unsigned reader_count; /* clients that only read */

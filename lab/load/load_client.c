@@ -59,7 +59,7 @@ enum areg_error load_client_init(struct load_client *client, struct load_shared 
         .detail = why,
         .detail_bytes = LOAD_WHY_BYTES,
     };
-    return areg_open(&client->handle, shared->options.where, &options);
+    return areg_open_with_keys(&client->handle, load->where, &options, &load->key_files);
 }
 
 void load_client_fini(struct load_client *client)
