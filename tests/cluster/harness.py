@@ -11,6 +11,9 @@ Environment, set by CTest:
     AREG_TEST_SECONDS    how long tests put load on a cluster, instead of their own short times
     AREG_TEST_REGISTERS  how many registers test_reconfiguration_size.py moves, instead of its own few
 
+With AREG_TEST_SECURE=1, clusters are closed: hosts have keys, and programs use an admin's key. `seeds` is then the path
+of a settings file. The key files are named as by areg-lab up --secure.
+
 AREG_SEED, if it is set, is what random choices of tests are made from; they print it.
 """
 
@@ -20,6 +23,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import socket
@@ -31,6 +35,7 @@ import unittest
 
 BIN_DIR = pathlib.Path(os.environ.get("AREG_BIN_DIR", pathlib.Path(__file__).parents[2] / "build/dev/bin"))
 WORK_DIR = pathlib.Path(os.environ.get("AREG_WORK_DIR", tempfile.gettempdir()))
+IS_SECURE = os.environ.get("AREG_TEST_SECURE") == "1"
 
 COMMAND_SECONDS_MAX = 30  # for one command, unless its test says otherwise
 
@@ -38,6 +43,11 @@ COMMAND_SECONDS_MAX = 30  # for one command, unless its test says otherwise
 def load_seconds(default):
     """How long to put load on a cluster: the test's own time, or AREG_TEST_SECONDS."""
     return float(os.environ.get("AREG_TEST_SECONDS", default))
+
+
+def open_only(reason):
+    """Decorates a test that cannot run with AREG_TEST_SECURE=1."""
+    return unittest.skipIf(IS_SECURE, f"not with security on: {reason}")
 
 
 def seeded_random():
@@ -165,6 +175,29 @@ def free_port():
     raise AssertionError("no free port on 127.0.0.1")
 
 
+def keygen(directory, name):
+    """Make NAME.secret; returns the public key."""
+    command = [program("areg-reconfig"), "keygen", name, "-o", f"{directory}/{name}.secret"]
+    return must(run(command)).stdout.decode().strip()
+
+
+def public_key(directory, name):
+    """The public key in NAME.secret."""
+    return re.search(r'public = "(\w+)"', (directory / f"{name}.secret").read_text())[1]
+
+
+def write_keys(directory, hosts, is_closed=True):
+    """Key files for these hosts and for "admin", and an allow.conf that lists them."""
+    roles = dict.fromkeys(hosts, "host") | {"admin": "admin"}
+    peers = [f'{{ name = "{name}"; key = "{keygen(directory, name)}"; role = "{roles[name]}"; }}' for name in roles]
+    (directory / "allow.conf").write_text(f"closed = {str(is_closed).lower()};\npeers = ( {', '.join(peers)} );\n")
+
+
+def key_flags(directory, host):
+    """The flags of aregd for the files of write_keys()."""
+    return ["--secret", f"{directory}/{host}.secret", "--allow", f"{directory}/allow.conf"]
+
+
 class Workspace:
     """A directory below the build tree, kept only when the test in it has failed."""
 
@@ -183,11 +216,13 @@ class Workspace:
 
 
 class Clients(Workspace):
-    """Programs on a cluster; whoever makes it sets `seeds`."""
+    """Programs on a cluster; whoever makes it sets `addresses` (id -> address) and `seeds`."""
 
-    def __init__(self, name, bin_dir=BIN_DIR):
+    def __init__(self, name, bin_dir=BIN_DIR, secure=IS_SECURE):
         super().__init__(name)
         self.bin_dir = bin_dir
+        self.is_secure = secure
+        self.addresses = {}
         self.seeds = None
         self._children = []
 
@@ -207,6 +242,19 @@ class Clients(Workspace):
         other = copy.copy(self)
         other.bin_dir = bin_dir
         return other
+
+    def seed(self, host):
+        """The address of a host, with its key if the cluster is secure."""
+        return self.addresses[host] + (f"/{public_key(self.dir, host)}" if self.is_secure else "")
+
+    def where(self, *hosts, key="admin"):
+        """The `seeds` for a client that knows only these hosts (none: all), and has the key file KEY.secret."""
+        seeds = [self.seed(host) for host in hosts or self.addresses]
+        if not self.is_secure:
+            return ",".join(seeds)
+        with tempfile.NamedTemporaryFile("w", dir=self.dir, prefix=f"{key}-", suffix=".conf", delete=False) as file:
+            file.write(f'seeds = {json.dumps(seeds)};\nsecurity = {{ secret = "{self.dir}/{key}.secret"; }};\n')
+        return file.name
 
     def program(self, name):
         return str(self.bin_dir / name)
@@ -240,10 +288,10 @@ class Clients(Workspace):
         """Run it in the background; see finish()."""
         return self._begin(self._reconfig(arguments))
 
-    def reconfig_elsewhere(self, seeds, *arguments, seconds_max=2 * COMMAND_SECONDS_MAX):
-        """Run areg-reconfig as on a machine that has never seen this cluster, and is told other seeds."""
+    def reconfig_elsewhere(self, hosts, *arguments, seconds_max=2 * COMMAND_SECONDS_MAX):
+        """Run areg-reconfig as on a machine that has never seen this cluster, and is told only these hosts."""
         with tempfile.TemporaryDirectory(dir=self.dir) as machine:
-            flags = ["--plans", f"{machine}/plans", "--seeds", ",".join(seeds)]
+            flags = ["--plans", f"{machine}/plans", "--seeds", self.where(*hosts)]
             command = [self.program("areg-reconfig"), *map(str, arguments), *flags]
             return run(command, seconds_max=seconds_max, cwd=machine)
 
@@ -282,12 +330,12 @@ class Clients(Workspace):
 class Cluster(Clients):
     """A cluster that areg-lab runs. Use it in a with statement."""
 
-    def __init__(self, hosts=5, code="rs:5,3", name="cluster", bin_dir=BIN_DIR, **options):
+    def __init__(self, hosts=5, code="rs:5,3", name="cluster", bin_dir=BIN_DIR, secure=IS_SECURE, **options):
         """options: delta, shards, sync, decided, as areg-lab up takes them."""
-        super().__init__(name, bin_dir)
+        super().__init__(name, bin_dir, secure)
         self.ids = [f"s{i + 1}" for i in range(hosts)]
         self._up = [self.program("areg-lab"), "up", "--json", "-n", str(hosts), "--code", code, "--dir", str(self.dir)]
-        for option, value in options.items():
+        for option, value in (options | {"secure": secure}).items():
             if value is not False:
                 self._up += [f"--{option}"] if value is True else [f"--{option}", str(value)]
         self._guard = None
@@ -308,7 +356,7 @@ class Cluster(Clients):
         except BaseException:
             self.__exit__(*sys.exc_info())
             raise
-        self.seeds = document["seeds"]
+        self.seeds = document["settings" if self.is_secure else "seeds"]
         self.addresses = {host["id"]: host["address"] for host in document["hosts"]}
         return self
 
@@ -506,16 +554,21 @@ def main():
     unittest.main(verbosity=2)
 
 
-def start_genesis(stack, directory, addresses, *flags, listen=None, **options):
+def start_genesis(stack, cluster, addresses, *flags, listen=None, **options):
     """
     A new cluster: an Aregd for each host, by its id, until the stack ends. They listen at their addresses, or at those
-    in `listen`. options: as write_genesis() takes them.
+    in `listen`. Sets the addresses and seeds of `cluster`, a Clients. options: as write_genesis() takes them.
     """
-    genesis = directory / "genesis.conf"
+    genesis = cluster.dir / "genesis.conf"
     write_genesis(genesis, addresses, **options)
+    if cluster.is_secure:
+        write_keys(cluster.dir, addresses)
+    cluster.addresses = addresses
+    cluster.seeds = cluster.where()
     hosts = {}
     for host, address in (listen or addresses).items():
-        data = directory / host
+        data = cluster.dir / host
         data.mkdir()
-        hosts[host] = stack.enter_context(Aregd(genesis, host, data, address, *flags))
+        keys = key_flags(cluster.dir, host) if cluster.is_secure else []
+        hosts[host] = stack.enter_context(Aregd(genesis, host, data, address, *flags, *keys))
     return hosts

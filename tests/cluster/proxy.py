@@ -260,9 +260,9 @@ class Proxy:
 class ProxiedCluster(harness.Clients):
     """Hosts that are each behind a proxy, whose address is the one in genesis. Use it in a with statement."""
 
-    def __init__(self, name, hosts=5, flags=(), **options):
+    def __init__(self, name, hosts=5, flags=(), secure=harness.IS_SECURE, **options):
         """flags: of aregd; options: as write_genesis() takes them."""
-        super().__init__(name)
+        super().__init__(name, secure=secure)
         self._flags = ["--sync", "none", *flags]
         self._ports = {f"s{i + 1}": harness.free_port() for i in range(hosts)}
         self._options = options
@@ -270,12 +270,9 @@ class ProxiedCluster(harness.Clients):
     def __enter__(self):
         with contextlib.ExitStack() as stack:
             self.proxies = {host: stack.enter_context(Proxy(port)) for host, port in self._ports.items()}
-            self.addresses = {host: proxy.address for host, proxy in self.proxies.items()}
-            self.seeds = ",".join(self.addresses.values())
+            addresses = {host: proxy.address for host, proxy in self.proxies.items()}
             listen = {host: f"tcp://127.0.0.1:{port}" for host, port in self._ports.items()}
-            self.hosts = harness.start_genesis(
-                stack, self.dir, self.addresses, *self._flags, listen=listen, **self._options
-            )
+            self.hosts = harness.start_genesis(stack, self, addresses, *self._flags, listen=listen, **self._options)
             # A new host answers nothing before enough others have recorded it, which those cut off later could not do.
             harness.wait_until(self.is_complete, 30, "every host serves")
             self._stack = stack.pop_all()

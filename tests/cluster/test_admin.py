@@ -27,8 +27,13 @@ class Newcomer(harness.Aregd):
         super().__init__("", host_id, cluster.dir / f"new-{host_id}", "")
         self.address = f"tcp://127.0.0.1:{harness.free_port()}"
         self.word = f"{host_id}@{self.address}"
+        if cluster.is_secure:
+            name = f"new-{host_id}-{self.address.rpartition(':')[2]}"
+            harness.must(cluster.reconfig("allow", "add", host_id, harness.keygen(cluster.dir, name), "--role", "host"))
+            flags = (*flags, "--secret", f"{cluster.dir}/{name}.secret")
+        seeds = ",".join(map(cluster.seed, cluster.ids))
         self._arguments = [
-            harness.program("aregd"), "--join", cluster.seeds, "--id", host_id, "--sync", "none",
+            harness.program("aregd"), "--join", seeds, "--id", host_id, "--sync", "none",
             "--data", str(cluster.dir / f"new-{host_id}"), "--listen", self.address, *flags,
         ]  # fmt: skip
 

@@ -200,8 +200,9 @@ class OnCluster(unittest.TestCase):
 
     def test_the_cluster_is_found_by_flag_then_environment_then_file(self):
         nowhere = "tcp://127.0.0.1:1"
-        config = self.cluster.dir / "client.conf"
-        config.write_text(f'seeds = [ "{self.cluster.seeds.split(",")[0]}" ];\ntimeout = "2 s";\n')
+        config = self.cluster.dir / "own.conf"
+        security = 'security = { secret = "admin.secret"; };' if self.cluster.is_secure else ""
+        config.write_text(f'seeds = [ "{self.cluster.seed("s1")}" ];\ntimeout = "2 s";\n{security}')
         harness.must(harness.run([harness.program("areg"), "put", "where", "x", "--config", str(config)]))
         flags = ["--seeds", self.cluster.seeds]
         harness.must(harness.run([harness.program("areg"), *flags, "get", "where"], seeds=nowhere))

@@ -95,8 +95,7 @@ class CompareAndSet(Case):
     def test_full_hosts_refuse_a_write_without_effect_and_still_read_and_delete(self):
         with harness.Clients("full") as cluster, contextlib.ExitStack() as stack:
             addresses = {host: f"tcp://127.0.0.1:{harness.free_port()}" for host in ("s1", "s2", "s3")}
-            harness.start_genesis(stack, cluster.dir, addresses, "--quota", "4MiB", code="repl:3", decided=True)
-            cluster.seeds = ",".join(addresses.values())
+            harness.start_genesis(stack, cluster, addresses, "--quota", "4MiB", code="repl:3", decided=True)
             large = bytes(2500 << 10)
             small_tag = put(cluster, "small", "kept")
             large_tag = put(cluster, "large", stdin=large)
@@ -143,7 +142,7 @@ class Switch(Case):
             tags["cold/k7"] = self.race(cluster, "cold/k7", tags["cold/k7"])
             load.wait_for_progress()
             cluster.start_hosts("s3")
-            harness.must(cluster.reconfig_elsewhere([cluster.addresses["s1"]], "resume", "--rate", "none"))
+            harness.must(cluster.reconfig_elsewhere(["s1"], "resume", "--rate", "none"))
             self.assertTrue(cluster.shard()["config"]["decided"])
             load.end()
             self.assertEqual(listed_tags(cluster, "cold/"), tags)
@@ -162,8 +161,7 @@ class Admin(Case):
         with harness.Clients("pools") as cluster, contextlib.ExitStack() as stack:
             addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(4)}
             meta = '{ name = "meta"; prefix = "meta/"; code = "repl:4"; }'
-            harness.start_genesis(stack, cluster.dir, addresses, code="repl:4", more_pools=[meta])
-            cluster.seeds = ",".join(addresses.values())
+            harness.start_genesis(stack, cluster, addresses, code="repl:4", more_pools=[meta])
 
             def in_meta(*arguments):
                 return cluster.reconfig(*arguments, "--pool", "meta")

@@ -122,6 +122,52 @@ class LocalClusters(unittest.TestCase):
             self.assertLess(max(map(len, text.splitlines())), 121)
 
 
+class SecureClusters(unittest.TestCase):
+    def test_the_printed_file_is_all_that_programs_need_also_after_hosts_were_added_and_restarted(self):
+        with harness.Cluster(hosts=3, code="repl:3", name="secure", secure=True, sync="none") as cluster:
+            harness.must(cluster.areg("put", "k", "kept"))
+            cluster.kill("s3")
+            harness.must(cluster.reconfig("apply", "replace", "s3", *cluster.add_hosts("s4")))
+            harness.must(lab("down", "--dir", cluster.dir))
+            for flags in ([], ["--secure"]):
+                printed = harness.must(lab("up", "--dir", cluster.dir.name, *flags, cwd=cluster.dir.parent)).stdout
+                self.assertEqual(printed.decode(), f"{cluster.dir.resolve()}/client.conf\n")
+            cluster.kill("s1")
+            self.assertEqual(harness.must(cluster.areg("get", "k")).stdout, b"kept")
+            self.assertEqual(cluster.own_status("s4")["security"]["state"], "closed")
+
+    def test_the_document_names_seeds_with_keys_and_the_files_which_bench_takes(self):
+        with harness.Cluster(hosts=1, code="repl:1", name="document", secure=True) as cluster:
+            document = json.loads(harness.must(lab("up", "--json", "--dir", cluster.dir)).stdout)
+            (host,) = document["hosts"]
+            self.assertEqual(document["seeds"], f"{host['address']}/{host['key']}")
+            self.assertTrue(os.path.isfile(document["allow"]) and os.path.isfile(host["secret"]))
+            bench = ["bench", "--keys", 1, "--ops", 1, "--seeds", document["seeds"]]
+            harness.must(lab(*bench, "--secret", document["secret"]))
+            self.assertIn(b"this client has none", lab(*bench).stderr)
+
+    def test_neither_hosts_nor_the_shell_get_the_callers_key(self):
+        shell = [harness.program("areg-lab"), "shell", "-n", "1"]
+        for flags in ([], ["--secure"]):
+            command = ["env", "AREG_SECURITY_SECRET=/nonexistent", *shell, *flags, "--", "areg", "put", "k", "v"]
+            harness.must(harness.run(command))
+
+    def test_an_open_cluster_is_not_taken_for_a_secure_one(self):
+        with harness.Cluster(hosts=1, code="repl:1", name="open", secure=False) as cluster:
+            result = lab("up", "--secure", "--dir", cluster.dir)
+            self.assertEqual((result.returncode, result.stdout), (2, b""))
+            self.assertIn(b"was created without --secure", result.stderr)
+
+    def test_files_in_the_way_stay_and_a_failed_start_leaves_no_key(self):
+        for name, flags in (("admin.secret", []), ("client.conf", []), ("other", ["--aregd", "/bin/false"])):
+            with self.subTest(name), harness.Workspace("in-the-way") as workspace:
+                (workspace.dir / name).write_text("mine")
+                self.assertNotEqual(lab("up", "--secure", "--dir", workspace.dir, *flags).returncode, 0)
+                left = {path.name for path in workspace.dir.iterdir() if path.suffix != ".log"}
+                self.assertEqual(left, {name, "lock"})
+                self.assertEqual((workspace.dir / name).read_text(), "mine")
+
+
 class Load(unittest.TestCase):
     def test_an_open_loop_keeps_its_rate_and_says_so_by_the_second(self):
         with harness.Cluster(hosts=3, code="rs:3,1", name="rate") as cluster:

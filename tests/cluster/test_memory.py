@@ -32,11 +32,10 @@ class Hosts(harness.Clients):
     """Five hosts with a limit of memory. Use it in a with statement."""
 
     def __enter__(self):
-        self.addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(5)}
-        self.seeds = ",".join(self.addresses.values())
+        addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(5)}
         with contextlib.ExitStack() as stack:
             flags = ("--sync", "none", "--memory", f"{MEMORY_MIB}MiB")
-            hosts = harness.start_genesis(stack, self.dir, self.addresses, *flags)
+            hosts = harness.start_genesis(stack, self, addresses, *flags)
             self.processes = {host: aregd.process for host, aregd in hosts.items()}
             self._stack = stack.pop_all()
         return self

@@ -60,6 +60,7 @@ class Programs(unittest.TestCase):
     def test_one_failed_allocation_is_not_blamed_on_the_hosts(self):
         self.use([self.build(PROGRAMS_DIR / "allocations.c")])
 
+    @harness.open_only("its hosts are mocks that speak only ZeroMQ's greeting")
     def test_a_program_with_256_hosts_has_descriptors_left(self):
         hosts = [self.enterContext(socket.create_server(("127.0.0.1", 0))) for _ in range(256)]
 

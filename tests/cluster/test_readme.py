@@ -130,7 +130,8 @@ class Readme(unittest.TestCase):
         self.run_page("first-cluster.md", page)
 
     def test_the_five_minutes_work_as_they_are_shown(self):
-        result = self.run_script(commands_on_a_cluster())
+        up = "areg-lab up --secure" if harness.IS_SECURE else "areg-lab up"
+        result = self.run_script([line.replace("areg-lab up", up) for line in commands_on_a_cluster()])
         self.assertEqual(result.returncode, 0, result.stdout)
         self.assertIn("hello, world", result.stdout)
         notes = pathlib.Path("/tmp/notes.md")

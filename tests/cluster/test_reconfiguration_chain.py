@@ -63,11 +63,11 @@ class Chain(unittest.TestCase):
 
             cluster.kill(*guides)
             load.wait_for_progress()
-            one = cluster.addresses[random.choice(third)]
+            one = cluster.where(random.choice(third))
             put = cluster.areg("put", "newcomer", "knows one host", "--seeds", one, "--timeout", 3000)
             self.assertEqual(harness.must(put).returncode, 0)
-            for address in map(cluster.addresses.get, third):
-                got = cluster.areg("get", "newcomer", "--seeds", address, "--timeout", 3000)
+            for seeds in map(cluster.where, third):
+                got = cluster.areg("get", "newcomer", "--seeds", seeds, "--timeout", 3000)
                 self.assertEqual(harness.must(got).stdout, b"knows one host")
             load.end()
 

@@ -51,7 +51,7 @@ class AdminsThatDie(unittest.TestCase):
                 was_killed = self.kill_amid(cluster, change, random.uniform(0, whole_seconds))
                 was_pending = cluster.shard()["pending"] is not None
                 # The second admin gets a single seed: a member from before the change.
-                guide = cluster.addresses[random.choice(before["members"])["id"]]
+                guide = random.choice(before["members"])["id"]
                 harness.must(cluster.reconfig_elsewhere([guide], "resume"))
                 after = cluster.shard()
                 self.assertIsNone(after["pending"])

@@ -80,6 +80,7 @@ class Upgrade(unittest.TestCase):
             self.assertEqual(reader.areg("get", "greeting").returncode, 3)
             self.assertEqual(harness.must(reader.reconfig("status")).returncode, 0)
 
+    @harness.open_only("the older release has no keys")
     def test_no_operation_fails_while_hosts_are_upgraded_one_by_one_and_back(self):
         shutil.copy2(harness.program("areg-lab"), self.installed.dir)
         self.install(self.old)
@@ -98,6 +99,7 @@ class Upgrade(unittest.TestCase):
             self.check_clients(cluster)
             load.end()
 
+    @harness.open_only("the older release has no keys")
     def test_a_decided_pool_takes_no_old_host_or_client_and_other_pools_keep_both(self):
         with harness.Clients("old-and-decided") as new, contextlib.ExitStack() as stack:
             addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(4)}
