@@ -22,8 +22,10 @@ def sections(page):
 
 
 class Languages(unittest.TestCase):
+    is_secure = harness.IS_SECURE
+
     def setUp(self):
-        self.cluster = self.enterContext(harness.Cluster())
+        self.cluster = self.enterContext(harness.Cluster(secure=self.is_secure))
         self.environment = harness.environment(self.cluster.seeds) | {
             "CPATH": f"{SOURCE_DIR}/include",
             "LIBRARY_PATH": str(LIBRARY_DIR),
@@ -66,6 +68,39 @@ class Languages(unittest.TestCase):
 
     def test_rust(self):
         self.check("Rust", "example.rs")
+
+
+class SealedNode(Languages):
+    """Node.js exports an OpenSSL of its own, with the same names as the one that the library loads."""
+
+    is_secure = True
+    test_cpp = test_node = test_java = test_go = test_rust = None
+
+    def check_with(self, cipher):
+        values = self.cluster.dir / "app.values"
+        harness.must(harness.run([harness.program("areg-reconfig"), "keygen", "--values", values]))
+        # Node's own cipher must work before and after the library's.
+        (self.cluster.dir / "own.js").write_text(
+            "const seal = () => require('crypto').createCipheriv('aes-256-gcm', Buffer.alloc(32), 'nonce').final()\n"
+            "seal(); process.on('exit', seal)\n"
+        )
+        self.environment |= {
+            "AREG_SEEDS": self.cluster.seed("s1"),
+            "AREG_SECURITY_SECRET": "admin.secret",
+            "AREG_SECURITY_VALUES": values.name,
+            "AREG_CIPHER": cipher,
+            "NODE_OPTIONS": "--require ./own.js",
+        }
+        self.check("Node.js", "example.js")
+        self.assertTrue(harness.must(self.cluster.areg("get", "greeting")).stdout.startswith(b"aregenc"))
+
+    def test_openssl(self):
+        self.check_with("openssl")
+
+    def test_ipsec_mb(self):
+        if self.cluster.status()["s1"]["status"]["security"]["cipher"] != "ipsec-mb":
+            self.skipTest("this machine has no libipsec-mb")
+        self.check_with("ipsec-mb")
 
 
 class Python(Languages):

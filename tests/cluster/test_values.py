@@ -110,9 +110,9 @@ class Values(unittest.TestCase):
         self.check_all()
 
     def test_the_command_takes_the_keys_from_its_settings_and_explains_refusals(self):
-        settings = self.cluster.dir / "client.conf"
-        seeds = '", "'.join(self.cluster.seeds.split(","))
-        settings.write_text(f'seeds = [ "{seeds}" ]; security: {{ values = "{self.ring.name}"; }};')
+        settings = self.cluster.dir / "app.conf"
+        files = f'values = "{self.ring.name}";' + (' secret = "admin.secret";' if self.cluster.is_secure else "")
+        settings.write_text(f'seeds = [ "{self.cluster.seed("s1")}" ]; security: {{ {files} }};')
         harness.must(self.command(None, "put", "--seeds", settings, "key", "hello"))
         self.assertEqual(self.client(self.ring)["key"], b"hello")
         self.client(None)["moved"] = self.client(None)["key"]

@@ -5,6 +5,7 @@
 #include "local_hosts.h"
 
 #include "client/lib/value.h"
+#include "tests/unit/secure/files.h"
 
 #include <areg.h>
 
@@ -353,6 +354,13 @@ static void a_call_without_memory_does_not_blame_the_hosts(void **state)
             assert_true(nth < ALLOCATION_COUNT_MAX);
 }
 
+static int encrypt_values(void **state)
+{
+    assert_int_equal(enter_directory(state), 0);
+    write_file("ring", "key = \"%064x\";", 1);
+    return setenv("AREG_SECURITY_VALUES", "ring", 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -363,5 +371,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(listings_and_pings_end_as_they_may, set_up, tear_down),
         cmocka_unit_test_teardown(a_recipe_that_reports_no_memory_has_no_effect, tear_down),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    const struct CMUnitTest encrypted[] = {tests[0], tests[1], tests[2]};
+    const int failed_count = cmocka_run_group_tests(tests, NULL, NULL);
+    return failed_count + cmocka_run_group_tests(encrypted, encrypt_values, remove_directory);
 }
