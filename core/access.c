@@ -32,8 +32,9 @@ bool public_key_parse(const char *text, struct public_key *key)
 
 bool seed_parse(const char *text, size_t text_bytes, struct seed *seed)
 {
-    *seed =
-        (struct seed){.has_key = text_bytes > PUBLIC_KEY_TEXT_BYTES && text[text_bytes - PUBLIC_KEY_TEXT_BYTES] == '/'};
+    /* A long host name can put the second slash of "tcp://" where the slash before a key would be. */
+    *seed = (struct seed){.has_key = text_bytes >= strlen("tcp://") + PUBLIC_KEY_TEXT_BYTES &&
+                                     text[text_bytes - PUBLIC_KEY_TEXT_BYTES] == '/'};
     if (seed->has_key) {
         char digits[PUBLIC_KEY_TEXT_BYTES] = "";
         text_bytes -= PUBLIC_KEY_TEXT_BYTES;

@@ -1,4 +1,6 @@
+areg_unit_test(core access LIBRARIES areg_core)
 areg_unit_test(core address LIBRARIES areg_core)
+areg_unit_test(core allow LIBRARIES areg_core)
 areg_unit_test(core buffer THREADS LIBRARIES areg_core Threads::Threads)
 areg_unit_test(core bytes LIBRARIES areg_core)
 areg_unit_test(core check LIBRARIES areg_core)
