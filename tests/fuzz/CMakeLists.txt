@@ -13,7 +13,7 @@ endif()
 add_library(fuzz_packet STATIC packet.c)
 target_link_libraries(fuzz_packet PUBLIC areg_lib areg_link areg_net areg_wire)
 
-foreach(decoder requests replies lines link zmtp handshake config cluster key_page stored)
+foreach(decoder requests replies lines link zmtp handshake config cluster key_page allow stored)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
     add_test(NAME fuzz.corpus.${decoder} COMMAND replay_${decoder} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${decoder})
