@@ -28,10 +28,10 @@ struct allow_flags {
 
 /* Errors never repeat a KEY, or a word in its place: it may be a secret. */
 
-static bool looks_like_path(const char *word)
+static bool has_key_suffix(const char *word)
 {
     const char *suffix = strrchr(word, '.');
-    return (suffix && strcmp(suffix, ".secret") == 0) || access(word, F_OK) == 0;
+    return suffix && strcmp(suffix, ".secret") == 0;
 }
 
 static bool has_secret(const char *path, const struct public_key *key)
@@ -65,7 +65,7 @@ static enum exit_code parse_key(const struct call *call, const char *word, struc
                                      "written. Your shell's history may now hold the secret, so make a new key");
     if (public_key_parse(word, key))
         return EXIT_CODE_OK;
-    if (!looks_like_path(word))
+    if (!has_key_suffix(word) && access(word, F_OK) != 0)
         return call_fail_usage(call, "KEY must be 64 hexadecimal digits, as printed by areg-reconfig keygen, or the "
                                      "path of a key file");
     struct key_pair pair;
@@ -113,12 +113,12 @@ static enum exit_code parse_add(const struct call *call, const struct allow_flag
     return code ? code : parse_key(call, call->words[2], &edit->record.key);
 }
 
-/* A word that is a valid name is one, even if a file has that name, too. */
 static enum exit_code parse_del(const struct call *call, const struct allow_flags *flags, struct allow_edit *edit)
 {
     if (call->word_count != 2 || flags->role || flags->prefixes.count > 0 || flags->exports)
         return call_fail_usage(call, "usage: areg-reconfig allow del KEY | NAME [--all]");
-    if (name_is_valid(call->words[1], HOST_ID_BYTES_MAX)) {
+    const bool is_key_file = has_key_suffix(call->words[1]) && access(call->words[1], F_OK) == 0;
+    if (name_is_valid(call->words[1], HOST_ID_BYTES_MAX) && !is_key_file) {
         edit->kind = flags->takes_all ? EDIT_REMOVE_ALL : EDIT_REMOVE_NAME;
         snprintf(edit->record.name, sizeof edit->record.name, "%s", call->words[1]);
         return EXIT_CODE_OK;

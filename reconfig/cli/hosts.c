@@ -203,8 +203,10 @@ static void hear_connected(struct asking *asking, unsigned index)
     const struct proof proof = dealers_proof(asking->dealers, index);
     if (!host_id_equal(&proof.host, &host->proof.host)) {
         allow_unref(host->list);
+        free(host->text);
         host->list = NULL;
-        host->is_up = false;
+        host->text = NULL;
+        host->is_up = host->has_answered = false;
     }
     host->proof = proof;
     host->denial = DENIAL_NONE;

@@ -110,14 +110,21 @@ static enum areg_error ask(const struct admin *admin, enum view_kind kind, struc
     return hosts_ask(admin->client->keyring, view->hosts, view->host_count, admin_answer_ns(admin));
 }
 
+/* Waiting helps only if the shards have quorums, and we may read the list. */
+static bool needs_slow_members(const struct cluster_view *view)
+{
+    const enum role role = hosts_role(view->hosts, view->host_count);
+    return view->shards.unknown_count == 0 && role != ROLE_READ && role != ROLE_WRITE &&
+           view_find_minority(view, has_sent_list, view);
+}
+
 bool view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view, enum exit_code *code)
 {
     *view = (struct cluster_view){0};
     if (!shards_look(admin, &view->shards, code))
         return false;
     enum areg_error error = ask(admin, kind, view);
-    if (!error && kind == VIEW_ALL_QUICK && view->shards.unknown_count == 0 &&
-        hosts_role(view->hosts, view->host_count) >= ROLE_ADMIN && view_find_minority(view, has_sent_list, view)) {
+    if (!error && kind == VIEW_ALL_QUICK && needs_slow_members(view)) {
         drop_hosts(view);
         error = ask(admin, VIEW_ALL_LIST, view);
     }

@@ -114,10 +114,31 @@ static void help_is_aligned(void **state)
                               "      --run TIME     how long\n");
 }
 
+static void a_repeated_flag_collects_its_texts_up_to_the_limit(void **state)
+{
+    (void)state;
+    struct flag_texts texts = {0};
+    const struct flag flags[] = {{"prefix", 0, FLAG_TEXTS, &texts, "P", "which", 0, 0}, {0}};
+    struct command_line line;
+    char why[COMMAND_LINE_WHY_BYTES];
+    char arguments[FLAG_TEXT_COUNT_MAX + 1][16];
+    char *argv[FLAG_TEXT_COUNT_MAX + 2] = {0};
+    for (int i = 0; i <= FLAG_TEXT_COUNT_MAX; i++) {
+        snprintf(arguments[i], sizeof arguments[i], "--prefix=%c", 'a' + i);
+        argv[i] = arguments[i];
+    }
+    assert_int_equal(command_line_parse(flags, FLAG_TEXT_COUNT_MAX + 1, argv, &line, why), AREG_EINVAL);
+    assert_string_equal(why, "--prefix can be given at most 8 times");
+    assert_int_equal(texts.count, FLAG_TEXT_COUNT_MAX);
+    assert_string_equal(texts.at[0], "a");
+    assert_string_equal(texts.at[7], "h");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(flags_and_words_may_be_mixed),
+        cmocka_unit_test(a_repeated_flag_collects_its_texts_up_to_the_limit),
         cmocka_unit_test(mistakes_are_explained),
         cmocka_unit_test(help_is_aligned),
     };
