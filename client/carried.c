@@ -28,10 +28,16 @@ void carried_take(struct carried *carried, struct view *view, struct coded_value
 void carried_take_chosen(struct operation *operation)
 {
     struct ask *ask = &operation->ask;
-    struct client_done *outcome = &operation->outcome;
     carried_take(&operation->carried, operation->view, &ask->candidates[ask->chosen].value);
     operation->carried.holders = ask_chosen_holders(ask);
     operation->carried.unconfirmed = ask_unconfirmed(ask);
+    carried_take_pieces(operation);
+}
+
+void carried_take_pieces(struct operation *operation)
+{
+    struct ask *ask = &operation->ask;
+    struct client_done *outcome = &operation->outcome;
     if (operation->kind != CLIENT_GET)
         return;
     for (unsigned i = 0; i < outcome->piece_count; i++)

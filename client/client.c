@@ -30,6 +30,7 @@ struct client *client_create(const struct client_options *options, uint64_t now_
     client->generation = options->generation;
     client->round_trip_ns = ROUND_TRIP_NS_FIRST;
     client->kib_ns = KIB_NS_FIRST;
+    client->forget_ns = UINT64_MAX;
     client->peers = calloc(2 * HOST_COUNT_MAX, sizeof *client->peers);
     client->operations = calloc(options->inflight_max, sizeof(struct operation *));
     client->free_slots = calloc(options->inflight_max, sizeof *client->free_slots);
@@ -369,7 +370,7 @@ void client_peer_speaks_other_version(struct client *client, uint64_t now_ns, un
             dispatch_give_up(client, operation, AREG_EVERSION, now_ns);
             continue;
         }
-        const int member_index = operation_member_of_peer(operation, peer_index);
+        const int member_index = operation_member_of_peer(client, operation, peer_index);
         if (member_index < 0)
             continue;
         const struct reply refusal = {.kind = ask_message_kind(operation->ask.kind),
@@ -385,7 +386,7 @@ static void resend(struct client *client, unsigned peer_index, uint64_t before_n
 {
     for (uint32_t i = 0; i < client->slot_count; i++) {
         struct operation *operation = client->operations[i];
-        const int member_index = operation_member_of_peer(operation, peer_index);
+        const int member_index = operation_member_of_peer(client, operation, peer_index);
         if (member_index < 0)
             continue;
         ask_resend(&operation->ask, (unsigned)member_index, before_ns);
@@ -405,14 +406,10 @@ void client_peer_refused(struct client *client, uint64_t now_ns, unsigned peer_i
     CHECK(peer_index < client->peer_count && denial != DENIAL_NONE);
     client->peers[peer_index].denial = denial;
     client->peers[peer_index].refused_ns = now_ns;
-}
-
-enum denial client_seeds_denial(const struct client *client)
-{
-    for (unsigned i = 0; i < client->seed_count; i++)
-        if (client->peers[i].denial == DENIAL_NONE)
-            return DENIAL_NONE;
-    return client->peers[0].denial;
+    if (client->forget_ns == UINT64_MAX)
+        client->forget_ns = now_ns + REFUSAL_NS;
+    for (uint32_t i = 0; i < client->slot_count; i++)
+        dispatch_denied(client, client->operations[i], now_ns);
 }
 
 void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
@@ -425,6 +422,7 @@ void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
     peer->speaks_other_version = false;
     peer->hello_ns = now_ns;
     peer->greeted_ns = 0;
+    peer_update_role(client);
     peer_note_heard(client, peer_index);
     resend(client, peer_index, UINT64_MAX);
 }
@@ -445,7 +443,7 @@ uint64_t client_needed_since(const struct client *client, unsigned peer_index)
     uint64_t since_ns = 0;
     for (uint32_t i = 0; i < client->slot_count; i++) {
         const struct operation *operation = client->operations[i];
-        const int member_index = operation_member_of_peer(operation, peer_index);
+        const int member_index = operation_member_of_peer(client, operation, peer_index);
         const uint64_t one_ns = member_index < 0 ? 0 : ask_awaited_since(&operation->ask, (unsigned)member_index);
         if (one_ns != 0 && (since_ns == 0 || one_ns < since_ns))
             since_ns = one_ns;
@@ -467,10 +465,11 @@ void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_inde
 {
     CHECK(peer_index < client->peer_count);
     client->peers[peer_index].is_up = false;
+    peer_update_role(client);
     /* Its replies count as late from now on, so other members may be asked instead. */
     for (uint32_t i = 0; i < client->slot_count; i++) {
         struct operation *operation = client->operations[i];
-        const int member_index = operation_member_of_peer(operation, peer_index);
+        const int member_index = operation_member_of_peer(client, operation, peer_index);
         if (member_index < 0)
             continue;
         ask_lost(&operation->ask, (unsigned)member_index);
@@ -494,6 +493,7 @@ void client_greet(struct client *client, struct slice descriptor, uint64_t now_n
 void client_tick(struct client *client, uint64_t now_ns)
 {
     confirm_tick(&client->confirmations, now_ns);
+    peer_forget_refusals(client, now_ns);
     for (;;) {
         struct operation *operation = timers_first(&client->timers);
         if (!operation || operation->wake_ns > now_ns)

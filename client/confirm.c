@@ -14,7 +14,7 @@ void confirm_later(struct client *client, struct view *view, struct slice key, s
                    uint64_t now_ns)
 {
     struct confirmations *confirmations = &client->confirmations;
-    if (SWITCHED_OFF(ABLATION_CONFIRM) || members.bits == 0 || tag_is_zero(tag))
+    if (SWITCHED_OFF(ABLATION_CONFIRM) || client->role == ROLE_READ || members.bits == 0 || tag_is_zero(tag))
         return;
     if (confirmations->end - confirmations->first == CONFIRM_PENDING_MAX)
         return;
@@ -60,10 +60,9 @@ bool confirm_next_send(struct client *client, struct client_send *send)
         }
         const unsigned member_index = (unsigned)__builtin_ctz(item->due.bits);
         voters_remove(&item->due, member_index);
-        const unsigned peer_index = item->view->peers[member_index];
-        if (!client->peers[peer_index].is_up)
+        if (!peer_is_reachable(client, item->view, member_index))
             continue;
-        send->peer_index = peer_index;
+        send->peer_index = item->view->peers[member_index];
         send->request.kind = MESSAGE_CONFIRM;
         send->request.op = 0;
         send->request.phase = 0;

@@ -270,6 +270,11 @@ static void complete_found(struct client *client, struct operation *operation, u
 {
     struct decision *decision = &operation->decision;
     const struct carried *carried = &operation->carried;
+    if (operation_is_of_reader(client, operation)) {
+        view_set(&operation->view, view_ref(decision->view));
+        settle_read(client, operation, found_version(operation), now_ns);
+        return;
+    }
     /* Finishing another's put under its own tag needs no claim, and so disturbs no writer. */
     const bool can_help =
         !decision->is_inherited && !carried->is_complete && tag_compare(found_tag(operation), decision->promised) >= 0;
@@ -451,8 +456,10 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
     carried_fini(&operation->carried);
     decision->is_inherited = decision->is_granted = false;
     decision->wants_value = operation->kind == CLIENT_GET;
-    decision->will_write = operation_is_write(operation) && !has_old_base(client, operation);
-    if (decision->will_write && !parent)
+    /* A reader's write begins with the claim, which the hosts deny before anything else happens. */
+    const bool is_denied = operation_is_write(operation) && client->role == ROLE_READ;
+    decision->will_write = is_denied || (operation_is_write(operation) && !has_old_base(client, operation));
+    if (is_denied || (decision->will_write && !parent))
         claim(client, operation, now_ns);
     else
         look(client, operation, now_ns);

@@ -72,6 +72,12 @@ void dispatch_give_up(struct client *client, struct operation *operation, enum a
     begin_next_write(client, now_ns);
 }
 
+void dispatch_denied(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (operation->state != OP_FREE && operation->state != OP_ENDED && denials_end(client, operation, now_ns))
+        dispatch_give_up(client, operation, AREG_EACCES, now_ns);
+}
+
 /* Take the next step after the ask has handled a reply or a tick. */
 static void proceed(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns)
 {
@@ -86,12 +92,14 @@ static void proceed(struct client *client, struct operation *operation, enum are
     else
         phase_proceed(client, operation, now_ns);
     begin_next_write(client, now_ns);
+    if (client->forget_ns != UINT64_MAX)
+        dispatch_denied(client, operation, now_ns);
 }
 
 void dispatch_tick(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     if (now_ns >= operation->deadline_ns) {
-        dispatch_give_up(client, operation, AREG_EUNAVAIL, now_ns);
+        dispatch_give_up(client, operation, denials_explain(client, operation) ? AREG_EACCES : AREG_EUNAVAIL, now_ns);
         return;
     }
     if (!operation_is_asking(operation)) {
@@ -132,7 +140,7 @@ static void count_moved(struct operation *operation, unsigned member_index, stru
 void dispatch_reply(struct client *client, struct operation *operation, unsigned peer_index, const struct reply *reply,
                     uint64_t now_ns)
 {
-    const int member_index = operation_member_of_peer(operation, peer_index);
+    const int member_index = operation_member_of_peer(client, operation, peer_index);
     const bool is_of_this_phase = reply->phase == operation->ask.phase && ask_expects(&operation->ask, reply->kind);
     if (member_index < 0 || !(is_of_this_phase || PLANTED(PLANT_STALE_PHASE))) {
         client->counters.dropped++;
@@ -141,6 +149,8 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
     peer_note_reply(client, peer_index, &operation->ask, (unsigned)member_index, reply->payload.bytes, now_ns);
     count_moved(operation, (unsigned)member_index, reply->payload);
     proceed(client, operation, ask_receive(&operation->ask, now_ns, (unsigned)member_index, reply), now_ns);
+    if (reply->status == REPLY_DENIED)
+        dispatch_denied(client, operation, now_ns);
 }
 
 bool dispatch_next_send(struct client *client, struct operation *operation, uint64_t now_ns, struct client_send *send)
@@ -156,15 +166,17 @@ bool dispatch_next_send(struct client *client, struct operation *operation, uint
             return false;
         }
         /* Nothing is sent to a host that is down: it is asked when it comes back, or later. */
-        const bool is_up = client->peers[peer_index].is_up;
+        const bool is_up = peer_is_reachable(client, operation->view, member_index);
         if (!is_up)
             ask_lost(&operation->ask, member_index);
+        if (client->peers[peer_index].denial != DENIAL_NONE)
+            operation->hint_ns = now_ns; /* The tick finds out whether the refusals end the operation. */
         operation_settle(client, operation);
         if (!is_up)
             continue;
         send->peer_index = peer_index;
         send->request.op = operation->id;
-        send->request.key = message_has_key(send->request.kind) ? operation->key : (struct slice){0};
+        send->request.key = request_has_key(&send->request) ? operation->key : (struct slice){0};
         if (ask->is_new_value)
             operation->write.may_have_effect = true;
         count_moved(operation, member_index, send->request.payload);

@@ -9,7 +9,9 @@
  *     reconfigure.c  a change of a shard's configuration, from proposal to finalization
  *     move.c         a worker's move of one register from a configuration to its successor
  *   decide.c       reads, writes and moves inside one decided configuration
+ *   settle.c       asks a host for the helping steps that the client's role forbids
  *   operation.c    common parts of all operations: states, timers, completion
+ *   denials.c      whether denied access ends an operation, and why
  *   carried.c      the value that an operation carries from one configuration to the next
  *   chain.c        runs writes to one key in order
  *   confirm.c      queues confirmations, to send them along with other requests
@@ -48,6 +50,8 @@ struct client_peer {
 
 /* Interval between retries of an unanswered HELLO. */
 #define HELLO_RETRY_NS UINT64_C(250000000)
+/* A refused connection is forgotten after this time, which covers several attempts. */
+#define REFUSAL_NS UINT64_C(3000000000)
 
 /* ---------------------------------------------------------------- configurations */
 
@@ -66,6 +70,8 @@ struct view {
 /* A waiting operation asks whether its configuration is still in use (HINT): first delay, and repeat interval. */
 #define HINT_NS_FIRST UINT64_C(100000000)
 #define HINT_NS_AGAIN UINT64_C(250000000)
+/* How long an operation whose members refuse it waits for a HINT: two requests, and their replies. */
+#define REDIRECT_NS (2 * HINT_NS_AGAIN)
 /* How many shards can have HINT requests queued at once. */
 enum { HINT_COUNT_MAX = 64 };
 
@@ -89,7 +95,8 @@ struct hint {
  *
  * An operation repeats each phase (getting, putting, listing) in one configuration after the other, from the current
  * one, which was finalized last, to the newest. If only few members have shown the next configuration, the operation
- * first writes it to more of them (LINKING): later operations must find it, too (S9).
+ * first writes it to more of them (LINKING): later operations must find it, too (S9). Readers and writers are
+ * SETTLING instead of LINKING, and readers also instead of PUTTING.
  */
 enum operation_state {
     OP_FREE,
@@ -100,6 +107,7 @@ enum operation_state {
     OP_DECIDING,
     OP_LISTING,
     OP_LINKING,
+    OP_SETTLING,
     OP_READING_NEXT, /* one more round before the first phase and after the last: see read_next() in phases.c */
     OP_RECONFIGURING,
     OP_REGISTERING,
@@ -175,6 +183,7 @@ struct operation {
     struct view *view; /* the configuration that is asked; one reference; NULL: the cluster is not known yet */
     struct ask ask;
     uint32_t phase;
+    uint64_t entered_ns;
     uint64_t hint_ns;  /* when to ask whether the configuration is still in use */
     uint64_t again_ns; /* while nothing is asked: when to try again; UINT64_MAX: never */
 
@@ -182,8 +191,8 @@ struct operation {
     struct carried carried;
     struct decision decision;
     struct tag lost_floor;        /* tag of a value lost in an earlier configuration; the result must not be older */
-    enum operation_state resumed; /* LINKING, READING_NEXT: the phase to continue with */
-    struct slice next;            /* LINKING: the encoded successor, counted */
+    enum operation_state resumed; /* LINKING, SETTLING, READING_NEXT: the phase to continue with */
+    struct slice next;            /* LINKING, SETTLING: the encoded successor, counted */
     struct config_question *question; /* LINKING, REGISTERING; reused between phases */
 
     /* MOVE, REGISTER, LIST by a worker: the configuration that it is about, and its successor; one reference each. */
@@ -293,6 +302,8 @@ struct client {
     unsigned peer_count;
     unsigned seed_count;
     struct client_peer *peers; /* room for HOST_COUNT_MAX seeds and as many hosts */
+    enum role role;            /* the most limited one among the connections */
+    uint64_t forget_ns;        /* when to forget old refusals; UINT64_MAX: there are none */
     uint64_t greet_ns;         /* the last client_greet(); 0: there was none */
     uint64_t round_trip_ns;    /* moving average of get replies without a large payload */
     uint64_t kib_ns;           /* moving average of the time per KiB of a large payload */
@@ -347,6 +358,13 @@ void confirm_fini(struct client *client);
 /* peers.c */
 /** The index of the peer with this address, added if it is new; -1: too many peers. */
 int peer_add(struct client *client, const char *address);
+/** Whether the peer at a member's address has proved to be another host. */
+bool peer_is_other(const struct client *client, const struct view *view, unsigned member_index);
+/** Whether requests can be sent to this member now. */
+bool peer_is_reachable(const struct client *client, const struct view *view, unsigned member_index);
+/** Call after a connection has come up or gone down. */
+void peer_update_role(struct client *client);
+void peer_forget_refusals(struct client *client, uint64_t now_ns);
 bool peer_is_slow(const struct client *client, unsigned peer_index, uint64_t now_ns);
 /** Whether the peer has long been silent. Operations then wait for it only if they need its answer. */
 bool peer_is_absent(struct client *client, unsigned peer_index, uint64_t now_ns);
@@ -389,6 +407,8 @@ void carried_fini(struct carried *carried);
 void carried_take(struct carried *carried, struct view *view, struct coded_value *value);
 /** Take the value that the operation's get-data has chosen. A GET also keeps it as its result. */
 void carried_take_chosen(struct operation *operation);
+/** A GET takes the pieces of its ask as its result. */
+void carried_take_pieces(struct operation *operation);
 /** Encode a write's own value for `view`, without a tag. AREG_ENOMEM only. */
 enum areg_error carried_cut(struct operation *operation, const struct view *view, struct coded_value *value) MUST_USE;
 /** The carried value encoded for `view`; moved out if the code is the same. AREG_ENOMEM changes nothing. */
@@ -398,6 +418,14 @@ enum areg_error carried_give(struct carried *carried, const struct view *view, s
 /** Merge pages of several members into `outcome`, deleted registers too if `shows_deleted`. AREG_ENOMEM only. */
 enum areg_error listing_merge(const struct listing_page *pages, unsigned page_count, bool shows_deleted,
                               uint32_t key_count_max, struct client_done *outcome) MUST_USE;
+
+/* denials.c */
+/** Whether denied requests, and connections that were refused since its submission, end the operation now. */
+bool denials_end(const struct client *client, const struct operation *operation, uint64_t now_ns);
+/** Whether denied requests and all recent refusals leave the operation no quorum. */
+bool denials_explain(const struct client *client, const struct operation *operation);
+/** If denials are the cause of `error`, write the outcome's `denial` and `detail`. */
+void denials_describe(const struct client *client, struct operation *operation, enum areg_error error);
 
 /* operation.c */
 static inline bool operation_is_write(const struct operation *operation)
@@ -413,6 +441,17 @@ static inline bool operation_is_asking(const struct operation *operation)
 {
     return operation->state >= OP_GETTING_TAG && operation->state <= OP_REGISTERING;
 }
+/** The peer's member index in the configuration being asked; -1: not a member. */
+static inline int operation_member_of_peer(const struct client *client, const struct operation *operation,
+                                           unsigned peer_index)
+{
+    if (!operation_is_asking(operation) || !operation->ask.config)
+        return -1; /* The operation may be waiting before it tries again. */
+    for (unsigned i = 0; i < operation->view->config.member_count; i++)
+        if (operation->view->peers[i] == peer_index && !peer_is_other(client, operation->view, i))
+            return (int)i;
+    return -1;
+}
 /** Start a new phase, and return the options for its ask in operation->view. */
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns);
 /** Enter `state`, after its ask has begun. */
@@ -421,8 +460,8 @@ void operation_enter(struct client *client, struct operation *operation, enum op
 void operation_settle(struct client *client, struct operation *operation);
 /** Add the costs of the ask to the operation and the counters, and empty the ask. */
 void operation_close_ask(struct client *client, struct operation *operation);
-/** The peer's member index in the configuration being asked; -1: not a member. */
-int operation_member_of_peer(const struct operation *operation, unsigned peer_index);
+/** Whether the operation is a read that must leave its write-back to a host. */
+bool operation_is_of_reader(const struct client *client, const struct operation *operation);
 /** Remember which members were not among the first to answer the ask. */
 void operation_note_slow(struct operation *operation);
 /** Record that get-data could not decode the newest value. A value found elsewhere must be at least as new. */
@@ -433,6 +472,14 @@ void operation_end(struct client *client, struct operation *operation, enum areg
 void operation_give_up(struct client *client, struct operation *operation, enum areg_error error);
 /** Release the operation's resources, except the ask's memory and a reconfiguration. */
 void operation_release(struct operation *operation);
+
+/* settle.c */
+/** In place of LINKING: have the successor of operation->view stored. */
+void settle_successor(struct client *client, struct operation *operation, uint64_t now_ns);
+/** In place of a write-back: have the carried value completed. `tag` is what the application would see. */
+void settle_read(struct client *client, struct operation *operation, struct tag tag, uint64_t now_ns);
+/** End the read with the result of its ask, which is not SETTLED_NOTHING. */
+void settle_end_read(struct client *client, struct operation *operation);
 
 /* decide.c */
 /** Start or continue in operation->view, which is decided. `parent` is its predecessor; NULL if it is finalized. */
@@ -475,6 +522,8 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
 void dispatch_tick(struct client *client, struct operation *operation, uint64_t now_ns);
 /** `view` is finalized. If it is a later configuration of the operation's shard, the operation continues there. */
 void dispatch_finalized(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns);
+/** End the operation if denials leave it no quorum. */
+void dispatch_denied(struct client *client, struct operation *operation, uint64_t now_ns);
 /** End the operation without a result: with AREG_EMAYBE if it may have an effect, else with `error`. */
 void dispatch_give_up(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns);
 /** The operation's next request; false: none is due. */

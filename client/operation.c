@@ -5,6 +5,7 @@
 
 #include "core/ablation.h"
 #include "core/check.h"
+#include "core/plant.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,12 +19,13 @@ static void change_state(struct operation *operation, enum operation_state to)
         [OP_FREE] = 1 << OP_WAITING,
         [OP_WAITING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_LISTING | 1 << OP_RECONFIGURING |
                        1 << OP_REGISTERING | 1 << OP_READING_NEXT,
-        [OP_GETTING_TAG] = 1 << OP_PUTTING | 1 << OP_GETTING_DATA | 1 << OP_LINKING,
-        [OP_GETTING_DATA] = 1 << OP_PUTTING | 1 << OP_LINKING | 1 << OP_READING_NEXT,
-        [OP_PUTTING] = 1 << OP_LINKING | 1 << OP_GETTING_DATA | 1 << OP_READING_NEXT,
-        [OP_DECIDING] = 1 << OP_LINKING,
-        [OP_LISTING] = 1 << OP_LINKING,
+        [OP_GETTING_TAG] = 1 << OP_PUTTING | 1 << OP_GETTING_DATA | 1 << OP_LINKING | 1 << OP_SETTLING,
+        [OP_GETTING_DATA] = 1 << OP_PUTTING | 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_READING_NEXT,
+        [OP_PUTTING] = 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_GETTING_DATA | 1 << OP_READING_NEXT,
+        [OP_DECIDING] = 1 << OP_LINKING | 1 << OP_SETTLING,
+        [OP_LISTING] = 1 << OP_LINKING | 1 << OP_SETTLING,
         [OP_LINKING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_PUTTING | 1 << OP_LISTING,
+        [OP_SETTLING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_PUTTING | 1 << OP_LISTING,
         [OP_READING_NEXT] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_LISTING,
         [OP_ENDED] = 1 << OP_FREE,
     };
@@ -49,6 +51,11 @@ static struct voters near_members(const struct operation *operation)
     return near;
 }
 
+bool operation_is_of_reader(const struct client *client, const struct operation *operation)
+{
+    return client->role == ROLE_READ && !operation_is_write(operation) && !PLANTED(PLANT_READER_WRITES_BACK);
+}
+
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct view *view = operation->view;
@@ -63,14 +70,17 @@ struct ask_options operation_ask_options(struct client *client, struct operation
         .hedge_ns_max = (operation->deadline_ns - now_ns) / 4,
         .near = near_members(operation),
         .slow = view->slow,
+        /* A reader that writes is for the hosts to deny. */
+        .role = client->role == ROLE_READ && !operation_is_of_reader(client, operation) ? ROLE_WRITE : client->role,
         /* While configurations change, ask all members at once: operations must be faster than the changes. */
         .asks_all = operation->source || view != client->current[operation->shard] ||
                     view->question_count++ % ALL_ASKED_INTERVAL == 0,
     };
     for (unsigned i = 0; i < view->config.member_count; i++) {
-        if (peer_is_slow(client, view->peers[i], now_ns))
+        const bool is_other = client->peers[view->peers[i]].is_up && peer_is_other(client, view, i);
+        if (is_other || peer_is_slow(client, view->peers[i], now_ns))
             voters_add(&options.slow, i);
-        if (peer_is_absent(client, view->peers[i], now_ns))
+        if (is_other || peer_is_absent(client, view->peers[i], now_ns))
             voters_add(&options.absent, i);
     }
     return options;
@@ -124,21 +134,12 @@ void operation_settle(struct client *client, struct operation *operation)
 void operation_enter(struct client *client, struct operation *operation, enum operation_state state, uint64_t now_ns)
 {
     change_state(operation, state);
+    operation->entered_ns = now_ns;
     operation->hint_ns = now_ns + HINT_NS_FIRST;
     /* When requests go to every member, send the queued confirmations along. */
     if (operation->ask.spared.bits == 0)
         confirm_ride(&client->confirmations);
     operation_settle(client, operation);
-}
-
-int operation_member_of_peer(const struct operation *operation, unsigned peer_index)
-{
-    if (!operation_is_asking(operation) || !operation->ask.config)
-        return -1; /* The operation may be waiting before it tries again. */
-    for (unsigned i = 0; i < operation->view->config.member_count; i++)
-        if (operation->view->peers[i] == peer_index)
-            return (int)i;
-    return -1;
 }
 
 /* ---------------------------------------------------------------- error details */
@@ -187,6 +188,14 @@ static void describe_damaged(struct operation *operation)
     }
 }
 
+/* Why a peer has not answered; `status` is that of its last reply. */
+static const char *silence_at(const struct client_peer *peer, enum reply_status status)
+{
+    if (peer->denial == DENIAL_HOST_UNTRUSTED || peer->denial == DENIAL_HOST_OPEN)
+        return "has no trusted key";
+    return silence_of(peer->denial == DENIAL_NONE ? status : REPLY_DENIED);
+}
+
 /* Write the error detail: "s2 tcp://...: no answer; s3 ...". */
 static void describe_missing(struct client *client, struct operation *operation)
 {
@@ -200,8 +209,8 @@ static void describe_missing(struct client *client, struct operation *operation)
             return;
         }
         for (unsigned i = 0; i < client->seed_count && used_bytes < room_bytes; i++)
-            used_bytes += (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s: no answer", i ? "; " : "",
-                                           client->peers[i].address);
+            used_bytes += (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s: %s", i ? "; " : "",
+                                           client->peers[i].address, silence_at(&client->peers[i], REPLY_OK));
         return;
     }
     const struct ask *ask = &operation->ask;
@@ -211,9 +220,12 @@ static void describe_missing(struct client *client, struct operation *operation)
         if (voters_has(ask->replied, i) || ask->members[i].sent_count == 0)
             continue;
         const struct member *member = &ask->config->members[i];
-        used_bytes +=
-            (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s", used_bytes ? "; " : "",
-                             member->id.text, member->address, silence_of(ask->members[i].status));
+        const struct client_peer *peer = &client->peers[operation->view->peers[i]];
+        const bool is_other = peer->is_up && peer_is_other(client, operation->view, i);
+        used_bytes += (size_t)snprintf(
+            text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s%s", used_bytes ? "; " : "", member->id.text,
+            member->address, is_other ? "the address leads to host " : silence_at(peer, ask->members[i].status),
+            is_other ? peer->proved.text : "");
     }
 }
 
@@ -295,6 +307,8 @@ static void count(struct client_counters *counters, const struct operation *oper
 void operation_end(struct client *client, struct operation *operation, enum areg_error error)
 {
     struct client_done *outcome = &operation->outcome;
+    if (error == AREG_EACCES || error == AREG_EMAYBE)
+        denials_describe(client, operation, error);
     if (error == AREG_ECORRUPT && operation->ask.config)
         describe_damaged(operation);
     else if (error != AREG_ECORRUPT && is_about_hosts(error) && outcome->detail[0] == 0)

@@ -4,6 +4,7 @@
 #include "client/engine.h"
 
 #include "core/check.h"
+#include "core/plant.h"
 #include "dap/dap.h"
 
 #include <stdlib.h>
@@ -21,6 +22,44 @@ int peer_add(struct client *client, const char *address)
     *peer = (struct client_peer){.hello_ns = UINT64_MAX};
     memcpy(peer->address, address, strlen(address) + 1);
     return (int)client->peer_count++;
+}
+
+bool peer_is_other(const struct client *client, const struct view *view, unsigned member_index)
+{
+    const struct host_id *proved = &client->peers[view->peers[member_index]].proved;
+    return proved->text[0] && !host_id_equal(proved, &view->config.members[member_index].id) &&
+           !PLANTED(PLANT_PROOF_IGNORED);
+}
+
+bool peer_is_reachable(const struct client *client, const struct view *view, unsigned member_index)
+{
+    return client->peers[view->peers[member_index]].is_up && !peer_is_other(client, view, member_index);
+}
+
+/* Hosts differ for a moment when a key's role changes. What the more limited role sends, all of them allow. */
+void peer_update_role(struct client *client)
+{
+    bool is_first = true;
+    for (unsigned i = 0; i < client->peer_count; i++) {
+        const struct client_peer *peer = &client->peers[i];
+        if (peer->is_up && (is_first || (client->role != ROLE_READ && role_is_limited(peer->role))))
+            client->role = peer->role;
+        is_first = is_first && !peer->is_up;
+    }
+}
+
+void peer_forget_refusals(struct client *client, uint64_t now_ns)
+{
+    if (now_ns < client->forget_ns)
+        return;
+    client->forget_ns = UINT64_MAX;
+    for (unsigned i = 0; i < client->peer_count; i++) {
+        struct client_peer *peer = &client->peers[i];
+        if (now_ns >= peer->refused_ns + REFUSAL_NS)
+            peer->denial = DENIAL_NONE;
+        if (peer->denial != DENIAL_NONE && peer->refused_ns + REFUSAL_NS < client->forget_ns)
+            client->forget_ns = peer->refused_ns + REFUSAL_NS;
+    }
 }
 
 uint64_t peer_hedge_ns(const struct client *client)
@@ -64,9 +103,10 @@ void peer_note_reply(struct client *client, unsigned peer_index, const struct as
 {
     peer_note_heard(client, peer_index);
     const struct ask_member *member = &ask->members[member_index];
-    /* These replies do not tell how long a round trip takes: those of puts, which wait for a disk, and those to
-     * repeated requests, which may answer either one. */
-    if (ask->kind == ASK_PUT_DATA || member->sent_count != 1 || member->sent_ns == 0 || now_ns < member->sent_ns)
+    /* These replies do not tell how long a round trip takes: those of puts, which wait for a disk, those of workers,
+     * and those to repeated requests, which may answer either one. */
+    if (ask->kind == ASK_PUT_DATA || ask->kind == ASK_SETTLE || member->sent_count != 1 || member->sent_ns == 0 ||
+        now_ns < member->sent_ns)
         return;
     const uint64_t sample_ns = now_ns - member->sent_ns;
     if (payload_bytes >= KIB_SAMPLE_BYTES_MIN) {
@@ -147,7 +187,7 @@ bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_se
 
 uint64_t peer_wake_ns(const struct client *client)
 {
-    uint64_t wake_ns = UINT64_MAX;
+    uint64_t wake_ns = client->forget_ns;
     for (unsigned i = 0; !client->cluster && i < client->seed_count; i++)
         if (client->peers[i].is_up && client->peers[i].hello_ns < wake_ns)
             wake_ns = client->peers[i].hello_ns;

@@ -88,6 +88,10 @@ static void put_carried(struct client *client, struct operation *operation, uint
 /* Before returning a value, write it back to the members that lack it [ARES, read]. */
 static void write_back(struct client *client, struct operation *operation, uint64_t now_ns)
 {
+    if (operation_is_of_reader(client, operation)) {
+        settle_read(client, operation, operation->outcome.tag, now_ns);
+        return;
+    }
     operation->outcome.wrote_back = true;
     if (SWITCHED_OFF(ABLATION_ONE_ROUND_READ))
         operation->carried.holders = (struct voters){0};
@@ -322,7 +326,8 @@ static enum areg_error keep(struct operation *operation)
  */
 void phase_jump(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns)
 {
-    const bool is_between = operation->state == OP_LINKING || operation->state == OP_READING_NEXT;
+    const bool is_between =
+        operation->state == OP_LINKING || operation->state == OP_SETTLING || operation->state == OP_READING_NEXT;
     const enum operation_state phase = is_between ? operation->resumed : operation->state;
     if (phase == OP_ENDED)
         return; /* It is complete, and only waits for the extra round of read_next(). */
@@ -372,6 +377,10 @@ static void leave_for_next(struct client *client, struct operation *operation, u
         return;
     }
     operation->resumed = phase;
+    if (error == AREG_OK && role_is_limited(client->role)) {
+        settle_successor(client, operation, now_ns);
+        return;
+    }
     if (error == AREG_OK)
         error = begin_question(client, operation, ASK_WRITE_CONFIG, now_ns);
     if (error == AREG_OK)
@@ -460,6 +469,24 @@ static void proceed_deciding(struct client *client, struct operation *operation,
         decide_proceed(client, operation, now_ns);
 }
 
+static void proceed_settling(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct ask *ask = &operation->ask;
+    if (ask->state == ASK_WAITING) {
+        operation_settle(client, operation);
+    } else if (ask->state == ASK_FAILED) {
+        operation_give_up(client, operation, ask->error);
+    } else if (ask->settled.result == SETTLED_NOTHING) {
+        /* The only host that has the successor or the value may be down by now. */
+        phase_jump(client, operation, operation->view, now_ns);
+    } else if (ask->settle.goal == SETTLE_SUCCESSOR) {
+        operation_close_ask(client, operation);
+        begin_in_next(client, operation, operation->resumed, now_ns);
+    } else {
+        settle_end_read(client, operation);
+    }
+}
+
 void phase_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
@@ -474,6 +501,10 @@ void phase_proceed(struct client *client, struct operation *operation, uint64_t 
         return;
     if (operation->state == OP_DECIDING) {
         proceed_deciding(client, operation, now_ns);
+        return;
+    }
+    if (operation->state == OP_SETTLING) {
+        proceed_settling(client, operation, now_ns);
         return;
     }
     const bool is_lost = ask->state == ASK_FAILED && ask->error == AREG_ECORRUPT && ask->next.bytes > 0;

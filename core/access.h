@@ -40,6 +40,12 @@ const char *role_name(enum role role);
 /** The name of a role that a key can have, in either case. */
 bool role_parse(const char *text, enum role *role) MUST_USE;
 
+/** Whether the role is a reader's or a writer's, which must not change configurations. */
+static inline bool role_is_limited(enum role role)
+{
+    return role == ROLE_READ || role == ROLE_WRITE;
+}
+
 /** What a key may do. Zeroed: the grant of an open connection. */
 struct grant {
     enum role role;

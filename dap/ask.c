@@ -203,6 +203,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->absent = options->absent;
     ask->near = options->near;
     ask->asks_all = options->asks_all;
+    ask->role = options->role;
     ask->due = ask->spared = (struct voters){0};
     ask->replied = ask->first = (struct voters){0};
     ask->full = (struct voters){0};
@@ -229,7 +230,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->again_ns = UINT64_MAX;
     ask->chosen = -1;
     ask->is_complete = false;
-    ask->writes_back = false;
+    ask->writes_back = ask->is_left_incomplete = false;
     ask->is_claim = ask->is_denied = false;
     ask->promised = ask->dead_min = TAG_ZERO;
     ask->value.lineage.bytes = 0;
@@ -319,6 +320,7 @@ enum message_kind ask_message_kind(enum ask_kind kind)
         [ASK_GET_DATA] = MESSAGE_GET_DATA,
         [ASK_PUT_DATA] = MESSAGE_PUT_DATA,
         [ASK_LIST_KEYS] = MESSAGE_LIST_KEYS,
+        [ASK_SETTLE] = MESSAGE_SETTLE,
         [ASK_READ_CONFIG] = MESSAGE_READ_CONFIG,
         [ASK_WRITE_CONFIG] = MESSAGE_WRITE_CONFIG,
         [ASK_PREPARE] = MESSAGE_PREPARE,
@@ -332,19 +334,28 @@ enum message_kind ask_message_kind(enum ask_kind kind)
     return kinds[kind];
 }
 
+/* The message that makes a member store the successor in `link`. */
+static enum message_kind link_kind(const struct ask *ask)
+{
+    return role_is_limited(ask->role) ? MESSAGE_SETTLE : MESSAGE_WRITE_CONFIG;
+}
+
 bool ask_expects(const struct ask *ask, enum message_kind kind)
 {
-    return kind == ask_message_kind(ask->kind) || (kind == MESSAGE_WRITE_CONFIG && ask->link.bytes > 0) ||
+    return kind == ask_message_kind(ask->kind) || (kind == link_kind(ask) && ask->link.bytes > 0) ||
            (kind == MESSAGE_ADOPT && ask->kind == ASK_PUT_DATA) || (kind == MESSAGE_PUT_DATA && ask->writes_back) ||
            (kind == MESSAGE_CLAIM && ask->is_claim);
 }
 
-/* Fill in the request's body. Some members get a WRITE_CONFIG or ADOPT instead of the ask's own message. */
+/* Fill in the request's body. Some members get a WRITE_CONFIG, SETTLE or ADOPT instead of the ask's own message. */
 static enum areg_error fill_in(struct ask *ask, unsigned member_index, struct request *request)
 {
     if (ask->members[member_index].lacks_link) {
-        request->kind = MESSAGE_WRITE_CONFIG;
-        request->descriptor = ask->link;
+        request->kind = link_kind(ask);
+        if (request->kind == MESSAGE_SETTLE)
+            request->settle = (struct settle){.goal = SETTLE_SUCCESSOR, .config_index = ask->config->index};
+        else
+            request->descriptor = ask->link;
         return AREG_OK;
     }
     if (voters_has(ask->adopters, member_index)) {
@@ -413,7 +424,7 @@ void ask_lost(struct ask *ask, unsigned member_index)
     /* A send time of 0 makes the reply count as late. */
     ask->members[member_index].sent_ns = 0;
     ask_spared(ask, 0);
-    if (ask->has_floor && ask->members[member_index].wanted.want != WANT_TAGS)
+    if (ask->kind == ASK_SETTLE || (ask->has_floor && ask->members[member_index].wanted.want != WANT_TAGS))
         ask->wake_ns = 0;
 }
 
@@ -563,7 +574,7 @@ static bool is_answer(struct ask *ask, uint64_t now_ns, unsigned member_index, c
     }
     if (ask->link.bytes == 0 || !keeps_next(ask, member_index))
         return true;
-    if (reply->kind == MESSAGE_WRITE_CONFIG) {
+    if (reply->kind == link_kind(ask)) {
         member->lacks_link = false;
         ask_want(ask, member_index);
         return false;
@@ -593,6 +604,7 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     const bool is_sound = next_is_sound(ask, reply);
     const enum reply_status status = is_sound ? reply->status : REPLY_INVALID;
     member->status = status;
+    member->denial = status == REPLY_DENIED ? reply->denial : DENIAL_NONE;
     member->is_awaited = false;
     member->retry_ns = UINT64_MAX;
     enum areg_error error = is_sound ? note_next(ask, member_index, reply) : AREG_OK;

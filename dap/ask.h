@@ -22,6 +22,7 @@ enum ask_kind {
     ASK_GET_DATA,
     ASK_PUT_DATA,
     ASK_LIST_KEYS,
+    ASK_SETTLE,
     /* Questions about configurations, implemented in reconfig/config_ask.c. */
     ASK_READ_CONFIG,
     ASK_WRITE_CONFIG,
@@ -99,6 +100,7 @@ struct ask_member {
     uint64_t retry_ns;        /* after a refusal: when to ask again; else UINT64_MAX */
     uint32_t sent_count;      /* requests so far */
     enum reply_status status; /* of the last reply */
+    enum denial denial;       /* of the last reply, if that was REPLY_DENIED */
     bool is_awaited;          /* a request is unanswered */
     bool lacks_link;          /* the member lacks the successor in ask->link: send that first */
     struct get_data wanted;   /* GET_DATA: of the last request */
@@ -134,6 +136,7 @@ struct ask {
     struct voters absent;         /* members that have been silent for too long to be waited for */
     struct voters near;           /* members whose bytes cross no network: preferred */
     bool asks_all;                /* ask all members at once, slow ones too, in random order */
+    enum role role;               /* readers send no PUT_DATA, and neither they nor writers send WRITE_CONFIG */
 
     struct voters due;        /* members to send a request to */
     struct voters spared;     /* members to ask only if the other replies do not suffice, */
@@ -174,8 +177,9 @@ struct ask {
     struct voters decoded_from;   /* the fragments that `pieces` was decoded from, and so are verified */
     unsigned piece_count;         /* the result's value, if it was fetched; the engine takes the pieces over */
     struct slice pieces[MEMBER_COUNT_MAX];
-    bool is_complete; /* an operation with this tag has completed: no write-back is needed */
-    bool writes_back; /* the DAP does the write-back itself (LDR) */
+    bool is_complete;        /* an operation with this tag has completed: no write-back is needed */
+    bool writes_back;        /* the DAP does the write-back itself (LDR) */
+    bool is_left_incomplete; /* LDR: the write-back is due, but the role forbids it */
 
     /* GET_DATA in a decided configuration. */
     bool is_claim;
@@ -196,6 +200,10 @@ struct ask {
     struct slice location; /* LDR: the encoded set of replicas that have the value; counted */
 
     struct config_question *question; /* borrowed; about configurations only */
+
+    /* SETTLE. The value that comes with the result is in `pieces`. */
+    struct settle settle;
+    struct settle_reply settled;
 
     /* LIST_KEYS. */
     struct list_keys list_keys;           /* borrowed slices: they outlive the ask */
@@ -230,6 +238,7 @@ struct ask_options {
     struct voters absent; /* silent for long: operations do not wait for them */
     struct voters near;   /* a worker's own host */
     bool asks_all;
+    enum role role;
     struct slice link; /* a worker's question: members must show this successor; else empty */
 };
 
@@ -262,7 +271,10 @@ enum areg_error ask_begin_move(struct ask *ask, const struct ask_options *option
                                struct voters adopters, uint64_t now_ns) MUST_USE;
 enum areg_error ask_begin_list_keys(struct ask *ask, const struct ask_options *options,
                                     const struct list_keys *list_keys, uint64_t now_ns) MUST_USE;
-/** A question about configurations; `question` is borrowed. For reconfig/config_ask.c. */
+/** Done with the first valid reply of any member. */
+enum areg_error ask_begin_settle(struct ask *ask, const struct ask_options *options, const struct settle *settle,
+                                 uint64_t now_ns) MUST_USE;
+/** An ask with a table of its own; `question` is borrowed. For reconfig/config_ask.c and settle_ask.c. */
 enum areg_error ask_begin_question(struct ask *ask, const struct ask_options *options, const struct dap_ask *table,
                                    enum ask_kind kind, struct config_question *question, uint64_t now_ns) MUST_USE;
 

@@ -9,7 +9,8 @@
  *
  * A directory only lists values that a majority of the replicas has. So a get-data can fetch every tag that it finds,
  * even if the writer died half way. And because a get-data leaves its tag with a majority of the directories, no later
- * get-tag or get-data returns an older one (C3'): the operation has nothing to write back.
+ * get-tag or get-data returns an older one (C3'): the operation has nothing to write back. A reader's get-data returns
+ * the tag as incomplete instead.
  *
  * The fetch and the write-back run in parallel. Usually neither takes an extra round: one replica is asked for its
  * newest value together with the directories, and a majority of them lists that same tag.
@@ -398,13 +399,13 @@ static void begin_again(struct ask *ask, uint64_t now_ns)
  * wants the tag. */
 static bool needs_value(const struct ask *ask, bool complete)
 {
-    return ask->wants_value || (!complete && ask->link.bytes == 0);
+    return ask->wants_value || (!complete && ask->link.bytes == 0 && ask->role != ROLE_READ);
 }
 
 /* Whether the tag need not, or cannot, be made complete in this configuration. */
 static bool goes_on_elsewhere(const struct ask *ask)
 {
-    return ask->link.bytes > 0 || ask_sees_next(ask) || PLANTED(PLANT_NO_WRITE_BACK);
+    return ask->link.bytes > 0 || ask_sees_next(ask) || ask->is_left_incomplete || PLANTED(PLANT_NO_WRITE_BACK);
 }
 
 /* The newest candidate that can be returned now; -1: none. */
@@ -516,15 +517,21 @@ static bool is_corrupt(const struct ask *ask)
 
 /* ---------------------------------------------------------------- get-data: writing back, and the end */
 
+/* Whether directories that have not answered yet may still show the target to be complete. */
+static bool awaits_directories(struct ask *ask, uint64_t now_ns)
+{
+    if (voters_minus(directories(ask), ask->replied).bits == 0 || list_is_late(ask, ask->quorum_ns, now_ns))
+        return false;
+    ask_wake_at(ask, ask->quorum_ns + ask->hedge_ns);
+    return true;
+}
+
 /* Send the location of the target to the directories that lack it, once all have answered or the others are late. */
 static enum areg_error write_back(struct ask *ask, int target, uint64_t now_ns)
 {
     const bool begins = !ask->writes_back;
-    const struct voters silent = voters_minus(directories(ask), ask->replied);
-    if (begins && silent.bits && !list_is_late(ask, ask->quorum_ns, now_ns)) {
-        ask_wake_at(ask, ask->quorum_ns + ask->hedge_ns);
+    if (ask->role == ROLE_READ || (begins && awaits_directories(ask, now_ns)))
         return AREG_OK;
-    }
     if (ask->location.bytes == 0) {
         /* No directory has sent an intact location: name all replicas, since any of them may have the value. */
         const enum areg_error error = location_encode(replicas(ask), &ask->location);
@@ -568,6 +575,8 @@ static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
             return AREG_OK;
         settle_floor(ask, now_ns);
     }
+    if (ask->role == ROLE_READ && !awaits_directories(ask, now_ns))
+        ask->is_left_incomplete = true;
     const int ready = ready_candidate(ask);
     if (ready >= 0 || tag_is_zero(ask->floor)) {
         finish_get_data(ask, ready);

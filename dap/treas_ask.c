@@ -564,7 +564,7 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
         ask_wake_at(ask, ask->decoded_ns + ask->hedge_ns);
         return AREG_OK;
     }
-    if (complete || ask->wants_value || will_put || ask->config->is_decided) {
+    if (complete || ask->wants_value || will_put || ask->config->is_decided || ask->role == ROLE_READ) {
         finish_get_data(ask, target, complete);
         return AREG_OK;
     }

@@ -1,6 +1,7 @@
 #include "server/guard.h"
 
 #include "core/key.h"
+#include "core/plant.h"
 
 #include <string.h>
 
@@ -30,6 +31,7 @@ static unsigned roles_of(enum message_kind kind)
     case MESSAGE_CLAIM:
         return WRITERS;
     case MESSAGE_WRITE_CONFIG: /* A host cannot tell whether the successor was decided. */
+        return PLANTED(PLANT_WRITER_INSTALLS) ? WRITERS : ADMINS;
     case MESSAGE_PREPARE:
     case MESSAGE_ACCEPT:
     case MESSAGE_JOIN:
