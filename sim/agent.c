@@ -68,6 +68,7 @@ void agent_done(struct sim *sim, uint32_t client_index, struct client_done *done
 {
     struct sim_client *agent = &sim->clients[client_index];
     CHECK(done->context == worker_context(agent->worker));
+    access_watch_read(sim, done);
     worker_done(agent->worker, agent->engine, process_now(sim, client_index), done);
 }
 
@@ -79,6 +80,7 @@ void agent_step(struct sim *sim, uint32_t client_index)
     unsigned step_count = 0;
     do {
         worker_step(agent->worker, agent->engine, now_ns);
+        access_send_settled(sim, client_index);
         while (worker_next_note(agent->worker, &note))
             host_note(sim, agent_host(sim, client_index), &note);
         if (++step_count == STEP_COUNT_MAX) {

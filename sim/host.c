@@ -421,6 +421,8 @@ void host_receive(struct sim *sim, const struct caller *from, struct packet *pac
     if (error == AREG_EVERSION)
         answer_version(sim, from);
     while (error == AREG_OK && (error = packet_next_request(&reader, &request)) == AREG_OK) {
+        if (access_intercept(sim, from, &request))
+            continue;
         const struct reply busy = refusal_of(&request, REPLY_BUSY);
         if (message_is_read_only(request.kind))
             answer_read(sim, &request, from);

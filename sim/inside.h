@@ -9,6 +9,7 @@
  *   host.c          a host: its disk, its writer, its process
  *   process.c       a process with a client engine: a client, a reconfigurer or an agent
  *   agent.c         the client engine that runs a host's worker
+ *   access.c        roles, forged requests, misled and refused connections
  *   reconfigurer.c  changes of configuration and their outcomes
  *   workload.c      client operations and their outcomes
  *   nemesis.c       injection and repair of faults
@@ -33,6 +34,7 @@
 #include "core/random.h"
 #include "link/link.h"
 #include "server/replica.h"
+#include "sim/access.h"
 #include "sim/decisions.h"
 #include "sim/logs.h"
 #include "sim/sim.h"
@@ -414,6 +416,7 @@ void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_
 struct sim_client {
     struct client *engine; /* NULL: an agent whose host is down */
     struct worker *worker; /* agents only */
+    struct sim_access access;
     uint32_t life;
     bool has_links; /* see struct sim_host */
     struct sim_clock clock;
@@ -540,6 +543,7 @@ struct sim_op {
     bool is_lost;    /* its client died */
     bool is_limited; /* it has a deadline, or was canceled */
     bool is_canceled;
+    bool is_refused;      /* a connection of its client was refused while it ran */
     bool is_decided;      /* it ended in a decided configuration */
     uint64_t deadline_ns; /* by its client's clock */
     struct write_facts sent;

@@ -442,6 +442,7 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
     bool is_possible = false;
     switch (op->error) {
     case AREG_OK:
+    case AREG_EACCES: /* access_watch_outcome() has the rule. */
         is_possible = true;
         break;
     case AREG_ENOTFOUND:
@@ -454,7 +455,8 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
         is_possible = is_write(op) && sim->report->fault_counts[FAULT_FULL] > 0;
         break;
     case AREG_EMAYBE: /* decisions_ended() has the rule for decided configurations. */
-        is_possible = is_write(op) && (op->is_decided || op->is_limited || sim->report->fault_counts[FAULT_FULL] > 0);
+        is_possible = is_write(op) &&
+                      (op->is_decided || op->is_limited || op->is_refused || sim->report->fault_counts[FAULT_FULL] > 0);
         break;
     case AREG_EUNAVAIL:
     case AREG_ECANCELED:

@@ -403,13 +403,16 @@ bool logs_try_next(struct sim *sim, uint32_t client_index)
     static const enum log_op_kind kinds[] = {LOG_APPEND, LOG_APPEND, LOG_APPEND, LOG_APPEND, LOG_APPEND, LOG_APPEND,
                                              LOG_NEXT,   LOG_NEXT,   LOG_PREV,   LOG_TAIL,   LOG_TRIM};
     struct sim_logs *logs = sim->logs;
-    if (!logs || logs->calls[client_index].op || logs->append_count == APPEND_MAX ||
+    const struct grant *grant = &sim->clients[client_index].access.grant;
+    if (!logs || grant->prefix_count > 0 || logs->calls[client_index].op || logs->append_count == APPEND_MAX ||
         !decisions_apply(sim, sim->sequence.numbers[sim->sequence.base]) || random_below(&sim->random, 2))
         return false;
     struct log_call *call = &logs->calls[client_index];
     struct log_request *request = &call->request;
     *call = (struct log_call){.deadline_ns = UINT64_MAX, .wanted_count = draw_scale(sim, 1, 32)};
     request->kind = kinds[random_below(&sim->random, sizeof kinds / sizeof kinds[0] - !logs->has_trims)];
+    if (grant->role == ROLE_READ && (request->kind == LOG_APPEND || request->kind == LOG_TRIM))
+        request->kind = LOG_NEXT;
     request->position = draw_position(sim);
     request->tag = random_below(&sim->random, TAG_MAX + 1);
     if (random_below(&sim->random, 3) == 0)

@@ -11,6 +11,7 @@ static const struct {
     bool needs_reconfiguration; /* it shows only while configurations change */
     const char *scenario;       /* the scenario that finds the bug if random seeds rarely do; otherwise NULL */
     bool needs_decided;
+    bool needs_roles;
 } plants[] = {
     [PLANT_NONE] = {"none", "nothing is planted"},
     [PLANT_QUORUM_SHORT] = {"quorum-short", "a quorum is one member short"},
@@ -68,6 +69,14 @@ static const struct {
     [PLANT_CAS_OPEN_PARENT] = {"cas-open-parent", "the old configuration is read without closing it",
                                .scenario = "scenario", .needs_decided = true},
     [PLANT_CAS_PLAIN_MOVE] = {"cas-plain-move", "a worker's put ignores promises", .needs_decided = true},
+    [PLANT_READER_WRITES_BACK] = {"reader-writes-back", "a reader writes back by itself, which hosts deny",
+                                  .needs_roles = true},
+    [PLANT_READER_UNSETTLED] = {"reader-unsettled", "a reader returns an incomplete value without a SETTLE",
+                                .needs_roles = true},
+    [PLANT_WRITER_INSTALLS] = {"writer-installs", "a host stores a successor that a writer has sent",
+                               .needs_roles = true},
+    [PLANT_PROOF_IGNORED] = {"proof-ignored", "a host counts as the member whose address has led to it",
+                             .needs_roles = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");
@@ -92,6 +101,11 @@ bool plant_needs_reconfiguration(enum plant plant)
 bool plant_needs_decided(enum plant plant)
 {
     return plants[plant].needs_decided;
+}
+
+bool plant_needs_roles(enum plant plant)
+{
+    return plants[plant].needs_roles;
 }
 
 const char *plant_scenario(enum plant plant)

@@ -84,7 +84,7 @@ static void send_requests(struct sim *sim, uint32_t client_index)
     while (client_next_send(client->engine, process_now(sim, client_index), &send)) {
         meet_peers(sim, client_index);
         decisions_sent(sim, client_index, &send.request);
-        connection_ask(sim, client_index, client->peer_hosts[send.peer_index], &send.request);
+        access_ask(sim, client_index, client->peer_hosts[send.peer_index], &send.request);
         sim->report->payload_bytes_sent += send.request.payload.bytes;
         if (sim->listener)
             sim->listener->on_request(client_index, &send.request, sim->listener->arg);
@@ -174,8 +174,7 @@ void process_drain(struct sim *sim, uint32_t client_index)
 void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet)
 {
     struct sim_client *client = &sim->clients[client_index];
-    const unsigned peer_index = peer_of_host(client, host_index);
-    CHECK(peer_index < client->peers_told);
+    CHECK(peer_of_host(client, host_index) < client->peers_told);
     struct packet_reader reader;
     struct reply reply;
     uint32_t version;
@@ -184,7 +183,9 @@ void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index
     while (has_messages && packet_next_reply(&reader, &reply) == AREG_OK) {
         if (sim->listener)
             sim->listener->on_reply(client_index, &reply, sim->listener->arg);
-        client_receive(client->engine, process_now(sim, client_index), peer_index, &reply);
+        const uint32_t sender = access_sender(sim, client_index, host_index, &reply);
+        if (sender != UINT32_MAX)
+            client_receive(client->engine, process_now(sim, client_index), peer_of_host(client, sender), &reply);
     }
     process_drain(sim, client_index);
 }
@@ -241,12 +242,15 @@ void process_connection(struct sim *sim, uint32_t client_index, uint32_t host_in
                  (struct event){.kind = EVENT_CONNECTION, .a = client_index, .b = host_index, .c = 1});
         return;
     }
+    if (is_up && !access_connect(sim, client_index, host_index, peer_index))
+        return;
     link->is_connected = is_up;
     const uint64_t now_ns = process_now(sim, client_index);
     if (is_up) {
         connection_up(sim, client_index, host_index);
         client_peer_up(client->engine, now_ns, peer_index);
     } else {
+        client->access.is_misled[host_index] = false;
         client_peer_down(client->engine, now_ns, peer_index);
     }
     if (!is_up && host_is_up(sim, host_index))
@@ -272,6 +276,7 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
     client->wake_ns = UINT64_MAX;
     client->outstanding_count = 0;
     memset(client->written, 0, sizeof client->written);
+    memset(client->access.is_misled, 0, sizeof client->access.is_misled);
     connection_drop(sim, client_index);
     client->engine = client_create(&options, process_now(sim, client_index));
     CHECK(client->engine != NULL);

@@ -77,6 +77,8 @@ static void read_all(struct sim *sim)
     check_liveness(sim, "final reads");
     for (uint32_t i = 0; i < sim->options.client_count; i++) {
         for (uint32_t j = 0; j < sim->options.key_count && !sim->is_broken; j++) {
+            if (!access_allows(sim, i, CLIENT_GET, j))
+                continue;
             const struct op_request request = {.kind = CLIENT_GET, .key_index = j, .timeout_ns = UINT64_MAX};
             const uint32_t op_index = workload_submit(sim, i, &request);
             run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
@@ -95,7 +97,8 @@ static void write_all(struct sim *sim)
     for (uint32_t i = 0; i < sim->options.key_count && !sim->is_broken; i++) {
         const struct op_request request = {
             .kind = CLIENT_PUT, .key_index = i, .value_bytes = 8, .timeout_ns = UINT64_MAX};
-        const uint32_t op_index = workload_submit(sim, i % sim->options.client_count, &request);
+        const uint32_t whom = i % sim->options.client_count;
+        const uint32_t op_index = workload_submit(sim, access_allows(sim, whom, CLIENT_PUT, i) ? whom : 0, &request);
         run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
         check_liveness(sim, "final writes");
         if (!sim->is_broken && sim->ops[op_index].error != AREG_OK)

@@ -53,7 +53,7 @@ static bool parse_process(struct script_reader *reader, const char *word, bool i
     return true;
 }
 
-static bool parse_clients(struct script_reader *reader, bool is_stranger)
+static bool parse_clients(struct script_reader *reader, bool is_stranger, enum role role)
 {
     struct script *script = reader->script;
     if (script->code.n == 0)
@@ -65,7 +65,8 @@ static bool parse_clients(struct script_reader *reader, bool is_stranger)
             return script_complain(reader, "too many clients (maximum: %d)", SCRIPT_CLIENT_MAX);
         if (!parse_process(reader, word, is_stranger))
             return false;
-        script->client_count++;
+        script->processes[script->client_count++].role = role;
+        script->has_roles |= role != ROLE_OPEN;
     }
     return true;
 }
@@ -136,7 +137,9 @@ static bool parse_line(struct script_reader *reader, const char *line, size_t li
     if (strcmp(word, "cluster") == 0)
         return parse_cluster(reader);
     if (strcmp(word, "clients") == 0 || strcmp(word, "strangers") == 0)
-        return parse_clients(reader, word[0] == 's');
+        return parse_clients(reader, word[0] == 's', ROLE_OPEN);
+    if (strcmp(word, "readers") == 0 || strcmp(word, "writers") == 0)
+        return parse_clients(reader, false, word[0] == 'r' ? ROLE_READ : ROLE_WRITE);
     if (strcmp(word, "hosts") == 0)
         return parse_hosts(reader);
     if (strcmp(word, "reconfigurers") == 0)

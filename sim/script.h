@@ -82,6 +82,8 @@ enum step_kind {
     STEP_COMMIT,          /* hosts */
     STEP_RELEASE_COMMITS, /* hosts */
     STEP_FAIL_COMMIT,     /* hosts */
+    STEP_FORGE,           /* messages.process, hosts */
+    STEP_MISLEAD,         /* messages.process, hosts, messages.hosts: the host that their addresses lead to */
     STEP_RUN,             /* processes, hosts to exclude; optionally ops, op and progress, time_ns or messages */
     STEP_EXPECT_OUTCOME,  /* op, outcome */
     STEP_EXPECT_VALUE,    /* op: the read, ops[0]: the write of the expected value */
@@ -127,6 +129,7 @@ struct step {
 struct script_process {
     char name[SCRIPT_NAME_BYTES];
     bool is_stranger; /* its hello messages are not delivered automatically */
+    enum role role;   /* ROLE_OPEN: it is no reader or writer */
 };
 
 enum { BASE_NONE = -1, BASE_NOTHING = -2 }; /* other bases are operation indices */
@@ -154,6 +157,7 @@ struct script {
     struct code code;
     bool is_decided;
     bool has_decided_change;
+    bool has_roles;
     unsigned delta;
     unsigned host_count; /* members of c0 plus spare hosts */
     uint64_t caught_by;  /* bits of enum plant: the bugs that must make the scenario fail */
@@ -162,7 +166,7 @@ struct script {
     unsigned choice_count;
     unsigned choices[SCRIPT_CHOICE_MAX];
     unsigned client_count;
-    unsigned reconfigurer_count;                         /* if above 0, hosts have workers */
+    unsigned reconfigurer_count;
     struct script_process processes[SCRIPT_PROCESS_MAX]; /* clients, then reconfigurers */
     unsigned key_count;
     char keys[SCRIPT_KEY_MAX][SCRIPT_NAME_BYTES];
@@ -187,6 +191,11 @@ void script_fini(struct script *script);
 static inline unsigned script_named_count(const struct script *script)
 {
     return script->client_count + script->reconfigurer_count;
+}
+
+static inline bool script_has_workers(const struct script *script)
+{
+    return script->reconfigurer_count > 0 || script->has_roles;
 }
 
 /** For example "get-tag"; NULL for kinds that scenarios do not support. */

@@ -12,6 +12,7 @@ static const struct {
     {OUTCOME_PENDING, "pending"},   {AREG_OK, "ok"},        {AREG_EMAYBE, "maybe"},
     {AREG_EUNAVAIL, "unavailable"}, {AREG_ESTALE, "stale"}, {AREG_ENOTFOUND, "not-found"},
     {AREG_ECANCELED, "canceled"},   {AREG_EFULL, "full"},   {AREG_ECORRUPT, "corrupt"},
+    {AREG_EACCES, "denied"},
 };
 enum { OUTCOME_COUNT = sizeof outcomes / sizeof outcomes[0] };
 

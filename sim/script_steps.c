@@ -29,18 +29,19 @@ const char *script_message_name(enum message_kind kind)
         [MESSAGE_CLAIM] = "claim",
         [MESSAGE_TRANSFER] = "transfer",
         [MESSAGE_REGISTER] = "register",
+        [MESSAGE_SETTLE] = "settle",
     };
     return (unsigned)kind < sizeof names / sizeof names[0] ? names[kind] : NULL;
 }
 
 static bool parse_kind(struct script_reader *reader, enum message_kind *kind)
 {
-    const char *names[MESSAGE_CLAIM + 2];
+    const char *names[MESSAGE_SETTLE + 2];
     unsigned name_count = 0;
     const char *word = words_next(reader);
     if (!word)
         return script_complain(reader, "expected a message kind at the end of the line");
-    for (unsigned i = 0; i <= MESSAGE_CLAIM; i++) {
+    for (unsigned i = 0; i <= MESSAGE_SETTLE; i++) {
         const char *name = script_message_name((enum message_kind)i);
         if (!name)
             continue;
@@ -199,7 +200,7 @@ bool script_parse_whose(struct script_reader *reader, struct message_pattern *me
                                           : -1;
     if (process < 0)
         return script_complain(reader, "unknown operation or process \"%s\"", word ? word : "");
-    if (process >= (int)script_named_count(reader->script) && reader->script->reconfigurer_count == 0)
+    if (process >= (int)script_named_count(reader->script) && !script_has_workers(reader->script))
         return script_complain(reader, "%s has no worker, because the scenario has no reconfigurers", word);
     messages->process = (unsigned)process;
     if (!parse_kind(reader, &messages->kind))
@@ -275,6 +276,36 @@ static bool parse_pause(struct script_reader *reader, struct step *step)
     step->kind = STEP_PAUSE;
     return parse_processes(reader, step) && words_require(reader, "for") && words_duration(reader, &step->time_ns) &&
            words_end(reader);
+}
+
+/* The name of one reader or writer. */
+static bool parse_limited(struct script_reader *reader, struct step *step)
+{
+    const char *word = words_next(reader);
+    const int process = word ? words_process(reader, word) : -1;
+    if (process < 0 || !role_is_limited(reader->script->processes[process].role))
+        return script_complain(reader, "expected the name of a reader or writer");
+    step->messages.process = (unsigned)process;
+    return true;
+}
+
+/* forge W successor to s1 */
+static bool parse_forge(struct script_reader *reader, struct step *step)
+{
+    step->kind = STEP_FORGE;
+    return parse_limited(reader, step) && words_require(reader, "successor") && words_require(reader, "to") &&
+           words_hosts(reader, false, &step->hosts) && words_end(reader);
+}
+
+/* mislead W from s2 s3 to s1 */
+static bool parse_mislead(struct script_reader *reader, struct step *step)
+{
+    step->kind = STEP_MISLEAD;
+    if (!parse_limited(reader, step) || !words_require(reader, "from") || !words_hosts(reader, false, &step->hosts) ||
+        !words_require(reader, "to") || !words_hosts(reader, false, &step->messages.hosts))
+        return false;
+    return step->messages.hosts.count == 1 ? words_end(reader)
+                                           : script_complain(reader, "expected one host after \"to\"");
 }
 
 static bool parse_restart(struct script_reader *reader, struct step *step)
@@ -360,7 +391,7 @@ static bool parse_workers(struct script_reader *reader, struct step *step)
         return false;
     for (unsigned i = 0; i < hosts.count; i++)
         step->processes |= UINT64_C(1) << (script_named_count(reader->script) + hosts.hosts[i]);
-    return reader->script->reconfigurer_count > 0 ||
+    return script_has_workers(reader->script) ||
            script_complain(reader, "hosts have no workers, because the scenario has no reconfigurers");
 }
 
@@ -390,14 +421,28 @@ static const struct {
     const char *word;
     bool (*parse)(struct script_reader *reader, struct step *step);
 } sentences[] = {
-    {"deliver", parse_deliver}, {"drop", parse_drop},       {"duplicate", parse_duplicate},  {"cancel", parse_cancel},
-    {"crash", parse_crash},     {"restart", parse_restart}, {"pause", parse_pause},          {"advance", parse_advance},
-    {"hold", parse_hold},       {"commit", parse_commit},   {"release", parse_release},      {"fail", parse_fail},
-    {"lose", parse_lose},       {"run", parse_run},         {"expect", script_parse_expect},
+    {"deliver", parse_deliver},
+    {"drop", parse_drop},
+    {"duplicate", parse_duplicate},
+    {"cancel", parse_cancel},
+    {"crash", parse_crash},
+    {"restart", parse_restart},
+    {"pause", parse_pause},
+    {"advance", parse_advance},
+    {"hold", parse_hold},
+    {"commit", parse_commit},
+    {"release", parse_release},
+    {"fail", parse_fail},
+    {"lose", parse_lose},
+    {"run", parse_run},
+    {"forge", parse_forge},
+    {"mislead", parse_mislead},
+    {"expect", script_parse_expect},
 };
 enum { SENTENCE_COUNT = sizeof sentences / sizeof sentences[0] };
 
-static const char *const heads[] = {"cluster", "hosts", "clients", "strangers", "reconfigurers", "caught-with"};
+static const char *const heads[] = {"cluster", "hosts",   "clients",       "strangers",
+                                    "readers", "writers", "reconfigurers", "caught-with"};
 enum { HEAD_COUNT = sizeof heads / sizeof heads[0] };
 
 /* A step begins with a verb, or with the process that starts an operation ("A:"). */

@@ -10,7 +10,7 @@
 #ifndef SIM_SIM_H
 #define SIM_SIM_H
 
-#include "core/config.h"
+#include "core/message.h"
 #include "core/plant.h"
 #include "history/history.h"
 
@@ -63,10 +63,17 @@ enum sim_pool {
     SIM_POOL_ANY,
 };
 
+enum sim_roles {
+    SIM_ROLES_OFF,
+    SIM_ROLES_ON,  /* connections are sealed, and most clients are readers or writers */
+    SIM_ROLES_ANY, /* the seed chooses */
+};
+
 /** Numbers that are zero are chosen from the seed. */
 struct sim_options {
     uint64_t seed;
     enum sim_pool pool;
+    enum sim_roles roles;
     bool has_logs; /* clients also use logs, in some runs whose pool is not plain */
     struct code code;
     unsigned host_count;  /* hosts in genesis; at least code.n */
@@ -125,6 +132,16 @@ struct sim_decided {
     uint64_t trims;
 };
 
+/** Counts of runs with roles. */
+struct sim_role_counts {
+    uint64_t runs;
+    uint64_t settled[SETTLED_ABSENT + 1]; /* replies to the SETTLE requests of engines, by result */
+    uint64_t forged;                      /* requests */
+    uint64_t denied;                      /* requests */
+    uint64_t misled;                      /* connections */
+    uint64_t refused;                     /* connections */
+};
+
 struct sim_report {
     /* The failed check as named in docs/simulator.md, such as "I5" or "liveness"; "" if all passed. */
     char broken[SIM_NAME_BYTES];
@@ -156,6 +173,7 @@ struct sim_report {
     uint64_t commit_count;
     struct sim_reconfigurations reconfigurations;
     struct sim_decided decided;
+    struct sim_role_counts roles;
     uint64_t trims_forced;   /* entries that hosts dropped though nothing newer was known to be complete */
     uint64_t latency_max_ns; /* over completed operations */
     uint64_t latency_min_ns;
@@ -174,6 +192,8 @@ const char *plant_sentence(enum plant plant);
 bool plant_needs_reconfiguration(enum plant plant);
 /** Whether the bug shows only in a decided pool. */
 bool plant_needs_decided(enum plant plant);
+/** Whether the bug shows only in a run with roles. */
+bool plant_needs_roles(enum plant plant);
 /** For a bug that random seeds rarely find, the scenario that finds it; otherwise NULL. */
 const char *plant_scenario(enum plant plant);
 /** Enable one bug, or PLANT_NONE, for all simulations in this process. */

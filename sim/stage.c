@@ -576,6 +576,7 @@ void stage_open(struct stage *stage, const struct script *script, FILE *log, FIL
         .pool = script->is_decided           ? SIM_POOL_DECIDED
                 : script->has_decided_change ? SIM_POOL_SWITCHED
                                              : SIM_POOL_PLAIN,
+        .roles = script->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF,
         .code = script->code,
         .host_count = script->code.n,
         .has_delta = true,
@@ -607,7 +608,9 @@ void stage_open(struct stage *stage, const struct script *script, FILE *log, FIL
             (uint32_t)snprintf(sim->keys[i].text, sizeof sim->keys[i].text, "%s", script->keys[i]);
     for (unsigned i = 0; i < script->host_count; i++)
         sim->hosts[i].disk_min_ns = sim->hosts[i].disk_max_ns = 0;
-    if (script->reconfigurer_count > 0)
+    for (unsigned i = 0; i < script->client_count; i++)
+        sim->clients[i].access.grant = (struct grant){.role = script->processes[i].role};
+    if (script_has_workers(script))
         wake_workers(stage);
     uint64_t known = 0;
     for (unsigned i = 0; i < script_named_count(script); i++)

@@ -172,6 +172,17 @@ static bool play_pause(struct stage *stage, const struct step *step)
     return true;
 }
 
+static bool play_attack(struct stage *stage, const struct step *step)
+{
+    for (unsigned i = 0; i < step->hosts.count; i++) {
+        if (step->kind == STEP_FORGE)
+            access_forge(stage->sim, step->messages.process, step->hosts.hosts[i], MESSAGE_WRITE_CONFIG);
+        else
+            access_mislead(stage->sim, step->messages.process, step->hosts.hosts[i], step->messages.hosts.hosts[0]);
+    }
+    return stage_is_well(stage);
+}
+
 /* ---------------------------------------------------------------- disks */
 
 static bool play_disk(struct stage *stage, const struct step *step, uint32_t host_index)
@@ -227,6 +238,9 @@ bool stage_play_process(struct stage *stage, const struct step *step)
         return play_lose_disk(stage, step);
     case STEP_PAUSE:
         return play_pause(stage, step);
+    case STEP_FORGE:
+    case STEP_MISLEAD:
+        return play_attack(stage, step);
     default:
         return play_disks(stage, step);
     }

@@ -34,6 +34,7 @@ const char *trace_message_name(uint64_t kind)
         [MESSAGE_CLAIM] = "claim",
         [MESSAGE_TRANSFER] = "transfer",
         [MESSAGE_REGISTER] = "register",
+        [MESSAGE_SETTLE] = "settle",
     };
     return kind < sizeof names / sizeof names[0] && names[kind] ? names[kind] : "?";
 }

@@ -98,7 +98,8 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
         cut_ahead(client->engine, slice_borrow(key->text, key->text_bytes), value, &cut);
     const struct client_op engine_op = {
         .kind = request->kind,
-        .key = request->kind == CLIENT_LIST ? (struct slice){0} : slice_borrow(key->text, key->text_bytes),
+        .key =
+            request->kind == CLIENT_LIST ? access_prefix(sim, client_index) : slice_borrow(key->text, key->text_bytes),
         .value = value,
         .cut = cut.code.n ? &cut : NULL,
         .is_conditional = request->has_base,
@@ -171,6 +172,7 @@ void workload_next(struct sim *sim, uint32_t client_index)
     struct op_request request = {.kind = draw_kind(sim),
                                  .key_index = (uint32_t)random_below(&sim->random, sim->options.key_count),
                                  .timeout_ns = UINT64_MAX};
+    access_shape(sim, client_index, &request);
     if (request.kind == CLIENT_PUT)
         request.value_bytes = draw_value_bytes(sim);
     if (is_write(request.kind) && random_below(&sim->random, 6) < (sim->options.pool == SIM_POOL_PLAIN ? 1 : 4)) {
@@ -230,12 +232,14 @@ static void check_listing(struct sim *sim, const struct sim_op *op, const struct
     uint64_t listed[SIM_KEY_MAX / 64] = {0};
     struct bytes_reader reader = bytes_reader_on(done->page.at, done->page.bytes);
     struct listed_key found;
+    const struct slice prefix = access_prefix(sim, op->client_index);
     while (key_page_get(&reader, &found) == AREG_OK)
         for (uint32_t i = 0; i < sim->options.key_count; i++)
             if (slice_equal(found.key, slice_borrow(sim->keys[i].text, sim->keys[i].text_bytes)))
                 listed[i / 64] |= UINT64_C(1) << i % 64;
     for (uint32_t i = 0; i < sim->options.key_count && !done->has_more && !op->has_after; i++)
-        if (sim->keys[i].written_ns < op->start_ns && !sim->keys[i].was_deleted && !(listed[i / 64] >> i % 64 & 1))
+        if (key_has_prefix(slice_borrow(sim->keys[i].text, sim->keys[i].text_bytes), prefix) &&
+            sim->keys[i].written_ns < op->start_ns && !sim->keys[i].was_deleted && !(listed[i / 64] >> i % 64 & 1))
             broken(sim, "listing", "%s is missing from a listing, although it was written and never deleted",
                    sim->keys[i].text);
 }
@@ -273,6 +277,7 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
         op->value_bytes = done->value_bytes;
     }
     trace(sim, TRACE_DONE, client_index, (uintptr_t)done->context, done->error, done->tag.z);
+    access_watch_outcome(sim, op);
     watch_outcome(sim, op);
     watch_turn(sim, op);
     watch_base(sim, op);

@@ -88,7 +88,8 @@ static uint64_t paused_until(const struct sim *sim, const struct event *event)
  * keep such timers, because recorded seeds and studies depend on their events. */
 static bool is_replaced(const struct sim *sim, const struct event *timer)
 {
-    return sim->options.pool != SIM_POOL_PLAIN && timer->c != 0 && timer->c != sim->clients[timer->a].timer_count;
+    const bool is_plain = sim->options.pool == SIM_POOL_PLAIN && sim->options.roles == SIM_ROLES_OFF;
+    return !is_plain && timer->c != 0 && timer->c != sim->clients[timer->a].timer_count;
 }
 
 static void handle(struct sim *sim, const struct event *event)
@@ -205,10 +206,20 @@ static enum sim_pool draw_pool(const struct sim_options *options)
     return can_switch && (!can_begin || random_below(&random, 2)) ? SIM_POOL_SWITCHED : SIM_POOL_DECIDED;
 }
 
+/* This also uses its own random numbers, so the other runs are the same as with SIM_ROLES_OFF. */
+static enum sim_roles draw_roles(const struct sim_options *options)
+{
+    struct random_source random = {.state = options->seed ^ UINT64_C(0x726f6c6573)};
+    if (options->roles != SIM_ROLES_ANY)
+        return options->roles;
+    return random_below(&random, 4) == 0 ? SIM_ROLES_ON : SIM_ROLES_OFF;
+}
+
 static void draw_options(struct sim *sim)
 {
     struct sim_options *options = &sim->options;
     options->pool = draw_pool(options);
+    options->roles = draw_roles(options);
     while (options->code.n == 0 || (options->pool == SIM_POOL_DECIDED && !code_can_decide(options->code)))
         options->code = draw_code(sim);
     if (options->host_count == 0)
@@ -216,7 +227,7 @@ static void draw_options(struct sim *sim)
     if (!options->has_delta)
         options->delta = (unsigned)draw_between(sim, 0, 8);
     if (options->client_count == 0)
-        options->client_count = (unsigned)draw_scale(sim, 1, 20);
+        options->client_count = (unsigned)draw_scale(sim, options->roles == SIM_ROLES_ON ? 3 : 1, 20);
     if (options->depth == 0)
         options->depth = (unsigned)draw_scale(sim, 1, 4);
     if (options->key_count == 0)
@@ -289,7 +300,8 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     sim->queue_max = (unsigned)draw_scale(sim, 1, 1024);
     sim->host_count = sim->options.host_count + sim->options.spare_count;
     sim->process_count = sim->options.client_count;
-    if (sim->options.reconfigurer_count > 0)
+    report->roles.runs = sim->options.roles == SIM_ROLES_ON;
+    if (sim->options.reconfigurer_count > 0 || sim->options.roles == SIM_ROLES_ON)
         sim->process_count += sim->options.reconfigurer_count + sim->host_count;
     sim->links = calloc(sim->process_count * (size_t)sim->host_count, sizeof *sim->links);
     CHECK(sim->links != NULL);
@@ -310,6 +322,7 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     found_cluster(sim);
     sequence_init(sim);
     nemesis_init(sim);
+    access_init(sim);
     if (options->has_logs && sim->options.pool != SIM_POOL_PLAIN && random_below(&sim->random, 3) == 0)
         sim->logs = logs_create(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)

@@ -239,6 +239,17 @@ static void add_decided(struct sim_decided *to, const struct sim_decided *from)
     to->trims += from->trims;
 }
 
+static void add_roles(struct sim_role_counts *to, const struct sim_role_counts *from)
+{
+    to->runs += from->runs;
+    for (unsigned i = 0; i <= SETTLED_ABSENT; i++)
+        to->settled[i] += from->settled[i];
+    to->forged += from->forged;
+    to->denied += from->denied;
+    to->misled += from->misled;
+    to->refused += from->refused;
+}
+
 static void keep_broken(struct campaign_result *result, uint64_t seed, const char *name, const char *why)
 {
     unsigned at = result->broken_kept < CAMPAIGN_BROKEN_MAX ? result->broken_kept++ : CAMPAIGN_BROKEN_MAX - 1;
@@ -264,6 +275,7 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     add_outcomes(&result->writes, &report->writes);
     add_reconfigurations(&result->reconfigurations, &report->reconfigurations);
     add_decided(&result->decided, &report->decided);
+    add_roles(&result->roles, &report->roles);
     for (unsigned i = 0; i < FAULT_COUNT; i++)
         result->fault_counts[i] += report->fault_counts[i];
     if (report->broken[0])

@@ -48,6 +48,7 @@ struct campaign_result {
     uint64_t fault_counts[FAULT_COUNT];
     struct sim_reconfigurations reconfigurations;
     struct sim_decided decided;
+    struct sim_role_counts roles;
 };
 
 /** Returns AREG_EIO if a process cannot be started or the state file cannot be accessed, and AREG_ECANCELED after a

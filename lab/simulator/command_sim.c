@@ -39,6 +39,7 @@ struct sim_flags {
     uint64_t run_ns;
     uint64_t jobs; /* 0: as many as there are cores */
     bool is_decided;
+    bool has_roles;
     bool lists_plants;
     bool logs;
 };
@@ -134,6 +135,8 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
         return false;
     }
     options->pool = flags->is_decided ? SIM_POOL_NOT_PLAIN : flags->code ? SIM_POOL_PLAIN : SIM_POOL_ANY;
+    const bool is_narrowed = flags->is_decided || flags->code || flags->plant;
+    options->roles = flags->has_roles ? SIM_ROLES_ON : is_narrowed ? SIM_ROLES_OFF : SIM_ROLES_ANY;
     options->has_logs = true;
     return true;
 }
@@ -164,7 +167,7 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             fprintf(to, " --%s %" PRIu64, counts[i].name, counts[i].value);
     if (flags->delta != UINT64_MAX)
         fprintf(to, " --delta %" PRIu64, flags->delta);
-    fprintf(to, "%s\n", flags->is_decided ? " --decided" : "");
+    fprintf(to, "%s%s\n", flags->is_decided ? " --decided" : "", flags->has_roles ? " --roles" : "");
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -301,6 +304,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     struct campaign_options campaign = campaign_of(flags, options);
     campaign.seed_count = flags->seed_count ? flags->seed_count : PLANT_SEED_COUNT;
     campaign.sim.pool = pool_for(plant);
+    campaign.sim.roles = plant_needs_roles(plant) || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
     campaign.jobs = 1;
     campaign.broken_max = 1;
     campaign.shows_progress = false;
@@ -414,7 +418,7 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count || flags->depth ||
            flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
-           flags->is_decided;
+           flags->is_decided || flags->has_roles;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -425,6 +429,8 @@ static int settle_and_run(struct sim_flags *flags)
         return EXIT_CODE_USAGE;
     if (plant != PLANT_NONE && !flags->is_decided)
         options.pool = pool_for(plant);
+    if (plant_needs_roles(plant))
+        options.roles = SIM_ROLES_ON;
     const bool is_many = flags->seed_count || flags->run_ns || flags->state;
     if ((is_many || flags->lists_plants) && (flags->logs || flags->diff || flags->history))
         return program_fail_usage("--log, --diff and --history are for a single run");
@@ -451,6 +457,7 @@ static enum exit_code run_sim(struct call *call)
         {"code", 0, FLAG_TEXT, &flags.code, "CODE", CODE_FORMS, 0, 0},
         {"decided", 0, FLAG_SWITCH, &flags.is_decided, NULL, "use a decided pool, from the start or after a switch", 0,
          0},
+        {"roles", 0, FLAG_SWITCH, &flags.has_roles, NULL, "give clients limited roles and prefixes", 0, 0},
         {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",
          "number of hosts; requires --code (default: as many as the code needs)", 1, SIM_HOST_MAX},
         {"delta", 0, FLAG_COUNT, &flags.delta, "N", "number of superseded values that a host keeps for each register",

@@ -25,6 +25,8 @@ void sim_report_setting(const struct sim_options *drawn, FILE *to)
         fprintf(to, "; %u reconfigurers, %u spare hosts", drawn->reconfigurer_count, drawn->spare_count);
     if (drawn->pool != SIM_POOL_PLAIN)
         fprintf(to, "; %s", drawn->pool == SIM_POOL_DECIDED ? "decided" : "switches to decided");
+    if (drawn->roles == SIM_ROLES_ON)
+        fprintf(to, "; roles");
     fputc('\n', to);
 }
 
@@ -75,6 +77,19 @@ static void print_decided(const struct sim_decided *counts, FILE *to)
             counts->records_read, counts->trims);
 }
 
+static void print_roles(const struct sim_role_counts *counts, FILE *to)
+{
+    if (counts->runs == 0)
+        return;
+    fprintf(to,
+            "roles     runs %" PRIu64 "; requests forged %" PRIu64 ", denied %" PRIu64 "; connections misled %" PRIu64
+            ", refused %" PRIu64 "\n",
+            counts->runs, counts->forged, counts->denied, counts->misled, counts->refused);
+    fprintf(to, "settled   as found %" PRIu64 ", otherwise %" PRIu64 ", without result %" PRIu64 "\n",
+            counts->settled[SETTLED_SAME], counts->settled[SETTLED_OTHER] + counts->settled[SETTLED_ABSENT],
+            counts->settled[SETTLED_NOTHING]);
+}
+
 static void print_speed(uint64_t event_count, double seconds, uint64_t virtual_ns, FILE *to)
 {
     char virtual[UNITS_TEXT_BYTES];
@@ -93,6 +108,7 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     print_outcomes("writes", &report->writes, to);
     print_reconfigurations(&report->reconfigurations, to);
     print_decided(&report->decided, to);
+    print_roles(&report->roles, to);
     fprintf(to,
             "costs     per write: %.2f rounds, %.2f values sent; per read: %.2f rounds, %.2f values received; %" PRIu64
             " write-backs, %" PRIu64 " entries trimmed by force\n",
@@ -116,6 +132,7 @@ void campaign_report_text(const struct campaign_result *result, FILE *to)
     print_outcomes("writes", &result->writes, to);
     print_reconfigurations(&result->reconfigurations, to);
     print_decided(&result->decided, to);
+    print_roles(&result->roles, to);
     for (unsigned i = 0; i < result->broken_kept; i++)
         fprintf(to, "BROKEN    seed %" PRIu64 ": %s: %s\n", result->broken[i].seed, result->broken[i].name,
                 result->broken[i].why);
@@ -151,6 +168,15 @@ static void print_decided_json(const struct sim_decided *counts, FILE *to)
             counts->records_appended, counts->records_read, counts->trims);
 }
 
+static void print_roles_json(const struct sim_role_counts *counts, FILE *to)
+{
+    fprintf(to,
+            ",\"roles\":{\"runs\":%" PRIu64 ",\"forged\":%" PRIu64 ",\"denied\":%" PRIu64 ",\"misled\":%" PRIu64
+            ",\"refused\":%" PRIu64 ",\"settled\":%" PRIu64 "}",
+            counts->runs, counts->forged, counts->denied, counts->misled, counts->refused,
+            counts->settled[SETTLED_SAME] + counts->settled[SETTLED_OTHER] + counts->settled[SETTLED_ABSENT]);
+}
+
 static void print_faults_json(const uint64_t counts[FAULT_COUNT], FILE *to)
 {
     fprintf(to, ",\"faults\":{");
@@ -182,6 +208,7 @@ void sim_report_json(const struct sim_report *report, double seconds, FILE *to)
     print_faults_json(report->fault_counts, to);
     print_reconfigurations_json(&report->reconfigurations, to);
     print_decided_json(&report->decided, to);
+    print_roles_json(&report->roles, to);
     fprintf(to,
             ",\"read_rounds\":%" PRIu64 ",\"write_rounds\":%" PRIu64 ",\"write_backs\":%" PRIu64
             ",\"trims_forced\":%" PRIu64 ",\"read_bytes\":%" PRIu64 ",\"write_bytes\":%" PRIu64
@@ -211,6 +238,7 @@ void campaign_report_json(const struct campaign_result *result, FILE *to)
     print_faults_json(result->fault_counts, to);
     print_reconfigurations_json(&result->reconfigurations, to);
     print_decided_json(&result->decided, to);
+    print_roles_json(&result->roles, to);
     fprintf(to, ",\"broken_count\":%" PRIu64 ",\"broken\":[", result->broken_count);
     for (unsigned i = 0; i < result->broken_kept; i++) {
         fprintf(to, "%s{\"seed\":%" PRIu64, i ? "," : "", result->broken[i].seed);
