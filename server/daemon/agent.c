@@ -111,22 +111,6 @@ static void greet(struct agent *agent)
     store_abort(txn);
 }
 
-/* Wrap a worker's note as a job for the writer. NULL if out of memory; unrecorded work is repeated after a restart. */
-static struct job *job_of(const struct request *note)
-{
-    const bool is_finalize = note->kind == MESSAGE_FINALIZE;
-    const struct slice lent = is_finalize ? note->descriptor : note->transferred.after;
-    struct slice copy = slice_copy(lent);
-    if (lent.bytes > 0 && !copy.owner)
-        return NULL;
-    const struct packet packet = {.header = copy};
-    struct request kept = *note;
-    *(is_finalize ? &kept.descriptor : &kept.transferred.after) = copy;
-    struct job *job = job_create(NULL, &packet, &kept, 1, clock_now_ns());
-    slice_unref(&copy);
-    return job;
-}
-
 /* Pass the worker's notes to the writer. Returns whether all were accepted. */
 static bool send_notes(struct agent *agent)
 {
@@ -135,7 +119,7 @@ static bool send_notes(struct agent *agent)
         if (!agent->unsent) {
             if (!worker_next_note(agent->worker, &note))
                 return true;
-            agent->unsent = job_of(&note);
+            agent->unsent = job_of_note(&note); /* work that is not recorded is repeated after a restart */
         }
         if (!agent->unsent || !work_queue_offer(agent->jobs, agent->unsent))
             return false;

@@ -139,7 +139,8 @@ static void tell_waiting(struct keeper *keeper, uint64_t now_ns)
                   silent);
     else
         log_write(log, LOG_WARN,
-                  "this host serves no clients until other hosts have confirmed its allow-list. It waits for %s",
+                  "this host serves no clients until other hosts have confirmed its allow-list. It waits for %s. If "
+                  "they have left the cluster or changed their keys, start this host with --join tcp://HOST:PORT/KEY",
                   silent);
 }
 
@@ -253,10 +254,18 @@ static enum areg_error add_configs(struct keeper *keeper, struct store_txn *txn)
     return AREG_OK;
 }
 
-static void add_all_hosts(struct keeper *keeper)
+/** Add the members of all configurations that the host has joined, the seeds, and the hosts of genesis. */
+static void add_all_hosts(struct keeper *keeper, struct store_txn *txn)
 {
     const struct host *host = keeper->host;
+    struct slice descriptor;
+    struct config config;
     struct seed seed;
+    for (uint32_t slot = 1; store_config_next(txn, &slot, &descriptor) == AREG_OK; slot++) {
+        const unsigned member_count = config_decode(descriptor, &config) == AREG_OK ? config.member_count : 0;
+        for (unsigned i = 0; i < member_count; i++)
+            roll_add_host(&keeper->roll, &config.members[i].id, config.members[i].address);
+    }
     for (const char *rest = host->seeds; settings_next_seed(&rest, &seed);)
         roll_add_host(&keeper->roll, &(struct host_id){{0}}, seed.address);
     for (unsigned i = 0; i < host->cluster->host_count; i++)
@@ -264,8 +273,9 @@ static void add_all_hosts(struct keeper *keeper)
 }
 
 /** Follow the configurations. If the store has no memory for a transaction, the roll stays as it is. */
-static void call_roll(struct keeper *keeper)
+static void call_roll(struct keeper *keeper, uint64_t now_ns)
 {
+    const bool is_searching = !is_fresh(keeper->compared_ns, now_ns) && now_ns - keeper->started_ns >= PULL_NS;
     struct store_txn *txn = NULL;
     enum areg_error error = store_begin(keeper->host->store, STORE_READ, &txn);
     if (error == AREG_ENOMEM)
@@ -273,13 +283,14 @@ static void call_roll(struct keeper *keeper)
     roll_begin(&keeper->roll);
     if (error == AREG_OK)
         error = add_configs(keeper, txn);
-    store_abort(txn);
     if (error != AREG_OK)
         host_fail(keeper->host, "reading from the store", error);
-    if (!roll_is_member(&keeper->roll))
-        add_all_hosts(keeper);
+    if (is_searching || !roll_is_member(&keeper->roll))
+        add_all_hosts(keeper, txn);
+    store_abort(txn);
     roll_end(&keeper->roll);
     puller_follow(keeper->puller);
+    puller_set_searching(keeper->puller, is_searching);
 }
 
 static void compare(struct keeper *keeper, uint64_t now_ns)
@@ -401,7 +412,7 @@ static void take_turn(struct keeper *keeper)
     const bool is_tick = now_ns >= keeper->tick_ns;
     if (is_tick) {
         keeper->tick_ns = now_ns + PULL_NS;
-        call_roll(keeper);
+        call_roll(keeper, now_ns);
     }
     take_reloaded(keeper);
     compare(keeper, now_ns);
@@ -436,7 +447,7 @@ static void keeper_free(struct keeper *keeper)
     free(keeper);
 }
 
-enum areg_error keeper_start(struct keeper **keeper, struct host *host, struct gate *gate)
+enum areg_error keeper_start(struct keeper **keeper, struct host *host, struct gate *gate, struct work_queue *jobs)
 {
     struct keeper *made = calloc(1, sizeof *made);
     if (!made)
@@ -449,7 +460,9 @@ enum areg_error keeper_start(struct keeper **keeper, struct host *host, struct g
     made->started_ns = clock_now_ns();
     made->roll.self = host->id;
     pthread_mutex_init(&made->lock, NULL);
-    enum areg_error error = puller_create(&made->puller, host, &made->roll, merge_pulled, made);
+    const struct puller_options options = {
+        .host = host, .roll = &made->roll, .jobs = jobs, .merge = merge_pulled, .arg = made};
+    enum areg_error error = puller_create(&made->puller, &options);
     if (error == AREG_OK) {
         tell_closing(made);
         take_turn(made); /* the gate admits the agent from now on, and a sole host is confirmed before it is ready */

@@ -11,11 +11,13 @@
 #include "net/gate.h"
 #include "server/daemon/credentials.h"
 #include "server/daemon/host.h"
+#include "server/daemon/work.h"
 
 struct keeper;
 
-/** Start the thread; the host and the gate must outlive it. AREG_ENOMEM, AREG_EIO. */
-enum areg_error keeper_start(struct keeper **keeper, struct host *host, struct gate *gate) MUST_USE;
+/** Start the thread; the arguments must outlive it. AREG_ENOMEM, AREG_EIO. */
+enum areg_error keeper_start(struct keeper **keeper, struct host *host, struct gate *gate,
+                             struct work_queue *jobs) MUST_USE;
 /** End the thread, and free; NULL is allowed. */
 void keeper_stop(struct keeper *keeper);
 

@@ -9,6 +9,9 @@
 /* A connection on which a request has had no reply for this long is made anew. */
 #define SILENCE_NS UINT64_C(5000000000)
 
+/* The shards that one round of a search asks about. Finding one of them is usually enough. */
+enum { HINT_COUNT_MAX = 16 };
+
 /** A connection. Its index is its number in the dealers. */
 struct pull {
     bool is_used;
@@ -21,28 +24,23 @@ struct pull {
 };
 
 struct puller {
-    const struct host *host;
-    struct roll *roll;
-    puller_merge_fn *merge;
-    void *arg;
+    struct puller_options with;
     struct dealers *dealers;
     struct packet_writer *writer;
     uint64_t due_ns; /* of the next round of requests */
+    bool is_searching;
+    unsigned first_group; /* of the roll: the first one that this round searches for */
     struct log_limit refusals;
     struct pull *pull_of[DEALER_COUNT_MAX]; /* by contact; NULL: none */
     struct pull pulls[DEALER_COUNT_MAX];
 };
 
-enum areg_error puller_create(struct puller **puller, const struct host *host, struct roll *roll,
-                              puller_merge_fn *merge, void *arg)
+enum areg_error puller_create(struct puller **puller, const struct puller_options *options)
 {
     struct puller *made = calloc(1, sizeof *made);
     if (!made)
         return AREG_ENOMEM;
-    made->host = host;
-    made->roll = roll;
-    made->merge = merge;
-    made->arg = arg;
+    made->with = *options;
     made->writer = packet_writer_create();
     const enum areg_error error = made->writer ? dealers_create(&made->dealers) : AREG_ENOMEM;
     if (error == AREG_OK)
@@ -66,8 +64,8 @@ void puller_destroy(struct puller *puller)
 /** After a failure, the next puller_follow() tries again. */
 static void connect_to(struct puller *puller, unsigned contact_index)
 {
-    const char *address = puller->roll->contacts[contact_index].address;
-    if (dealers_add_sealed(puller->dealers, address, puller->host->keyring) != AREG_OK)
+    const char *address = puller->with.roll->contacts[contact_index].address;
+    if (dealers_add_sealed(puller->dealers, address, puller->with.host->keyring) != AREG_OK)
         return;
     struct pull *pull = puller->pulls;
     while (pull->is_used)
@@ -78,9 +76,9 @@ static void connect_to(struct puller *puller, unsigned contact_index)
 
 void puller_follow(struct puller *puller)
 {
-    for (unsigned i = 0; i < puller->roll->contact_count; i++) {
+    for (unsigned i = 0; i < puller->with.roll->contact_count; i++) {
         struct pull *pull = puller->pull_of[i];
-        const bool is_wanted = puller->roll->contacts[i].is_wanted;
+        const bool is_wanted = puller->with.roll->contacts[i].is_wanted;
         if (is_wanted && !pull) {
             connect_to(puller, i);
         } else if (!is_wanted && pull) {
@@ -99,7 +97,7 @@ static const char *obstacle_of(enum denial denial)
     case DENIAL_REMOVED:
         return "the key of this host was removed from its allow-list";
     case DENIAL_HOST_UNTRUSTED:
-        return "its key is neither in the allow-list of this host, nor in a seed";
+        return "its key is not in the allow-list of this host, or was removed";
     case DENIAL_HOST_OPEN:
         return "it has no key";
     default:
@@ -110,10 +108,10 @@ static const char *obstacle_of(enum denial denial)
 /** Log an obstacle when it first appears. */
 static void note_obstacle(struct puller *puller, struct pull *pull, const char *obstacle)
 {
-    const struct contact *contact = &puller->roll->contacts[pull->contact_index];
+    const struct contact *contact = &puller->with.roll->contacts[pull->contact_index];
     uint64_t hidden_count;
     if (pull->obstacle != obstacle && log_limit_take(&puller->refusals, clock_now_ns(), &hidden_count))
-        log_write(puller->host->log, LOG_WARN, "cannot compare the allow-list with %s at %s: %s",
+        log_write(puller->with.host->log, LOG_WARN, "cannot compare the allow-list with %s at %s: %s",
                   contact->id.text[0] ? contact->id.text : "the seed", contact->address, obstacle);
     pull->obstacle = obstacle;
 }
@@ -133,7 +131,7 @@ static bool merge_reply(struct puller *puller, struct pull *pull, struct slice p
         return true; /* it has the list that the request named as known */
     if (allow_decode(&list, payload) != AREG_OK)
         return false;
-    const bool is_merged = puller->merge(list, from, puller->arg);
+    const bool is_merged = puller->with.merge(list, from, puller->with.arg);
     if (is_merged) {
         memcpy(pull->known, list->digest, DIGEST_BYTES);
         pull->has_known = true;
@@ -145,7 +143,7 @@ static bool merge_reply(struct puller *puller, struct pull *pull, struct slice p
 static void take_reply(struct puller *puller, unsigned peer_index, const struct reply *reply)
 {
     struct pull *pull = &puller->pulls[peer_index];
-    if (!pull->is_awaited || reply->op != pull->asked_ns || !dealers_is_up(puller->dealers, peer_index))
+    if (!pull->is_awaited || reply->op != pull->asked_ns)
         return;
     pull->is_awaited = false;
     const struct proof proof = dealers_proof(puller->dealers, peer_index);
@@ -158,10 +156,25 @@ static void take_reply(struct puller *puller, unsigned peer_index, const struct 
         .host = is_open ? reply->hello.host : proof.host, .is_open = is_open, .asked_ns = pull->asked_ns};
     if (!is_open && !merge_reply(puller, pull, reply->payload, &proof.host))
         note_obstacle(puller, pull, "its list cannot be merged");
-    else if (roll_hear(puller->roll, pull->contact_index, &hearing))
+    else if (roll_hear(puller->with.roll, pull->contact_index, &hearing))
         pull->obstacle = NULL;
-    else if (puller->roll->contacts[pull->contact_index].id.text[0])
+    else if (puller->with.roll->contacts[pull->contact_index].id.text[0])
         note_obstacle(puller, pull, "another host replies at this address");
+}
+
+/** Let the writer record a later configuration. If its queue is full, the next round finds the configuration again. */
+static void take_hint(struct puller *puller, const struct reply *reply)
+{
+    struct config final;
+    if (reply->status != REPLY_OK || reply->next.status != LINK_FINALIZED ||
+        config_decode(reply->next.descriptor, &final) != AREG_OK ||
+        !config_id_equal(final.cluster, puller->with.host->cluster->digest) ||
+        !roll_is_behind(puller->with.roll, &final))
+        return;
+    struct job *job = job_of_note(&(struct request){
+        .kind = MESSAGE_FINALIZE, .shard = final.shard, .config = final.id, .descriptor = reply->next.descriptor});
+    if (job && !work_queue_offer(puller->with.jobs, job))
+        job_destroy(job);
 }
 
 static void take_packet(struct puller *puller, unsigned peer_index, struct packet *packet)
@@ -169,8 +182,15 @@ static void take_packet(struct puller *puller, unsigned peer_index, struct packe
     struct packet_reader reader;
     struct reply reply;
     uint32_t version;
-    if (packet_open(&reader, packet, &version) == AREG_OK && packet_next_reply(&reader, &reply) == AREG_OK)
-        take_reply(puller, peer_index, &reply);
+    const bool is_sealed = dealers_proof(puller->dealers, peer_index).role != ROLE_OPEN;
+    const bool is_readable =
+        dealers_is_up(puller->dealers, peer_index) && packet_open(&reader, packet, &version) == AREG_OK;
+    while (is_readable && packet_next_reply(&reader, &reply) == AREG_OK) {
+        if (reply.kind == MESSAGE_HINT && is_sealed)
+            take_hint(puller, &reply);
+        else
+            take_reply(puller, peer_index, &reply);
+    }
     packet_fini(packet);
 }
 
@@ -193,6 +213,22 @@ void puller_receive(struct puller *puller)
 
 /* ---------------------------------------------------------------- requests */
 
+void puller_set_searching(struct puller *puller, bool is_searching)
+{
+    puller->is_searching = is_searching;
+}
+
+static void add_hints(struct puller *puller)
+{
+    const struct roll *roll = puller->with.roll;
+    for (unsigned i = 0; i < roll->group_count && i < HINT_COUNT_MAX; i++) {
+        const struct request hint = {.kind = MESSAGE_HINT,
+                                     .shard = roll->groups[(puller->first_group + i) % roll->group_count].shard};
+        if (packet_add_request(puller->writer, &hint) != AREG_OK)
+            return;
+    }
+}
+
 static void ask(struct puller *puller, unsigned peer_index, const struct allow_list *own, uint64_t now_ns)
 {
     struct pull *pull = &puller->pulls[peer_index];
@@ -205,6 +241,8 @@ static void ask(struct puller *puller, unsigned peer_index, const struct allow_l
     pull->asked_ns = now_ns;
     if (packet_add_request(puller->writer, &request) != AREG_OK)
         return;
+    if (request.kind == MESSAGE_ALLOW && puller->is_searching)
+        add_hints(puller);
     packet_take(puller->writer, &packet);
     pull->is_awaited = dealers_send(puller->dealers, peer_index, &packet);
 }
@@ -214,6 +252,7 @@ void puller_ask(struct puller *puller, const struct allow_list *own, uint64_t si
     const uint64_t now_ns = clock_now_ns();
     if (now_ns >= puller->due_ns) {
         puller->due_ns = now_ns + PULL_NS;
+        puller->first_group += HINT_COUNT_MAX;
         since_ns = now_ns;
     }
     for (unsigned i = 0; i < dealers_count(puller->dealers); i++) {

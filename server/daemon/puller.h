@@ -9,6 +9,7 @@
 
 #include "server/daemon/host.h"
 #include "server/daemon/roll.h"
+#include "server/daemon/work.h"
 
 #define PULL_NS UINT64_C(1000000000)
 
@@ -17,14 +18,27 @@ struct puller;
 /** Merge the list of another host. False: that has failed, and the host does not count as heard. */
 typedef bool puller_merge_fn(const struct allow_list *list, const struct host_id *from, void *arg);
 
-/** The arguments must outlive the puller. AREG_ENOMEM, AREG_EIO. */
-enum areg_error puller_create(struct puller **puller, const struct host *host, struct roll *roll,
-                              puller_merge_fn *merge, void *arg) MUST_USE;
+/** All of these must outlive the puller. */
+struct puller_options {
+    const struct host *host;
+    struct roll *roll;
+    struct work_queue *jobs; /* for the configurations that a search finds */
+    puller_merge_fn *merge;
+    void *arg;
+};
+
+/** AREG_ENOMEM, AREG_EIO. */
+enum areg_error puller_create(struct puller **puller, const struct puller_options *options) MUST_USE;
 /** NULL is allowed. */
 void puller_destroy(struct puller *puller);
 
 /** Open and close connections, after each roll_end(). */
 void puller_follow(struct puller *puller);
+/**
+ * Whether to ask for later configurations, too. A host that has missed a finalization, or has lost its disk, may wait
+ * for members that have left the cluster.
+ */
+void puller_set_searching(struct puller *puller, bool is_searching);
 /** Take the replies that have come: merge their lists, and record them in the roll. */
 void puller_receive(struct puller *puller);
 /** Ask the hosts that are due, and those last asked before `since_ns`. `own` is the list of this host. */

@@ -38,7 +38,7 @@ static unsigned want(struct roll *roll, const struct host_id *id, const char *ad
 
 void roll_add_config(struct roll *roll, const struct config *config)
 {
-    struct roll_group group = {.member_count = config->member_count};
+    struct roll_group group = {.shard = config->shard, .index = config->index, .member_count = config->member_count};
     for (unsigned i = 0; i < config->member_count; i++) {
         const struct member *member = &config->members[i];
         if (host_id_equal(&member->id, &roll->self))
@@ -71,6 +71,14 @@ void roll_end(struct roll *roll)
 bool roll_is_member(const struct roll *roll)
 {
     return roll->group_count > 0;
+}
+
+bool roll_is_behind(const struct roll *roll, const struct config *final)
+{
+    for (unsigned i = 0; i < roll->group_count; i++)
+        if (roll->groups[i].shard == final->shard)
+            return roll->groups[i].index < final->index;
+    return false;
 }
 
 /* ---------------------------------------------------------------- who was heard */

@@ -22,6 +22,8 @@ struct contact {
 
 /** A configuration that this host is a member of. */
 struct roll_group {
+    uint32_t shard;
+    uint32_t index; /* in the shard's sequence */
     uint8_t member_count;
     uint8_t contact_count;
     uint16_t contacts[MEMBER_COUNT_MAX];
@@ -45,6 +47,8 @@ void roll_add_host(struct roll *roll, const struct host_id *id, const char *addr
 void roll_end(struct roll *roll);
 /** Whether this host is a member of a configuration on the roll. */
 bool roll_is_member(const struct roll *roll);
+/** Whether this finalized configuration retires one of those. */
+bool roll_is_behind(const struct roll *roll, const struct config *final);
 
 /** A reply, whose list has been merged. */
 struct hearing {

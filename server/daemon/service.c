@@ -473,10 +473,6 @@ static enum areg_error open_gate(struct service *service, const char *address, c
 {
     struct host *host = service->host;
     struct key_pair own;
-    snprintf(why, NET_WHY_BYTES, "out of memory");
-    service->refusals = refusals_create(host->log);
-    if (!service->refusals)
-        return AREG_ENOMEM;
     keyring_own(host->keyring, &own);
     const struct gate_options options = {
         .host = host->id, .own = &own, .list = host->first_list, .refused = note_refusal, .arg = service->refusals};
@@ -486,22 +482,26 @@ static enum areg_error open_gate(struct service *service, const char *address, c
         return error;
     service->gate = router_gate(service->router);
     snprintf(why, NET_WHY_BYTES, "out of memory, threads or file descriptors");
-    return keeper_start(&service->keeper, host, service->gate);
+    return keeper_start(&service->keeper, host, service->gate, service->jobs);
 }
 
 static enum areg_error start(struct service *service, const char *address, const struct limits *limits,
                              char why[NET_WHY_BYTES])
 {
+    snprintf(why, NET_WHY_BYTES, "out of memory");
+    service->jobs = work_queue_create(limits->inflight_max, limits->memory_bytes / 16 * 3);
+    service->refusals = refusals_create(service->host->log);
+    if (!service->jobs || !service->refusals)
+        return AREG_ENOMEM;
     const enum areg_error error =
         service->host->keyring ? open_gate(service, address, why) : router_create(&service->router, address, why);
     if (error != AREG_OK)
         return error;
     snprintf(why, NET_WHY_BYTES, "out of memory");
-    service->jobs = work_queue_create(limits->inflight_max, limits->memory_bytes / 16 * 3);
     service->done = done_queue_create();
     service->peers = peers_create(service->router, limits->memory_bytes, service->host->incarnation ^ clock_now_ns());
     service->errands = errands_create(service->router);
-    if (!service->jobs || !service->done || !service->peers || !service->errands ||
+    if (!service->done || !service->peers || !service->errands ||
         agent_start(&service->agent, service->host, service->jobs, service->errands, router_address(service->router)) !=
             AREG_OK)
         return AREG_ENOMEM;

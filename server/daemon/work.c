@@ -28,6 +28,21 @@ struct job *job_create(struct peer *from, const struct packet *packet, const str
     return job;
 }
 
+struct job *job_of_note(const struct request *note)
+{
+    const bool is_finalize = note->kind == MESSAGE_FINALIZE;
+    const struct slice lent = is_finalize ? note->descriptor : note->transferred.after;
+    struct slice copy = slice_copy(lent);
+    if (lent.bytes > 0 && !copy.owner)
+        return NULL;
+    const struct packet packet = {.header = copy};
+    struct request kept = *note;
+    *(is_finalize ? &kept.descriptor : &kept.transferred.after) = copy;
+    struct job *job = job_create(NULL, &packet, &kept, 1, clock_now_ns());
+    slice_unref(&copy);
+    return job;
+}
+
 void job_empty(struct job *job)
 {
     for (unsigned i = 0; i < job->item_count; i++)

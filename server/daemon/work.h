@@ -38,6 +38,8 @@ struct job {
 /** Takes one more reference of the header, and of each payload. NULL if out of memory. */
 struct job *job_create(struct peer *from, const struct packet *packet, const struct request *requests,
                        unsigned request_count, uint64_t now_ns);
+/** A job of the host itself, with a copy of the note (worker_next_note()). NULL if out of memory. */
+struct job *job_of_note(const struct request *note);
 void job_destroy(struct job *job);
 /** Whether the job needs no reply, so that it may wait to be batched with others. */
 static inline bool job_is_patient(const struct job *job)

@@ -143,6 +143,14 @@ static void a_member_of_nothing_needs_any_host_except_itself(void **state)
     assert_int_equal(roll_compared_ns(roll, true), 10);
 }
 
+static void only_a_later_configuration_of_an_own_shard_is_news(void **state)
+{
+    call(*state, "abc", NULL);
+    assert_true(roll_is_behind(*state, &(struct config){.shard = 0, .index = 1}));
+    assert_false(roll_is_behind(*state, &(struct config){.shard = 0, .index = 0}));
+    assert_false(roll_is_behind(*state, &(struct config){.shard = 1, .index = 1}));
+}
+
 static void members_that_do_not_fit_the_roll_count_as_silent(void **state)
 {
     struct roll *roll = *state;
@@ -171,6 +179,7 @@ int main(void)
         CASE(another_host_at_the_address_of_a_member_does_not_count),
         CASE(a_host_without_a_key_counts_until_the_cluster_is_closed),
         CASE(a_member_of_nothing_needs_any_host_except_itself),
+        CASE(only_a_later_configuration_of_an_own_shard_is_news),
         CASE(members_that_do_not_fit_the_roll_count_as_silent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
