@@ -125,8 +125,9 @@ const struct command command_ping = {
     .name = "ping",
     .synopsis = "ping [FLAG...]",
     .summary = "show the status of every host",
-    .text = "Ask every host of the cluster for its status. Exit code 0 if at least one answered, 4 if none did,\n"
-            "7 if the hosts refuse this client. With --json, the status and the counters of each host are printed, too.",
+    .text =
+        "Ask every host of the cluster for its status. Exit code 0 if at least one answered, 4 if none did,\n"
+        "7 if the hosts refuse this client. With --json, the status and the counters of each host are printed, too.",
     .examples = "  areg ping\n"
                 "  areg ping --json | jq '.hosts[] | select(.up) | .status'\n",
     .word_count_min = 0,

@@ -22,6 +22,7 @@ endfunction()
 
 # What admins see is the same with sanitizers; and hosts die and change there in the tests of crashes, too.
 areg_cluster_test(admin WAITS LABELS repeats)
+areg_cluster_test(allow_list WAITS)
 areg_cluster_test(aregd WAITS)
 # Figures under sanitizers are the sanitizers'.
 areg_cluster_test(bench LABELS repeats)
