@@ -34,7 +34,8 @@ struct world {
     struct log log;
     struct site sites[2];
     struct dealers *dealers[WHO_COUNT][2];
-    struct reply reply; /* the last one */
+    struct rlimit file_limit; /* as before the test */
+    struct reply reply;       /* the last one */
 };
 
 /* ---------------------------------------------------------------- hosts */
@@ -74,6 +75,7 @@ static int world_create(void **state)
     struct world *world = *state = calloc(1, sizeof *world);
     assert_int_equal(scratch_create(&world->scratch), 0);
     assert_int_equal(cipher_load(why), AREG_OK);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &world->file_limit), 0);
     write_keys(world);
     reserve_port(&world->sites[S1]);
     reserve_port(&world->sites[S2]);
@@ -107,6 +109,7 @@ static void start(struct world *world, enum who who)
 static int world_destroy(void **state)
 {
     struct world *world = *state;
+    setrlimit(RLIMIT_FSIZE, &world->file_limit);
     for (unsigned i = 0; i < 2; i++) {
         struct site *site = &world->sites[i];
         if (site->service)
@@ -270,17 +273,15 @@ static void on_a_full_disk_a_removal_takes_effect_but_is_not_shown(void **state)
 {
     struct world *world = *state;
     struct allow_list *removal = change_of(world, DASH, true, 1);
-    struct rlimit before;
     start_both(world);
-    assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
-    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){8192, before.rlim_max}), 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){8192, world->file_limit.rlim_max}), 0);
     exchange(world, BOSS, S1, ask_allow(removal));
     const uint64_t end_ns = clock_now_ns() + PATIENCE_NS;
     while (try_exchange(world, DASH, S1, (struct request){.kind = MESSAGE_HELLO}))
         assert_true(clock_now_ns() < end_ns);
     assert_int_equal(reach(world, DASH, S1), DENIAL_REMOVED);
     assert_false(shows(exchange(world, BOSS, S1, ask_allow(NULL)), removal));
-    assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &world->file_limit), 0);
     while (!shows(exchange(world, BOSS, S1, ask_allow(NULL)), removal))
         assert_true(clock_now_ns() < end_ns);
     allow_unref(removal);
