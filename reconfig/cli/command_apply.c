@@ -225,8 +225,9 @@ const struct command command_apply = {
         "A decided change stays decided: if this program or its terminal dies, no data is lost, hosts go on moving\n"
         "the registers assigned to them, and any admin can complete the change with areg-reconfig resume.\n\n"
         "Exit code: 0 finalized, 3 no such plan, 4 hosts do not answer (nothing was changed), 5 conflict (the\n"
-        "configuration changed after the plan was made), 6 interrupted (the change is decided, or may be), 9 refused\n"
-        "as unsafe.",
+        "configuration changed after the plan was made), 6 interrupted (the change is decided, or may be), 7 no "
+        "admin's\n"
+        "key, 9 refused as unsafe.",
     .examples = "  areg-reconfig apply replace s2 s6@tcp://10.0.0.6:7600 -m \"s2 has a bad disk\"\n"
                 "  areg-reconfig apply p-4f2a91c0de --rate \"50 MiB/s\"\n"
                 "  areg-reconfig apply --pool meta recode repl:5 add s4 add s5\n",

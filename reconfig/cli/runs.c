@@ -105,12 +105,12 @@ static void stall_begin(struct stall *stall)
     stall->used_bytes = (size_t)snprintf(stall->text, sizeof stall->text, "no progress within the timeout");
 }
 
-static void stall_name(struct stall *stall, const struct host_id *id, const char *address)
+static void stall_name(struct stall *stall, const struct host_id *id, const char *remark)
 {
     if (stall->used_bytes < sizeof stall->text)
         stall->used_bytes +=
             (size_t)snprintf(stall->text + stall->used_bytes, sizeof stall->text - stall->used_bytes, "%s%s (%s)",
-                             stall->has_names ? ", " : "; no answer from ", id->text, address);
+                             stall->has_names ? ", " : "; no answer from ", id->text, remark);
     stall->has_names = true;
 }
 
@@ -213,7 +213,7 @@ static bool lacks_quorum(const struct runs *runs, struct shard *shard, struct st
     stall_begin(stall);
     for (unsigned i = 0; i < host_count; i++)
         if (!hosts[i].is_up)
-            stall_name(stall, &hosts[i].id, hosts[i].address);
+            stall_name(stall, &hosts[i].id, hosts[i].denial ? denial_sentence(hosts[i].denial) : hosts[i].address);
     hosts_fini(hosts, host_count);
     free(hosts);
     return lacks;

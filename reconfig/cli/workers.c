@@ -68,6 +68,9 @@ enum areg_error workers_set_pace(const struct admin *admin, const struct shard *
     }
     error = hosts_ask(admin->client->keyring, workers->hosts, workers->count, admin_deadline_ns(admin));
     sum_up(workers);
+    for (unsigned i = 0; i < workers->count && !error; i++)
+        if (workers->hosts[i].denial)
+            error = AREG_EACCES;
     return !error && workers->silent_count > 0 ? AREG_EUNAVAIL : error;
 }
 
@@ -86,11 +89,13 @@ void workers_list_silent(const struct workers *workers, char *to, size_t room_by
 {
     size_t used_bytes = 0;
     to[0] = 0;
-    for (unsigned i = 0; i < workers->count && used_bytes < room_bytes; i++)
-        if (!has_told(&workers->hosts[i]))
+    for (unsigned i = 0; i < workers->count && used_bytes < room_bytes; i++) {
+        const struct host_asked *host = &workers->hosts[i];
+        if (!has_told(host))
             used_bytes +=
                 (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, "%s%s (%s)", used_bytes > 0 ? ", " : "",
-                                 workers->hosts[i].id.text, workers->hosts[i].address);
+                                 host->id.text, host->denial ? denial_sentence(host->denial) : host->address);
+    }
 }
 
 void workers_list_stuck(const struct workers *workers, char *to, size_t room_bytes)

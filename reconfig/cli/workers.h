@@ -25,13 +25,16 @@ struct pace {
     bool sets_rate;
     uint64_t bytes_per_s;
 };
-/** Change the workers' transfer settings, durably. AREG_EUNAVAIL if some did not answer; `workers` shows which. */
+/**
+ * Change the workers' transfer settings, durably. AREG_EUNAVAIL if some did not answer, AREG_EACCES if a connection was
+ * refused; `workers` shows which.
+ */
 enum areg_error workers_set_pace(const struct admin *admin, const struct shard *shard, const struct pace *pace,
                                  struct workers *workers) MUST_USE;
 
 /** The workers that report unfinished work. */
 struct voters workers_busy(const struct workers *workers);
-/** List the workers that did not answer: "s3 (tcp://...), s4 (tcp://...)". */
+/** List the workers that did not answer: "s3 (tcp://...), s4 (why it was refused)". */
 void workers_list_silent(const struct workers *workers, char *to, size_t room_bytes);
 /** Name each worker that has registers it cannot move, with their count. Empty if there is no such worker. */
 void workers_list_stuck(const struct workers *workers, char *to, size_t room_bytes);
