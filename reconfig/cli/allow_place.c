@@ -233,7 +233,7 @@ enum exit_code allow_place_store(struct allow_place *place, const struct allow_l
 {
     if (!place->path)
         return store_in_cluster(place, changes);
-    enum exit_code code;
+    enum exit_code code = EXIT_CODE_ERROR;
     struct allow_list *merged = allow_place_merge(place, changes, &code);
     if (merged)
         code = replace_file(place, merged);
