@@ -109,7 +109,7 @@ static enum exit_code run_ping(struct call *call)
         error = AREG_ENOMEM;
     if (answers.is_json)
         printf("],\"error\":%s%s%s}\n", error ? "\"" : "", error ? areg_error_name(error) : "null", error ? "\"" : "");
-    else
+    else if (error != AREG_EACCES) /* the table would show the hosts as down */
         print_table(&answers);
     free(answers.rows);
     call->flags.json = false; /* an error must not print a second document */
@@ -125,9 +125,9 @@ const struct command command_ping = {
     .name = "ping",
     .synopsis = "ping [FLAG...]",
     .summary = "show the status of every host",
-    .text =
-        "Ask every host of the cluster for its status. Exit code 0 if at least one answered, 4 if none did,\n"
-        "7 if the hosts refuse this client. With --json, the status and the counters of each host are printed, too.",
+    .text = "Ask every host of the cluster for its status. Exit code 0 if at least one answered, 4 if none did,\n"
+            "7 if the hosts refuse this client.\n"
+            "With --json, the status and the counters of each host are printed, too.",
     .examples = "  areg ping\n"
                 "  areg ping --json | jq '.hosts[] | select(.up) | .status'\n",
     .word_count_min = 0,

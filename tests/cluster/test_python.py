@@ -1,6 +1,8 @@
 """Updates, counters, locks, queues and logs of the Python package, on a real cluster."""
 
 import asyncio
+import contextlib
+import functools
 import importlib
 import math
 import os
@@ -9,6 +11,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -324,6 +327,61 @@ class Async(unittest.IsolatedAsyncioTestCase):
         await self.client.close()
         with self.assertRaises(areg.Canceled):
             await other
+
+
+class Keys(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(harness.Cluster(3, "repl:3", secure=True, sync="none", decided=True))
+        keys = {name: harness.keygen(cls.cluster.dir, name) for name in ("write", "read", "unlisted")}
+        for role in ("write", "read"):
+            harness.must(cls.cluster.reconfig("allow", "add", role, keys[role], "--role", role, "--prefix", "app/"))
+
+    def client(self, name):
+        return areg.Client(self.cluster.seed("s1"), secret=self.cluster.dir / f"{name}.secret", timeout=30)
+
+    def test_clients_of_one_process_have_their_own_rights(self):
+        with self.client("write") as writer, self.client("read") as reader:
+            writer["app/key"] = b"value"
+            self.assertEqual(reader["app/key"], b"value")
+            self.assertRaisesRegex(areg.AccessDenied, "role", reader.put, "app/key", b"other")
+            self.assertRaisesRegex(PermissionError, "role", reader.increment, "app/counter")
+            self.assertRaisesRegex(areg.AccessDenied, "prefix", writer.put, "key", b"value")
+            self.assertRaisesRegex(areg.AccessDenied, "prefix", writer.list_keys, "other/")
+            self.assertEqual(writer["app/key"], b"value")
+
+    def test_every_handle_of_an_async_client_has_its_key(self):
+        async def use(name):
+            with contextlib.chdir(self.cluster.dir):
+                unopened = areg.AsyncClient(self.cluster.seed("s1"), secret=f"{name}.secret", timeout=30)
+            async with unopened as client:
+                await client.put("app/async", b"1")
+                return await client.increment("app/async"), len(await client.list_keys("app/async"))
+
+        self.assertEqual(asyncio.run(use("write")), (2, 1))
+        self.assertRaisesRegex(areg.AccessDenied, "role", asyncio.run, use("read"))
+
+    def test_a_refused_client_is_told_why_long_before_its_timeout(self):
+        keyless = functools.partial(areg.Client, self.cluster.addresses["s1"], timeout=30)
+        for make, words in ((lambda: self.client("unlisted"), "not on the allow-list"), (keyless, "closed")):
+            for call in (lambda one: one.read("key"), areg.Client.list_keys, areg.Client.ping):
+                begin = time.monotonic()
+                with make() as client:
+                    self.assertRaisesRegex(areg.AccessDenied, words, call, client)
+                self.assertLess(time.monotonic() - begin, 20)
+
+    def test_the_command_exits_with_7_and_the_reason(self):
+        reading = [["get", "app/key"], ["stat", "app/key"], ["ls", "app/"], ["ping"], ["log", "tail", "app/log"]]
+        writing = [["put", "app/key", "value"], ["del", "app/key"], ["log", "append", "app/log", "record"]]
+        for name, commands, words in (("unlisted", reading + writing, b"allow-list"), ("read", writing, b"role")):
+            for command in commands:
+                refused = self.cluster.areg(*command, "--secret", self.cluster.dir / f"{name}.secret")
+                self.assertEqual((refused.returncode, refused.stdout), (7, b""), refused)
+                self.assertIn(words, refused.stderr)
+
+    def test_an_unusable_key_file_is_named(self):
+        self.assertRaisesRegex(areg.AccessDenied, "missing.secret", self.client, "missing")
+        self.assertRaises(areg.InvalidArgument, self.client, "write.secret\0")
 
 
 if __name__ == "__main__":
