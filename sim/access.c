@@ -240,15 +240,21 @@ static void watch_denial(struct sim *sim, const struct caller *from, const struc
 
 enum { TOKEN_FIELD_BITS = 24, TOKEN_FIELD_MASK = (1 << TOKEN_FIELD_BITS) - 1 };
 
+/* As in aregd, the reply to a ping waits for the worker. The token holds the caller, and the turn of its link. */
 static enum areg_error pass_to_worker(struct sim *sim, const struct caller *from, const struct request *request)
 {
     const uint32_t agent = agent_of_host(sim, from->host_index);
     CHECK(from->client_life <= TOKEN_FIELD_MASK && from->connection <= TOKEN_FIELD_MASK);
-    const uint64_t token =
-        ((uint64_t)from->client_index << TOKEN_FIELD_BITS | from->client_life) << TOKEN_FIELD_BITS | from->connection;
+    const unsigned turn = connection_begin_work(sim, from, 1);
+    CHECK(turn <= 1);
+    const uint64_t process = (uint64_t)from->client_index << TOKEN_FIELD_BITS | from->client_life;
+    const uint64_t token = (process << TOKEN_FIELD_BITS | from->connection) << 1 | turn;
     /* Like aregd's agent thread, the worker runs after the network thread. */
     sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_CLIENT_WAKE, .a = agent, .b = sim->clients[agent].life});
-    return worker_settle(sim->clients[agent].worker, process_now(sim, agent), token, request);
+    const enum areg_error error = worker_settle(sim->clients[agent].worker, process_now(sim, agent), token, request);
+    if (error != AREG_OK)
+        connection_end_work(sim, from, turn, 1);
+    return error;
 }
 
 bool access_intercept(struct sim *sim, const struct caller *from, const struct request *request)
@@ -277,6 +283,8 @@ void access_send_settled(struct sim *sim, uint32_t client_index)
     static struct reply reply;
     uint64_t token;
     while (worker_next_settled(sim->clients[client_index].worker, &token, &reply)) {
+        const unsigned turn = token & 1;
+        token >>= 1;
         const struct caller to = {.client_index = (uint32_t)(token >> 2 * TOKEN_FIELD_BITS),
                                   .client_life = token >> TOKEN_FIELD_BITS & TOKEN_FIELD_MASK,
                                   .host_index = agent_host(sim, client_index),
@@ -284,6 +292,7 @@ void access_send_settled(struct sim *sim, uint32_t client_index)
         if ((reply.op & OP_MASK) != FORGED_OP)
             sim->report->roles.settled[reply.settle.result]++;
         connection_answer(sim, &to, &reply);
+        connection_end_work(sim, &to, turn, 1);
         connection_send_replies(sim, &to);
         slice_unref(&reply.payload);
     }

@@ -73,6 +73,8 @@ static const struct {
                                   .needs_roles = true},
     [PLANT_READER_UNSETTLED] = {"reader-unsettled", "a reader returns an incomplete value without a SETTLE",
                                 .needs_roles = true},
+    [PLANT_SETTLE_COVERS] = {"settle-covers", "a larger version covers a reader's value in a decided pool",
+                             .scenario = "scenario", .needs_decided = true, .needs_roles = true},
     [PLANT_WRITER_INSTALLS] = {"writer-installs", "a host stores a successor that a writer has sent",
                                .needs_roles = true},
     [PLANT_PROOF_IGNORED] = {"proof-ignored", "a host counts as the member whose address has led to it",

@@ -1,6 +1,7 @@
 #include "worker/settler.h"
 
 #include "core/check.h"
+#include "core/plant.h"
 
 void settler_fini(struct settler *settler)
 {
@@ -103,7 +104,7 @@ uint64_t settler_step(struct settler *settler, struct client *client, uint64_t n
 static bool covers(const struct client_done *done, struct tag tag)
 {
     const int order = tag_compare(done->tag, tag);
-    return order == 0 || (order > 0 && !done->is_decided);
+    return order == 0 || (order > 0 && (!done->is_decided || PLANTED(PLANT_SETTLE_COVERS)));
 }
 
 /* `value` is the outcome's value in one piece. It is made for the first item that needs it. */

@@ -160,6 +160,27 @@ static void one_that_others_know_under_another_incarnation_is_refused(void **sta
     close_worker();
 }
 
+static void one_whose_key_is_refused_registers_when_the_key_is_listed(void **state)
+{
+    (void)state;
+    open_genesis_host(1);
+    struct request note;
+    struct config refused;
+    for (unsigned i = 0; i < client_peer_count(world.client); i++)
+        client_peer_down(world.client, world.now_ns, i);
+    for (unsigned attempt = 0; attempt < 5; attempt++) {
+        run_for(1000 * MS);
+        for (unsigned i = 0; i < client_peer_count(world.client); i++)
+            client_peer_refused(world.client, world.now_ns, i, DENIAL_UNLISTED);
+    }
+    world.told_count = 0; /* All peers come up. */
+    run_for(1000 * MS);
+    assert_false(worker_next_refusal(worker, &refused));
+    assert_true(worker_next_note(worker, &note));
+    assert_int_equal(note.kind, MESSAGE_REGISTERED);
+    close_worker();
+}
+
 /* The host has lost its disk, and its configuration is retired. Clients that have missed this may still ask it. */
 static void one_that_comes_after_the_end_tells_its_host_and_stays_silent(void **state)
 {
@@ -233,6 +254,7 @@ int main(void)
         cmocka_unit_test(a_job_that_is_gone_is_forgotten),
         cmocka_unit_test(a_host_registers_with_a_majority_of_the_others),
         cmocka_unit_test(one_that_others_know_under_another_incarnation_is_refused),
+        cmocka_unit_test(one_whose_key_is_refused_registers_when_the_key_is_listed),
         cmocka_unit_test(one_that_comes_after_the_end_tells_its_host_and_stays_silent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
