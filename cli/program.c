@@ -1,5 +1,6 @@
 #include "cli/program.h"
 
+#include "cli/conf.h"
 #include "cli/standard_fds.h"
 #include "core/check.h"
 #include "text/json.h"
@@ -308,12 +309,29 @@ const char *cluster_named(const char *seeds, const char *config)
     return environment && environment[0] ? environment : config;
 }
 
+static bool names_keys(const char *config)
+{
+    config_t conf;
+    char why[CONF_WHY_BYTES];
+    if (conf_open(&conf, config, why) != AREG_OK)
+        return false;
+    const bool has_group = config_lookup(&conf, "security") != NULL;
+    config_destroy(&conf);
+    return has_group;
+}
+
 bool call_open(const struct call *call, struct areg_client **client, enum exit_code *code)
 {
     const struct common_flags *flags = &call->flags;
     const char *where = cluster_named(flags->seeds, flags->config);
     if (!where) {
         *code = call_fail_usage(call, "which cluster? Give --seeds tcp://HOST:PORT, AREG_SEEDS or --config FILE");
+        return false;
+    }
+    /* Without the file's keys, a put would be sent or stored unencrypted. */
+    if (flags->config && where != flags->config && names_keys(flags->config)) {
+        *code = call_fail_usage(call, "%s would override %s, and drop its security settings; give only one of them",
+                                flags->seeds ? "--seeds" : "AREG_SEEDS", flags->config);
         return false;
     }
     if (flags->config && where != flags->config && !flags->seeds)

@@ -83,6 +83,14 @@ class Values(unittest.TestCase):
         files = [path for host in self.cluster.ids for path in (self.cluster.dir / host).rglob("*") if path.is_file()]
         return {trace for content in map(pathlib.Path.read_bytes, files) for trace in TRACES if trace in content}
 
+    def test_seeds_cannot_override_a_settings_file_that_names_keys(self):
+        settings = self.cluster.dir / "app.conf"
+        settings.write_text('seeds = ["tcp://127.0.0.1:1"]; security: { values = "app.values"; };')
+        result = self.command(None, "put", "--config", settings, "key", "secret")
+        self.assertEqual(result.returncode, 2)
+        self.assertIn(b"drop its security settings", result.stderr)
+        self.assertEqual(self.command(None, "get", "key").returncode, 3)
+
     def test_disks_show_every_value_without_value_keys(self):
         self.write_all(None)
         self.assertEqual(self.traces_on_disks(), TRACES)
