@@ -2,9 +2,9 @@
 # Measures areg and a bare loop over the same libraries alternately, and prints one table. Builds the release
 # preset first; everything it writes is under build/bench/, and nothing is left running.
 #   scripts/bench.sh [--quick] [--sizes 256,64KiB] [--depths 1,16,64] [--sync batch,none] [--repeat N] [--run SECONDS]
-#                    [--cases matrix,threads,processes,large,beside,slow,python,decided] [--against REVISION]
+#                    [--cases matrix,threads,processes,large,beside,slow,python,decided,sealed] [--against REVISION]
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-scripts/build.sh release areg-lab aregd areg-bare areg-calls areg-links >&2
+scripts/build.sh release areg areg-lab areg-reconfig aregd areg-bare areg-calls areg-links >&2
 exec python3 -B tests/bench/compare.py --bin build/release/bin --dir build/bench "$@"

@@ -14,6 +14,7 @@ cases:
   slow       large puts over slow links, and small gets of the same process meanwhile
   python     small puts of the Python package with asyncio, beside the C library's
   decided    compare-and-set by 1 to 32 writers of one register, beside etcd; a decided pool beside a plain one
+  sealed     sealed connections with each cipher library, beside open ones; only with the first mode of --sync
 """
 
 import argparse
@@ -26,11 +27,12 @@ import sys
 
 import decided
 import revision
+import sealed
 import side_by_side
 import slow_links
 from sides import Areg, Bare, Load, bytes_of, run_json
 
-CASES = ("matrix", "threads", "processes", "large", "beside", "slow", "python", "decided")
+CASES = ("matrix", "threads", "processes", "large", "beside", "slow", "python", "decided", "sealed")
 CROWD = 64  # clients of the cases with many
 FIGURES = ("ops_per_s", "p50_us", "p99_us", "client_cpu_us", "hosts_cpu_us")
 
@@ -209,7 +211,7 @@ def main():
     options.builds = {"areg": options.bin}
     if options.against:
         options.builds["before"] = revision.programs_of(options.against, options.dir)
-    on_clusters = [case for case in options.cases if case not in ("beside", "slow", "python", "decided")]
+    on_clusters = [case for case in options.cases if case in ("matrix", "threads", "processes", "large")]
     if on_clusters:
         print("put and get of rs:5,3, 5 hosts on loopback; times in us; CPU of clients and all hosts; "
               "sync none: no flush; 64thr, 64proc: threads, processes with one operation each")
@@ -229,6 +231,8 @@ def main():
             measure_python(options, results)
         if "decided" in options.cases:
             results.writelines(json.dumps(row) + "\n" for row in decided.measure(options))
+        if "sealed" in options.cases:
+            results.writelines(json.dumps(row) + "\n" for row in sealed.measure(options))
     shutil.rmtree(os.path.join(options.dir, "bare"), ignore_errors=True)
 
 

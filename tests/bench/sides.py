@@ -70,12 +70,15 @@ class Areg:
         self.pool = pool
         self.tools, self.build, self.directory, self.sync = tools, build, directory, sync
         self.lab = os.path.join(build, "areg-lab")
-        self.seeds = self.pids = None
+        self.variables = {}  # for hosts and clients
+        self.seeds = self.addresses = self.pids = None
 
     def __enter__(self):
         self.down()
-        up = run_json([self.lab, "up", "-q", "--json", *self.pool, "--sync", self.sync, "--dir", self.directory])
-        self.seeds = up["seeds"]
+        up = run_json([self.lab, "up", "-q", "--json", *self.pool, "--sync", self.sync, "--dir", self.directory],
+                      **self.variables)
+        self.addresses = ",".join(host["address"] for host in up["hosts"])
+        self.seeds = up.get("settings", self.addresses)
         self.pids = ",".join(str(host["pid"]) for host in up["hosts"])
         return self
 
@@ -90,7 +93,7 @@ class Areg:
     def bench(self, mix, size, depth, *more):
         return run_json([self.lab, "bench", "--json", "-q", "--dir", self.directory, "--mix", mix, "--value", size,
                          "--keys", str(key_count(size)), "--clients", "1", "--depth", str(depth), "--timeout",
-                         str(TIMEOUT_MS), *more])
+                         str(TIMEOUT_MS), "--seeds", self.seeds, *more], **self.variables)
 
     def warm_up(self, size):
         """Write every key, and then some, until files have grown and superseded values are dropped as fast as written.

@@ -242,6 +242,16 @@ class Comparison(unittest.TestCase):
         for title, figure in run.items():
             self.assertGreater(figure, 0, title)
 
+    def test_sealed_connections_are_compared_with_open_ones_to_both_kinds_of_host(self):
+        with harness.Workspace("sealed") as workspace:
+            text, (*loads, first_get) = self.compare(workspace, "--cases", "sealed", "--sync", "none")
+        self.assertIn("a new process with one get", text)
+        self.assertEqual(len(loads), 6)
+        for side in ("open", "keyed", "openssl"):
+            self.assertGreater(first_get[side][0]["ms"], 0)
+            for row in loads:
+                self.assertGreater(row[side][0]["hosts_cpu_us"], 0)
+
     def test_what_large_puts_send_over_slow_links_is_counted(self):
         with harness.Workspace("links") as workspace:
             _, (row,) = self.compare(workspace, "--cases", "slow")
