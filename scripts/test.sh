@@ -6,8 +6,8 @@ cd "$(dirname "$0")/.." || exit 1
 
 usage() {
     cat <<'EOT'
-usage: scripts/test.sh [--preset NAME]... [--quick | --full]
-       scripts/test.sh TEST...
+usage: scripts/test.sh [--preset NAME]... [--quick | --secure | --full]
+       scripts/test.sh [--secure] TEST...
 
 With TEST: run the tests whose names contain TEST in the dev build, and show their output.
 
@@ -16,9 +16,10 @@ thread sanitizers. The release preset is built, too, because its optimisation re
 
   --preset NAME  only this preset (see CMakePresets.json); may be repeated
   --quick        only the dev preset, without the tests of real clusters
-  --full         also run the long tests: slow tests of the laboratory, the whole model of decided pools, 100 rounds of
-                 the coordination tests, and, each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds
-                 and real clusters with network faults
+  --secure       only the tests of real clusters, with keys and sealed connections (default preset: dev)
+  --full         also run the long tests: slow tests of the laboratory, those of --secure, the whole model of decided
+                 pools, 100 rounds of the coordination tests, and, each for AREG_TEST_SECONDS (default: 3600), the
+                 simulator with new seeds and real clusters with network faults
 EOT
 }
 
@@ -26,6 +27,7 @@ presets=()
 names=()
 ctest_options=()
 is_full=
+is_secure=
 while (($#)); do
     case $1 in
     --preset)
@@ -37,6 +39,7 @@ while (($#)); do
         presets=(dev)
         ctest_options+=(-LE '^cluster$')
         ;;
+    --secure) is_secure=1 ;;
     --full) is_full=1 ;;
     --help | -h)
         usage
@@ -52,6 +55,11 @@ while (($#)); do
     esac
     shift
 done
+if [[ $is_secure ]]; then
+    [[ -z $is_full && ${#ctest_options[@]} == 0 ]] || { usage >&2 && exit 2; }
+    export AREG_TEST_SECURE=1
+    ((${#presets[@]})) || presets=(dev)
+fi
 if ((${#names[@]})); then
     scripts/setup.sh && scripts/build.sh dev || exit 1
     exec ctest --preset dev --no-tests=error --verbose -R "$(IFS='|' && echo "${names[*]}")"
@@ -78,6 +86,10 @@ declare -A slow=(
     [asan]='^(cluster.(lab|report)|sim.regress|unit.sim.(run|study)|unit.lab.scale.scale)$'
 )
 [[ -z $is_full ]] || slow=()
+# Security changes nothing for these: they have no cluster, or decide about keys themselves.
+same='^cluster.(allow_list|demo|experiments|grid|report.*|security.*|upgrade|.*[.]secure)$'
+secure_options=(-R '^cluster[.]' -E "$same")
+[[ -z $is_secure ]] || { slow=() && ctest_options=("${secure_options[@]}"); }
 for preset in "${presets[@]}"; do
     scripts/build.sh "$preset" ${targets[$preset]:+"${targets[$preset]}"} ||
         { failed_presets+=("$preset (build)") && continue; }
@@ -105,7 +117,8 @@ run_long() {
     fi
     echo "test: $name, $((SECONDS - started)) s: $outcome"
 }
-if [[ $is_full ]] && scripts/build.sh release; then
+if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh release; then
+    run_long secure env -u AREG_TEST_SECONDS AREG_TEST_SECURE=1 ctest --preset dev "${secure_options[@]}"
     run_long model tests/model/check.sh
     run_long coordination env -u AREG_TEST_SECONDS AREG_TEST_ROUNDS=100 AREG_BIN_DIR="$PWD/build/release/bin" \
         AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_coordination.py

@@ -1,10 +1,11 @@
 # Tests with real processes, in python3 with its standard library alone.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# areg_cluster_test(NAME [WAITS] [LABELS ...]): test_NAME.py as the test cluster.NAME. Load on a cluster keeps two cores
-# busy, so nothing else is run beside it; tests that mostly wait for time-outs (WAITS) share them.
+# areg_cluster_test(NAME [WAITS] [SECURE] [LABELS ...]): test_NAME.py as the test cluster.NAME. Load on a cluster keeps
+# two cores busy, so nothing else is run beside it; tests that mostly wait for time-outs (WAITS) share them. SECURE adds
+# the test cluster.NAME.secure, with AREG_TEST_SECURE=1; scripts/test.sh --secure runs the other files that way.
 function(areg_cluster_test name)
-    cmake_parse_arguments(arg "WAITS" "" "LABELS" ${ARGN})
+    cmake_parse_arguments(arg "WAITS;SECURE" "" "LABELS" ${ARGN})
     set(bin_dir ${PROJECT_BINARY_DIR}/bin)
     set(work_dir ${PROJECT_BINARY_DIR}/cluster)
     set(labels cluster ${arg_LABELS})
@@ -12,12 +13,21 @@ function(areg_cluster_test name)
     if(arg_WAITS)
         set(processors 1)
     endif()
-    add_test(NAME cluster.${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-    set_tests_properties(cluster.${name} PROPERTIES
+    set(tests cluster.${name})
+    if(arg_SECURE)
+        list(APPEND tests cluster.${name}.secure)
+    endif()
+    foreach(test ${tests})
+        add_test(NAME ${test} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
+    endforeach()
+    set_tests_properties(${tests} PROPERTIES
         LABELS "${labels}"
         PROCESSORS ${processors}
         TIMEOUT 600
         ENVIRONMENT "AREG_BIN_DIR=${bin_dir};AREG_WORK_DIR=${work_dir};PYTHONDONTWRITEBYTECODE=1")
+    if(arg_SECURE)
+        set_property(TEST cluster.${name}.secure APPEND PROPERTY ENVIRONMENT AREG_TEST_SECURE=1)
+    endif()
 endfunction()
 
 # What admins see is the same with sanitizers; and hosts die and change there in the tests of crashes, too.
@@ -37,17 +47,18 @@ areg_cluster_test(grid LABELS repeats)
 areg_cluster_test(handshakes WAITS)
 areg_cluster_test(lab WAITS)
 areg_cluster_test(memory LABELS repeats)
-areg_cluster_test(outcomes WAITS)
 areg_cluster_test(security_admin WAITS)
+areg_cluster_test(outcomes WAITS SECURE)
 # Neither has a cluster: they are about run directories that were made up.
 areg_cluster_test(report WAITS)
 areg_cluster_test(report_browser WAITS LABELS repeats)
 set_tests_properties(cluster.report_browser PROPERTIES SKIP_RETURN_CODE 77)
 # The chain is what the sanitizers see of changes under load.
 areg_cluster_test(reconfiguration LABELS repeats)
-areg_cluster_test(reconfiguration_chain)
+areg_cluster_test(reconfiguration_chain SECURE)
 areg_cluster_test(reconfiguration_crashes WAITS LABELS repeats)
 areg_cluster_test(reconfiguration_size LABELS repeats)
+areg_cluster_test(security)
 # With sanitizers the programs would be too slow for what is promised of time, and too large.
 areg_cluster_test(torture LABELS repeats)
 # Where the compiler has forgotten the release, most of its time is for building that.

@@ -243,6 +243,13 @@ class Clients(Workspace):
         other.bin_dir = bin_dir
         return other
 
+    def with_key(self, key, *hosts):
+        """The same cluster, for programs that have the key file KEY.secret, and know these hosts (none: all)."""
+        other = copy.copy(self)
+        other.is_secure = True
+        other.seeds = other.where(*hosts, key=key)
+        return other
+
     def seed(self, host):
         """The address of a host, with its key if the cluster is secure."""
         return self.addresses[host] + (f"/{public_key(self.dir, host)}" if self.is_secure else "")
@@ -427,11 +434,11 @@ class Cluster(Clients):
 class Load:
     """Several processes that read and write, and record what they see, until end()."""
 
-    def __init__(self, cluster, keys, clients=3, flags=(), bin_dirs=(BIN_DIR, BIN_DIR), mix="a"):
+    def __init__(self, cluster, keys, clients=3, flags=(), bin_dirs=(BIN_DIR, BIN_DIR), mix="a", name="load"):
         """keys: flags of bench that say which there are; flags: others; bin_dirs: where each process's program is."""
         self._cluster = cluster
         self._client_count = clients
-        self.histories = [cluster.dir / f"load-{i}.jsonl" for i in range(len(bin_dirs))]
+        self.histories = [cluster.dir / f"{name}-{i}.jsonl" for i in range(len(bin_dirs))]
         for history in self.histories:
             history.unlink(missing_ok=True)  # of a load before, in which nobody would see progress
         self.processes = [

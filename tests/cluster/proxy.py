@@ -34,6 +34,7 @@ class _Flow:
         self.sink = sink
         self.pending = b""  # read, and not taken by the sink yet
         self.passed_bytes = 0
+        self.change = None  # see Proxy.meddle()
         self.is_forgotten = False
         self.is_frozen = False
         self.is_ended = False
@@ -48,6 +49,8 @@ class Proxy:
         self._stalled = ()
         self._bytes_per_second = None  # of each connection, each way
         self._flips = []  # (direction, offset, bit), for the next bytes in that direction
+        self._changes = {}  # direction -> function, for the next connection
+        self.accepted_count = 0
         self._lock = threading.Lock()  # held for everything but waiting
         self._incoming = {}  # descriptor -> the flow that it is the source of
         self._outgoing = {}  # descriptor -> the flow that it is the sink of
@@ -120,6 +123,11 @@ class Proxy:
         with self._lock:
             self._flips.append((direction, offset, bit))
 
+    def meddle(self, direction, change):
+        """On the next new connection only, pass on change(offset, data) instead of the data that arrives."""
+        with self._lock:
+            self._changes[direction] = change
+
     def cut(self, is_reset=False):
         """End all connections, in order or by a reset."""
         with self._lock:
@@ -145,12 +153,14 @@ class Proxy:
     def _accept(self):
         with contextlib.suppress(OSError):  # it may be gone already
             client, _ = self._listener.accept()
+            self.accepted_count += 1
             host = socket.socket()
             for end in (client, host):
                 end.setblocking(False)
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             host.connect_ex(self._target)  # if the host is down, the first event says so
             for flow in (_Flow(TO_HOST, client, host), _Flow(TO_CLIENT, host, client)):
+                flow.change = self._changes.pop(flow.direction, None)
                 self._incoming[flow.source.fileno()] = flow
                 self._outgoing[flow.sink.fileno()] = flow
             for end in (client, host):
@@ -238,6 +248,8 @@ class Proxy:
             self._watch(flow.sink)
 
     def _spoil(self, flow, data):
+        if flow.change:
+            data = flow.change(flow.passed_bytes, data)
         for flip in [flip for flip in self._flips if flip[0] == flow.direction]:
             self._flips.remove(flip)
             _, offset, bit = flip

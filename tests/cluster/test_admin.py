@@ -322,6 +322,8 @@ class Refusals(AdminTest):
     def test_hosts_that_are_not_there_or_are_others_are_named(self):
         cluster = self.cluster(hosts=3, code="repl:3")
         nobody = f"tcp://127.0.0.1:{harness.free_port()}"
+        for name in ("s4", "s5") if cluster.is_secure else ():
+            self.admin("allow", "add", name, harness.keygen(cluster.dir, name), "--role", "host")
         result = self.admin("apply", "add", f"s4@{nobody}", "add", f"s5@{nobody[:-1]}", exit_code=4)
         self.assertIn(f"s4 does not answer at {nobody}".encode(), result.stderr)
         self.assertIn(b"nothing was changed", result.stderr)

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
 import resource
 import signal
@@ -10,6 +11,8 @@ import socket
 import subprocess
 import tempfile
 import unittest
+
+import harness
 
 AREG = os.path.join(os.environ["AREG_BIN_DIR"], "areg")
 AREGD = os.path.join(os.environ["AREG_BIN_DIR"], "aregd")
@@ -47,6 +50,13 @@ class AregdTest(unittest.TestCase):
         self.write("genesis.conf", f'cluster = "c"; hosts = ( {{ id = "s1"; addr = "{self.address}"; }} );'
                                    'pools = ( { name = "p"; code = "rs:1,1"; } );')
         self.write("aregd.conf", 'id = "s1"; data = "data"; genesis = "genesis.conf";')
+        self.key_flags, self.client_flags = [], ["--seeds", self.address]
+        if harness.IS_SECURE:
+            directory = pathlib.Path(self.directory.name)
+            harness.write_keys(directory, ["s1"])
+            self.key_flags = harness.key_flags(directory, "s1")
+            seed = f"{self.address}/{harness.public_key(directory, 's1')}"
+            self.client_flags = ["--seeds", seed, "--secret", self.path("admin.secret")]
 
     def tearDown(self):
         for process in self.processes:
@@ -71,7 +81,8 @@ class AregdTest(unittest.TestCase):
     def start(self, *flags, stderr=subprocess.PIPE, preexec_fn=None):
         """Start a host; returns when it says that it is ready."""
         ready, write_end = os.pipe()
-        process = subprocess.Popen([AREGD, "-c", self.path("aregd.conf"), "--ready-fd", str(write_end), *flags],
+        process = subprocess.Popen([AREGD, "-c", self.path("aregd.conf"), "--ready-fd", str(write_end), *flags,
+                                    *self.key_flags],
                                    stderr=stderr, text=True, pass_fds=[write_end], preexec_fn=preexec_fn)
         self.processes.append(process)
         os.close(write_end)
@@ -81,7 +92,7 @@ class AregdTest(unittest.TestCase):
 
     def areg(self, *arguments, **options):
         """Run areg on the host; its result."""
-        return subprocess.run([AREG, *arguments, "--seeds", self.address], capture_output=True, timeout=PATIENCE_S,
+        return subprocess.run([AREG, *arguments, *self.client_flags], capture_output=True, timeout=PATIENCE_S,
                               check=False, **options)
 
     def finish(self, process, number=signal.SIGTERM):
@@ -102,6 +113,7 @@ class AregdTest(unittest.TestCase):
         process.send_signal(signal.SIGUSR1)
         return json.loads(self.await_line(process, "status {").split("status ", 1)[1])
 
+    @harness.open_only("test_allow_list.py compares the figures of a host with a key")
     def test_the_page_of_figures_lists_all_in_their_order(self):
         figures = []
         for name, value in self.status(self.start()).items():
@@ -170,10 +182,10 @@ class AregdTest(unittest.TestCase):
 
     def test_a_second_one_on_the_same_directory_or_address_exits_with_1(self):
         self.start()
-        result = self.run_aregd("-c", self.path("aregd.conf"))
+        result = self.run_aregd("-c", self.path("aregd.conf"), *self.key_flags)
         self.assertEqual(result.returncode, 1)
         self.assertIn("in use by another process", result.stderr)
-        result = self.run_aregd("-c", self.path("aregd.conf"), "--data", self.path("other"))
+        result = self.run_aregd("-c", self.path("aregd.conf"), "--data", self.path("other"), *self.key_flags)
         self.assertEqual(result.returncode, 1)
         self.assertIn("in use by another process", result.stderr)
 
@@ -211,8 +223,8 @@ class AregdTest(unittest.TestCase):
 
     def test_a_host_whose_readiness_nobody_reads_serves_and_ends(self):
         with full_pipe() as ready:
-            process = subprocess.Popen([AREGD, "-c", self.path("aregd.conf"), "--ready-fd", str(ready)],
-                                       stderr=subprocess.PIPE, text=True, pass_fds=[ready])
+            process = subprocess.Popen([AREGD, "-c", self.path("aregd.conf"), "--ready-fd", str(ready),
+                                        *self.key_flags], stderr=subprocess.PIPE, text=True, pass_fds=[ready])
             self.processes.append(process)
             self.assertEqual(self.areg("put", "k", "v", "--timeout", str(PATIENCE_S * 500)).returncode, 0)
             code, log = self.finish(process)
@@ -234,6 +246,7 @@ class AregdTest(unittest.TestCase):
         code, log = self.finish(process)
         self.assertEqual(code, 0, log)
 
+    @harness.open_only("connections without a handshake get only half of the descriptors")
     def test_without_free_descriptors_a_host_says_so_and_accepts_connections_again_when_some_have_ended(self):
         limit = (64, 64)
         process = self.start(preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, limit))
@@ -249,8 +262,8 @@ class AregdTest(unittest.TestCase):
 
     def test_with_too_few_descriptors_a_host_does_not_start_and_says_what_to_raise(self):
         for count in (8, 16, 24, 31):
-            result = subprocess.run([AREGD, "-c", self.path("aregd.conf")], capture_output=True, text=True,
-                                    timeout=PATIENCE_S, check=False,
+            result = subprocess.run([AREGD, "-c", self.path("aregd.conf"), *self.key_flags], capture_output=True,
+                                    text=True, timeout=PATIENCE_S, check=False,
                                     preexec_fn=lambda limit=(count, count): resource.setrlimit(resource.RLIMIT_NOFILE,
                                                                                                limit))
             self.assertEqual(result.returncode, 1, result.stderr)

@@ -150,6 +150,45 @@ class Upgrade(unittest.TestCase):
             load.wait_for_progress()
             load.end()
 
+    def test_old_clients_and_hosts_work_with_hosts_that_have_keys_until_the_cluster_is_closed(self):
+        with harness.Clients("old-and-keyed", secure=False) as cluster, contextlib.ExitStack() as stack:
+            cluster.addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(3)}
+            cluster.seeds = cluster.where()
+            genesis = cluster.dir / "genesis.conf"
+            harness.write_genesis(genesis, cluster.addresses, "repl:3")
+            harness.write_keys(cluster.dir, cluster.addresses, is_closed=False)
+            old = cluster.with_programs(self.old)
+
+            def start(host, bin_dir):
+                flags = [] if bin_dir == self.old else harness.key_flags(cluster.dir, host)
+                aregd = harness.Aregd(genesis, host, cluster.dir / host, cluster.addresses[host], "--sync", "none",
+                                      *flags, bin_dir=bin_dir)  # fmt: skip
+                stack.enter_context(aregd)
+                return aregd
+
+            def await_health():
+                harness.wait_until(lambda: cluster.reconfig("status").returncode == 0, 20, "every host serves")
+
+            hosts = {host: start(host, harness.BIN_DIR if host == "s1" else self.old) for host in cluster.addresses}
+            await_health()
+            load = harness.Load(cluster, ["--keys", 10, "--value", "100..1MiB"], clients=1, bin_dirs=(self.old,))
+            # Registers move in both directions between old hosts and those with keys.
+            for host, code in (("s2", "rs:3,1"), ("s3", "repl:3")):
+                self.check_clients(cluster)
+                harness.must(old.reconfig("apply", "recode", code))
+                refused = cluster.with_key("admin").reconfig("secure", "--close")
+                self.assertNotEqual(refused.returncode, 0, refused)
+                hosts[host].stop()
+                start(host, harness.BIN_DIR)
+                await_health()
+                load.wait_for_progress()
+            load.end()
+            admin = cluster.with_key("admin")
+            harness.must(old.areg("put", "k", "old"))
+            harness.must(admin.reconfig("secure", "--close"))
+            self.assertEqual(old.areg("put", "k", "lost", "--timeout", 500).returncode, 4)
+            self.assertEqual(harness.must(admin.areg("get", "k")).stdout, b"old")
+
 
 if __name__ == "__main__":
     found = git("cat-file", "-e", f"{RELEASE}^{{commit}}")
