@@ -59,6 +59,9 @@ enum areg_error load_client_init(struct load_client *client, struct load_shared 
         .detail = why,
         .detail_bytes = LOAD_WHY_BYTES,
     };
+    /* Loads without key files also run with the library of an older release, which has only areg_open(). */
+    if (!load->key_files.secret && !load->key_files.values)
+        return areg_open(&client->handle, load->where, &options);
     return areg_open_with_keys(&client->handle, load->where, &options, &load->key_files);
 }
 
