@@ -72,7 +72,7 @@ static char *tell(uint64_t seed)
     return text;
 }
 
-static uint64_t digest_of(const struct sim_options *options)
+static uint64_t run_digest(const struct sim_options *options)
 {
     struct sim_report report;
     sim_run(options, &report);
@@ -118,7 +118,7 @@ static void different_seeds_give_different_runs(void **state)
     (void)state;
     uint64_t digests[SEED_COUNT];
     for (unsigned i = 0; i < SEED_COUNT; i++)
-        digests[i] = digest_of(&(struct sim_options){.seed = i, .op_count = 20});
+        digests[i] = run_digest(&(struct sim_options){.seed = i, .op_count = 20});
     qsort(digests, SEED_COUNT, sizeof digests[0], compare_numbers);
     for (unsigned i = 1; i < SEED_COUNT; i++)
         assert_true(digests[i - 1] != digests[i]);
@@ -129,11 +129,11 @@ static void a_run_is_the_same_whether_somebody_looks_or_not(void **state)
     (void)state;
     for (uint64_t seed = 0; seed < 10; seed++) {
         struct sim_options options = {.seed = seed, .op_count = OP_COUNT};
-        const uint64_t digest = digest_of(&options);
+        const uint64_t digest = run_digest(&options);
         FILE *nowhere = fopen("/dev/null", "w");
         assert_non_null(nowhere);
         options.log = options.history = options.timeline = nowhere;
-        assert_int_equal(digest_of(&options), digest);
+        assert_int_equal(run_digest(&options), digest);
         assert_int_equal(fclose(nowhere), 0);
     }
 }
@@ -154,7 +154,7 @@ static void a_run_with_given_options_is_the_same_every_time(void **state)
                                       .has_faults = true,
                                       .faults = FAULTS_ALL};
         assert_int_equal(code_parse("rs:6,4", &options.code), AREG_OK);
-        assert_int_equal(digest_of(&options), digest_of(&options));
+        assert_int_equal(run_digest(&options), run_digest(&options));
     }
 }
 
