@@ -89,6 +89,14 @@ class AllowListTest(unittest.TestCase):
         for host in hosts:
             self.hosts[host].use("--secret", self.dir / f"{host}.secret", "--allow", self.dir / "allow.conf").start()
 
+    def await_all_members(self) -> None:
+        """A new host serves only after it has registered with both others, so none may stop before that."""
+        harness.wait_until(lambda: self.ops.reconfig("status").returncode == 0, 20, "all members serve")
+
+    def start_cluster(self) -> None:
+        self.start(*IDS)
+        self.await_all_members()
+
     def admin(self, *arguments: str) -> None:
         harness.must(self.ops.reconfig(*arguments))
 
@@ -96,7 +104,7 @@ class AllowListTest(unittest.TestCase):
         return harness.run([harness.program("areg"), *arguments], self.settings_of("web", *hosts)).returncode
 
     def test_a_host_that_missed_a_removal_serves_only_after_it_has_caught_up(self) -> None:
-        self.start(*IDS)
+        self.start_cluster()
         self.assertEqual(self.web("put", "k", "v"), 0)
         s3 = self.hosts["s3"]
         s3.kill()
@@ -157,6 +165,7 @@ class AllowListTest(unittest.TestCase):
         for host in self.hosts.values():
             host.start()
         self.ops.seeds = ",".join(host.address for host in self.hosts.values())
+        self.await_all_members()
         load = harness.Load(self.ops, ["--keys", "8"], clients=2, bin_dirs=[harness.BIN_DIR])
         for host in IDS:
             self.assertEqual(self.hosts[host].stop(), 0)
@@ -167,7 +176,7 @@ class AllowListTest(unittest.TestCase):
         self.assertEqual(self.web("put", "k", "v"), 0)
 
     def test_all_hosts_rotate_their_keys_under_load(self) -> None:
-        self.start(*IDS)
+        self.start_cluster()
         load = harness.Load(self.ops, ["--keys", "8"], clients=2, bin_dirs=[harness.BIN_DIR])
         for host in IDS:
             old_key = self.keys[host]
@@ -183,7 +192,7 @@ class AllowListTest(unittest.TestCase):
             self.assertNotIn(" error ", host.log())
 
     def test_a_joining_host_or_an_emptied_one_needs_only_a_keyed_seed(self) -> None:
-        self.start(*IDS)
+        self.start_cluster()
         self.assertEqual(self.web("put", "k", "v"), 0)
         for host in ["s4", "s5"]:
             self.keys[host] = self.keygen(host)
