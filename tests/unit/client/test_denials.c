@@ -223,8 +223,10 @@ static void limited_roles_may_look_but_not_reconfigure(void **state)
             world_install(next, "01");
         struct client_op op = {
             .kind = CLIENT_RECONFIGURE, .wanted = &world.configs[next], .expected = world.configs[0].id};
-        for (op.goal = RECONFIGURE_LOOK; op.goal <= RECONFIGURE_CHANGE; op.goal++)
+        for (op.goal = RECONFIGURE_LOOK; op.goal <= RECONFIGURE_CHANGE; op.goal++) {
+            world_drop();
             assert_int_equal(world_do(op, ""), op.goal == RECONFIGURE_LOOK ? AREG_OK : AREG_EACCES);
+        }
         assert_int_equal(world.done.denial, DENIAL_ROLE);
         world_close();
     }
