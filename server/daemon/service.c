@@ -279,6 +279,7 @@ static void answer_allow(struct service *service, const struct sender *from, con
 
 static void take_settle(struct service *service, struct peer *from, const struct request *request)
 {
+    service->figures.settle_count++;
     if (errands_add(service->errands, from, request))
         agent_nudge(service->agent);
     else

@@ -140,6 +140,7 @@ static void add_service(struct status_text *text, const struct service_figures *
     add_number(text, FIGURE_GETS, service->get_count);
     add_number(text, "service.reads_failed", service->read_failed_count);
     add_number(text, "service.writes", service->write_count);
+    add_number(text, "service.settles", service->settle_count);
     add_number(text, "service.busy", service->busy_count);
     add_number(text, "service.confirms_dropped", service->confirm_dropped_count);
     add_number(text, "service.malformed", service->malformed_count + net->packets_malformed);

@@ -49,6 +49,7 @@ areg_cluster_test(lab WAITS)
 areg_cluster_test(memory LABELS repeats)
 areg_cluster_test(security_admin WAITS)
 areg_cluster_test(outcomes WAITS SECURE)
+areg_cluster_test(roles)
 # Neither has a cluster: they are about run directories that were made up.
 areg_cluster_test(report WAITS)
 areg_cluster_test(report_browser WAITS LABELS repeats)
