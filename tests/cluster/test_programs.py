@@ -31,6 +31,7 @@ def setUpModule():
 class Programs(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(harness.Cluster())
+        self.cluster.seeds = ",".join(map(self.cluster.seed, self.cluster.ids))  # the programs take them apart
 
     def build(self, source, *flags):
         """Compile one source file against the installed library; returns the program's path."""
@@ -49,6 +50,8 @@ class Programs(unittest.TestCase):
     def use(self, command, seconds_max=120):
         """Run a program, which must succeed; returns the finished process."""
         failed = self.cluster.dir / "failed"
+        if self.cluster.is_secure:
+            command = ["env", f"AREG_SECURITY_SECRET={self.cluster.dir}/admin.secret", *command]
         result = harness.run(command, self.cluster.seeds, seconds_max=seconds_max, cwd=self.cluster.dir)
         said = result.stderr.decode(errors="replace")
         self.assertFalse(failed.exists(), f"{failed.read_text()}{said}" if failed.exists() else "")

@@ -48,7 +48,7 @@ int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*
 /* A seed with a name, which a thread looks up. */
 static const char *name_seed(void)
 {
-    static char where[100];
+    static char where[200];
     snprintf(where, sizeof where, "tcp://localhost%s", strrchr(getenv("AREG_SEEDS"), ':'));
     return where;
 }

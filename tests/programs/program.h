@@ -37,7 +37,7 @@ static inline struct areg_client *open_cluster(void)
 /** A client settings file for the same cluster. */
 static inline const char *write_settings(void)
 {
-    static const char path[] = "client.conf";
+    static const char path[] = "program.conf";
     FILE *file = fopen(path, "w");
     fputs("seeds = [ \"", file);
     for (const char *at = getenv("AREG_SEEDS"); *at; at++)
@@ -50,8 +50,9 @@ static inline const char *write_settings(void)
 /** A handle that waits for a host that is not there. */
 static inline struct areg_client *open_nothing(void)
 {
+    const struct areg_keys no_keys = {"", ""};
     struct areg_client *client;
-    MUST(areg_open(&client, "tcp://127.0.0.1:1", NULL) == AREG_OK);
+    MUST(areg_open_with_keys(&client, "tcp://127.0.0.1:1", NULL, &no_keys) == AREG_OK);
     return client;
 }
 
