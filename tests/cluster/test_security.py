@@ -166,7 +166,7 @@ class Refusals(SecurityTest):
 
     def test_an_admin_that_becomes_a_writer_cannot_go_on_with_its_change(self) -> None:
         # areg-reconfig checks its role only at the start, so here the hosts must refuse.
-        harness.must(self.cluster.areg("put", "large", stdin=bytes(1 << 20)))
+        self.cluster.bench("--mix", "w", "--dist", "in-turn", "--keys", 500, "--ops", 500)
         change = admit(self.cluster, "ops", "admin").reconfig_begin("apply", "recode", "rs:3,1", "--rate", "1KiB/s")
         self.assertIn(b"decided", change.stdout.readline())
         key = harness.public_key(self.cluster.dir, "ops")
