@@ -274,13 +274,26 @@ static void try_again(struct dealers *dealers, unsigned peer_index)
         plan_attempt(dealers, peer);
 }
 
+/** Whether a seed may be about to send the first keys. Until then, an unknown key is no reason to end an operation. */
+static bool expects_keys(const struct dealers *dealers, const struct keyring *keyring)
+{
+    enum { DOWN_ATTEMPT_COUNT = 5 }; /* after so many, a seed counts as down */
+    for (unsigned i = 0; i < dealers->count && keyring_generation(keyring) == 0; i++) {
+        const struct dealer *seed = &dealers->peers[i];
+        if (seed->keyring == keyring && seed->denial == DENIAL_NONE && seed->attempt_count < DOWN_ATTEMPT_COUNT)
+            return true;
+    }
+    return false;
+}
+
 /** The connection is over, or never came up. */
 static void lose(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
     const bool was_useful = peer->is_up && now_ns() >= peer->up_ns + RETRY_NS_MAX;
     peer->denial = peer->stream ? stream_facts(peer->stream)->denial : DENIAL_NONE;
-    peer->has_refusal = peer->denial != DENIAL_NONE;
+    peer->has_refusal =
+        peer->denial == DENIAL_HOST_UNTRUSTED ? !expects_keys(dealers, peer->keyring) : peer->denial != DENIAL_NONE;
     dealers->has_refusals |= peer->has_refusal;
     close_stream(dealers, peer_index);
     dealers->has_changes |= peer->is_up;

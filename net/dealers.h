@@ -71,8 +71,7 @@ struct proof {
 };
 /** Of a peer that is up. */
 struct proof dealers_proof(const struct dealers *dealers, unsigned peer_index);
-/** An attempt to connect has ended in a refusal, by the host or of the host. Attempts go on. False: there is no more.
- */
+/** The next attempt to connect that either end has refused; attempts go on. False: there is no more. */
 bool dealers_next_refusal(struct dealers *dealers, unsigned *peer_index, enum denial *denial);
 
 /** Send a packet, which is taken in any case. False: dropped (not connected, or PEER_QUEUE_BYTES_MAX reached). */

@@ -38,7 +38,7 @@ bool keyring_trusts(struct keyring *keyring, const struct public_key *host);
 void keyring_allow_open(struct keyring *keyring, bool is_allowed);
 bool keyring_allows_open(struct keyring *keyring);
 
-/** Rises whenever the answers of keyring_trusts() or keyring_allows_open() may have changed. Cheap. */
+/** 0 at first. It rises whenever the answers of keyring_trusts() or keyring_allows_open() may have changed. Cheap. */
 uint64_t keyring_generation(const struct keyring *keyring);
 
 #endif

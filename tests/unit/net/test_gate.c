@@ -1,8 +1,10 @@
 /* A host's gate and door, against our own dealers and ZeroMQ's. */
+#include "net/listener.h"
 #include "tests/unit/net/pair.h"
 #include "tests/unit/secure/pairs.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 /* The keys, by the byte of their secret. */
 enum { KEY_NONE, KEY_HOST, KEY_NEXT_HOST, KEY_ADMIN, KEY_WRITER, KEY_STRANGER };
@@ -240,6 +242,21 @@ static void a_client_does_not_show_its_key_to_an_unknown_host(void **state)
     assert_int_equal(world.refusal_counts[REFUSAL_UNLISTED], 0);
 }
 
+static void an_unknown_host_is_not_reported_while_another_seed_may_still_send_its_key(void **state)
+{
+    (void)state;
+    struct keyring *keyring;
+    char address[ADDRESS_BYTES_MAX + 1];
+    const int mute_fd = listener_open("tcp://127.0.0.1:*", address);
+    const unsigned unknown = dial(world.router, KEY_WRITER, KEY_NEXT_HOST, &keyring);
+    assert_int_equal(dealers_add_sealed(world.dealers, address, keyring), AREG_OK);
+    AWAIT(figures().handshake_count == 1);
+    AWAIT(figures().handshake_count == 0);
+    assert_int_equal(world.denials[unknown], DENIAL_NONE);
+    close(mute_fd);
+    AWAIT(world.denials[unknown] == DENIAL_HOST_UNTRUSTED);
+}
+
 static void a_client_follows_the_rotation_of_a_hosts_key(void **state)
 {
     (void)state;
@@ -311,6 +328,7 @@ int main(void)
         GATE_TEST(a_new_role_applies_to_a_connected_client),
         GATE_TEST(closing_ends_open_connections_and_tells_them_why),
         GATE_TEST(a_client_does_not_show_its_key_to_an_unknown_host),
+        GATE_TEST(an_unknown_host_is_not_reported_while_another_seed_may_still_send_its_key),
         GATE_TEST(a_client_follows_the_rotation_of_a_hosts_key),
         GATE_TEST(only_a_keyring_that_allows_it_reaches_a_host_without_a_key),
         cmocka_unit_test_setup_teardown(an_unconfirmed_list_admits_only_admins_and_refuses_nobody, set_up_unconfirmed,
