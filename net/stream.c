@@ -378,9 +378,10 @@ bool stream_queue(struct stream *stream, struct packet *packet)
     return true;
 }
 
+/** Queued bytes are a sign of life, too, so a peer that pings without reading fills no queue. */
 static void send_pong(struct stream *stream, struct slice text)
 {
-    if (stream->is_broken || !make_room(stream, 1)) {
+    if (stream->is_broken || stream->part_count > 0 || !make_room(stream, 1)) {
         slice_unref(&text);
         return;
     }

@@ -1,9 +1,11 @@
 /* A host's gate and door, against our own dealers and ZeroMQ's. */
 #include "net/listener.h"
+#include "net/stream.h"
 #include "tests/unit/net/pair.h"
 #include "tests/unit/secure/pairs.h"
 
 #include <stdio.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 /* The keys, by the byte of their secret. */
@@ -188,6 +190,30 @@ static void a_dealer_of_zeromq_is_served_while_the_cluster_is_open(void **state)
     zmq_ctx_term(context);
 }
 
+static void pings_whose_answers_nobody_reads_fill_no_queue(void **state)
+{
+    (void)state;
+    static const char ping[] = "\4\27\4PING\0\0sixteen letters.";
+    enum { PING_COUNT = 1 << 16, PING_BYTES = sizeof ping - 1 };
+    int fds[2];
+    struct packet packet;
+    struct inbox inbox = {0};
+    struct handshake open = {0};
+    uint8_t hello[ZMTP_HELLO_BYTES];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+    struct stream *stream = stream_accept(fds[0], &open);
+    zmtp_print_hello(hello);
+    assert_int_equal(write(fds[1], hello, sizeof hello), sizeof hello);
+    assert_int_equal(stream_receive(stream, &inbox, &packet), STREAM_UP);
+    for (unsigned i = 0; i < PING_COUNT; i++) {
+        assert_int_equal(write(fds[1], ping, PING_BYTES), PING_BYTES);
+        assert_int_equal(stream_receive(stream, &inbox, &packet), STREAM_QUIET);
+    }
+    assert_in_range(stream_queued_bytes(stream), 1, PING_BYTES);
+    stream_close(stream);
+    close(fds[1]);
+}
+
 static void an_unlisted_key_is_refused_until_it_is_added(void **state)
 {
     (void)state;
@@ -323,6 +349,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         GATE_TEST(sealed_and_open_connections_share_one_port),
         GATE_TEST(a_dealer_of_zeromq_is_served_while_the_cluster_is_open),
+        cmocka_unit_test(pings_whose_answers_nobody_reads_fill_no_queue),
         GATE_TEST(an_unlisted_key_is_refused_until_it_is_added),
         GATE_TEST(a_removed_key_gets_no_further_packet_through),
         GATE_TEST(a_new_role_applies_to_a_connected_client),
