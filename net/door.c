@@ -1,6 +1,7 @@
 #include "net/door.h"
 
 #include "core/check.h"
+#include "net/clock.h"
 
 #include <errno.h>
 #include <malloc.h>
@@ -60,13 +61,6 @@ struct door {
     bool is_confirmed;
     struct arrival *arrivals;
 };
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static void signal_fd(int fd)
 {
@@ -202,7 +196,7 @@ static void greet(struct door *door, int fd, const struct sockaddr *from, sockle
         return;
     }
     visitor->fd = fd;
-    visitor->until_ms = now_ms() + HANDSHAKE_MS_MAX;
+    visitor->until_ms = net_now_ms() + HANDSHAKE_MS_MAX;
     if (getnameinfo(from, from_bytes, visitor->caller.address, CALLER_ADDRESS_BYTES, NULL, 0, NI_NUMERICHOST) != 0)
         strcpy(visitor->caller.address, "?");
     pthread_mutex_lock(&door->lock);
@@ -243,7 +237,7 @@ static void accept_visitors(struct door *door)
  */
 static int expire(struct door *door)
 {
-    const uint64_t time_ms = now_ms();
+    const uint64_t time_ms = net_now_ms();
     while (door->oldest && door->oldest->until_ms <= time_ms)
         dismiss(door, door->oldest);
     if (door->was_crowded && atomic_load(&door->visitor_count) < CROWD_COUNT / 8) {

@@ -1,6 +1,7 @@
 #include "net/gate.h"
 
 #include "core/check.h"
+#include "net/clock.h"
 #include "net/door.h"
 #include "net/router.h"
 
@@ -52,19 +53,11 @@ struct gate {
 
     struct epoll_event events[EVENTS_MAX];
     unsigned event_count;
-    unsigned event_index;       /* the next one; the inbox holds bytes of its connection only */
-    bool has_more;              /* there may be input beyond these events */
-    struct connection *sender;  /* of the last packet */
-    struct connection *retired; /* the sender, if it was closed; freed at the next packet */
+    unsigned event_index;      /* the next one; the inbox holds bytes of its connection only */
+    bool has_more;             /* there may be input beyond these events */
+    struct connection *sender; /* of the last packet; no connection is closed before the next gate_receive() */
     struct inbox inbox;
 };
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 /* ---------------------------------------------------------------- connections */
 
@@ -103,17 +96,14 @@ static void drop(struct gate *gate, struct connection *connection)
         gate->inbox.begin = gate->inbox.end;
     if (connection->sighting) {
         connection->sighting->connection_count--;
-        connection->sighting->left_ms = now_ms();
+        connection->sighting->left_ms = net_now_ms();
     }
     --*(connection->caller.has_key ? &gate->sealed_count : &gate->open_count);
     gate->sealed_bytes -= connection->sealed_bytes;
     gate->slots[slot] = NULL;
     gate->free_slot = slot < gate->free_slot ? slot : gate->free_slot;
     stream_close(connection->stream);
-    if (connection == gate->sender)
-        gate->retired = connection;
-    else
-        free(connection);
+    free(connection);
 }
 
 static bool find_free_slot(struct gate *gate)
@@ -189,8 +179,7 @@ bool gate_send(struct gate *gate, const struct peer_id *to, struct packet *packe
 
 /* ---------------------------------------------------------------- the list */
 
-/* Close the connection unless the list still gives it its grant. A client that misses the hosts' keys is closed, too.
- */
+/* Close the connection if its grant has changed, or if it lacks the hosts' keys and they cannot be sent. */
 static void review(struct gate *gate, struct connection *connection, bool lacks_keys)
 {
     enum refusal refusal;
@@ -296,8 +285,7 @@ static bool receive_next(struct gate *gate, struct packet *packet)
 
 bool gate_receive(struct gate *gate, struct peer_id *from, struct packet *packet)
 {
-    free(gate->retired);
-    gate->sender = gate->retired = NULL;
+    gate->sender = NULL;
     if (gate->event_index == gate->event_count && gate->has_more)
         collect(gate, 0);
     take_news(gate);
@@ -341,7 +329,7 @@ static int compare_idle(const void *a, const void *b)
 
 void gate_figures(const struct gate *gate, struct gate_figures *figures)
 {
-    const uint64_t time_ms = now_ms();
+    const uint64_t time_ms = net_now_ms();
     *figures = (struct gate_figures){.sealed_count = gate->sealed_count,
                                      .open_count = gate->open_count,
                                      .handshake_count = door_handshake_count(gate->door)};
@@ -394,8 +382,8 @@ void gate_close(struct gate *gate, uint32_t linger_ms)
     if (!gate)
         return;
     door_close(gate->door);
-    const uint64_t until_ms = now_ms() + linger_ms;
-    while (end_connections(gate, now_ms() >= until_ms)) {
+    const uint64_t until_ms = net_now_ms() + linger_ms;
+    while (end_connections(gate, net_now_ms() >= until_ms)) {
         nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
         collect(gate, 0);
     }
@@ -403,7 +391,6 @@ void gate_close(struct gate *gate, uint32_t linger_ms)
         close(gate->epoll_fd);
     allow_unref(gate->list);
     allow_unref(gate->hosts);
-    free(gate->retired);
     free(gate->slots);
     free(gate);
 }

@@ -60,8 +60,7 @@ void gate_set_list(struct gate *gate, struct allow_list *list, bool is_confirmed
 /** Prove another key on new connections; any thread. */
 void gate_set_key(struct gate *gate, const struct key_pair *own);
 
-/** The sender of the packet that router_receive() has just returned, and its grant; lent until the next call of that.
- */
+/** The sender of the last packet, and its grant; lent until the next router_receive(). */
 const struct caller *gate_caller(const struct gate *gate, const struct grant **grant);
 
 /** Bytes queued for one peer. */
