@@ -193,6 +193,34 @@ static enum areg_error make_keyring(struct host *host, const struct key_pair *ow
     return keyring_learn(host->keyring, host->first_list);
 }
 
+void host_tell_ignored(const struct host *host, const struct allow_list *list, const struct allow_list *file)
+{
+    for (unsigned i = 0; i < file->record_count; i++) {
+        const struct allow_record *line = &file->records[i];
+        const struct allow_record *listed = allow_find(list, &line->key);
+        if (listed && listed->version == 0 &&
+            (!grant_equal(&listed->grant, &line->grant) || strcmp(listed->name, line->name) != 0))
+            log_write(host->log, LOG_WARN,
+                      "the line of %s in the allow file has no effect: its key is already listed with another name, "
+                      "role or prefix. To change these, run: areg-reconfig allow add",
+                      line->name);
+    }
+}
+
+/** Clients use the variable AREG_SECURITY_SECRET, too, and in an admin's shell it overrides the host's settings. */
+static enum areg_error check_own_role(const struct host *host, const struct settings *settings,
+                                      char why[HOST_WHY_BYTES])
+{
+    const struct allow_record *own = allow_find(host->first_list, &host->first_key);
+    if (!own || own->grant.role == ROLE_HOST)
+        return AREG_OK;
+    snprintf(why, HOST_WHY_BYTES,
+             "%.200s (from %.100s) is the key of %s, which has the role %s, so nobody would trust this host. Give it a "
+             "key of its own, with the role host",
+             settings->secret, settings->texts[SETTING_SECURITY_SECRET].origin, own->name, role_name(own->grant.role));
+    return AREG_EINVAL;
+}
+
 static enum areg_error take_credentials(struct host *host, const struct credentials *credentials, const char *path)
 {
     bool is_partial;
@@ -205,6 +233,7 @@ static enum areg_error take_credentials(struct host *host, const struct credenti
         log_write(host->log, LOG_ERROR, "keys from %s were not added to the allow-list: the list is full", path);
     if (amendment_print(host->first_stored, host->first_list, text))
         log_write(host->log, LOG_INFO, "allow-list, from the file: %s", text);
+    host_tell_ignored(host, host->first_list, credentials->file);
     return make_keyring(host, &credentials->own);
 }
 
@@ -219,7 +248,9 @@ static enum areg_error open_list(struct host *host, const struct settings *setti
                  store_error_sentence(error));
         return error;
     }
-    if (settings->secret || !host->first_stored->closing.is_closed)
+    if (settings->secret)
+        return check_own_role(host, settings, why);
+    if (!host->first_stored->closing.is_closed)
         return AREG_OK;
     snprintf(why, HOST_WHY_BYTES,
              "%s: the cluster is closed, and without a key this host would serve its data to everybody. Give --secret "

@@ -53,6 +53,8 @@ void host_close(struct host *host);
 
 /** Let the keyring reach hosts without a key, if this allow-list permits it. */
 void host_allow_open(const struct host *host, const struct allow_list *list);
+/** Warn of each line of the allow file that has lost against an earlier file's line for the same key. */
+void host_tell_ignored(const struct host *host, const struct allow_list *list, const struct allow_list *file);
 /** Write the allow-list in a transaction of its own. Errors of the store. */
 enum areg_error host_store_list(const struct host *host, const struct allow_list *list) MUST_USE;
 

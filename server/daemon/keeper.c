@@ -341,8 +341,8 @@ static void take_reloaded(struct keeper *keeper)
     keeper->reloaded.file = NULL;
     key_pair_wipe(&keeper->reloaded.own);
     pthread_mutex_unlock(&keeper->lock);
-    if (reloaded.file)
-        merge(keeper, reloaded.file, "the file");
+    if (reloaded.file && merge(keeper, reloaded.file, "the file"))
+        host_tell_ignored(keeper->host, keeper->list, reloaded.file);
     if (is_new_key) {
         char key[PUBLIC_KEY_TEXT_BYTES];
         keeper->standing = STANDING_LISTED;

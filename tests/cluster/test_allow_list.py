@@ -144,6 +144,24 @@ class AllowListTest(unittest.TestCase):
         self.assertEqual(code, EXIT_USAGE)
         self.assertIn("chmod", log)
 
+    def test_a_host_does_not_start_with_the_key_of_a_client(self) -> None:
+        """AREG_SECURITY_SECRET in an admin's shell overrides the host's settings, too."""
+        s1 = self.hosts["s1"].use("--secret", self.dir / "ops.secret", "--allow", self.dir / "allow.conf")
+        code, log = s1.fail_to_start()
+        self.assertEqual(code, EXIT_USAGE)
+        self.assertIn("ops.secret (from --secret) is the key of ops, which has the role admin", log)
+
+    def test_a_line_of_the_allow_file_that_is_changed_in_vain_is_logged(self) -> None:
+        s1 = self.hosts["s1"]
+        self.start("s1")
+        self.assertNotIn("has no effect", s1.log())
+        path = self.dir / "allow.conf"
+        path.write_text(path.read_text().replace('"write"', '"admin"'))
+        self.assertIn("allow add", s1.tell(signal.SIGHUP, "the line of web in the allow file has no effect"))
+        s1.stop()
+        self.start("s1")
+        harness.wait_until(lambda: s1.log().count("has no effect") == 2, 10, "the warning at the start")
+
     def test_a_reload_takes_both_files_or_neither(self) -> None:
         s1 = self.hosts["s1"]
         self.start("s1")
