@@ -274,6 +274,9 @@ static void print_changes(const struct allow_place *place, const struct allow_li
     if (place->path && first->is_removed)
         call_say(call,
                  "hosts that have read this file still admit the key; to revoke it, run allow del without --file");
+    else if (first->is_removed && first->grant.role >= ROLE_ADMIN)
+        call_say(call,
+                 "also delete the key from the hosts' allow files: a host with a new disk trusts its file at first");
 }
 
 /* ---------------------------------------------------------------- the command */

@@ -231,7 +231,7 @@ class Closed(KeysTest):
         host = self.stack.enter_context(Newcomer(self, "s4", "--secret", str(self.dir / "s4.secret")))
         self.assertIn("allow del HOST", self.admin("apply", "replace", "s3", f"s4@{host.address}"))
         self.assertEqual(self.document("status")["security"]["listed_non_members"], ["s3"])
-        self.admin("allow", "del", "s3")
+        self.assertIn("from the hosts' allow files", self.admin("allow", "del", "s3"))
         self.assertNotIn("warning", self.admin("status"))
         self.hosts["s3"].kill()
         shutil.rmtree(self.dir / "s3")
