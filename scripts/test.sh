@@ -87,7 +87,7 @@ declare -A slow=(
 )
 [[ -z $is_full ]] || slow=()
 # Security changes nothing for these: they have no cluster, or decide about keys themselves.
-same='^cluster.(allow_list|demo|experiments|grid|report.*|security.*|upgrade|.*[.]secure)$'
+same='^cluster.(allow_list|demo|experiments|grid|handshakes|roles|report.*|security.*|upgrade|.*[.]secure)$'
 secure_options=(-R '^cluster[.]' -E "$same")
 [[ -z $is_secure ]] || { slow=() && ctest_options=("${secure_options[@]}"); }
 for preset in "${presets[@]}"; do
