@@ -277,7 +277,7 @@ class Crowd(SecurityTest):
     COUNT = 10_000
     BATCH = 100  # fewer than a host's backlog
     COST_MIB_MAX = 200
-    LEFT_MIB_MAX = 4  # the bystander's operations need memory, too
+    LEFT_MIB_MAX = 7  # three huge pages, of which other clients may touch one byte each; a crowd costs 8 to 20
 
     def setUp(self) -> None:
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
