@@ -155,6 +155,8 @@ void client_peer_proved(struct client *client, unsigned peer_index, const struct
 void client_peer_refused(struct client *client, uint64_t now_ns, unsigned peer_index, enum denial denial);
 /** The most frequent reason, if all seeds have refused within the last seconds; otherwise DENIAL_NONE. */
 enum denial client_seeds_denial(const struct client *client);
+/** The same after a wait in vain for the cluster map: now it is enough that one seed has refused this client. */
+enum denial client_seeds_verdict(const struct client *client);
 /** The connection to a peer came up or went down. Unanswered requests are resent at once, or go to other peers. */
 void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index);
 void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_index);

@@ -44,8 +44,20 @@ static bool leave_no_quorum(const struct client *client, const struct operation 
     return host_count > 0 && (!client->cluster || !operation->ask.dap->is_quorum(&operation->ask, left));
 }
 
+enum denial client_seeds_verdict(const struct client *client)
+{
+    for (unsigned i = 0; i < client->seed_count; i++) {
+        const enum denial denial = client->peers[i].denial;
+        if (denial == DENIAL_UNLISTED || denial == DENIAL_REMOVED || denial == DENIAL_NO_KEY)
+            return denial;
+    }
+    return client_seeds_denial(client);
+}
+
 bool denials_explain(const struct client *client, const struct operation *operation)
 {
+    if (!client->cluster)
+        return client_seeds_verdict(client) != DENIAL_NONE;
     return leave_no_quorum(client, operation, 0);
 }
 
@@ -74,6 +86,9 @@ bool denials_end(const struct client *client, const struct operation *operation,
 
 static enum denial most_frequent(const unsigned counts[DENIAL_MAX + 1])
 {
+    /* A host that refuses our key sends no keys of other hosts, so those are untrusted only in consequence. */
+    if (counts[DENIAL_UNLISTED] + counts[DENIAL_REMOVED] > 0)
+        return counts[DENIAL_REMOVED] > 0 ? DENIAL_REMOVED : DENIAL_UNLISTED;
     enum denial most = DENIAL_NONE;
     for (int denial = DENIAL_NONE + 1; denial <= DENIAL_MAX; denial++)
         if (counts[denial] > (most == DENIAL_NONE ? 0 : counts[most]))

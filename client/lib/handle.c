@@ -325,7 +325,7 @@ enum areg_error handle_no_cluster(struct areg_client *client)
 {
     hub_lock(client);
     const enum areg_error limit = handle_limit(client);
-    const enum denial denial = client_seeds_denial(client->engine);
+    const enum denial denial = client_seeds_verdict(client->engine);
     hub_unlock(client);
     if (denial)
         return handle_detail(client, AREG_EACCES, denial_sentence(denial));

@@ -158,6 +158,29 @@ static void the_reason_is_complete_however_long_the_seeds_are(void **state)
     }
 }
 
+static void one_seeds_verdict_explains_a_deadline_that_passes_without_the_map(void **state)
+{
+    (void)state;
+    const char *seeds[] = {"tcp://down:1", "tcp://up:1", "tcp://other:1", "tcp://another:1"};
+    const struct client_options options = {.inflight_max = 1, .seeds = seeds, .seed_count = 4};
+    const struct client_op op = {.kind = CLIENT_LIST, .key_count_max = 1, .deadline_ns = START_NS + 100 * MS};
+    for (enum denial denial = DENIAL_UNLISTED; denial <= DENIAL_HOST_UNTRUSTED; denial++) {
+        struct client *client = client_create(&options, START_NS);
+        struct client_done done;
+        uint64_t id;
+        assert_int_equal(client_submit(client, START_NS, &op, &id), AREG_OK);
+        for (unsigned i = 1; i < 4; i++)
+            client_peer_refused(client, START_NS + MS, i,
+                                i == 1 || denial == DENIAL_NO_KEY ? denial : DENIAL_HOST_UNTRUSTED);
+        assert_false(client_has_done(client));
+        client_tick(client, op.deadline_ns);
+        assert_true(client_next_done(client, &done));
+        assert_int_equal(done.error, denial == DENIAL_HOST_UNTRUSTED ? AREG_EUNAVAIL : AREG_EACCES);
+        assert_true(done.error == AREG_EUNAVAIL || strstr(done.detail, denial_sentence(denial)));
+        client_destroy(client);
+    }
+}
+
 /* ---------------------------------------------------------------- denied requests */
 
 static struct grant grant;
@@ -269,6 +292,7 @@ int main(void)
         cmocka_unit_test(an_old_refusal_counts_only_at_the_deadline_and_only_for_a_while),
         cmocka_unit_test(members_that_have_left_the_cluster_do_not_end_an_operation),
         cmocka_unit_test(the_reason_is_complete_however_long_the_seeds_are),
+        cmocka_unit_test(one_seeds_verdict_explains_a_deadline_that_passes_without_the_map),
         cmocka_unit_test(a_readers_write_is_denied_at_once_with_every_code),
         cmocka_unit_test(a_key_outside_the_prefixes_is_denied),
         cmocka_unit_test(limited_roles_may_look_but_not_reconfigure),
