@@ -317,7 +317,8 @@ static void come_up(struct dealers *dealers, unsigned peer_index)
 static bool is_still_trusted(const struct dealer *peer)
 {
     const struct stream_facts *facts = stream_facts(peer->stream);
-    return facts->is_sealed ? keyring_trusts(peer->keyring, &facts->key) : keyring_allows_open(peer->keyring);
+    return facts->is_sealed ? keyring_trusts(peer->keyring, &facts->proof.key, &facts->proof.host)
+                            : keyring_allows_open(peer->keyring);
 }
 
 /** After a keyring has changed: leave the hosts that are no longer trusted, and try the refused ones again at once. */
@@ -460,7 +461,7 @@ bool dealers_next_change(struct dealers *dealers, unsigned *peer_index, bool *is
         if (!is_loss && peer->is_told_up == peer->is_up)
             continue;
         if (!is_loss)
-            peer->proof = (struct proof){stream_facts(peer->stream)->host, stream_facts(peer->stream)->role};
+            peer->proof = stream_facts(peer->stream)->proof;
         peer->is_told_up = !is_loss;
         peer->was_lost = false;
         *peer_index = i;

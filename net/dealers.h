@@ -64,11 +64,6 @@ bool dealers_next_change(struct dealers *dealers, unsigned *peer_index, bool *is
 /** The peer's state as last reported by dealers_next_change(). */
 bool dealers_is_up(const struct dealers *dealers, unsigned peer_index);
 
-/** What the handshake of a connection has shown. Zeroed for an open one. */
-struct proof {
-    struct host_id host; /* check it: an attacker can lead any address to any host */
-    enum role role;      /* of our own key */
-};
 /** Of a peer that is up. */
 struct proof dealers_proof(const struct dealers *dealers, unsigned peer_index);
 /** The next attempt to connect that either end has refused; attempts go on. False: there is no more. */

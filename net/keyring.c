@@ -108,13 +108,13 @@ enum areg_error keyring_learn(struct keyring *keyring, const struct allow_list *
     return error;
 }
 
-bool keyring_trusts(struct keyring *keyring, const struct public_key *host)
+bool keyring_trusts(struct keyring *keyring, const struct public_key *key, const struct host_id *host)
 {
     pthread_mutex_lock(&keyring->lock);
-    const struct allow_record *record = keyring->learned ? allow_find(keyring->learned, host) : NULL;
-    bool is_trusted = record && !record->is_removed;
+    const struct allow_record *record = keyring->learned ? allow_find(keyring->learned, key) : NULL;
+    bool is_trusted = record && !record->is_removed && strcmp(record->name, host->text) == 0;
     for (unsigned i = 0; !record && i < keyring->seed_count; i++)
-        is_trusted |= public_key_equal(&keyring->seeds[i], host);
+        is_trusted |= public_key_equal(&keyring->seeds[i], key);
     pthread_mutex_unlock(&keyring->lock);
     return is_trusted;
 }

@@ -10,9 +10,17 @@
 #define NET_KEYRING_H
 
 #include "core/allow.h"
+#include "core/config.h"
 #include "secure/key_file.h"
 
 struct keyring;
+
+/** What the handshake of a connection has shown. Zeroed for an open one. */
+struct proof {
+    struct host_id host;   /* check it: an attacker can lead any address to any host */
+    enum role role;        /* of our own key */
+    struct public_key key; /* of the host */
+};
 
 /** Copies its arguments; NULL if out of memory. Connections also need cipher_load(). */
 struct keyring *keyring_create(const struct key_pair *own, const struct public_key *hosts, unsigned host_count);
@@ -29,7 +37,8 @@ void keyring_set_own(struct keyring *keyring, const struct key_pair *own);
 
 /** Merge the hosts' records of this list. AREG_ENOMEM, AREG_ETOOBIG: nothing has changed. */
 enum areg_error keyring_learn(struct keyring *keyring, const struct allow_list *list) MUST_USE;
-bool keyring_trusts(struct keyring *keyring, const struct public_key *host);
+/** A listed key is trusted only for the host that it is named after. */
+bool keyring_trusts(struct keyring *keyring, const struct public_key *key, const struct host_id *host);
 
 /**
  * Whether hosts without a key may be reached in the open; at first they may not. Only a host allows this, and only

@@ -126,8 +126,8 @@ static void follow_handshake(struct stream *stream, struct handshake *handshake)
         CHECK(zmtp_read(&stream->reader, &at, at + handshake->come_bytes, NULL, NULL) == ZMTP_NOTHING);
         return;
     }
-    stream->facts = (struct stream_facts){
-        .is_sealed = true, .key = handshake->noise.remote, .host = handshake->host, .role = handshake->role};
+    stream->facts =
+        (struct stream_facts){.is_sealed = true, .proof = {handshake->host, handshake->role, handshake->noise.remote}};
     stream->lanes = handshake->lanes;
     handshake->lanes = (struct lanes){0};
     sealed_reader_init(&stream->sealed);
@@ -454,7 +454,7 @@ static enum stream_news refuse(struct stream *stream, enum denial denial)
 static enum stream_news advance_handshake(struct stream *stream, enum handshake_news news)
 {
     struct handshake *handshake = stream->handshake;
-    if (news == HANDSHAKE_PROVED && !keyring_trusts(stream->keyring, &handshake->noise.remote))
+    if (news == HANDSHAKE_PROVED && !keyring_trusts(stream->keyring, &handshake->noise.remote, &handshake->host))
         return refuse(stream, DENIAL_HOST_UNTRUSTED);
     if (news == HANDSHAKE_OPEN && !keyring_allows_open(stream->keyring))
         return refuse(stream, DENIAL_HOST_OPEN);

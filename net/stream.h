@@ -48,10 +48,8 @@ bool stream_end(struct stream *stream);
 /** What the handshake of a client has shown. */
 struct stream_facts {
     enum denial denial; /* why the stream is lost, if one end has refused the other */
-    bool is_sealed;     /* the other fields are valid */
-    struct public_key key;
-    struct host_id host;
-    enum role role;
+    bool is_sealed;
+    struct proof proof;
 };
 const struct stream_facts *stream_facts(const struct stream *stream);
 

@@ -344,7 +344,8 @@ static enum exit_code run_allow(struct call *call)
         {"all", 0, FLAG_SWITCH, &given.takes_all, NULL, "del: remove all keys of NAME", 0, 0},
         {"export", 0, FLAG_SWITCH, &given.exports, NULL, "list: print the list as an allow file", 0, 0},
         {"file", 0, FLAG_TEXT, &given.file, "FILE", "work on this allow file instead of the cluster", 0, 0},
-        {"force", 0, FLAG_SWITCH, &given.is_forced, NULL, "allow a change that locks out an admin or a member", 0, 0},
+        {"force", 0, FLAG_SWITCH, &given.is_forced, NULL,
+         "allow locking out an admin or a member; del: go on without a majority", 0, 0},
         {0}};
     enum exit_code code;
     struct allow_edit edit = {0};
@@ -355,7 +356,9 @@ static enum exit_code run_allow(struct call *call)
         .admin = call->own, .path = given.file, .may_create = strcmp(call->words[0], "add") == 0};
     if (code || !allow_place_open(&place, VIEW_ALL_QUICK, &code))
         return code;
-    if (allow_place_check(&place, &code))
+    /* A stolen key must be removable from the healthy shards while another shard has no majority. */
+    const bool is_urgent = given.is_forced && strcmp(call->words[0], "del") == 0 && place.view.list;
+    if (is_urgent || allow_place_check(&place, &code))
         code = strcmp(call->words[0], "list") == 0 ? print_list(call, &given, place.view.list)
                                                    : carry_out(&place, &given, &edit);
     allow_place_close(&place);

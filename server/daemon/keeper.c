@@ -409,6 +409,7 @@ static void take_turn(struct keeper *keeper)
 {
     puller_receive(keeper->puller);
     const uint64_t now_ns = clock_now_ns();
+    puller_release(keeper->puller, !is_fresh(keeper->compared_ns, now_ns));
     const bool is_tick = now_ns >= keeper->tick_ns;
     if (is_tick) {
         keeper->tick_ns = now_ns + PULL_NS;

@@ -9,8 +9,20 @@
 /* A connection on which a request has had no reply for this long is made anew. */
 #define SILENCE_NS UINT64_C(5000000000)
 
+/* How long a wary host waits for the other replies, after the first. */
+#define HOLD_NS UINT64_C(500000000)
+
 /* The shards that one round of a search asks about. Finding one of them is usually enough. */
 enum { HINT_COUNT_MAX = 16 };
+
+/** A reply that is not believed yet. */
+struct held {
+    bool is_on;
+    bool is_disowned;      /* another held list has removed `key` */
+    struct public_key key; /* of the sender; zeroes for an open connection */
+    struct hearing hearing;
+    struct allow_list *list; /* NULL: nothing new */
+};
 
 /** A connection. Its index is its number in the dealers. */
 struct pull {
@@ -21,6 +33,7 @@ struct pull {
     bool has_known;
     uint8_t known[DIGEST_BYTES]; /* of the last list that was merged from this host */
     const char *obstacle;        /* NULL: none is known */
+    struct held held;
 };
 
 struct puller {
@@ -29,6 +42,7 @@ struct puller {
     struct packet_writer *writer;
     uint64_t due_ns; /* of the next round of requests */
     bool is_searching;
+    uint64_t release_ns;  /* of the held replies, at the latest; 0: there are none */
     unsigned first_group; /* of the roll: the first one that this round searches for */
     struct log_limit refusals;
     struct pull *pull_of[DEALER_COUNT_MAX]; /* by contact; NULL: none */
@@ -50,10 +64,18 @@ enum areg_error puller_create(struct puller **puller, const struct puller_option
     return error;
 }
 
+static void drop_held(struct pull *pull)
+{
+    allow_unref(pull->held.list);
+    pull->held = (struct held){0};
+}
+
 void puller_destroy(struct puller *puller)
 {
     if (!puller)
         return;
+    for (unsigned i = 0; i < DEALER_COUNT_MAX; i++)
+        drop_held(&puller->pulls[i]);
     dealers_destroy(puller->dealers, 0);
     packet_writer_destroy(puller->writer);
     free(puller);
@@ -83,6 +105,7 @@ void puller_follow(struct puller *puller)
             connect_to(puller, i);
         } else if (!is_wanted && pull) {
             dealers_remove(puller->dealers, (unsigned)(pull - puller->pulls));
+            drop_held(pull);
             pull->is_used = false;
             puller->pull_of[i] = NULL;
         }
@@ -124,20 +147,54 @@ const char *puller_obstacle(const struct puller *puller, unsigned contact_index)
 
 /* ---------------------------------------------------------------- replies */
 
-static bool merge_reply(struct puller *puller, struct pull *pull, struct slice payload, const struct host_id *from)
+static const char UNMERGEABLE[] = "its list cannot be merged";
+
+static void believe(struct puller *puller, struct pull *pull)
 {
-    struct allow_list *list;
-    if (payload.bytes == 0)
-        return true; /* it has the list that the request named as known */
-    if (allow_decode(&list, payload) != AREG_OK)
-        return false;
-    const bool is_merged = puller->with.merge(list, from, puller->with.arg);
-    if (is_merged) {
-        memcpy(pull->known, list->digest, DIGEST_BYTES);
+    const struct held *held = &pull->held;
+    if (held->is_disowned) {
+        note_obstacle(puller, pull, "another host lists its key as removed");
+        return;
+    }
+    if (held->list && !puller->with.merge(held->list, &held->hearing.host, puller->with.arg)) {
+        note_obstacle(puller, pull, UNMERGEABLE);
+        return;
+    }
+    if (held->list) {
+        memcpy(pull->known, held->list->digest, DIGEST_BYTES);
         pull->has_known = true;
     }
-    allow_unref(list);
-    return is_merged;
+    if (roll_hear(puller->with.roll, pull->contact_index, &held->hearing))
+        pull->obstacle = NULL;
+    else if (puller->with.roll->contacts[pull->contact_index].id.text[0])
+        note_obstacle(puller, pull, "another host replies at this address");
+}
+
+static bool is_disowned(const struct puller *puller, const struct pull *pull)
+{
+    for (const struct pull *other = puller->pulls; other < puller->pulls + dealers_count(puller->dealers); other++) {
+        const struct allow_record *record = other->held.list ? allow_find(other->held.list, &pull->held.key) : NULL;
+        if (record && record->is_removed)
+            return true;
+    }
+    return false;
+}
+
+void puller_release(struct puller *puller, bool is_wary)
+{
+    struct pull *const end = puller->pulls + dealers_count(puller->dealers);
+    const bool may_wait = is_wary && clock_now_ns() < puller->release_ns;
+    for (const struct pull *pull = puller->pulls; may_wait && pull < end; pull++)
+        if (pull->is_used && !pull->held.is_on)
+            return;
+    for (struct pull *pull = puller->pulls; pull < end; pull++)
+        pull->held.is_disowned = pull->held.is_on && is_disowned(puller, pull);
+    for (struct pull *pull = puller->pulls; pull < end; pull++) {
+        if (pull->held.is_on)
+            believe(puller, pull);
+        drop_held(pull);
+    }
+    puller->release_ns = 0;
 }
 
 static void take_reply(struct puller *puller, unsigned peer_index, const struct reply *reply)
@@ -152,14 +209,20 @@ static void take_reply(struct puller *puller, unsigned peer_index, const struct 
         note_obstacle(puller, pull, obstacle_of(DENIAL_ROLE));
     if (reply->status != REPLY_OK || reply->kind != (is_open ? MESSAGE_HELLO : MESSAGE_ALLOW))
         return;
-    const struct hearing hearing = {
-        .host = is_open ? reply->hello.host : proof.host, .is_open = is_open, .asked_ns = pull->asked_ns};
-    if (!is_open && !merge_reply(puller, pull, reply->payload, &proof.host))
-        note_obstacle(puller, pull, "its list cannot be merged");
-    else if (roll_hear(puller->with.roll, pull->contact_index, &hearing))
-        pull->obstacle = NULL;
-    else if (puller->with.roll->contacts[pull->contact_index].id.text[0])
-        note_obstacle(puller, pull, "another host replies at this address");
+    struct allow_list *list = NULL; /* without a payload, it has the list that the request named as known */
+    if (!is_open && reply->payload.bytes > 0 && allow_decode(&list, reply->payload) != AREG_OK) {
+        note_obstacle(puller, pull, UNMERGEABLE);
+        return;
+    }
+    drop_held(pull);
+    pull->held = (struct held){
+        .is_on = true,
+        .key = proof.key,
+        .hearing = {.host = is_open ? reply->hello.host : proof.host, .is_open = is_open, .asked_ns = pull->asked_ns},
+        .list = list,
+    };
+    if (puller->release_ns == 0)
+        puller->release_ns = clock_now_ns() + HOLD_NS;
 }
 
 /** Let the writer record a later configuration. If its queue is full, the next round finds the configuration again. */
@@ -270,6 +333,8 @@ void puller_ask(struct puller *puller, const struct allow_list *own, uint64_t si
 
 void puller_wait(struct puller *puller, uint64_t until_ns)
 {
+    if (puller->release_ns != 0 && puller->release_ns < until_ns)
+        until_ns = puller->release_ns;
     dealers_set_timer(puller->dealers, puller->due_ns < until_ns ? puller->due_ns : until_ns);
     dealers_wait(puller->dealers, -1);
 }

@@ -39,8 +39,15 @@ void puller_follow(struct puller *puller);
  * for members that have left the cluster.
  */
 void puller_set_searching(struct puller *puller, bool is_searching);
-/** Take the replies that have come: merge their lists, and record them in the roll. */
+/** Take the replies that have come, and hold them. */
 void puller_receive(struct puller *puller);
+/**
+ * Merge the held lists, and record their senders in the roll, except senders whose key one of these lists has removed.
+ *
+ * @is_wary  This host's list may be old, and still trust a removed host, whose forged list would spread from here. So
+ *           first wait until all hosts have replied, for up to half a second.
+ */
+void puller_release(struct puller *puller, bool is_wary);
 /** Ask the hosts that are due, and those last asked before `since_ns`. `own` is the list of this host. */
 void puller_ask(struct puller *puller, const struct allow_list *own, uint64_t since_ns);
 /** Sleep until there is something to do, at most until `until_ns`. */

@@ -123,6 +123,34 @@ class AllowListTest(unittest.TestCase):
         self.assertIn(f"from s1: web (write, key {self.keys['web'][:8]}) removed", s3.log())
         self.assertEqual(s3.log().count(f"(web, key {self.keys['web']}): the key was removed"), 1)
 
+    def test_a_removed_host_cannot_list_keys_through_a_host_with_a_new_disk(self) -> None:
+        self.start_cluster()
+        s1, s2, s3 = self.hosts.values()
+        self.admin("allow", "del", "s2", "--force")
+        s2.kill()
+        shutil.rmtree(self.dir / "s2")
+        late = f'{{ name = "late"; key = "{self.keygen("late")}"; role = "admin"; }},'
+        (self.dir / "late.conf").write_text((self.dir / "allow.conf").read_text().replace("(", f"({late}"))
+        s2.use("--secret", self.dir / "s2.secret", "--allow", self.dir / "late.conf").start()
+        for _ in range(8):  # s3 may hear either host first
+            s3.kill()
+            shutil.rmtree(self.dir / "s3")
+            self.start("s3")
+            s3.await_confirmation()
+            self.assertNotIn("late (admin", s3.log() + s1.log())
+
+    def test_a_key_can_be_removed_by_force_while_one_shard_has_no_majority(self) -> None:
+        lone = '{ name = "lone"; prefix = "lone/"; code = "repl:1"; on = [ "s3" ]; }'
+        addresses = {host: self.hosts[host].address for host in IDS}
+        harness.write_genesis(self.dir / "genesis.conf", addresses, "repl:3", more_pools=[lone])
+        self.start(*IDS)
+        harness.wait_until(lambda: self.ops.reconfig("status", "--pool", "default").returncode == 0, 20, "all serve")
+        self.hosts["s3"].kill()
+        self.assertEqual(self.ops.reconfig("allow", "del", "web", "--timeout", 500).returncode, 4)
+        self.assertEqual(self.web("put", "k", "v"), 0)
+        self.assertEqual(self.ops.reconfig("allow", "del", "web", "--timeout", 1500, "--force").returncode, 6)
+        self.assertEqual(self.web("get", "k", "--timeout", "1000"), EXIT_DENIED)
+
     def test_a_closed_host_starts_only_with_a_private_key_file(self) -> None:
         s1 = self.hosts["s1"]
         self.start("s1")

@@ -28,7 +28,7 @@ static void count_refusal(enum refusal refusal, const struct caller *caller, voi
 
 static struct allow_record record_of(uint8_t key, enum role role)
 {
-    return (struct allow_record){.key = pair_of(key).public, .name = "one", .grant.role = role};
+    return (struct allow_record){.key = pair_of(key).public, .name = "s1", .grant.role = role};
 }
 
 /* Merge a record and a closing into the list, with the next version. */
@@ -291,10 +291,11 @@ static void a_client_follows_the_rotation_of_a_hosts_key(void **state)
     const unsigned peer = dial(world.router, KEY_WRITER, KEY_HOST, &keyring);
     echo(peer, 1);
     change(record_of(KEY_NEXT_HOST, ROLE_HOST), false);
-    AWAIT(keyring_trusts(keyring, &next.public));
+    AWAIT(keyring_trusts(keyring, &next.public, &(struct host_id){"s1"}));
+    assert_false(keyring_trusts(keyring, &next.public, &(struct host_id){"s2"}));
     remove_key(KEY_HOST, ROLE_HOST);
     AWAIT(world.denials[peer] == DENIAL_HOST_UNTRUSTED);
-    assert_false(keyring_trusts(keyring, &old.public));
+    assert_false(keyring_trusts(keyring, &old.public, &(struct host_id){"s1"}));
     gate_set_key(router_gate(world.router), &next);
     echo(peer, 1);
 }

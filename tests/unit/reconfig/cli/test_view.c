@@ -21,7 +21,7 @@ static enum exit_code check(uint32_t senders, bool are_genuine)
     assert_true(shards_list_hosts(&view.shards, &view.hosts, &view.host_count));
     assert_int_equal(view.host_count, MEMBER_COUNT);
     for (unsigned i = 0; i < MEMBER_COUNT; i++) {
-        view.hosts[i].proof = (struct proof){view.hosts[are_genuine ? i : 0].id, ROLE_ADMIN};
+        view.hosts[i].proof = (struct proof){.host = view.hosts[are_genuine ? i : 0].id, .role = ROLE_ADMIN};
         if (senders >> i & 1)
             assert_int_equal(allow_create(&view.hosts[i].list, NULL, 0, (struct allow_closing){0}), AREG_OK);
     }
