@@ -3,8 +3,7 @@
 # touches no network and prints nothing.
 #
 #   --tests  install the extra packages for tests of applications and reports: the languages of docs/languages.md,
-#            valgrind, spin, tcpdump, a second implementation of the handshake, matplotlib, which draws reports, and a
-#            browser, about 1 GB together
+#            valgrind, spin, tcpdump, matplotlib, which draws reports, and a browser, about 1 GB together
 set -euo pipefail
 
 packages=(
@@ -15,8 +14,7 @@ packages=(
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
 if [[ ${1-} == --tests ]]; then
-    packages=(chromium fonts-dejavu-core libjna-java python3-dissononce python3-matplotlib python3-venv spin tcpdump
-              valgrind)
+    packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)

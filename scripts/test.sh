@@ -19,7 +19,7 @@ thread sanitizers. The release preset is built, too, because its optimisation re
   --secure       only the tests of real clusters, with keys and sealed connections (default preset: dev)
   --full         also run the long tests: slow tests of the laboratory, those of --secure, the whole model of decided
                  pools, 100 rounds of the coordination tests, and, each for AREG_TEST_SECONDS (default: 3600), the
-                 simulator with new seeds and real clusters with network faults
+                 simulator with new seeds, real clusters with network faults, and random handshakes
 EOT
 }
 
@@ -117,7 +117,7 @@ run_long() {
     fi
     echo "test: $name, $((SECONDS - started)) s: $outcome"
 }
-if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh release; then
+if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/build.sh release; then
     run_long secure env -u AREG_TEST_SECONDS AREG_TEST_SECURE=1 ctest --preset dev "${secure_options[@]}"
     run_long model tests/model/check.sh
     run_long coordination env -u AREG_TEST_SECONDS AREG_TEST_ROUNDS=100 AREG_BIN_DIR="$PWD/build/release/bin" \
@@ -126,6 +126,8 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh release; then
     run_long campaign tests/sim/campaign.sh build/release/bin/areg-lab "$AREG_TEST_SECONDS"
     run_long torture env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
         python3 tests/cluster/test_torture.py
+    run_long handshakes env AREG_BIN_DIR="$PWD/build/asan/bin" AREG_WORK_DIR="$PWD/build/long" \
+        python3 tests/cluster/test_handshakes.py
 fi
 
 if ((${#failed_presets[@]})); then
