@@ -8,6 +8,7 @@
 #include "tests/unit/seed.h"
 
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -22,7 +23,9 @@ static int connect_to(uint16_t port)
         .sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
     const struct timeval patience = {.tv_sec = 30};
     const struct linger reset = {.l_onoff = 1}; /* or closed connections would use up the ports */
+    const int on = 1;
     const int fd = socket(AF_INET, SOCK_STREAM, 0);
+    CHECK(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0);
     CHECK(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) == 0);
     CHECK(setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset) == 0);
     CHECK(connect(fd, (const struct sockaddr *)&to, sizeof to) == 0);
