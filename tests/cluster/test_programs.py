@@ -31,6 +31,8 @@ def setUpModule():
 class Programs(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(harness.Cluster())
+        # A new cluster serves only after a moment, which is longer than the deadlines of some programs.
+        self.assertEqual(self.cluster.areg("get", "missing").returncode, 3)
         self.cluster.seeds = ",".join(map(self.cluster.seed, self.cluster.ids))  # the programs take them apart
 
     def build(self, source, *flags):
