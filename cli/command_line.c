@@ -26,6 +26,16 @@ static void explain_unknown(const struct flag *flags, const char *name, char why
         snprintf(why, COMMAND_LINE_WHY_BYTES, "unknown flag --%s", name);
 }
 
+static enum areg_error parse_milliseconds(const char *text, uint64_t *duration_ms)
+{
+    const uint64_t ms_ns = 1000000;
+    uint64_t duration_ns;
+    if (units_parse_duration(text, &duration_ns) != AREG_OK)
+        return units_parse_count(text, duration_ms);
+    *duration_ms = duration_ns / ms_ns + (duration_ns % ms_ns > 0);
+    return AREG_OK;
+}
+
 static enum areg_error parse_number(const struct flag *flag, const char *text, uint64_t *number)
 {
     switch (flag->kind) {
@@ -35,6 +45,8 @@ static enum areg_error parse_number(const struct flag *flag, const char *text, u
         return units_parse_bytes(text, number);
     case FLAG_DURATION:
         return units_parse_duration(text, number);
+    case FLAG_MILLISECONDS:
+        return parse_milliseconds(text, number);
     case FLAG_SWITCH:
     case FLAG_TEXT:
     case FLAG_TEXTS:
@@ -58,8 +70,9 @@ static enum areg_error store_value(const struct flag *flag, const char *text, ch
 {
     static const char *const expectation[] = {
         [FLAG_COUNT] = "a whole number",
-        [FLAG_BYTES] = "a size like 64KiB",
+        [FLAG_BYTES] = "a size like 64KiB or 1.5GiB",
         [FLAG_DURATION] = "a duration like 30s or 500ms",
+        [FLAG_MILLISECONDS] = "a duration like 5s, or a whole number of milliseconds",
     };
     if (flag->kind == FLAG_TEXT) {
         *(const char **)flag->to = text;
@@ -75,9 +88,10 @@ static enum areg_error store_value(const struct flag *flag, const char *text, ch
     if (number < flag->min || (flag->max && number > flag->max)) {
         char min[UNITS_TEXT_BYTES];
         char max[UNITS_TEXT_BYTES];
-        if (flag->kind == FLAG_COUNT) {
-            snprintf(min, sizeof min, "%" PRIu64, flag->min);
-            snprintf(max, sizeof max, "%" PRIu64, flag->max);
+        if (flag->kind == FLAG_COUNT || flag->kind == FLAG_MILLISECONDS) {
+            const char *unit = flag->kind == FLAG_COUNT ? "" : " ms";
+            snprintf(min, sizeof min, "%" PRIu64 "%s", flag->min, unit);
+            snprintf(max, sizeof max, "%" PRIu64 "%s", flag->max, unit);
         } else {
             (flag->kind == FLAG_BYTES ? units_print_bytes : units_print_duration)(flag->min, min);
             (flag->kind == FLAG_BYTES ? units_print_bytes : units_print_duration)(flag->max, max);
@@ -170,7 +184,7 @@ enum areg_error command_line_parse(const struct flag *flags, int argc, char **ar
     return AREG_OK;
 }
 
-/* "-q, --quiet" or "    --timeout MS"; returns its width. */
+/* "-q, --quiet" or "    --timeout TIME"; returns its width. */
 static int print_flag_name(const struct flag *flag, char *to, size_t room_bytes)
 {
     char letter[8] = "    ";

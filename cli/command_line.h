@@ -14,12 +14,13 @@
 #include <stdio.h>
 
 enum flag_kind {
-    FLAG_SWITCH = 0,   /* `to` is a bool, which becomes true; takes no value */
-    FLAG_TEXT = 1,     /* `to` is a const char *, lent by argv */
-    FLAG_COUNT = 2,    /* `to` is a uint64_t */
-    FLAG_BYTES = 3,    /* `to` is a uint64_t, in bytes: "64KiB" */
-    FLAG_DURATION = 4, /* `to` is a uint64_t, in nanoseconds: "30s" */
-    FLAG_TEXTS = 5,    /* `to` is a struct flag_texts; the flag may be repeated */
+    FLAG_SWITCH = 0,       /* `to` is a bool, which becomes true; takes no value */
+    FLAG_TEXT = 1,         /* `to` is a const char *, lent by argv */
+    FLAG_COUNT = 2,        /* `to` is a uint64_t */
+    FLAG_BYTES = 3,        /* `to` is a uint64_t, in bytes: "64KiB" */
+    FLAG_DURATION = 4,     /* `to` is a uint64_t, in nanoseconds: "30s" */
+    FLAG_TEXTS = 5,        /* `to` is a struct flag_texts; the flag may be repeated */
+    FLAG_MILLISECONDS = 6, /* `to` is a uint64_t, in milliseconds: "5s" (rounded up), or "5000" */
 };
 
 enum { FLAG_TEXT_COUNT_MAX = 8 };
@@ -35,9 +36,9 @@ struct flag {
     char letter;      /* 'q', given as -q; 0: none */
     enum flag_kind kind;
     void *to;
-    const char *value_name; /* "MS", for --help; NULL for a switch */
+    const char *value_name; /* "TIME", for --help; NULL for a switch */
     const char *help;       /* what it does, and its default */
-    uint64_t min;           /* COUNT, BYTES, DURATION: the allowed range */
+    uint64_t min;           /* of a number: the allowed range */
     uint64_t max;           /* 0: no upper limit */
 };
 

@@ -130,13 +130,14 @@ static void list_flags(struct call *call, const struct flag *own, char timeout_h
         {"config", 0, FLAG_TEXT, &to->config, "FILE", "client settings: seeds = [ ... ]; timeout = \"5 s\";", 0, 0},
         {"secret", 0, FLAG_TEXT, &to->secret, "FILE", "the key file, if the seeds have keys: tcp://h1:7600/KEY", 0, 0},
         {0}};
-    const struct flag common[] = {{"timeout", 0, FLAG_COUNT, &to->timeout_ms, "MS", timeout_help, 1, UINT32_MAX - 1},
-                                  {"json", 0, FLAG_SWITCH, &to->json, NULL, "print one JSON document", 0, 0},
-                                  {"quiet", 'q', FLAG_SWITCH, &to->quiet, NULL, "print only the result", 0, 0},
-                                  {"verbose", 'v', FLAG_SWITCH, &to->verbose, NULL, call->program->verbose_help, 0, 0},
-                                  {"version", 0, FLAG_SWITCH, &to->version, NULL, "show the version and exit", 0, 0},
-                                  {"help", 'h', FLAG_SWITCH, &to->help, NULL, "show this help and exit", 0, 0},
-                                  {0}};
+    const struct flag common[] = {
+        {"timeout", 0, FLAG_MILLISECONDS, &to->timeout_ms, "TIME", timeout_help, 1, UINT32_MAX - 1},
+        {"json", 0, FLAG_SWITCH, &to->json, NULL, "print one JSON document", 0, 0},
+        {"quiet", 'q', FLAG_SWITCH, &to->quiet, NULL, "print only the result", 0, 0},
+        {"verbose", 'v', FLAG_SWITCH, &to->verbose, NULL, call->program->verbose_help, 0, 0},
+        {"version", 0, FLAG_SWITCH, &to->version, NULL, "show the version and exit", 0, 0},
+        {"help", 'h', FLAG_SWITCH, &to->help, NULL, "show this help and exit", 0, 0},
+        {0}};
     const struct flag *const lists[] = {own, call->program_flags, call->program->has_cluster_flags ? cluster : NULL,
                                         common};
     unsigned count = 0;

@@ -16,7 +16,7 @@ static const struct program program = {
                 "  areg-lab bench --mix a --run 10s --history load.jsonl\n"
                 "  areg-lab check load.jsonl\n"
                 "  areg-lab down\n",
-    .timeout_help = "give up after MS milliseconds",
+    .timeout_help = "give up after TIME: 5s, or milliseconds",
     .timeout_default = "no limit",
     .verbose_help = "print more details",
     .commands = commands,

@@ -58,22 +58,37 @@ enum areg_error units_parse_count(const char *text, uint64_t *count)
     return AREG_OK;
 }
 
+/* The number `whole`.`decimals` in a unit, rounded down. A number above 0 must not become 0, which often means "no
+ * limit". */
+static enum areg_error scale(uint64_t whole, const char *decimals, size_t decimal_count, const struct unit *unit,
+                             uint64_t *number)
+{
+    uint64_t part = 0;
+    for (size_t i = decimal_count; i-- > 0;)
+        part = (part + (uint64_t)(decimals[i] - '0') * unit->factor) / 10;
+    const bool has_fraction = strspn(decimals, "0") < decimal_count;
+    if (has_fraction && (unit->factor == 1 || (whole == 0 && part == 0)))
+        return AREG_EINVAL;
+    if (whole > (UINT64_MAX - part) / unit->factor)
+        return AREG_EINVAL;
+    *number = whole * unit->factor + part;
+    return AREG_OK;
+}
+
 static enum areg_error parse_with_unit(const char *text, const struct unit *units, size_t unit_count, uint64_t *number)
 {
-    uint64_t digits;
-    const char *rest = parse_digits(text, &digits);
-    if (!rest)
+    uint64_t whole;
+    const char *decimals = parse_digits(text, &whole);
+    if (!decimals)
         return AREG_EINVAL;
-    while (*rest == ' ')
-        rest++;
-    for (size_t i = 0; i < unit_count; i++) {
-        if (strcmp(rest, units[i].name) != 0)
-            continue;
-        if (digits > UINT64_MAX / units[i].factor)
-            return AREG_EINVAL;
-        *number = digits * units[i].factor;
-        return AREG_OK;
-    }
+    if (decimals[0] == '.' && isdigit((unsigned char)decimals[1]))
+        decimals++;
+    const size_t decimal_count = strspn(decimals, "0123456789");
+    const char *name = decimals + decimal_count;
+    name += strspn(name, " ");
+    for (size_t i = 0; i < unit_count; i++)
+        if (strcmp(name, units[i].name) == 0)
+            return scale(whole, decimals, decimal_count, &units[i], number);
     return AREG_EINVAL;
 }
 

@@ -1,5 +1,6 @@
 /*
- * Sizes and durations as people write them: "64 KiB", "500ms". Numbers are whole and never negative.
+ * Sizes and durations as people write them: "1.5 TiB", "500ms". Numbers are never negative. Decimals need a unit,
+ * and are rounded down to whole bytes or nanoseconds.
  */
 #ifndef TEXT_UNITS_H
 #define TEXT_UNITS_H

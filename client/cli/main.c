@@ -25,7 +25,7 @@ static const struct program program = {
         "  areg put greeting hello\n"
         "  areg get greeting\n"
         "  areg put backup @disk.img && areg get backup -o copy.img\n",
-    .timeout_help = "give up after MS milliseconds",
+    .timeout_help = "give up after TIME: 5s, or milliseconds",
     .timeout_default = "5000",
     .verbose_help = "also print time, round trips and bytes",
     .has_cluster_flags = true,

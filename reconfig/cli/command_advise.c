@@ -476,8 +476,8 @@ static enum exit_code run_advise(struct call *call)
                                         NOT_GIVEN, NOT_GIVEN, NULL, NULL, 1, WINDOW_NS}};
     struct advise_flags *to = &it.flags;
     const struct flag flags[] = {
-        {"slo-p99", 0, FLAG_TEXT, &to->slo_p99, "MS", "required 99th percentile of the latency of reads and of writes",
-         0, 0},
+        {"slo-p99", 0, FLAG_TEXT, &to->slo_p99, "TIME",
+         "required 99th percentile of the latency of reads and of writes", 0, 0},
         {"tolerate", 0, FLAG_COUNT, &to->tolerance, "F", "how many failed hosts must be tolerated (default: 1)", 0,
          MEMBER_COUNT_MAX},
         {"hosts", 0, FLAG_COUNT, &to->host_count, "N", "available hosts (default: those of the pool)", 1,

@@ -25,7 +25,7 @@ static const struct program program = {
         "  areg-reconfig plan replace s2 s6@tcp://127.0.0.1:7606\n"
         "  areg-reconfig apply recode rs:5,3 -m \"half of the disks\"\n"
         "  areg-reconfig ok-to-stop s3 && systemctl restart aregd\n",
-    .timeout_help = "give up after MS milliseconds without progress",
+    .timeout_help = "give up after TIME without progress: 5s, or milliseconds",
     .timeout_default = "5000",
     .verbose_help = "print more details",
     .has_cluster_flags = true,

@@ -164,6 +164,22 @@ static void every_error_has_the_exit_code_of_its_class(void **state)
     }
 }
 
+static void a_timeout_has_a_unit_or_is_in_milliseconds(void **state)
+{
+    (void)state;
+    struct call call;
+    enum exit_code code;
+    assert_true(parse("k --timeout 1.5s", &call, &code));
+    assert_int_equal(call.flags.timeout_ms, 1500);
+    assert_true(parse("k --timeout 1500", &call, &code));
+    assert_int_equal(call.flags.timeout_ms, 1500);
+    assert_true(parse("k --timeout 10us", &call, &code));
+    assert_int_equal(call.flags.timeout_ms, 1);
+    assert_false(parse("k --timeout 0s", &call, &code));
+    assert_false(parse("k --timeout 50d", &call, &code));
+    assert_false(parse("k --timeout 1.5", &call, &code));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +187,7 @@ int main(void)
         cmocka_unit_test(words_count_before_and_after_two_dashes),
         cmocka_unit_test(seeds_go_before_the_environment_and_that_before_a_file),
         cmocka_unit_test(every_error_has_the_exit_code_of_its_class),
+        cmocka_unit_test(a_timeout_has_a_unit_or_is_in_milliseconds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

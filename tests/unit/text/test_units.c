@@ -43,7 +43,16 @@ static void whatever_is_no_number_with_a_known_unit_is_refused(void **state)
                                       "KiB",
                                       "-1",
                                       "+1",
-                                      "1.5KiB",
+                                      "1.5",
+                                      "1.KiB",
+                                      ".5s",
+                                      "1,5 KiB",
+                                      "1.2.3s",
+                                      "1.5 B",
+                                      "1.5ns",
+                                      "0.0001 KiB",
+                                      "0.0001us",
+                                      "18446744.073709551616 TB",
                                       "64 kib",
                                       "64KiB more",
                                       " 64",
@@ -74,6 +83,22 @@ static void printing_keeps_three_digits_that_matter(void **state)
     assert_string_equal(units_print_duration(UINT64_C(30000000000), text), "30 s");
 }
 
+static void a_number_with_a_unit_may_have_decimals(void **state)
+{
+    (void)state;
+    uint64_t number;
+    assert_int_equal(units_parse_bytes("1.5 TiB", &number), AREG_OK);
+    assert_int_equal(number, UINT64_C(3) << 39);
+    assert_int_equal(units_parse_bytes("0.999999999999999999999999KiB", &number), AREG_OK);
+    assert_int_equal(number, 1023);
+    assert_int_equal(units_parse_bytes("18446744.073709551615 TB", &number), AREG_OK);
+    assert_int_equal(number, UINT64_MAX);
+    assert_int_equal(units_parse_duration("0.29s", &number), AREG_OK);
+    assert_int_equal(number, 290000000);
+    assert_int_equal(units_parse_duration("0.0 s", &number), AREG_OK);
+    assert_int_equal(number, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -81,6 +106,7 @@ int main(void)
         cmocka_unit_test(durations_need_a_unit_unless_they_are_zero),
         cmocka_unit_test(whatever_is_no_number_with_a_known_unit_is_refused),
         cmocka_unit_test(printing_keeps_three_digits_that_matter),
+        cmocka_unit_test(a_number_with_a_unit_may_have_decimals),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ static void anything_else_is_refused(void **state)
                                         "-1",
                                         "20 MiB/m",
                                         "20 MiB/s/s",
-                                        "1.5MiB",
+                                        "1,5MiB",
                                         "20MiBps",
                                         "NONE",
                                         "20 s/s",
