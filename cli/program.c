@@ -3,6 +3,7 @@
 #include "cli/conf.h"
 #include "cli/standard_fds.h"
 #include "core/check.h"
+#include "text/escape.h"
 #include "text/json.h"
 #include "text/suggest.h"
 
@@ -12,14 +13,16 @@
 #include <string.h>
 #include <time.h>
 
-enum { COMMAND_COUNT_MAX = 32, FLAG_COUNT_MAX = 64 };
+enum { COMMAND_COUNT_MAX = 32, FLAG_COUNT_MAX = 64, MESSAGE_BYTES = 16 << 10 };
 
 /* ---------------------------------------------------------------- messages */
 
 void program_talk(const char *program_name, const struct command *command, const char *format, va_list arguments)
 {
+    char message[MESSAGE_BYTES];
+    vsnprintf(message, sizeof message, format, arguments);
     fprintf(stderr, "%s: %s%s", program_name, command ? command->name : "", command ? ": " : "");
-    vfprintf(stderr, format, arguments);
+    escape_print_message(stderr, message);
     fputc('\n', stderr);
 }
 

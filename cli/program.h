@@ -74,7 +74,7 @@ struct call {
 
 /** All of main(): find the command among the flags, run it, and make sure that its output was written. */
 int program_main(struct call *call, int argc, char **argv);
-/** Print a message on stderr: "areg: put: ..."; without a command (NULL), "areg: ...". */
+/** Print one line on stderr, with control characters escaped: "areg: put: ..."; without a command, "areg: ...". */
 void program_talk(const char *program_name, const struct command *command, const char *format, va_list arguments);
 
 /**

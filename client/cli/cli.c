@@ -1,5 +1,6 @@
 #include "client/cli/cli.h"
 
+#include "text/escape.h"
 #include "text/json.h"
 #include "text/units.h"
 
@@ -71,27 +72,6 @@ void cli_end_json_list(struct call *call, enum areg_error error)
     call->flags.json = false; /* an error must not print a second document */
 }
 
-/* U+0080 to U+009F, which some terminals obey. */
-static bool begins_wide_control(const uint8_t *utf8)
-{
-    return utf8[0] == 0xC2 && utf8[1] < 0xA0;
-}
-
-void cli_print_escaped(const void *data, size_t bytes)
-{
-    const uint8_t *at = data;
-    const bool is_text = json_is_utf8(at, bytes);
-    for (size_t i = 0; i < bytes; i++) {
-        const bool is_printable =
-            at[i] < 0x80 ? at[i] >= 0x20 && at[i] != 0x7F && at[i] != '\\'
-                         : is_text && !begins_wide_control(at + i) && !(i > 0 && begins_wide_control(at + i - 1));
-        if (is_printable)
-            putchar(at[i]);
-        else
-            printf("\\x%02x", at[i]);
-    }
-}
-
 void cli_print_escaped_member(const char *name, const void *data, size_t bytes)
 {
     const uint8_t *at = data;
@@ -101,7 +81,7 @@ void cli_print_escaped_member(const char *name, const void *data, size_t bytes)
     }
     printf("\"%s\":\"", name);
     for (size_t i = 0; i < bytes; i++) {
-        if (begins_wide_control(at + i))
+        if (escape_begins_wide_control(at + i))
             printf("\\u%04x", at[++i]);
         else if (at[i] == '\n' || at[i] == '\t')
             fputs(at[i] == '\n' ? "\\n" : "\\t", stdout);

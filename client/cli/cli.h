@@ -23,8 +23,6 @@ enum exit_code cli_fail_operation(const struct call *call, const struct areg_cli
 enum exit_code cli_fail(const struct call *call, const struct areg_client *client, enum areg_error error);
 /** With --json, end the open list and its document with this outcome. Later errors go only to stderr. */
 void cli_end_json_list(struct call *call, enum areg_error error);
-/** Print bytes on one line. Backslashes, and bytes that a terminal cannot show, are printed as \xNN. */
-void cli_print_escaped(const void *data, size_t bytes);
 /** Like json_print_member() to stdout, but also escapes the control characters U+0080 to U+009F. */
 void cli_print_escaped_member(const char *name, const void *data, size_t bytes);
 

@@ -3,6 +3,7 @@
  */
 #include "client/cli/cli.h"
 
+#include "text/escape.h"
 #include "text/json.h"
 
 #include <ctype.h>
@@ -24,7 +25,7 @@ static bool print_key(const void *key, size_t key_bytes, struct areg_tag tag, vo
         json_print_member(stdout, "key", key, key_bytes);
         printf(",\"tag\":\"%s\"}", areg_tag_print(tag, tag_text));
     } else if (printer->is_terminal) {
-        cli_print_escaped(key, key_bytes);
+        escape_print_bytes(stdout, key, key_bytes);
         putchar('\n');
     } else {
         fwrite(key, 1, key_bytes, stdout);

@@ -2,6 +2,7 @@
  * areg log read and areg log follow: print records. Neither skips a record without a message.
  */
 #include "client/cli/log.h"
+#include "text/escape.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -82,7 +83,7 @@ static bool print_record(const struct areg_record *record, void *arg)
         printf("%" PRIu64 "\t", record->position);
         print_tags(record);
         fputs(record->tag_count > 0 ? "\t" : "-\t", stdout);
-        cli_print_escaped(record->data, record->data_bytes);
+        escape_print_bytes(stdout, record->data, record->data_bytes);
         putchar('\n');
     }
     if (record->position > reader->reached)

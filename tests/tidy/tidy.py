@@ -68,7 +68,7 @@ IMPURE_FILES = [
     SECURE_IMPURE_FILES,
     r"store/(store_lmdb\w*|fragment_file)\.c",
     r"core/check\.c",  # says which claim failed before it aborts
-    r"text/json\.c|history/(history|timeline)\.c",  # print to the stream that they are given
+    r"text/(escape|json)\.c|history/(history|timeline)\.c",  # print to the stream that they are given
 ]
 
 # What the pure floors may keep in writable memory.

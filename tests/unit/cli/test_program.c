@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -180,6 +181,23 @@ static void a_timeout_has_a_unit_or_is_in_milliseconds(void **state)
     assert_false(parse("k --timeout 1.5", &call, &code));
 }
 
+static void messages_show_control_characters_as_escapes(void **state)
+{
+    (void)state;
+    const struct call call = {.program = &program, .command = &command_get};
+    FILE *file = tmpfile();
+    const int saved_fd = dup(STDERR_FILENO);
+    assert_int_equal(dup2(fileno(file), STDERR_FILENO), STDERR_FILENO);
+    call_warn(&call, "%s", "\033[2J\r\n\x7f\xc2\x9b caf\xc3\xa9 \\x00");
+    call_fail_usage(&call, "%s", "\x9b");
+    assert_int_equal(dup2(saved_fd, STDERR_FILENO), STDERR_FILENO);
+    close(saved_fd);
+    char text[128] = "";
+    assert_true(pread(fileno(file), text, sizeof text - 1, 0) > 0);
+    fclose(file);
+    assert_string_equal(text, "test: get: \\x1b[2J\\x0d\\x0a\\x7f\\xc2\\x9b caf\xc3\xa9 \\x00\ntest: get: \\x9b\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -188,6 +206,7 @@ int main(void)
         cmocka_unit_test(seeds_go_before_the_environment_and_that_before_a_file),
         cmocka_unit_test(every_error_has_the_exit_code_of_its_class),
         cmocka_unit_test(a_timeout_has_a_unit_or_is_in_milliseconds),
+        cmocka_unit_test(messages_show_control_characters_as_escapes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
