@@ -63,7 +63,8 @@ const struct command command_get = {
     .synopsis = "get [FLAG...] KEY",
     .summary = "print a register's value",
     .text = "Print the value of the register KEY as it is, byte for byte. Exit code 3 if it has no value.\n"
-            "With --output, the file is replaced only after the whole value has been written.",
+            "With --output, the file is replaced only after the whole value has been written; a symbolic link stays.\n"
+            "Devices, FIFOs and open descriptors like /dev/stdout are written to, and never replaced.",
     .examples = "  areg get greeting\n"
                 "  areg get backup -o copy.img\n"
                 "  areg get greeting --json | jq -r .tag\n",

@@ -1,12 +1,17 @@
 #include "client/cli/content.h"
 
+#include "text/units.h"
+
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 /* ---------------------------------------------------------------- reading */
@@ -160,24 +165,84 @@ static bool replace_file(const char *path, mode_t mode, const struct areg_value 
     return is_ok;
 }
 
-enum areg_error content_write(const char *path, const struct areg_value *value, char why[CONTENT_WHY_BYTES])
+static bool write_in_place(const char *path, int flags, const struct areg_value *value)
+{
+    const int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY | flags);
+    if (fd < 0)
+        return false;
+    const bool is_written = write_pieces(fd, value);
+    return close(fd) == 0 && is_written;
+}
+
+/* Where a path leads. */
+struct target {
+    char path[PATH_MAX];
+    char folder[PATH_MAX]; /* the beginning of `path`, up to its last slash */
+    bool is_descriptor;    /* `path` is a link like /proc/self/fd/1, which stands for an open file */
+};
+
+/* Follow symbolic links up to a descriptor, or to a name that is no link and may not exist. False with errno. */
+static bool find_target(const char *path, struct target *target)
+{
+    enum { LINK_COUNT_MAX = 40 }; /* as in the kernel */
+    char link[PATH_MAX];
+    *target = (struct target){.folder = "./"};
+    for (unsigned i = 0; i <= LINK_COUNT_MAX; i++) {
+        if (snprintf(target->path, PATH_MAX, "%s%s", path[0] == '/' ? "" : target->folder, path) >= PATH_MAX) {
+            errno = ENAMETOOLONG;
+            return false;
+        }
+        memcpy(target->folder, target->path, PATH_MAX);
+        strrchr(target->folder, '/')[1] = 0;
+        const ssize_t link_bytes = readlink(target->path, link, sizeof link - 1);
+        if (link_bytes < 0)
+            return true;
+        struct statfs file_system;
+        target->is_descriptor = statfs(target->folder, &file_system) == 0 && file_system.f_type == PROC_SUPER_MAGIC;
+        if (target->is_descriptor)
+            return true;
+        link[link_bytes] = 0;
+        path = link;
+    }
+    errno = ELOOP;
+    return false;
+}
+
+/* Our own descriptor is used as it is, so that later output follows the value. That of another process is appended
+ * to. */
+static bool write_descriptor(const struct target *target, const struct areg_value *value)
+{
+    char folder[PATH_MAX];
+    char own_folder[PATH_MAX];
+    uint64_t fd;
+    if (!realpath(target->folder, folder) || !realpath("/proc/self/fd", own_folder) ||
+        strcmp(folder, own_folder) != 0 || units_parse_count(target->path + strlen(target->folder), &fd) != AREG_OK)
+        return write_in_place(target->path, O_APPEND, value);
+    if (fcntl((int)fd, F_GETFD) == 0)
+        return write_pieces((int)fd, value);
+    errno = EBADF; /* it was not inherited, but belongs to the library */
+    return false;
+}
+
+static bool write_path(const char *path, const struct areg_value *value)
 {
     enum { PERMISSIONS = 0777 };
     struct stat status;
-    bool is_ok;
-    if (strcmp(path, "-") == 0) {
-        is_ok = write_pieces(STDOUT_FILENO, value);
-    } else if (stat(path, &status) != 0) {
-        is_ok = replace_file(path, usual_mode(), value);
-    } else if (!S_ISREG(status.st_mode)) {
-        const int fd = open(path, O_WRONLY | O_CLOEXEC);
-        is_ok = fd >= 0 && write_pieces(fd, value);
-        if (fd >= 0)
-            is_ok = close(fd) == 0 && is_ok;
-    } else {
-        char *target = realpath(path, NULL); /* a symbolic link stays, and its target is replaced */
-        is_ok = target && replace_file(target, status.st_mode & PERMISSIONS, value);
-        free(target);
-    }
-    return is_ok ? AREG_OK : failed(strcmp(path, "-") == 0 ? "stdout" : path, why);
+    struct target target;
+    /* This also fails for a link that the kernel forbids us to follow. */
+    const bool is_there = stat(path, &status) == 0;
+    if ((!is_there && errno != ENOENT) || !find_target(path, &target))
+        return false;
+    if (target.is_descriptor)
+        return write_descriptor(&target, value);
+    if (is_there && !S_ISREG(status.st_mode))
+        return write_in_place(path, 0, value);
+    return replace_file(target.path, is_there ? status.st_mode & PERMISSIONS : usual_mode(), value);
+}
+
+enum areg_error content_write(const char *path, const struct areg_value *value, char why[CONTENT_WHY_BYTES])
+{
+    if (strcmp(path, "-") == 0)
+        return write_pieces(STDOUT_FILENO, value) ? AREG_OK : failed("stdout", why);
+    return write_path(path, value) ? AREG_OK : failed(path, why);
 }

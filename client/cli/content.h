@@ -17,7 +17,8 @@ enum areg_error content_read(const char *word, struct areg_value **value, char w
 
 /**
  * Write a value to a file. At any time, the file has either its old content or all of the value; its permissions stay.
- * "-" is stdout. Pipes, devices and other special files are written to directly. AREG_EIO; `why` is a sentence.
+ * "-" is stdout. Pipes, devices and open descriptors (/dev/stdout) are written to directly, and a symbolic link stays.
+ * AREG_EIO; `why` is a sentence.
  */
 enum areg_error content_write(const char *path, const struct areg_value *value,
                               char why[CONTENT_WHY_BYTES]) AREG_MUST_USE;

@@ -228,6 +228,54 @@ static void a_file_keeps_its_permissions_and_a_link_stays_one(void **state)
     unlink(path);
 }
 
+static void a_name_of_a_descriptor_continues_the_file_behind_it(void **state)
+{
+    (void)state;
+    char path[64];
+    char link_path[64];
+    char name[32];
+    struct areg_value *value = read_word("v");
+    const int fd = open(path_of("log", path), O_WRONLY | O_CREAT, 0600); /* as a shell opens it for 3>log */
+    snprintf(name, sizeof name, "/dev/fd/%d", fd);
+    assert_int_equal(symlink(name, path_of("stdout", link_path)), 0);
+    assert_int_equal(write(fd, "<", 1), 1);
+    assert_int_equal(content_write(name, value, why), AREG_OK);
+    assert_int_equal(content_write(link_path, value, why), AREG_OK);
+    assert_int_equal(write(fd, ">", 1), 1);
+    assert_file(path, "<vv>", 4);
+    assert_int_equal(fcntl(fd, F_SETFD, FD_CLOEXEC), 0); /* like the program's own connections */
+    assert_int_equal(content_write(name, value, why), AREG_EIO);
+    assert_file(path, "<vv>", 4);
+    close(fd);
+    areg_value_free(value);
+    unlink(link_path);
+    unlink(path);
+}
+
+static void a_link_without_a_target_and_a_fifo_stay_what_they_are(void **state)
+{
+    (void)state;
+    char path[64];
+    char link_path[64];
+    char got[2];
+    struct areg_value *value = read_word("v");
+    assert_int_equal(symlink("target", path_of("dangling", link_path)), 0);
+    assert_int_equal(content_write(link_path, value, why), AREG_OK);
+    assert_file(path_of("target", path), "v", 1);
+    unlink(path);
+    assert_int_equal(symlink("dangling", path), 0); /* a loop */
+    assert_int_equal(content_write(link_path, value, why), AREG_EIO);
+    unlink(path);
+    assert_int_equal(mkfifo(path, 0600), 0);
+    const int fd = open(path, O_RDONLY | O_NONBLOCK);
+    assert_int_equal(content_write(link_path, value, why), AREG_OK);
+    assert_int_equal(read(fd, got, sizeof got), 1);
+    close(fd);
+    areg_value_free(value);
+    unlink(link_path);
+    unlink(path);
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -240,6 +288,8 @@ int main(void)
         cmocka_unit_test(a_file_that_can_not_be_written_is_as_it_was),
         cmocka_unit_test(a_new_file_gets_the_usual_permissions),
         cmocka_unit_test(a_file_keeps_its_permissions_and_a_link_stays_one),
+        cmocka_unit_test(a_name_of_a_descriptor_continues_the_file_behind_it),
+        cmocka_unit_test(a_link_without_a_target_and_a_fifo_stay_what_they_are),
     };
     return cmocka_run_group_tests(tests, make_dir, remove_dir);
 }
