@@ -143,7 +143,8 @@ static mode_t usual_mode(void)
     return 0666 & ~mask;
 }
 
-/* Write to a new file in the same directory, which then replaces the old one. */
+/* Write to a new file in the same directory, which then replaces the old one. Without the flush, a power cut could
+ * leave an empty file; EINVAL means that the file system has no flush. */
 static bool replace_file(const char *path, mode_t mode, const struct areg_value *value)
 {
     const size_t room_bytes = strlen(path) + sizeof ".XXXXXX";
@@ -154,7 +155,7 @@ static bool replace_file(const char *path, mode_t mode, const struct areg_value 
     const int fd = mkostemp(draft, O_CLOEXEC);
     bool is_ok = fd >= 0;
     if (is_ok) {
-        is_ok = write_pieces(fd, value) && fchmod(fd, mode) == 0;
+        is_ok = write_pieces(fd, value) && fchmod(fd, mode) == 0 && (fsync(fd) == 0 || errno == EINVAL);
         is_ok = close(fd) == 0 && is_ok && rename(draft, path) == 0;
         const int cause = errno;
         if (!is_ok)

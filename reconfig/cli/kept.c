@@ -173,7 +173,9 @@ static enum areg_error write_file(const char *path, const char *text, char why[K
     snprintf(draft, sizeof draft, "%s.%ld", path, (long)getpid());
     make_folders(path);
     FILE *file = fopen(draft, "we");
-    bool is_written = file && fputs(text, file) >= 0;
+    /* Without the flush, a power cut could leave an empty plan. */
+    bool is_written =
+        file && fputs(text, file) >= 0 && fflush(file) == 0 && (fsync(fileno(file)) == 0 || errno == EINVAL);
     if (file)
         is_written = fclose(file) == 0 && is_written;
     if (is_written && rename(draft, path) == 0)

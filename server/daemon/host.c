@@ -7,7 +7,9 @@
 #include "server/daemon/credentials.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -117,10 +119,29 @@ static enum areg_error settle_identity(struct host *host, struct store_txn *txn,
 
 /* ---------------------------------------------------------------- open, close */
 
+/* Flush the parent of a directory, or a power cut could lose the directory with all that was flushed in it. A parent
+ * that we may not read, or on a file system without this flush, must not keep the host from starting. */
+static bool flush_name(const char *directory)
+{
+    char parent[PATH_MAX + sizeof "/.."];
+    snprintf(parent, sizeof parent, "%s/..", directory);
+    const int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return true;
+    const bool is_flushed = fsync(fd) == 0 || errno == EINVAL || errno == EROFS;
+    close(fd);
+    return is_flushed;
+}
+
 static enum areg_error open_store(struct host *host, const struct settings *settings, char why[HOST_WHY_BYTES])
 {
     if (mkdir(settings->data, 0700) != 0 && errno != EEXIST) {
         snprintf(why, HOST_WHY_BYTES, "%s: cannot create this directory: %s", settings->data, strerror(errno));
+        return AREG_EIO;
+    }
+    /* At every start: an admin may have made the directory just now. */
+    if (settings->sync && !flush_name(settings->data)) {
+        snprintf(why, HOST_WHY_BYTES, "%s: cannot flush its parent directory: %s", settings->data, strerror(errno));
         return AREG_EIO;
     }
     const struct store_options options = {

@@ -1,5 +1,6 @@
 /* Values from and to files. */
 #include "client/cli/content.h"
+#include "tests/unit/flushes.h"
 #include "tests/unit/seed.h"
 
 #include <fcntl.h>
@@ -276,6 +277,18 @@ static void a_link_without_a_target_and_a_fifo_stay_what_they_are(void **state)
     unlink(path);
 }
 
+static void a_written_file_is_flushed(void **state)
+{
+    (void)state;
+    char path[64];
+    struct areg_value *value = read_word("v");
+    flush_count = 0;
+    assert_int_equal(content_write(path_of("flushed", path), value, why), AREG_OK);
+    assert_true(was_flushed(path));
+    areg_value_free(value);
+    unlink(path);
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -290,6 +303,7 @@ int main(void)
         cmocka_unit_test(a_file_keeps_its_permissions_and_a_link_stays_one),
         cmocka_unit_test(a_name_of_a_descriptor_continues_the_file_behind_it),
         cmocka_unit_test(a_link_without_a_target_and_a_fifo_stay_what_they_are),
+        cmocka_unit_test(a_written_file_is_flushed),
     };
     return cmocka_run_group_tests(tests, make_dir, remove_dir);
 }

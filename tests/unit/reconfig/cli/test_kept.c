@@ -1,6 +1,7 @@
 /* The local cache of plans and configurations, including damaged files. */
 #include "reconfig/cli/kept.h"
 
+#include "tests/unit/flushes.h"
 #include "tests/unit/reconfig/cli/cluster.h"
 #include "tests/unit/seed.h"
 
@@ -222,6 +223,23 @@ static void lines_that_are_no_configurations_are_passed_over(void **state)
     fixture_destroy(fixture);
 }
 
+static void a_saved_plan_is_flushed(void **state)
+{
+    (void)state;
+    char folder[] = "/tmp/areg-kept.XXXXXX";
+    char path[64];
+    char why[KEPT_WHY_BYTES];
+    struct kept_base bases[2];
+    const struct kept_plan plan = example(bases);
+    const struct admin admin = {.plans = mkdtemp(folder)};
+    snprintf(path, sizeof path, "%s/p-0123456789", folder);
+    flush_count = 0;
+    assert_int_equal(kept_plan_write(&admin, "p-0123456789", &plan, why), AREG_OK);
+    assert_true(was_flushed(path));
+    assert_int_equal(remove(path), 0);
+    assert_int_equal(remove(folder), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +250,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(configurations_are_kept_once_and_found_by_their_ids, make_scratch,
                                         remove_scratch),
         cmocka_unit_test_setup_teardown(lines_that_are_no_configurations_are_passed_over, make_scratch, remove_scratch),
+        cmocka_unit_test_setup_teardown(a_saved_plan_is_flushed, make_scratch, remove_scratch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

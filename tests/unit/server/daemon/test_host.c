@@ -2,6 +2,7 @@
 #include "server/daemon/host.h"
 
 #include "server/daemon/genesis.h"
+#include "tests/unit/flushes.h"
 #include "tests/unit/server/daemon/scratch.h"
 
 #include <sys/stat.h>
@@ -144,6 +145,15 @@ static void an_address_that_nobody_can_connect_to_is_refused_unless_the_host_was
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, scratch_create, scratch_destroy)
 
+static void the_name_of_a_new_data_directory_is_flushed(void **state)
+{
+    char why[HOST_WHY_BYTES];
+    char parent[SCRATCH_PATH_BYTES];
+    flush_count = 0;
+    assert_int_not_equal(incarnation_of(state, "s1", "new/", 8, why), 0);
+    assert_true(was_flushed(scratch_path(*state, ".", parent)));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -153,6 +163,7 @@ int main(void)
         CASE(a_directory_in_use_is_refused),
         CASE(a_host_that_genesis_does_not_know_is_refused),
         CASE(an_address_that_nobody_can_connect_to_is_refused_unless_the_host_was_born_with_it),
+        CASE(the_name_of_a_new_data_directory_is_flushed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
