@@ -1,5 +1,5 @@
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
-pkg_check_modules(XXHASH REQUIRED libxxhash) # its header only: see xxh3.h
+pkg_check_modules(XXHASH REQUIRED libxxhash>=0.8.0) # XXH3 is stable since then; its header only: see xxh3.h
 
 areg_folder(codec
     SOURCES checksum.c codec.c tables.c xxh3_plain.c
