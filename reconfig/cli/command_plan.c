@@ -116,7 +116,8 @@ const struct command command_plan = {
         "  recode CODE                " CODE_FORMS "\n"
         "  delta NUMBER               superseded values that hosts keep for reads still in progress\n"
         "  decided                    switch to a decided pool, for compare-and-set; this cannot be undone\n"
-        "Hosts in the cluster file need no address.\n\n"
+        "Hosts in the cluster file need no address. Without --pool, the change is for all pools; a pool ignores\n"
+        "\"remove\" and \"replace\" of hosts that only other pools have.\n\n"
         "Exit code: 0, or 9 if apply would refuse it.",
     .examples = "  areg-reconfig plan replace s2 s6@tcp://10.0.0.6:7600\n"
                 "  areg-reconfig plan --pool default recode rs:9,5 add s6@tcp://h6:7600 add s7@tcp://h7:7600 \\\n"

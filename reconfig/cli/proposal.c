@@ -74,6 +74,29 @@ static void warn_of_local(const struct admin *admin, const struct plan *plan)
                  local->id.text, local->address);
 }
 
+static bool is_selected_member(const struct shards *shards, const struct host_id *id)
+{
+    for (unsigned i = 0; i < shards->count; i++)
+        if (shards->at[i].is_selected && config_member_index(&shards->at[i].current, id) >= 0)
+            return true;
+    return false;
+}
+
+/* The change without the removals and replacements that concern only other shards. A host that no selected shard has
+ * stays in it, so that a typing mistake is refused. */
+static void narrow_change(const struct change *change, const struct shards *shards, const struct config *base,
+                          struct change *narrowed)
+{
+    *narrowed = *change;
+    narrowed->host_count = 0;
+    for (unsigned i = 0; i < change->host_count; i++) {
+        const struct host_change *host = &change->hosts[i];
+        if (host->kind == HOST_ADD || config_member_index(base, &host->out) >= 0 ||
+            !is_selected_member(shards, &host->out))
+            narrowed->hosts[narrowed->host_count++] = *host;
+    }
+}
+
 bool proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,
                    struct proposal *proposal, enum exit_code *code)
 {
@@ -84,6 +107,11 @@ bool proposal_make(const struct admin *admin, const struct shards *shards, const
             admin->cluster->pool_count);
         return false;
     }
+    char why[CHANGE_WHY_BYTES];
+    if (change_repeats_host(change, why)) {
+        *code = call_fail(admin->call, EXIT_CODE_REFUSED, "%s", why);
+        return false;
+    }
     if (!begin(admin, shards, proposal, code))
         return false;
     proposal->is_forced = change->is_forced;
@@ -91,12 +119,13 @@ bool proposal_make(const struct admin *admin, const struct shards *shards, const
     for (unsigned i = 0; i < shards->count; i++) {
         const struct shard *shard = &shards->at[i];
         struct plan *plan = &proposal->plans[proposal->plan_count];
-        char why[CHANGE_WHY_BYTES];
         if (!shard->is_selected)
             continue;
         plan->base = shard->current;
+        struct change narrowed;
+        narrow_change(change, shards, &shard->current, &narrowed);
         const enum change_verdict verdict =
-            change_apply(change, &shard->current, admin->cluster, &plan->wanted, &plan->renewed, why);
+            change_apply(&narrowed, &shard->current, admin->cluster, &plan->wanted, &plan->renewed, why);
         if (verdict == CHANGE_REFUSED) {
             *code = call_fail(admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
                               why);

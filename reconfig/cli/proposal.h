@@ -18,7 +18,8 @@ struct proposal {
 
 /**
  * Plan `change` for the selected shards. Shards that already match it are skipped, because an earlier run may have
- * changed some of them. Prints an error and returns false if the change is refused, a shard is unreadable or has a
+ * changed some of them. A shard ignores the removal or replacement of a host that only other selected shards have.
+ * Prints an error and returns false if the change is refused, a shard is unreadable or has a
  * pending change, or nothing would change.
  */
 bool proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,

@@ -289,21 +289,30 @@ static bool names_host(const struct host_change *host, const struct host_id *id)
            (host->kind != HOST_REMOVE && host_id_equal(&host->in, id));
 }
 
-/* Validate the change of one host, against `base` and against the earlier parts of the change. */
-static enum change_verdict validate_host(const struct change *change, unsigned index, const struct config *base,
+bool change_repeats_host(const struct change *change, char why[CHANGE_WHY_BYTES])
+{
+    for (unsigned i = 0; i < change->host_count; i++)
+        for (unsigned j = 0; j < i; j++) {
+            const struct host_change *host = &change->hosts[i];
+            const bool repeats_out = host->kind != HOST_ADD && names_host(&change->hosts[j], &host->out);
+            const bool repeats_in = host->kind != HOST_REMOVE && names_host(&change->hosts[j], &host->in);
+            if (!repeats_out && !repeats_in)
+                continue;
+            const char *id = repeats_out ? host->out.text : host->in.text;
+            snprintf(why, CHANGE_WHY_BYTES,
+                     "%s is named twice; to rebuild its data or to move it, use: replace %s %s@ADDRESS", id, id, id);
+            return true;
+        }
+    return false;
+}
+
+/* Validate the change of one host against `base`. */
+static enum change_verdict validate_host(const struct host_change *host, const struct config *base,
                                          const struct cluster *cluster, char why[CHANGE_WHY_BYTES])
 {
-    const struct host_change *host = &change->hosts[index];
     const bool goes = host->kind != HOST_ADD;
     const bool comes = host->kind != HOST_REMOVE;
     const bool is_same = goes && comes && host_id_equal(&host->in, &host->out);
-    for (unsigned i = 0; i < index; i++)
-        if ((goes && names_host(&change->hosts[i], &host->out)) ||
-            (comes && names_host(&change->hosts[i], &host->in))) {
-            const char *id = goes && names_host(&change->hosts[i], &host->out) ? host->out.text : host->in.text;
-            return refuse(why, "%s is named twice; to rebuild its data or to move it, use: replace %s %s@ADDRESS", id,
-                          id, id);
-        }
     if (goes && config_member_index(base, &host->out) < 0) {
         explain_no_member(base, &host->out, why);
         return CHANGE_REFUSED;
@@ -485,9 +494,9 @@ enum change_verdict change_apply(const struct change *change, const struct confi
     why[0] = 0;
     if (change_holds(change, base, why))
         return CHANGE_NOTHING;
-    enum change_verdict verdict = CHANGE_POSSIBLE;
+    enum change_verdict verdict = change_repeats_host(change, why) ? CHANGE_REFUSED : CHANGE_POSSIBLE;
     for (unsigned i = 0; i < change->host_count && verdict == CHANGE_POSSIBLE; i++)
-        verdict = validate_host(change, i, base, cluster, why);
+        verdict = validate_host(&change->hosts[i], base, cluster, why);
     if (verdict != CHANGE_POSSIBLE)
         return verdict;
     struct places places;

@@ -45,6 +45,9 @@ enum { CHANGE_WHY_BYTES = 512 };
 enum areg_error change_parse(const char *const *words, unsigned word_count, struct change *change,
                              char why[CHANGE_WHY_BYTES]) MUST_USE;
 
+/** Whether two parts of the change name the same host; `why` is the message for that case. */
+bool change_repeats_host(const struct change *change, char why[CHANGE_WHY_BYTES]);
+
 enum change_verdict {
     CHANGE_POSSIBLE,
     CHANGE_NOTHING, /* the configuration already matches the change; `why` explains */

@@ -180,6 +180,31 @@ static void undo_needs_to_know_what_was_before(void **state)
     fixture_destroy(fixture);
 }
 
+static void a_pool_ignores_words_about_hosts_of_other_pools(void **state)
+{
+    (void)state;
+    struct fixture *fixture = fixture_create(&command_plan);
+    struct proposal proposal;
+    enum exit_code code;
+    assert_true(make(fixture, "replace s2 s8@tcp://h8:1 replace s1 s7@tcp://h7:1", &proposal, &code));
+    assert_int_equal(proposal.plan_count, 3);
+    assert_string_equal(proposal.plans[0].wanted.members[1].id.text, "s8");
+    assert_int_equal(proposal.plans[2].wanted.member_count, 3); /* pool b has no s2 */
+    assert_string_equal(proposal.plans[2].wanted.members[0].id.text, "s7");
+    assert_string_equal(proposal.plans[2].wanted.members[1].id.text, "s3");
+    proposal_fini(&proposal);
+    assert_true(make(fixture, "replace s2 s6 delta 3", &proposal, &code));
+    assert_int_equal(proposal.plans[2].wanted.delta, 3);
+    proposal_fini(&proposal);
+    assert_fails(fixture, "replace s1 s6 replace s9 s8@tcp://h8:1", EXIT_CODE_REFUSED); /* no pool has s9 */
+    fixture->shards.at[2].current.members[1].id = (struct host_id){"s6"};
+    assert_fails(fixture, "replace s2 s7@tcp://h7:1 replace s6 s7@tcp://h7:2", EXIT_CODE_REFUSED);
+    fixture->admin.pool = &fixture->cluster.pools[1];
+    fixture->shards.at[0].is_selected = fixture->shards.at[1].is_selected = false;
+    assert_fails(fixture, "replace s2 s8@tcp://h8:1 replace s1 s7@tcp://h7:1", EXIT_CODE_REFUSED);
+    fixture_destroy(fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -190,6 +215,7 @@ int main(void)
         cmocka_unit_test(only_hosts_without_any_shard_may_be_discarded),
         cmocka_unit_test(undo_goes_back_in_the_shards_of_the_last_change),
         cmocka_unit_test(undo_needs_to_know_what_was_before),
+        cmocka_unit_test(a_pool_ignores_words_about_hosts_of_other_pools),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
