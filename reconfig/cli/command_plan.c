@@ -54,7 +54,7 @@ static void print_text(const struct shards *shards, const struct proposal *propo
         printf("plan %s\n", proposal->id);
 }
 
-/* A plan that apply would refuse is shown with its problems, but not saved. */
+/* A plan is shown with its problems. It is saved unless it is unsafe: hosts that are down may come back. */
 static enum exit_code show(struct admin *admin, const struct shards *shards, struct proposal *proposal)
 {
     struct problems problems;
@@ -66,7 +66,7 @@ static enum exit_code show(struct admin *admin, const struct shards *shards, str
         print_json(proposal, &problems);
     else
         print_text(shards, proposal, &problems, is_kept);
-    return problems.code == EXIT_CODE_REFUSED ? EXIT_CODE_REFUSED : EXIT_CODE_OK;
+    return problems.code;
 }
 
 static enum exit_code run_plan(struct call *call)
@@ -118,7 +118,8 @@ const struct command command_plan = {
         "  decided                    switch to a decided pool, for compare-and-set; this cannot be undone\n"
         "Hosts in the cluster file need no address. Without --pool, the change is for all pools; a pool ignores\n"
         "\"remove\" and \"replace\" of hosts that only other pools have.\n\n"
-        "Exit code: 0, or 9 if apply would refuse it.",
+        "Exit code: what an admin's apply would give now: 0 possible, 4 hosts do not answer, 5 another change is\n"
+        "pending, 7 a host denies access, 9 refused as unsafe.",
     .examples = "  areg-reconfig plan replace s2 s6@tcp://10.0.0.6:7600\n"
                 "  areg-reconfig plan --pool default recode rs:9,5 add s6@tcp://h6:7600 add s7@tcp://h7:7600 \\\n"
                 "                     add s8@tcp://h8:7600 add s9@tcp://h9:7600\n"
