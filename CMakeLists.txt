@@ -10,7 +10,7 @@ enable_testing()
 # Floors of the architecture, lowest first: a folder may use only those before it in this list. The exact table is
 # checked by tests/tidy.
 foreach(folder core text codec wire history link store secure dap reconfig reconfig/plan client client/log server
-               worker net cli client/lib client/cli server/daemon reconfig/cli sim lab tests)
+               worker net settings cli client/lib client/cli server/daemon reconfig/cli sim lab tests)
     if(EXISTS ${PROJECT_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})
     endif()

@@ -1,6 +1,6 @@
 #include "cli/program.h"
 
-#include "cli/conf.h"
+#include "cli/cluster_choice.h"
 #include "cli/standard_fds.h"
 #include "core/check.h"
 #include "text/escape.h"
@@ -196,7 +196,8 @@ bool call_parse(struct call *call, const struct flag *own, enum exit_code *code)
     else if (!call->command)
         *code = call_fail_usage(call, "a command is missing; %s --help lists all", call->program->name);
     else {
-        if (call->flags.timeout_ms == 0)
+        call->flags.is_timeout_given = call->flags.timeout_ms > 0;
+        if (!call->flags.is_timeout_given)
             call->flags.timeout_ms = call->command->timeout_ms;
         return take_words(call, &line, code);
     }
@@ -305,47 +306,36 @@ int program_main(struct call *call, int argc, char **argv)
 
 /* ---------------------------------------------------------------- the cluster */
 
-const char *cluster_named(const char *seeds, const char *config)
+bool call_names_cluster(const struct call *call)
 {
-    const char *environment = getenv("AREG_SEEDS");
-    if (seeds)
-        return seeds;
-    return environment && environment[0] ? environment : config;
+    return call->flags.seeds || call->flags.config || cluster_choice_environment();
 }
 
-static bool names_keys(const char *config)
+static enum exit_code open_choice(const struct call *call, const struct cluster_choice *choice,
+                                  struct areg_client **client)
 {
-    config_t conf;
-    char why[CONF_WHY_BYTES];
-    if (conf_open(&conf, config, why) != AREG_OK)
-        return false;
-    const bool has_group = config_lookup(&conf, "security") != NULL;
-    config_destroy(&conf);
-    return has_group;
+    if (!choice->where)
+        return call_fail_usage(call,
+                               "which cluster? Give --seeds tcp://HOST:PORT, --config FILE with seeds, or AREG_SEEDS");
+    char detail[512];
+    const struct areg_options options = {
+        .timeout_ms = call->flags.timeout_ms > 0 ? (uint32_t)call->flags.timeout_ms : choice->timeout_ms,
+        .detail = detail,
+        .detail_bytes = sizeof detail,
+    };
+    const enum areg_error error = areg_open_with_keys(client, choice->where, &options, &choice->keys);
+    return error ? call_fail_error(call, error, "%s", detail) : EXIT_CODE_OK;
 }
 
 bool call_open(const struct call *call, struct areg_client **client, enum exit_code *code)
 {
-    const struct common_flags *flags = &call->flags;
-    const char *where = cluster_named(flags->seeds, flags->config);
-    if (!where) {
-        *code = call_fail_usage(call, "which cluster? Give --seeds tcp://HOST:PORT, AREG_SEEDS or --config FILE");
-        return false;
-    }
-    /* Without the file's keys, a put would be sent or stored unencrypted. */
-    if (flags->config && where != flags->config && names_keys(flags->config)) {
-        *code = call_fail_usage(call, "%s would override %s, and drop its security settings; give only one of them",
-                                flags->seeds ? "--seeds" : "AREG_SEEDS", flags->config);
-        return false;
-    }
-    if (flags->config && where != flags->config && !flags->seeds)
-        call_say(call, "AREG_SEEDS overrides the settings file: %s", where);
-    char detail[512];
-    const struct areg_options options = {
-        .timeout_ms = (uint32_t)flags->timeout_ms, .detail = detail, .detail_bytes = sizeof detail};
-    const enum areg_error error =
-        areg_open_with_keys(client, where, &options, &(struct areg_keys){.secret = flags->secret});
-    if (error)
-        *code = call_fail_error(call, error, "%s", detail);
-    return !error;
+    const struct cluster_flags flags = {call->flags.seeds, call->flags.config, call->flags.secret};
+    struct cluster_choice choice;
+    char why[WHERE_WHY_BYTES];
+    const enum areg_error error = cluster_choice_init(&choice, flags, why);
+    const enum exit_code outcome = error ? call_fail_error(call, error, "%s", why) : open_choice(call, &choice, client);
+    cluster_choice_fini(&choice);
+    if (outcome)
+        *code = outcome;
+    return outcome == EXIT_CODE_OK;
 }

@@ -50,6 +50,7 @@ struct common_flags {
     const char *config;
     const char *secret;
     uint64_t timeout_ms;
+    bool is_timeout_given; /* else `timeout_ms` is the command's default */
     bool json;
     bool quiet;
     bool verbose;
@@ -97,8 +98,8 @@ enum exit_code call_fail_error(const struct call *call, enum areg_error error, c
 /** Print what is wrong with the command line. Returns EXIT_CODE_USAGE. */
 enum exit_code call_fail_usage(const struct call *call, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/** Which cluster to use: `seeds`, else AREG_SEEDS, else the settings file `config`. NULL: none is given. */
-const char *cluster_named(const char *seeds, const char *config);
+/** Whether --seeds, --config or AREG_SEEDS is given. */
+bool call_names_cluster(const struct call *call);
 /** Open a handle on the cluster that the flags name. False: exit with `*code`; the error was printed. */
 bool call_open(const struct call *call, struct areg_client **client, enum exit_code *code);
 

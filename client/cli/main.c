@@ -12,9 +12,10 @@ static const struct program program = {
     .help_begin = "usage: areg COMMAND [FLAG...] [WORD...]\n\n"
                   "Read and write atomic registers of an areg cluster.\n\ncommands:\n",
     .help_end =
-        "\nFor the flags of a command: areg COMMAND --help. The cluster is found by --seeds, AREG_SEEDS or "
-        "--config, in\n"
-        "this order. For a secured cluster, give a key file by --secret, security.secret in the settings, or\n"
+        "\nFor the flags of a command: areg COMMAND --help. The cluster is found by --seeds, --config or AREG_SEEDS, "
+        "in\n"
+        "this order; the file's other settings always apply.\n"
+        "For a secured cluster, give a key file by --secret, security.secret in the settings, or\n"
         "AREG_SECURITY_SECRET. With security.values or AREG_SECURITY_VALUES, values are encrypted in the client.\n\n"
         "exit codes: 0 ok, 1 error, 2 usage or settings, 3 not found, 4 unavailable, 5 conflict (the register "
         "has another\n"

@@ -1,10 +1,8 @@
-pkg_check_modules(LIBCONFIG REQUIRED IMPORTED_TARGET libconfig)
-
 # All of the library as objects that unit tests can link, internals included; libareg.so is the same with a closed door.
 areg_folder(lib
     SOURCES blocking.c call.c drive.c encryption.c handle.c hub.c lines.c list.c lock.c logs.c ping.c public.c
-            queue.c stored.c submit.c update.c value.c where.c
-    LIBRARIES areg_client areg_log areg_link areg_net areg_secure areg_wire areg_text areg_core PkgConfig::LIBCONFIG)
+            queue.c stored.c submit.c update.c value.c
+    LIBRARIES areg_client areg_log areg_link areg_net areg_secure areg_settings areg_wire areg_text areg_core)
 
 # An exception that a callback throws, and the cancellation of a thread, leave the handle in order on their way out.
 target_compile_options(areg_lib PRIVATE -fexceptions)

@@ -1,4 +1,5 @@
 /* areg-lab bench: runs a load against a cluster, and reports throughput and latency. */
+#include "cli/cluster_choice.h"
 #include "lab/cluster/command_up.h"
 #include "lab/cluster/local_cluster.h"
 #include "lab/load/bench_report.h"
@@ -17,9 +18,7 @@
 
 struct bench_flags {
     struct common_flags common;
-    const char *seeds;
-    const char *config;
-    const char *secret;
+    struct cluster_flags cluster;
     const char *dir;
     const char *mix;
     uint64_t key_count;
@@ -314,7 +313,7 @@ static int run_and_report(struct load_options *options, const struct bench_flags
 /* Choose the cluster: from the flags, else AREG_SEEDS, else the local cluster. Prints an error if there is none. The
  * caller frees `*where`. Afterwards `bench->dir` names the local cluster whose CPU time is measured, if any: the one
  * under load, or the one given with --dir. */
-static int find_cluster(struct bench_flags *bench, char **where)
+static int find_cluster(struct bench_flags *bench, const struct cluster_choice *choice, char **where)
 {
     char why[LOCAL_WHY_BYTES] = "";
     struct local_cluster cluster;
@@ -322,9 +321,7 @@ static int find_cluster(struct bench_flags *bench, char **where)
     const enum areg_error error = local_cluster_look(&cluster, dir, why);
     if (error && bench->dir)
         return program_fail(error, "%s", why);
-    const char *remote = bench->seeds ? bench->seeds : bench->config;
-    if (!remote && !bench->dir)
-        remote = cluster_named(NULL, NULL);
+    const char *remote = choice->is_from_flags || !bench->dir ? choice->where : NULL;
     char *local = error ? NULL : local_cluster_where(&cluster);
     if (local && (!remote || strcmp(remote, local) == 0))
         bench->dir = dir;
@@ -343,7 +340,6 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
                   struct load_options *options)
 {
     *options = (struct load_options){
-        .key_files.secret = bench->secret,
         .prefix = bench->prefix,
         .read_percent = mix->read_percent,
         .is_updating = mix->is_updating,
@@ -381,7 +377,7 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
     return EXIT_CODE_OK;
 }
 
-static int settle_and_run(struct bench_flags *bench)
+static int settle_and_run(struct bench_flags *bench, const struct cluster_choice *choice)
 {
     const struct mix *mix = find_mix(bench->mix);
     if (!mix)
@@ -392,10 +388,13 @@ static int settle_and_run(struct bench_flags *bench)
     if (exit_code)
         return exit_code;
     char *where;
-    exit_code = find_cluster(bench, &where);
+    exit_code = find_cluster(bench, choice, &where);
     if (exit_code)
         return exit_code;
     options.where = where;
+    options.key_files = choice->keys;
+    if (!bench->common.is_timeout_given && choice->timeout_ms > 0)
+        options.timeout_ms = choice->timeout_ms;
     struct bench_result *result = calloc(1, sizeof *result);
     if (!result) {
         free(where);
@@ -407,6 +406,18 @@ static int settle_and_run(struct bench_flags *bench)
     exit_code = run_and_report(&options, bench, result);
     free(result);
     free(where);
+    return exit_code;
+}
+
+static int choose_and_run(struct bench_flags *bench)
+{
+    struct cluster_choice choice;
+    char why[WHERE_WHY_BYTES];
+    const enum areg_error error = cluster_choice_init(&choice, bench->cluster, why);
+    if (error)
+        return program_fail(error, "%s", why);
+    const int exit_code = settle_and_run(bench, &choice);
+    cluster_choice_fini(&choice);
     return exit_code;
 }
 
@@ -423,11 +434,11 @@ static enum exit_code run_bench(struct call *call)
         .op_count_max = UINT64_MAX,
     };
     const struct flag flags[] = {
-        {"seeds", 0, FLAG_TEXT, &bench.seeds, "LIST",
-         "addresses of some hosts: tcp://h1:7600,tcp://h2:7600 (default: $AREG_SEEDS)", 0, 0},
-        {"config", 'c', FLAG_TEXT, &bench.config, "FILE", "client settings with seeds, instead of --seeds", 0, 0},
-        {"secret", 0, FLAG_TEXT, &bench.secret, "FILE", "the key file, if the seeds have keys: tcp://h1:7600/KEY", 0,
-         0},
+        {"seeds", 0, FLAG_TEXT, &bench.cluster.seeds, "LIST",
+         "some hosts: tcp://h1:7600,tcp://h2:7600 (default: those of --config, else $AREG_SEEDS)", 0, 0},
+        {"config", 'c', FLAG_TEXT, &bench.cluster.config, "FILE", "client settings: seeds, timeout, security", 0, 0},
+        {"secret", 0, FLAG_TEXT, &bench.cluster.secret, "FILE",
+         "the key file, if the seeds have keys: tcp://h1:7600/KEY", 0, 0},
         {"dir", 0, FLAG_TEXT, &bench.dir, "DIR",
          "a local cluster, whose CPU is measured, too (default: $AREG_LAB_DIR, else ./areg-cluster)", 0, 0},
         {"mix", 0, FLAG_TEXT, &bench.mix, "MIX",
@@ -462,7 +473,7 @@ static enum exit_code run_bench(struct call *call)
     if (!call_parse(call, flags, &exit_code))
         return exit_code;
     bench.common = call->flags;
-    return settle_and_run(&bench);
+    return choose_and_run(&bench);
 }
 
 const struct command command_bench = {

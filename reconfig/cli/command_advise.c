@@ -212,7 +212,7 @@ static bool check_given(const struct consultation *it, enum exit_code *code)
     if (it->has_cluster || (!needs_rates(flags) && flags->value_bytes != NOT_GIVEN && flags->host_count != NOT_GIVEN))
         return true;
     *code = call_fail_usage(it->admin->call,
-                            "which cluster? Give --seeds tcp://HOST:PORT, AREG_SEEDS or --config FILE; or, without a "
+                            "which cluster? Give --seeds tcp://HOST:PORT, --config FILE or AREG_SEEDS; or, without a "
                             "cluster, --hosts, --value, --reads-per-s and --writes-per-s");
     return false;
 }
@@ -454,7 +454,7 @@ static enum exit_code refuse(const struct consultation *it)
 static enum exit_code consult(struct consultation *it)
 {
     enum exit_code code;
-    it->has_cluster = cluster_named(it->admin->call->flags.seeds, it->admin->call->flags.config) != NULL;
+    it->has_cluster = call_names_cluster(it->admin->call);
     it->machines = machines_usual();
     if (!check_given(it, &code) || !settle_texts(it, &code) || (it->has_cluster && !consult_cluster(it, &code)) ||
         !settle_machines(it, &code))

@@ -13,8 +13,8 @@ static const struct program program = {
     .help_begin = "usage: areg-reconfig COMMAND [FLAG...] [WORD...]\n\n"
                   "Show and change the hosts, codes and keys of an areg cluster while it is in use.\n\ncommands:\n",
     .help_end =
-        "\nFor the flags of a command: areg-reconfig COMMAND --help. The cluster is found by --seeds, AREG_SEEDS or\n"
-        "--config, in this order.\n\n"
+        "\nFor the flags of a command: areg-reconfig COMMAND --help. The cluster is found by --seeds, --config or\n"
+        "AREG_SEEDS, in this order; the file's security settings always apply.\n\n"
         "exit codes: 0 ok, 1 error, 2 usage or settings, 3 not found, 4 unavailable, 5 conflict (the configuration\n"
         "            changed after the plan was made), 6 outcome unknown, 7 denied, 8 version mismatch,\n"
         "            9 refused as unsafe;\n"

@@ -198,16 +198,27 @@ class OnCluster(unittest.TestCase):
         self.assertEqual(result.returncode, 2)
         self.assertIn(b'AREG_THROTTLE must be "on" or "off"', result.stderr)
 
-    def test_the_cluster_is_found_by_flag_then_environment_then_file(self):
-        nowhere = "tcp://127.0.0.1:1"
+    def test_the_cluster_is_found_by_flag_then_file_then_environment(self):
+        nowhere = f"tcp://127.0.0.1:{harness.free_port()}"
+        here = self.cluster.seed("s1")
         config = self.cluster.dir / "own.conf"
         security = 'security = { secret = "admin.secret"; };' if self.cluster.is_secure else ""
-        config.write_text(f'seeds = [ "{self.cluster.seed("s1")}" ];\ntimeout = "2 s";\n{security}')
-        harness.must(harness.run([harness.program("areg"), "put", "where", "x", "--config", str(config)]))
-        flags = ["--seeds", self.cluster.seeds]
-        harness.must(harness.run([harness.program("areg"), *flags, "get", "where"], seeds=nowhere))
-        flags = ["--config", "/nonexistent"]
-        harness.must(harness.run([harness.program("areg"), "get", "where", *flags], seeds=self.cluster.seeds))
+        for flags, in_file, environment in (([], here, nowhere), (["--seeds", here], nowhere, nowhere), ([], "", here)):
+            config.write_text((f'seeds = [ "{in_file}" ];' if in_file else "") + f'timeout = "2 s";\n{security}')
+            for program, *words in (
+                ["areg", "put", "where", "x"],
+                ["areg-reconfig", "history", "--plans", self.cluster.dir / "plans"],
+                ["areg-lab", "bench", "--ops", "1", "--keys", "1"],
+            ):
+                harness.must(harness.run([harness.program(program), *words, *flags, "--config", config], environment))
+        get = [harness.program("areg"), "get", "where"]
+        harness.must(harness.run([*get, "--seeds", self.cluster.seeds], nowhere))
+        self.assertEqual(harness.run([*get, "--config", config]).returncode, 2)
+        self.assertEqual(harness.run([*get, "--seeds", here, "--config", "/nonexistent"]).returncode, 2)
+        piped = f'seeds = [ "{here}" ];' + security.replace("admin.", f"{self.cluster.dir}/admin.")
+        harness.must(harness.run([*get, "--config", "/dev/stdin"], nowhere, stdin=piped.encode()))
+        late = harness.run([*get, "--seeds", nowhere, "--config", "/dev/stdin"], None, b'timeout = "50ms";', 4)
+        self.assertEqual(late.returncode, 4)
         result = harness.run([harness.program("areg"), "get", "where"])
         self.assertEqual(result.returncode, 2)
         self.assertIn(b"--seeds", result.stderr)

@@ -83,13 +83,14 @@ class Values(unittest.TestCase):
         files = [path for host in self.cluster.ids for path in (self.cluster.dir / host).rglob("*") if path.is_file()]
         return {trace for content in map(pathlib.Path.read_bytes, files) for trace in TRACES if trace in content}
 
-    def test_seeds_cannot_override_a_settings_file_that_names_keys(self):
+    def test_the_keys_of_a_settings_file_apply_when_the_seeds_come_from_elsewhere(self):
         settings = self.cluster.dir / "app.conf"
-        settings.write_text('seeds = ["tcp://127.0.0.1:1"]; security: { values = "app.values"; };')
-        result = self.command(None, "put", "--config", settings, "key", "secret")
-        self.assertEqual(result.returncode, 2)
-        self.assertIn(b"drop its security settings", result.stderr)
-        self.assertEqual(self.command(None, "get", "key").returncode, 3)
+        other_seeds = f'seeds = ["tcp://127.0.0.1:{harness.free_port()}"];'
+        for key, seeds, flags in (("flag", other_seeds, ["--seeds", self.cluster.seeds]), ("environment", "", [])):
+            settings.write_text(seeds + 'security: { values = "app.values"; };')
+            harness.must(self.command(None, "put", "--config", settings, *flags, key, text("command")))
+            self.assertEqual(self.client(self.ring)[key], text("command"))
+        self.assertEqual(self.traces_on_disks(), set())
 
     def test_disks_show_every_value_without_value_keys(self):
         self.write_all(None)

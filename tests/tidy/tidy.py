@@ -25,8 +25,8 @@ FLOORS = {
     "link": 3, "reconfig": 3,
     "reconfig/plan": 4, "client": 4, "client/log": 4, "server": 4,
     "worker": 5,
-    "net": 6, "cli": 6,
-    "client/lib": 7, "sim": 7,
+    "net": 6, "settings": 6,
+    "cli": 7, "client/lib": 7, "sim": 7,
     "client/cli": 8, "server/daemon": 8, "reconfig/cli": 8,
     "lab": 9,
 }

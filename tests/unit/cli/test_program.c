@@ -131,20 +131,6 @@ static void words_count_before_and_after_two_dashes(void **state)
     assert_int_equal(code, EXIT_CODE_OK);
 }
 
-static void seeds_go_before_the_environment_and_that_before_a_file(void **state)
-{
-    (void)state;
-    unsetenv("AREG_SEEDS");
-    assert_null(cluster_named(NULL, NULL));
-    assert_string_equal(cluster_named(NULL, "file"), "file");
-    setenv("AREG_SEEDS", "", 1);
-    assert_string_equal(cluster_named(NULL, "file"), "file");
-    setenv("AREG_SEEDS", "environment", 1);
-    assert_string_equal(cluster_named(NULL, "file"), "environment");
-    assert_string_equal(cluster_named("seeds", "file"), "seeds");
-    unsetenv("AREG_SEEDS");
-}
-
 static void every_error_has_the_exit_code_of_its_class(void **state)
 {
     (void)state;
@@ -203,7 +189,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_command_may_stand_anywhere_among_common_flags),
         cmocka_unit_test(words_count_before_and_after_two_dashes),
-        cmocka_unit_test(seeds_go_before_the_environment_and_that_before_a_file),
         cmocka_unit_test(every_error_has_the_exit_code_of_its_class),
         cmocka_unit_test(a_timeout_has_a_unit_or_is_in_milliseconds),
         cmocka_unit_test(messages_show_control_characters_as_escapes),

@@ -1,6 +1,5 @@
 areg_unit_test(client/lib public LIBRARIES libareg areg_core)
 areg_unit_test(client/lib value LIBRARIES areg_lib)
-areg_unit_test(client/lib where LIBRARIES areg_lib)
 
 # Real sockets and replicas around the library's objects.
 foreach(test handle submit hub memory coordination encryption)

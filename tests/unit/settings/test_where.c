@@ -1,5 +1,5 @@
 /* Seeds and client settings files, good and bad. */
-#include "client/lib/where.h"
+#include "settings/where.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -223,6 +223,10 @@ static void a_seed_may_carry_its_hosts_key(void **state)
     assert_string_equal(where.seeds[1], "tcp://h2:1");
     assert_int_equal(where.host_key_count, 2);
     assert_int_equal(where.host_keys[0].bytes[31], 0xFF);
+    assert_int_equal(where_parse("tcp://h1:1,tcp://h2:1/" KEY ",tcp://h3:1,tcp://h2:1", &where, why), AREG_OK);
+    char *printed = where_print_seeds(&where);
+    assert_int_equal(strcasecmp(printed, "tcp://h1:1,tcp://h2:1/" KEY ",tcp://h3:1"), 0);
+    free(printed);
     assert_int_equal(where_parse("tcp://h1:1/" KEY "0", &where, why), AREG_EINVAL);
     assert_non_null(strstr(why, "64 hexadecimal digits"));
 }

@@ -1,4 +1,4 @@
-#include "client/lib/where.h"
+#include "settings/where.h"
 
 #include "core/config.h"
 #include "text/suggest.h"
@@ -31,12 +31,15 @@ static enum areg_error add_seed(struct where *where, const char *text, size_t te
                  has_key ? "/KEY, with a key of 64 hexadecimal digits" : "", shown_bytes, text);
         return AREG_EINVAL;
     }
-    if (seed.has_key)
+    unsigned index = 0;
+    while (index < where->seed_count && strcmp(where->seeds[index], seed.address) != 0)
+        index++;
+    if (index == where->seed_count) /* else it is a duplicate */
+        memcpy(where->seeds[where->seed_count++], seed.address, sizeof seed.address);
+    if (seed.has_key) {
+        where->host_key_seeds[where->host_key_count] = index;
         where->host_keys[where->host_key_count++] = seed.key;
-    for (unsigned i = 0; i < where->seed_count; i++)
-        if (strcmp(where->seeds[i], seed.address) == 0)
-            return AREG_OK; /* ignore a duplicate */
-    memcpy(where->seeds[where->seed_count++], seed.address, sizeof seed.address);
+    }
     return AREG_OK;
 }
 
@@ -157,10 +160,7 @@ static enum areg_error read_settings(const char *path, const config_t *config, s
         if (error)
             return error;
     }
-    if (where->seed_count > 0)
-        return AREG_OK;
-    snprintf(why, WHERE_WHY_BYTES, "%s: seeds = [ \"tcp://HOST:PORT\" ] is missing", path);
-    return AREG_EINVAL;
+    return AREG_OK;
 }
 
 /* Classify errno after a failed open or read: a problem with the file, or a limit of this process. */
@@ -254,7 +254,7 @@ static enum areg_error parse_file(const char *path, struct where *where, char wh
     return error;
 }
 
-enum areg_error where_parse(const char *text, struct where *where, char why[WHERE_WHY_BYTES])
+enum areg_error where_parse_partial(const char *text, struct where *where, char why[WHERE_WHY_BYTES])
 {
     where->seed_count = where->host_key_count = 0;
     where->secret_path[0] = where->values_path[0] = 0;
@@ -265,4 +265,31 @@ enum areg_error where_parse(const char *text, struct where *where, char why[WHER
         return AREG_EINVAL;
     }
     return strstr(text, "://") ? parse_seeds(text, where, why) : parse_file(text, where, why);
+}
+
+enum areg_error where_parse(const char *text, struct where *where, char why[WHERE_WHY_BYTES])
+{
+    const enum areg_error error = where_parse_partial(text, where, why);
+    if (error || where->seed_count > 0)
+        return error;
+    snprintf(why, WHERE_WHY_BYTES, "%s: seeds = [ \"tcp://HOST:PORT\" ] is missing", text);
+    return AREG_EINVAL;
+}
+
+char *where_print_seeds(const struct where *where)
+{
+    const size_t seed_bytes_max = ADDRESS_BYTES_MAX + sizeof ",/" + PUBLIC_KEY_TEXT_BYTES;
+    char *text = calloc(where->seed_count + where->host_key_count + 1, seed_bytes_max);
+    char *end = text;
+    for (unsigned i = 0; text && i < where->seed_count; i++) {
+        const char *const begin = end;
+        char key[PUBLIC_KEY_TEXT_BYTES];
+        for (unsigned j = 0; j < where->host_key_count; j++)
+            if (where->host_key_seeds[j] == i)
+                end += snprintf(end, seed_bytes_max, "%s%s/%s", end > text ? "," : "", where->seeds[i],
+                                public_key_print(&where->host_keys[j], key));
+        if (end == begin)
+            end += snprintf(end, seed_bytes_max, "%s%s", end > text ? "," : "", where->seeds[i]);
+    }
+    return text;
 }

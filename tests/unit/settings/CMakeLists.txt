@@ -1,0 +1,1 @@
+areg_unit_test(settings where LIBRARIES areg_settings)
