@@ -1,5 +1,6 @@
 #include "cli/conf.h"
 
+#include "settings/syntax.h"
 #include "text/suggest.h"
 
 #include <ctype.h>
@@ -38,7 +39,7 @@ static enum areg_error blame_line(const char *path, unsigned line, char why[CONF
 /* ---------------------------------------------------------------- opening */
 
 /** The whole file as a string for free(); NULL with errno. */
-static char *read_file(const char *path)
+static char *read_file(const char *path, size_t *text_bytes)
 {
     struct stat status;
     FILE *file = fopen(path, "re");
@@ -49,9 +50,9 @@ static char *read_file(const char *path)
     if (fstat(fileno(file), &status) == 0 && S_ISDIR(status.st_mode))
         errno = EISDIR;
     else if ((text = malloc(CONF_BYTES_MAX + 1))) {
-        const size_t bytes = fread(text, 1, CONF_BYTES_MAX + 1, file);
+        const size_t bytes = *text_bytes = fread(text, 1, CONF_BYTES_MAX + 1, file);
         text[bytes <= CONF_BYTES_MAX ? bytes : 0] = 0;
-        const bool is_bad = bytes > CONF_BYTES_MAX || ferror(file) || memchr(text, 0, bytes);
+        const bool is_bad = bytes > CONF_BYTES_MAX || ferror(file);
         if (is_bad) {
             free(text);
             text = NULL;
@@ -62,23 +63,6 @@ static char *read_file(const char *path)
     fclose(file);
     errno = cause;
     return text;
-}
-
-/** Skip a comment or a string that begins at `at`. Returns `at` itself if none does. */
-static const char *skip_opaque(const char *at)
-{
-    if (*at == '#' || strncmp(at, "//", 2) == 0)
-        return at + strcspn(at, "\n");
-    if (strncmp(at, "/*", 2) == 0) {
-        const char *end = strstr(at + 2, "*/");
-        return end ? end + 2 : at + strlen(at);
-    }
-    if (*at != '"')
-        return at;
-    for (at++; *at && *at != '"'; at++)
-        if (*at == '\\' && at[1])
-            at++;
-    return *at ? at + 1 : at;
 }
 
 /** Why libconfig would misread the text at this place, as a sentence; NULL: it would not. */
@@ -103,7 +87,7 @@ static enum areg_error find_traps(const char *path, const char *text, char why[C
     bool is_in_word = false;
     const char *at = text;
     while (*at) {
-        const char *rest = skip_opaque(at);
+        const char *rest = syntax_skip_opaque(at);
         if (rest == at) {
             const char *trap = is_in_word ? NULL : find_trap(at);
             if (trap)
@@ -119,14 +103,15 @@ static enum areg_error find_traps(const char *path, const char *text, char why[C
 
 enum areg_error conf_open(config_t *conf, const char *path, char why[CONF_WHY_BYTES])
 {
-    char *text = read_file(path);
+    size_t text_bytes = 0;
+    char *text = read_file(path, &text_bytes);
     if (!text) {
         snprintf(why, CONF_WHY_BYTES, "%s: %s", path, strerror(errno));
         return AREG_EINVAL;
     }
-    if (strncmp(text, "\xef\xbb\xbf", 3) == 0)
-        memset(text, ' ', 3); /* a byte-order mark, which some editors write */
-    enum areg_error error = find_traps(path, text, why);
+    unsigned line;
+    const char *problem = syntax_mend(text, text_bytes, &line);
+    enum areg_error error = problem ? blame_line(path, line, why, problem) : find_traps(path, text, why);
     if (error == AREG_OK) {
         config_init(conf);
         if (config_read_string(conf, text)) {

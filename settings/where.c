@@ -1,6 +1,7 @@
 #include "settings/where.h"
 
 #include "core/config.h"
+#include "settings/syntax.h"
 #include "text/suggest.h"
 #include "text/units.h"
 
@@ -179,11 +180,16 @@ static enum areg_error read_file(const char *path, char *text, char why[WHERE_WH
         error = error_of_errno();
         snprintf(why, WHERE_WHY_BYTES, "%s: %s (expected a settings file, or seeds of the form tcp://HOST:PORT)", path,
                  strerror(errno));
-    } else if (bytes > SETTINGS_BYTES_MAX || memchr(text, 0, bytes)) {
+    } else if (bytes > SETTINGS_BYTES_MAX) {
         snprintf(why, WHERE_WHY_BYTES, "%s: this is not a settings file", path);
     } else {
         text[bytes] = 0;
-        error = AREG_OK;
+        unsigned line;
+        const char *problem = syntax_mend(text, bytes, &line);
+        if (problem)
+            snprintf(why, WHERE_WHY_BYTES, "%s:%u: %s", path, line, problem);
+        else
+            error = AREG_OK;
     }
     if (file)
         fclose(file);
@@ -235,7 +241,10 @@ static enum areg_error parse_text(const char *path, const char *text, struct whe
         error = read_settings(path, &config, where, why);
     } else {
         error = error_of_errno(); /* nested includes may have exhausted the descriptors */
-        snprintf(why, WHERE_WHY_BYTES, "%s:%d: %s", path, config_error_line(&config), config_error_text(&config));
+        const char *included = config_error_file(&config);
+        snprintf(why, WHERE_WHY_BYTES, "%s:%d: %s%s", included ? included : path, config_error_line(&config),
+                 config_error_text(&config),
+                 included ? " (an included file must not have a byte-order mark or a trailing comma)" : "");
     }
     config_destroy(&config);
     uselocale(locale);

@@ -245,6 +245,45 @@ static void key_files_are_found_beside_the_settings_file(void **state)
     assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security = \"a\";", path), AREG_EINVAL);
 }
 
+static void a_file_may_be_saved_by_any_editor(void **state)
+{
+    (void)state;
+    static const char *const contents[] = {
+        "\xef\xbb\xbfseeds = [ \"tcp://h:1\" ];\r\nsecurity: { secret = \"/a,]\"; };\r\n",
+        "seeds = [\n \"tcp://h:1\", # \xc3\xa9\n /* , */ ];\nsecurity: { secret = \"/a,]\", };",
+        "# old\rseeds\xc2\xa0= [ \"tcp://h:1\",];\rsecurity: { secret = \"/a,]\"; }; # no newline",
+    };
+    for (unsigned i = 0; i < sizeof contents / sizeof contents[0]; i++) {
+        char path[32];
+        if (parse_text(contents[i], path) != AREG_OK)
+            fail_msg("case %u: %s", i, why);
+        assert_int_equal(where.seed_count, 1);
+        assert_string_equal(where.secret_path, "/a,]");
+    }
+}
+
+static void what_an_editor_has_spoiled_is_explained(void **state)
+{
+    (void)state;
+    char path[32];
+    char other[32];
+    char text[64];
+    assert_int_equal(parse_content("\xff\xfes\0e\0", 6, path), AREG_EINVAL);
+    assert_non_null(strstr(why, "UTF-16"));
+    assert_int_equal(parse_text("\r\ntimeout = \xe2\x80\x9c"
+                                "5 s\xe2\x80\x9d;",
+                                path),
+                     AREG_EINVAL);
+    assert_non_null(strstr(why, ":2: only ASCII"));
+    assert_int_equal(parse_text("seeds = [ \"tcp://h:1\",, ];", path), AREG_EINVAL);
+    write_file("\xef\xbb\xbf", 3, other);
+    snprintf(text, sizeof text, "@include \"%s\"\n", other);
+    assert_int_equal(parse_text(text, path), AREG_EINVAL);
+    unlink(other);
+    assert_non_null(strstr(why, other));
+    assert_non_null(strstr(why, "byte-order mark"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -260,6 +299,8 @@ int main(void)
         cmocka_unit_test(a_file_may_include_another_that_can_be_read),
         cmocka_unit_test(without_a_descriptor_the_file_is_not_to_blame),
         cmocka_unit_test(random_bytes_never_parse_to_nonsense),
+        cmocka_unit_test(a_file_may_be_saved_by_any_editor),
+        cmocka_unit_test(what_an_editor_has_spoiled_is_explained),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
