@@ -174,6 +174,7 @@ static enum areg_error start_load(struct local_trial *run)
         .where = run->seeds,
         .key_files = {.secret = "", .values = ""}, /* whatever the environment says */
         .prefix = "",
+        .owns_cluster = true,
         .reader_count = trial->reader_count,
         .writer_count = trial->writer_count,
         .mixed_count = trial->mixed_count,

@@ -480,7 +480,8 @@ const struct command command_bench = {
     .name = "bench",
     .summary = "measure throughput and latency under a load",
     .synopsis = "bench [FLAG...]",
-    .text = "Run a load against a cluster and report throughput and latency.\n\n"
+    .text = "Run a load against a cluster and report throughput and latency. The load uses only the keys\n"
+            "PREFIXk0" LOAD_KEY_SUFFIX ", PREFIXk1" LOAD_KEY_SUFFIX " and so on, and leaves them in the cluster.\n\n"
             "Closed loop: a client starts an operation when an earlier one has ended. A cluster that stalls gets\n"
             "fewer operations, so a stall delays only as many as there are clients. Open loop (--rate): operations\n"
             "are due at fixed times, and their latency counts from then on, even if they start later; those that\n"

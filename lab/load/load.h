@@ -26,11 +26,15 @@ enum {
     LOAD_STAMP_BYTES = 8, /* shorter values may not be unique */
 };
 
+/* Keeps a load off the registers of users. It ends the key, so the prefix alone selects the pool and the rights. */
+#define LOAD_KEY_SUFFIX ".areg-bench"
+
 struct load_options {
     const char *where; /* as for areg_open() */
     struct areg_keys key_files;
     struct key_choice keys;
     const char *prefix;    /* of all keys; up to LOAD_PREFIX_BYTES_MAX */
+    bool owns_cluster;     /* there are no users, so keys go without LOAD_KEY_SUFFIX */
     unsigned reader_count; /* clients that only read */
     unsigned writer_count; /* clients that only write, or update */
     unsigned mixed_count;  /* clients that do both, `read_percent` reads */

@@ -262,7 +262,8 @@ static enum areg_error begin_conditional_write(struct load_slot *slot, const str
 
 static void print_key(const struct load_options *options, uint64_t key_index, char key[LOAD_KEY_BYTES])
 {
-    snprintf(key, LOAD_KEY_BYTES, "%sk%" PRIu64, options->prefix, key_index);
+    snprintf(key, LOAD_KEY_BYTES, "%sk%" PRIu64 "%s", options->prefix, key_index,
+             options->owns_cluster ? "" : LOAD_KEY_SUFFIX);
 }
 
 /* Prepare an operation on a key in a free slot, as the batch's next request; false without memory. `due_ns` is 0 if it

@@ -15,7 +15,7 @@
 enum {
     /* The random block from which values are built. It fits the L1 cache. */
     NOISE_WORD_COUNT = 2048,
-    LOAD_KEY_BYTES = LOAD_PREFIX_BYTES_MAX + 24,
+    LOAD_KEY_BYTES = LOAD_PREFIX_BYTES_MAX + 24 + sizeof LOAD_KEY_SUFFIX,
 };
 
 /** What the clients of one load share. */

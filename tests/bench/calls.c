@@ -8,6 +8,7 @@
 #include "cli/command_line.h"
 #include "core/check.h"
 #include "core/random.h"
+#include "lab/load/load.h"
 #include "tests/bench/crowd.h"
 
 #include <areg.h>
@@ -27,6 +28,7 @@ struct options {
     uint64_t run_ns;
     const char *operation;
     struct bulk bulk;
+    const char *suffix;     /* of the keys of areg-lab bench */
     const char *bulk_calls; /* "put" or "get": one blocking call after the other; NULL: all puts at once */
     bool json;
     bool help;
@@ -48,7 +50,8 @@ static struct areg_client *open_handle(const struct options *options)
 /* A key of those that areg-lab bench has written, at random; returns its length. */
 static size_t draw_key(const struct options *options, struct random_source *random, char key[KEY_BYTES_MAX])
 {
-    return (size_t)snprintf(key, KEY_BYTES_MAX, "k%llu", (unsigned long long)random_below(random, options->key_count));
+    return (size_t)snprintf(key, KEY_BYTES_MAX, "k%llu%s", (unsigned long long)random_below(random, options->key_count),
+                            options->suffix);
 }
 
 /* ---------------------------------------------------------------- one call at a time */
@@ -272,6 +275,7 @@ int main(int argc, char **argv)
 {
     struct options options = {
         .seeds = getenv("AREG_SEEDS"),
+        .suffix = LOAD_KEY_SUFFIX,
         .process_count = 1,
         .thread_count = 1,
         .key_count = 100,
@@ -293,6 +297,7 @@ int main(int argc, char **argv)
         {"value", 0, FLAG_BYTES, &options.value_bytes, "SIZE", "of a value (default: 256)", 1, AREG_VALUE_BYTES_MAX},
         {"run", 0, FLAG_DURATION, &options.run_ns, "TIME", "how long (default: 2 s)", 1, 0},
         BULK_FLAGS(&options.bulk),
+        {"suffix", 0, FLAG_TEXT, &options.suffix, "TEXT", "end of the keys (default: " LOAD_KEY_SUFFIX ")", 0, 0},
         {"bulk-calls", 0, FLAG_TEXT, &options.bulk_calls, "OP", "put or get the large values one at a time", 0, 0},
         {"json", 0, FLAG_SWITCH, &options.json, NULL, "print a line of JSON", 0, 0},
         {"help", 'h', FLAG_SWITCH, &options.help, NULL, "show this help and exit", 0, 0},

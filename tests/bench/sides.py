@@ -57,7 +57,9 @@ def figures_of(result):
 def calls_command(tools, build, *more):
     """areg-calls of this build with the libareg of any: the command, and the variables that it needs."""
     library = os.path.join(os.path.dirname(os.path.abspath(build)), "lib")
-    return [os.path.join(tools, "areg-calls"), "--json", *more], {"LD_LIBRARY_PATH": library}
+    usage = subprocess.run([os.path.join(build, "areg-lab"), "bench", "--help"], check=True, stdout=subprocess.PIPE)
+    suffix = [] if b".areg-bench" in usage.stdout else ["--suffix", ""]  # older releases fill keys without one
+    return [os.path.join(tools, "areg-calls"), "--json", *suffix, *more], {"LD_LIBRARY_PATH": library}
 
 
 class Areg:

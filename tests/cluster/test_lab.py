@@ -217,6 +217,16 @@ class Load(unittest.TestCase):
             result = harness.must(harness.finish(child, 20))
             self.assertGreaterEqual(json.loads(result.stdout)["seconds"], 1)
 
+    def test_a_load_leaves_the_registers_of_users_alone(self):
+        with harness.Cluster(hosts=1, code="rs:1,1", name="users", sync="none") as cluster:
+            for prefix, mix in (("", "a"), ("app/", "w")):
+                harness.must(cluster.areg("put", f"{prefix}k0", "mine"))
+                for _ in range(2):  # loads share their keys
+                    cluster.bench("--prefix", prefix, "--mix", mix, "--keys", 1, "--ops", 5)
+                self.assertEqual(harness.must(cluster.areg("get", f"{prefix}k0")).stdout, b"mine")
+            keys = harness.must(cluster.areg("ls")).stdout.split()
+            self.assertEqual(keys, [b"app/k0", b"app/k0.areg-bench", b"k0", b"k0.areg-bench"])
+
     def test_the_local_cluster_is_found_by_flag_then_environment_then_place(self):
         with harness.Cluster(hosts=1, code="rs:1,1", name="found") as cluster:
             arguments = [harness.program("areg-lab"), "bench", "--json", "--ops", "1", "--keys", "1"]
