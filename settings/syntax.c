@@ -44,6 +44,8 @@ const char *syntax_mend(char *text, size_t text_bytes, unsigned *line)
         memset(at, ' ', blank_bytes(at));
         if ((unsigned char)*at >= 0x80)
             return "only ASCII is allowed outside of texts and comments; put texts in straight double quotes";
+        if (iscntrl((unsigned char)*at) && !isspace((unsigned char)*at))
+            return "this line has a control character, perhaps a terminal's colour code: remove it";
         if ((*at == ']' || *at == ')') && last && *last == ',')
             *last = ' ';
         const char *rest = syntax_skip_opaque(at);

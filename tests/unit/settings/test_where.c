@@ -275,6 +275,8 @@ static void what_an_editor_has_spoiled_is_explained(void **state)
                                 path),
                      AREG_EINVAL);
     assert_non_null(strstr(why, ":2: only ASCII"));
+    assert_int_equal(parse_text("\033[32mtimeout = \"5 s\";", path), AREG_EINVAL);
+    assert_non_null(strstr(why, "control character"));
     assert_int_equal(parse_text("seeds = [ \"tcp://h:1\",, ];", path), AREG_EINVAL);
     write_file("\xef\xbb\xbf", 3, other);
     snprintf(text, sizeof text, "@include \"%s\"\n", other);
