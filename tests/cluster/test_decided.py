@@ -139,7 +139,8 @@ class Switch(Case):
             harness.wait_until(lambda: cluster.shard()["pending"], 20, "a pending configuration")
             admin.kill()
             cluster.kill("s3")
-            tags["cold/k7"] = self.race(cluster, "cold/k7", tags["cold/k7"])
+            key = "cold/k7.areg-bench"
+            tags[key] = self.race(cluster, key, tags[key])
             load.wait_for_progress()
             cluster.start_hosts("s3")
             harness.must(cluster.reconfig_elsewhere(["s1"], "resume", "--rate", "none"))
