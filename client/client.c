@@ -216,7 +216,8 @@ static void submit_write(struct client *client, struct operation *operation, con
     operation->write.is_conditional = op->is_conditional;
     operation->write.expected_tag = op->expected_tag;
     operation->write.tag_floor = TAG_ZERO;
-    operation->write.is_full = operation->write.is_stale = operation->write.may_have_effect = false;
+    operation->write.full = (struct voters){0};
+    operation->write.is_stale = operation->write.may_have_effect = false;
     chain_join(client, operation);
 }
 
@@ -311,7 +312,7 @@ static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_
 {
     client->peers[peer_index].awaited_since_ns = 0;
     if (reply->status == REPLY_OK)
-        client->peers[peer_index].name = (struct client_peer_name){reply->hello.host, now_ns};
+        peer_note_hello(&client->peers[peer_index], reply, now_ns);
     if (client->cluster || reply->status != REPLY_OK || !peer_learn_cluster(client, reply->payload)) {
         client->counters.dropped += !client->cluster;
         return;
@@ -422,6 +423,7 @@ void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
     peer->speaks_other_version = false;
     peer->hello_ns = now_ns;
     peer->greeted_ns = 0;
+    peer->is_doubted = peer->name.has_cluster = false;
     peer_update_role(client);
     peer_note_heard(client, peer_index);
     resend(client, peer_index, UINT64_MAX);
@@ -488,6 +490,12 @@ void client_greet(struct client *client, struct slice descriptor, uint64_t now_n
     if (!current || current->config.index + 1 < view->config.index)
         sequence_want_hint(client, view->config.shard, now_ns);
     view_unref(view);
+}
+
+void client_doubt_peer(struct client *client, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    client->peers[peer_index].is_doubted = client->has_doubts = true;
 }
 
 void client_tick(struct client *client, uint64_t now_ns)

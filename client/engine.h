@@ -41,6 +41,7 @@ struct client_peer {
     uint64_t absent_since_ns;  /* when an operation first needed it while it was down; 0: not yet */
     uint64_t hello_ns;         /* seeds: when to send the next HELLO */
     uint64_t greeted_ns;       /* time of the last HELLO for client_greet(); 0: none on this connection */
+    bool is_doubted;           /* client_doubt_peer(), on this connection */
     struct client_peer_name name;
     struct host_id proved; /* by the handshake of the last connection; empty: that was an open one */
     enum role role;        /* of this client on that connection */
@@ -207,7 +208,7 @@ struct operation {
             bool is_conditional;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
             struct tag tag_floor;    /* the largest tag seen so far; the new tag will be larger */
-            bool is_full;            /* too many members of the last configuration have no room */
+            struct voters full;      /* members of the last configuration that have no room */
             bool is_stale;           /* the condition failed; the operation only writes back the value it found */
             bool may_have_effect;    /* a PUT_DATA with the new value has been sent */
             /* Its place in the chain of its key. */
@@ -305,6 +306,7 @@ struct client {
     enum role role;            /* the most limited one among the connections */
     uint64_t forget_ns;        /* when to forget old refusals; UINT64_MAX: there are none */
     uint64_t greet_ns;         /* the last client_greet(); 0: there was none */
+    bool has_doubts;           /* some peer may have `is_doubted`, and not be greeted yet */
     uint64_t round_trip_ns;    /* moving average of get replies without a large payload */
     uint64_t kib_ns;           /* moving average of the time per KiB of a large payload */
 
@@ -379,6 +381,8 @@ bool peer_learn_cluster(struct client *client, struct slice encoded);
 bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send *send);
 /** The next HELLO to send for client_greet(). */
 bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_send *send);
+void peer_note_hello(struct client_peer *peer, const struct reply *reply, uint64_t now_ns);
+bool peer_is_of_other_cluster(const struct client *client, const struct client_peer *peer);
 uint64_t peer_wake_ns(const struct client *client);
 
 /* sequence.c */
@@ -466,6 +470,9 @@ bool operation_is_of_reader(const struct client *client, const struct operation 
 void operation_note_slow(struct operation *operation);
 /** Record that get-data could not decode the newest value. A value found elsewhere must be at least as new. */
 void operation_note_lost(struct operation *operation);
+/** Write the error detail: "s2 tcp://...: PROBLEM; s3 ...". */
+void operation_describe(struct operation *operation, const struct config *config, struct voters members,
+                        const char *problem);
 /** End the operation. Every operation ends through this function. */
 void operation_end(struct client *client, struct operation *operation, enum areg_error error);
 /** End it without a result: AREG_EMAYBE if it may have an effect, else `error`. */

@@ -169,30 +169,35 @@ static const char *silence_of(enum reply_status status)
     return "no answer";
 }
 
-/* Write the error detail: "s2 tcp://...: its fragment is damaged; s3 ...". */
-static void describe_damaged(struct operation *operation)
+void operation_describe(struct operation *operation, const struct config *config, struct voters members,
+                        const char *problem)
 {
-    const struct ask *ask = &operation->ask;
     char *text = operation->outcome.detail;
     const size_t room_bytes = sizeof operation->outcome.detail;
     size_t used_bytes = 0;
+    for (unsigned i = 0; i < config->member_count && used_bytes < room_bytes; i++)
+        if (voters_has(members, i))
+            used_bytes +=
+                (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s", used_bytes ? "; " : "",
+                                 config->members[i].id.text, config->members[i].address, problem);
+}
+
+static void describe_damaged(struct operation *operation)
+{
+    const struct ask *ask = &operation->ask;
     struct voters damaged = {0};
     for (unsigned i = 0; i < ask->candidate_count; i++)
         damaged = voters_union(damaged, ask->candidates[i].damaged);
-    for (unsigned i = 0; i < ask->config->member_count && used_bytes < room_bytes; i++) {
-        const struct member *member = &ask->config->members[i];
-        if (voters_has(damaged, i))
-            used_bytes +=
-                (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s %s: its fragment is damaged",
-                                 used_bytes ? "; " : "", member->id.text, member->address);
-    }
+    operation_describe(operation, ask->config, damaged, "its fragment is damaged");
 }
 
 /* Why a peer has not answered; `status` is that of its last reply. */
-static const char *silence_at(const struct client_peer *peer, enum reply_status status)
+static const char *silence_at(const struct client *client, const struct client_peer *peer, enum reply_status status)
 {
     if (peer->denial == DENIAL_HOST_UNTRUSTED || peer->denial == DENIAL_HOST_OPEN)
         return "has no trusted key";
+    if (peer->is_up && peer_is_of_other_cluster(client, peer))
+        return "has another cluster file";
     return silence_of(peer->denial == DENIAL_NONE ? status : REPLY_DENIED);
 }
 
@@ -210,7 +215,7 @@ static void describe_missing(struct client *client, struct operation *operation)
         }
         for (unsigned i = 0; i < client->seed_count && used_bytes < room_bytes; i++)
             used_bytes += (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s: %s", i ? "; " : "",
-                                           client->peers[i].address, silence_at(&client->peers[i], REPLY_OK));
+                                           client->peers[i].address, silence_at(client, &client->peers[i], REPLY_OK));
         return;
     }
     const struct ask *ask = &operation->ask;
@@ -224,7 +229,7 @@ static void describe_missing(struct client *client, struct operation *operation)
         const bool is_other = peer->is_up && peer_is_other(client, operation->view, i);
         used_bytes += (size_t)snprintf(
             text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s%s", used_bytes ? "; " : "", member->id.text,
-            member->address, is_other ? "the address leads to host " : silence_at(peer, ask->members[i].status),
+            member->address, is_other ? "the address leads to host " : silence_at(client, peer, ask->members[i].status),
             is_other ? peer->proved.text : "");
     }
 }

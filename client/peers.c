@@ -4,6 +4,7 @@
 #include "client/engine.h"
 
 #include "core/check.h"
+#include "core/digest.h"
 #include "core/plant.h"
 #include "dap/dap.h"
 
@@ -173,16 +174,33 @@ bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send 
 
 bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_send *send)
 {
-    for (unsigned i = 0; client->greet_ns != 0 && i < client->peer_count; i++) {
+    for (unsigned i = 0; (client->greet_ns != 0 || client->has_doubts) && i < client->peer_count; i++) {
         struct client_peer *peer = &client->peers[i];
-        if (!peer->is_up || peer->greeted_ns >= client->greet_ns)
+        const bool is_unexplained = peer->is_doubted && !peer->name.has_cluster && peer->greeted_ns == 0;
+        if (!peer->is_up || (peer->greeted_ns >= client->greet_ns && !is_unexplained))
             continue;
         peer->greeted_ns = now_ns;
         send->peer_index = i;
-        send->request = (struct request){.kind = MESSAGE_HELLO};
+        send->request = (struct request){.kind = MESSAGE_HELLO, .hello.wants_cluster = !peer->name.has_cluster};
         return true;
     }
+    client->has_doubts = false;
     return false;
+}
+
+void peer_note_hello(struct client_peer *peer, const struct reply *reply, uint64_t now_ns)
+{
+    peer->name.host = reply->hello.host;
+    peer->name.told_ns = now_ns;
+    if (reply->payload.bytes == 0)
+        return;
+    peer->name.has_cluster = true;
+    digest_of(reply->payload, peer->name.cluster.bytes);
+}
+
+bool peer_is_of_other_cluster(const struct client *client, const struct client_peer *peer)
+{
+    return client->cluster && peer->name.has_cluster && !config_id_equal(peer->name.cluster, client->cluster->digest);
 }
 
 uint64_t peer_wake_ns(const struct client *client)

@@ -235,7 +235,10 @@ static void after_get_data(struct client *client, struct operation *operation, u
 /* All configurations have been asked for their tags. */
 static void after_get_tag(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    if (operation->write.is_full && operation->kind == CLIENT_PUT) {
+    const struct code code = operation->view->config.code;
+    const struct voters roomy = voters_minus(voters_all(code.n), operation->write.full);
+    if (operation->kind == CLIENT_PUT && !code_is_quorum(code, QUORUM_WRITE, roomy)) {
+        operation_describe(operation, &operation->view->config, operation->write.full, "is full");
         operation_end(client, operation, AREG_EFULL);
         return;
     }
@@ -302,8 +305,7 @@ static enum areg_error keep(struct operation *operation)
     switch (operation->state) {
     case OP_GETTING_TAG:
         operation->write.tag_floor = tag_max(operation->write.tag_floor, ask->tag);
-        operation->write.is_full = !code_is_quorum(ask->config->code, QUORUM_WRITE,
-                                                   voters_minus(voters_all(ask->config->member_count), ask->full));
+        operation->write.full = ask->full;
         return AREG_OK;
     case OP_GETTING_DATA:
         keep_found(operation);
