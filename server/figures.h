@@ -5,21 +5,33 @@
 #ifndef SERVER_FIGURES_H
 #define SERVER_FIGURES_H
 
+#define FIGURE_GENESIS "genesis"
+#define FIGURE_UPTIME_S "uptime_s"
 #define FIGURE_SYNC "sync"
 #define FIGURE_CAN_DECIDE "can_decide" /* older releases do not report it */
 #define FIGURE_HAS_LOST_DATA "has_lost_data"
 #define FIGURE_REGISTER_COUNT "store.register_count"
 #define FIGURE_FRAGMENT_BYTES "store.fragment_bytes"
 #define FIGURE_USED_BYTES "store.used_bytes"
+#define FIGURE_FILE_BYTES "store.file_bytes"
 #define FIGURE_QUOTA_BYTES "store.quota_bytes"
 #define FIGURE_DISK_FREE_BYTES "store.disk_free_bytes"
 #define FIGURE_IS_FULL "store.is_full"
 #define FIGURE_PUTS "replica.puts"
 #define FIGURE_PUT_BYTES "replica.put_bytes"
+#define FIGURE_DAMAGED "replica.damaged"
 #define FIGURE_COMMIT_P50_US "writer.commit_p50_us"
 #define FIGURE_COMMIT_P99_US "writer.commit_p99_us"
 #define FIGURE_GETS "service.gets"
 #define FIGURE_HEARD_MS "heard_ms" /* an object: "s2@tcp://10.0.0.2:7600": milliseconds */
+
+/* How often a host greets its peers, which renews FIGURE_HEARD_MS. Older releases do so only after a STATUS. */
+enum { GREETING_INTERVAL_MS = 2000 };
+
+/* Older releases report none of these. */
+#define FIGURE_FREE_BYTES "store.free_bytes"
+#define FIGURE_LIMITED_BY "store.limited_by" /* "disk", "quota" or "file_size" */
+#define FIGURE_TRANSFERS "transfers"         /* an object: "SHARD/cINDEX": "moving", "paused" or "stuck" */
 
 /* Older releases report none of these. A host without a key reports only the state. */
 #define FIGURE_SECURITY_STATE "security.state" /* "off" (no key), "open" or "closed" */

@@ -392,6 +392,11 @@ bool replica_has_news_for_worker(const struct replica *replica)
 
 /* ---------------------------------------------------------------- counters */
 
+uint64_t replica_uncommitted_damage(const struct replica *replica)
+{
+    return replica->counters->uncommitted.damaged;
+}
+
 void replica_counters(const struct replica *replica, struct replica_counters *counters)
 {
     const struct counters *from = replica->counters;

@@ -106,5 +106,7 @@ struct replica_counters {
     uint64_t adoptions;          /* fragments copied from the previous configuration */
 };
 void replica_counters(const struct replica *replica, struct replica_counters *counters);
+/** The damaged fragments that replica_write() has found in the open transaction. */
+uint64_t replica_uncommitted_damage(const struct replica *replica);
 
 #endif

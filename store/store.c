@@ -218,21 +218,29 @@ void store_abort(struct store_txn *txn)
  * until a few commits later. So the file may grow a little above the quota, and on a full disk a commit may still get
  * ENOSPC, which is AREG_EFULL, too.
  */
-static bool usage_has_room(const struct store *store, const struct usage *usage, uint64_t more_bytes)
+static uint64_t usage_free_bytes(const struct store *store, const struct usage *usage, enum store_limit *limit)
 {
-    const uint64_t quota_bytes = atomic_load(&store->quota_bytes);
-    if (quota_bytes > 0 && (usage->used_bytes >= quota_bytes || quota_bytes - usage->used_bytes < more_bytes))
-        return false;
-
     const uint64_t reserve_setting_bytes = atomic_load(&store->reserve_bytes);
     const uint64_t reserve_bytes =
         reserve_setting_bytes > RESERVE_BYTES_MIN ? reserve_setting_bytes : RESERVE_BYTES_MIN;
-    uint64_t growth_bytes = 0;
-    if (usage->disk_free_bytes > reserve_bytes)
-        growth_bytes = usage->disk_free_bytes - reserve_bytes;
-    if (growth_bytes > usage->growth_bytes)
-        growth_bytes = usage->growth_bytes;
-    return usage->reusable_bytes + growth_bytes >= more_bytes;
+    const uint64_t disk_bytes = usage->disk_free_bytes > reserve_bytes ? usage->disk_free_bytes - reserve_bytes : 0;
+    *limit = usage->growth_bytes < disk_bytes ? STORE_LIMIT_FILE_SIZE : STORE_LIMIT_DISK;
+    const uint64_t free_bytes = usage->reusable_bytes + (*limit == STORE_LIMIT_DISK ? disk_bytes : usage->growth_bytes);
+
+    const uint64_t quota_bytes = atomic_load(&store->quota_bytes);
+    const uint64_t left_bytes = quota_bytes > usage->used_bytes ? quota_bytes - usage->used_bytes : 0;
+    if (quota_bytes == 0 || left_bytes > free_bytes)
+        return free_bytes;
+    *limit = STORE_LIMIT_QUOTA;
+    return left_bytes;
+}
+
+/* An empty value needs a record, which a used-up quota does not allow. */
+static bool usage_has_room(const struct store *store, const struct usage *usage, uint64_t more_bytes)
+{
+    enum store_limit limit;
+    const uint64_t free_bytes = usage_free_bytes(store, usage, &limit);
+    return free_bytes >= more_bytes && (free_bytes > 0 || limit != STORE_LIMIT_QUOTA);
 }
 
 bool store_has_room(struct store_txn *txn, uint64_t more_bytes)
@@ -261,6 +269,7 @@ enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats
         .disk_free_bytes = usage.disk_free_bytes < usage.growth_bytes ? usage.disk_free_bytes : usage.growth_bytes,
         .is_full = !usage_has_room(txn->store, &usage, 1),
     };
+    stats->free_bytes = usage_free_bytes(txn->store, &usage, &stats->limit);
     return AREG_OK;
 }
 

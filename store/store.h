@@ -182,6 +182,9 @@ enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct
 
 /* ---------------------------------------------------------------- figures */
 
+/** What bounds the free space. */
+enum store_limit { STORE_LIMIT_DISK, STORE_LIMIT_QUOTA, STORE_LIMIT_FILE_SIZE };
+
 struct store_stats {
     uint64_t register_count;
     uint64_t entry_count;
@@ -190,7 +193,9 @@ struct store_stats {
     uint64_t file_bytes;     /* of the store's files */
     uint64_t quota_bytes;
     uint64_t disk_free_bytes; /* of the file system, as far as the store's files may grow */
-    bool is_full;             /* there is no room for even one more byte */
+    uint64_t free_bytes;      /* the most for which store_has_room() is true */
+    enum store_limit limit;
+    bool is_full; /* there is no room for even one more byte */
 };
 enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats) MUST_USE;
 

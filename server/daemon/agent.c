@@ -3,6 +3,7 @@
 #include "client/lib/handle.h"
 #include "core/check.h"
 #include "server/daemon/clock.h"
+#include "server/figures.h"
 #include "worker/worker.h"
 
 #include <inttypes.h>
@@ -20,6 +21,8 @@
 /* The interval at which the worker reloads its jobs from the store. */
 #define LOAD_NS UINT64_C(60000000000)
 
+#define GREET_NS (GREETING_INTERVAL_MS * UINT64_C(1000000))
+
 struct agent {
     struct host *host;
     struct work_queue *jobs;
@@ -33,6 +36,7 @@ struct agent {
     atomic_bool is_curious; /* send a HELLO to all peers, to see which are reachable */
     struct job *unsent;     /* a note that the writer's queue had no room for */
     uint64_t load_ns;       /* time of the next periodic reload */
+    uint64_t greet_ns;      /* time of the next periodic greeting */
     struct log_limit trouble;
 };
 
@@ -96,6 +100,22 @@ static void load(struct agent *agent)
                   error_name(error), hidden_count);
 }
 
+/* The hub is locked. */
+static void tell_other_clusters(struct agent *agent)
+{
+    const struct client *engine = agent->client->engine;
+    for (unsigned i = 0; i < client_peer_count(engine); i++) {
+        const struct client_peer_name name = client_peer_name(engine, i);
+        if (!name.has_cluster || config_id_equal(name.cluster, agent->host->cluster->digest))
+            continue;
+        const struct other_cluster peer = {.host = name.host,
+                                           .address = client_peer_address(engine, i),
+                                           .digest = name.cluster,
+                                           .own_digest = agent->host->cluster->digest};
+        troubles_note_other_cluster(&agent->host->troubles, clock_now_ns(), &peer);
+    }
+}
+
 /* Send a HELLO to all hosts that this one must reach, including members of configurations that are not decided yet. */
 static void greet(struct agent *agent)
 {
@@ -104,9 +124,11 @@ static void greet(struct agent *agent)
     struct link link;
     enum areg_error error = store_begin(agent->host->store, STORE_READ, &txn);
     hub_lock(agent->client);
+    agent->greet_ns = handle_now_ns() + (client_cluster(agent->client->engine) ? GREET_NS : AGAIN_NS);
     for (uint32_t slot = 1; !error && (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK; slot++)
         if (store_link_get(txn, slot, &link) == AREG_OK && link.status != LINK_FINALIZED)
             client_greet(agent->client->engine, descriptor, handle_now_ns());
+    tell_other_clusters(agent);
     hub_unlock(agent->client);
     store_abort(txn);
 }
@@ -175,7 +197,7 @@ static void *run(void *arg)
     while (!atomic_load(&agent->is_stopping)) {
         if (atomic_exchange(&agent->has_news, false) || handle_now_ns() >= agent->load_ns)
             load(agent);
-        if (atomic_exchange(&agent->is_curious, false))
+        if (atomic_exchange(&agent->is_curious, false) || handle_now_ns() >= agent->greet_ns)
             greet(agent);
         errands_begin(agent->errands, agent->worker, handle_now_ns());
         hub_lock(agent->client);
@@ -188,6 +210,7 @@ static void *run(void *arg)
         host_watch_descriptors(agent->host);
         uint64_t wake_ns = worker_wake_ns(agent->worker);
         wake_ns = agent->load_ns < wake_ns ? agent->load_ns : wake_ns;
+        wake_ns = agent->greet_ns < wake_ns ? agent->greet_ns : wake_ns;
         if (!send_notes(agent) || atomic_load(&agent->has_news)) {
             const uint64_t again_ns = handle_now_ns() + AGAIN_NS;
             wake_ns = again_ns < wake_ns ? again_ns : wake_ns;

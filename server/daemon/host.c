@@ -389,6 +389,7 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
 {
     *host = (struct host){
         .started_ns = clock_now_ns(), .sync = settings->sync, .log = log, .cluster = cluster, .seeds = settings->join};
+    host->troubles.log = log;
     why[0] = 0;
     CHECK(host_id_parse(settings->id, &host->id));
     if (!settings->join && cluster_host_index(cluster, &host->id) < 0) {
@@ -434,17 +435,6 @@ static bool may_repeat(uint64_t *logged_ns, uint64_t now_ns)
         return false;
     *logged_ns = now_ns;
     return true;
-}
-
-void host_note_no_room(struct host *host, uint64_t fragment_bytes)
-{
-    if (!may_repeat(&host->no_room_ns, clock_now_ns()))
-        return;
-    log_write(host->log, LOG_WARN,
-              "no room for a fragment of %" PRIu64
-              " bytes: such writes are refused. Delete values, free space on the disk "
-              "(storage.reserve stays free), or raise storage.quota or the limit on file sizes (ulimit -f)",
-              fragment_bytes);
 }
 
 void host_watch_descriptors(struct host *host)

@@ -11,6 +11,7 @@
 #include "net/keyring.h"
 #include "server/daemon/log.h"
 #include "server/daemon/settings.h"
+#include "server/daemon/troubles.h"
 #include "server/replica.h"
 
 #include <stdatomic.h>
@@ -32,7 +33,7 @@ struct host {
     struct allow_list *first_stored; /* on the disk; empty if there is none */
     struct allow_list *first_list;   /* merged with the file */
     atomic_bool has_lost_data;       /* others know another incarnation of it; set by the agent */
-    uint64_t no_room_ns;             /* when host_note_no_room() has logged last; 0: never */
+    struct troubles troubles;
     struct {
         uint64_t looked_ns;
         uint64_t logged_ns; /* when the shortage was last logged; 0: never */
@@ -57,9 +58,6 @@ void host_allow_open(const struct host *host, const struct allow_list *list);
 void host_tell_ignored(const struct host *host, const struct allow_list *list, const struct allow_list *file);
 /** Write the allow-list in a transaction of its own. Errors of the store. */
 enum areg_error host_store_list(const struct host *host, const struct allow_list *list) MUST_USE;
-
-/** A client was told that there is no room for a fragment: log it, once a minute at most. For the network thread. */
-void host_note_no_room(struct host *host, uint64_t fragment_bytes);
 
 /**
  * Without a free descriptor no client can connect, and ZeroMQ does not report that. So check once a second, and log

@@ -2,7 +2,7 @@
 
 #include "core/key.h"
 
-#include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,27 +11,12 @@ enum {
     KIND_ROLE = REFUSAL_COUNT,
     KIND_PREFIX,
     KIND_COUNT,
-    /* As many as the rate limit lets through before they expire, so none is forgotten early. */
-    MENTION_COUNT = (REFUSAL_REPEAT_NS / LOG_LIMIT_PERIOD_NS + 1) * LOG_LIMIT_COUNT_MAX,
-};
-
-/** A caller that was logged. */
-struct mention {
-    uint64_t until_ns;
-    uint64_t caller_hash;
-};
-
-struct tally {
-    uint64_t count;
-    struct log_limit limit;
-    unsigned oldest;
-    struct mention mentions[MENTION_COUNT];
 };
 
 struct refusals {
     const struct log *log;
-    pthread_mutex_t lock;
-    struct tally tallies[KIND_COUNT];
+    atomic_uint_least64_t counts[KIND_COUNT];
+    struct mentions mentions[KIND_COUNT];
 };
 
 struct refusals *refusals_create(const struct log *log)
@@ -40,56 +25,32 @@ struct refusals *refusals_create(const struct log *log)
     if (!refusals)
         return NULL;
     refusals->log = log;
-    pthread_mutex_init(&refusals->lock, NULL);
     return refusals;
 }
 
 void refusals_destroy(struct refusals *refusals)
 {
-    if (!refusals)
-        return;
-    pthread_mutex_destroy(&refusals->lock);
     free(refusals);
-}
-
-static bool is_mentioned(const struct tally *tally, uint64_t now_ns, uint64_t caller_hash)
-{
-    for (unsigned i = 0; i < MENTION_COUNT; i++)
-        if (tally->mentions[i].caller_hash == caller_hash && now_ns < tally->mentions[i].until_ns)
-            return true;
-    return false;
 }
 
 /** Count a refusal, and return whether to log it. */
 static bool count(struct refusals *refusals, unsigned kind, uint64_t now_ns, const struct caller *caller,
-                  uint64_t *hidden_count)
+                  char hidden[MENTION_SUFFIX_BYTES])
 {
-    struct tally *tally = &refusals->tallies[kind];
-    const uint64_t caller_hash = key_hash(caller->has_key ? slice_borrow(&caller->key, sizeof caller->key)
-                                                          : slice_borrow(caller->address, strlen(caller->address)));
-    pthread_mutex_lock(&refusals->lock);
-    tally->count++;
-    const bool is_news =
-        !is_mentioned(tally, now_ns, caller_hash) && log_limit_take(&tally->limit, now_ns, hidden_count);
-    if (is_news) {
-        tally->mentions[tally->oldest] = (struct mention){now_ns + REFUSAL_REPEAT_NS, caller_hash};
-        tally->oldest = (tally->oldest + 1) % MENTION_COUNT;
-    }
-    pthread_mutex_unlock(&refusals->lock);
-    return is_news;
+    const struct slice subject = caller->has_key ? slice_borrow(&caller->key, sizeof caller->key)
+                                                 : slice_borrow(caller->address, strlen(caller->address));
+    atomic_fetch_add(&refusals->counts[kind], 1);
+    return mentions_take(&refusals->mentions[kind], now_ns, subject, hidden);
 }
 
 static void tell(const struct refusals *refusals, const char *what, const struct caller *caller, const char *why,
-                 uint64_t hidden_count)
+                 const char *hidden)
 {
     char key[PUBLIC_KEY_TEXT_BYTES];
     char who[HOST_ID_BYTES_MAX + PUBLIC_KEY_TEXT_BYTES + 16] = "";
-    char hidden[64] = "";
     if (caller->has_key)
         snprintf(who, sizeof who, " (%s%skey %s)", caller->name, caller->name[0] ? ", " : "",
                  public_key_print(&caller->key, key));
-    if (hidden_count > 0)
-        snprintf(hidden, sizeof hidden, " (similar messages suppressed: %" PRIu64 ")", hidden_count);
     log_write(refusals->log, LOG_WARN, "%s from %s%s: %s%s", what, caller->address, who, why, hidden);
 }
 
@@ -102,10 +63,10 @@ void refusals_note(struct refusals *refusals, uint64_t now_ns, enum refusal refu
         [REFUSAL_HANDSHAKE] = "the handshake was malformed, forged or replayed",
         [REFUSAL_FORGED] = "a packet was changed, invented or replayed",
     };
-    uint64_t hidden_count;
-    if (count(refusals, refusal, now_ns, caller, &hidden_count))
+    char hidden[MENTION_SUFFIX_BYTES];
+    if (count(refusals, refusal, now_ns, caller, hidden))
         tell(refusals, refusal == REFUSAL_FORGED ? "closed a connection" : "refused a connection", caller,
-             REASONS[refusal], hidden_count);
+             REASONS[refusal], hidden);
 }
 
 static const char *deed_of(enum message_kind kind)
@@ -136,22 +97,20 @@ void refusals_note_denied(struct refusals *refusals, uint64_t now_ns, enum denia
 {
     char key[KEY_TEXT_BYTES];
     char why[KEY_TEXT_BYTES + 64];
-    uint64_t hidden_count;
-    if (!count(refusals, denial == DENIAL_PREFIX ? KIND_PREFIX : KIND_ROLE, now_ns, caller, &hidden_count))
+    char hidden[MENTION_SUFFIX_BYTES];
+    if (!count(refusals, denial == DENIAL_PREFIX ? KIND_PREFIX : KIND_ROLE, now_ns, caller, hidden))
         return;
     if (denial == DENIAL_PREFIX)
         snprintf(why, sizeof why, "its prefixes do not allow it to %s \"%s\"", deed_of(request->kind),
                  key_print(request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key, key));
     else
         snprintf(why, sizeof why, "the role %s may not %s", role_name(role), deed_of(request->kind));
-    tell(refusals, "denied a request", caller, why, hidden_count);
+    tell(refusals, "denied a request", caller, why, hidden);
 }
 
 void refusals_figures(struct refusals *refusals, struct refusal_figures *figures)
 {
-    pthread_mutex_lock(&refusals->lock);
     for (unsigned i = 0; i < REFUSAL_COUNT; i++)
-        figures->counts[i] = refusals->tallies[i].count;
-    figures->denied_count = refusals->tallies[KIND_ROLE].count + refusals->tallies[KIND_PREFIX].count;
-    pthread_mutex_unlock(&refusals->lock);
+        figures->counts[i] = atomic_load(&refusals->counts[i]);
+    figures->denied_count = atomic_load(&refusals->counts[KIND_ROLE]) + atomic_load(&refusals->counts[KIND_PREFIX]);
 }

@@ -8,10 +8,7 @@
 
 #include "core/message.h"
 #include "net/gate.h"
-#include "server/daemon/log.h"
-
-/* The same refusal of the same caller is logged again after this time. */
-#define REFUSAL_REPEAT_NS UINT64_C(600000000000)
+#include "server/daemon/mentions.h"
 
 struct refusals;
 

@@ -128,10 +128,12 @@ static struct slice print_status(struct service *service, struct store_txn *txn)
         refusals_figures(service->refusals, &security.refusals);
     }
     char heard[STATUS_BYTES_MAX / 2];
+    char transfers[STATUS_BYTES_MAX / 4];
     const struct status_sources sources = {
         .host = service->host,
         .address = router_address(service->router),
         .heard = agent_print_heard(service->agent, heard, sizeof heard) ? heard : NULL,
+        .transfers = status_print_transfers(txn, transfers, sizeof transfers) ? transfers : NULL,
         .store = &store,
         .queue = &queue,
         .writer = &writer,
@@ -156,6 +158,18 @@ static enum areg_error answer_status(struct service *service, struct store_txn *
     return reply->payload.owner ? AREG_OK : AREG_ENOMEM;
 }
 
+static void note_troubles(struct service *service, const struct request *request, const struct reply *reply)
+{
+    struct troubles *troubles = &service->host->troubles;
+    if (reply->status != REPLY_OK)
+        return;
+    if (request->kind == MESSAGE_GET_TAG && reply->tag.is_full && request->get_tag.fragment_bytes > 0)
+        troubles_note_no_room(troubles, service->now_ns, service->host->store, request->get_tag.fragment_bytes);
+    for (unsigned i = 0; request->kind == MESSAGE_GET_DATA && i < reply->data.entry_count; i++)
+        if (reply->data.entries[i].flags & ENTRY_DAMAGED)
+            troubles_note_damage(troubles, service->now_ns, request);
+}
+
 static void answer_read(struct service *service, struct peer *from, const struct request *request)
 {
     struct reply reply;
@@ -168,8 +182,7 @@ static void answer_read(struct service *service, struct peer *from, const struct
         peers_count_reply(service->peers, &reply.payload);
         add_reply(service, from, &reply);
         slice_unref(&reply.payload);
-        if (request->kind == MESSAGE_GET_TAG && reply.status == REPLY_OK && reply.tag.is_full)
-            host_note_no_room(service->host, request->get_tag.fragment_bytes);
+        note_troubles(service, request, &reply);
         service->figures.read_count++;
         service->figures.get_count += request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAG;
         return;

@@ -73,27 +73,31 @@ static void add_host(struct status_text *text, const struct host *host, const ch
     add_number(text, "v", 1);
     add_figure(text, "host", "\"%s\"", host->id.text);
     add_figure(text, "cluster", "%s", log_quote(host->cluster->name, name, sizeof name));
-    add_figure(text, "genesis", "\"%s\"", config_id_print(host->cluster->digest, digest));
+    add_figure(text, FIGURE_GENESIS, "\"%s\"", config_id_print(host->cluster->digest, digest));
     /* As text: a JSON number may lose the lower bits of 64. */
     add_figure(text, "incarnation", "\"%016" PRIx64 "\"", host->incarnation);
     add_figure(text, "version", "\"%d.%d.%d\"", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
     add_number(text, "protocol", PROTOCOL_VERSION);
     add_bool(text, FIGURE_CAN_DECIDE, true);
     add_figure(text, "address", "\"%s\"", address);
-    add_number(text, "uptime_s", (clock_now_ns() - host->started_ns) / UINT64_C(1000000000));
+    add_number(text, FIGURE_UPTIME_S, (clock_now_ns() - host->started_ns) / UINT64_C(1000000000));
     add_figure(text, FIGURE_SYNC, "\"%s\"", host->sync ? "batch" : "none");
     add_bool(text, FIGURE_HAS_LOST_DATA, atomic_load(&host->has_lost_data));
 }
 
 static void add_store(struct status_text *text, const struct store_stats *store)
 {
+    static const char *const LIMITS[] = {
+        [STORE_LIMIT_DISK] = "disk", [STORE_LIMIT_QUOTA] = "quota", [STORE_LIMIT_FILE_SIZE] = "file_size"};
     add_number(text, FIGURE_REGISTER_COUNT, store->register_count);
     add_number(text, "store.entry_count", store->entry_count);
     add_number(text, FIGURE_FRAGMENT_BYTES, store->fragment_bytes);
     add_number(text, FIGURE_USED_BYTES, store->used_bytes);
-    add_number(text, "store.file_bytes", store->file_bytes);
+    add_number(text, FIGURE_FILE_BYTES, store->file_bytes);
     add_number(text, FIGURE_QUOTA_BYTES, store->quota_bytes);
     add_number(text, FIGURE_DISK_FREE_BYTES, store->disk_free_bytes);
+    add_number(text, FIGURE_FREE_BYTES, store->free_bytes);
+    add_figure(text, FIGURE_LIMITED_BY, "\"%s\"", LIMITS[store->limit]);
     add_bool(text, FIGURE_IS_FULL, store->is_full);
 }
 
@@ -107,7 +111,7 @@ static void add_replica(struct status_text *text, const struct replica *replica)
     add_number(text, "replica.confirms", counters.confirms);
     add_number(text, "replica.trims", counters.trims);
     add_number(text, "replica.trims_forced", counters.trims_forced);
-    add_number(text, "replica.damaged", counters.damaged);
+    add_number(text, FIGURE_DAMAGED, counters.damaged);
     add_number(text, "replica.full", counters.full);
     add_number(text, "replica.invalid", counters.invalid);
     add_number(text, "replica.memberships", counters.memberships);
@@ -191,6 +195,32 @@ static void add_security(struct status_text *text, const struct security_figures
     add_open_callers(text, &security->gate);
 }
 
+bool status_print_transfers(struct store_txn *txn, char *to, size_t room_bytes)
+{
+    struct stored_transfer job;
+    enum areg_error error;
+    size_t used_bytes = 0;
+    to[0] = 0;
+    for (uint32_t slot = 1; (error = store_transfer_next(txn, &slot, &job)) == AREG_OK; slot++) {
+        const struct transfer_progress *progress = &job.progress;
+        struct slice descriptor;
+        struct config config;
+        uint32_t found = slot;
+        if ((progress->parts_given & ~progress->parts_moved) == 0)
+            continue;
+        if (store_config_next(txn, &found, &descriptor) != AREG_OK || found != slot ||
+            config_decode(descriptor, &config) != AREG_OK)
+            return false;
+        const char *state = progress->stuck_count > 0 ? "stuck" : progress->is_paused ? "paused" : "moving";
+        used_bytes +=
+            (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, "%s\"%" PRIu32 "/c%" PRIu32 "\":\"%s\"",
+                             used_bytes > 0 ? "," : "", config.shard, config.index, state);
+        if (used_bytes >= room_bytes)
+            return false;
+    }
+    return error == AREG_ENOTFOUND;
+}
+
 size_t status_print(const struct status_sources *sources, char *to, size_t room_bytes)
 {
     struct status_text text = {.at = to, .room_bytes = room_bytes, .path = ""};
@@ -201,6 +231,8 @@ size_t status_print(const struct status_sources *sources, char *to, size_t room_
     add_writer(&text, sources->writer, sources->queue);
     add_service(&text, sources->service, sources->net);
     add_security(&text, sources->security);
+    if (sources->transfers)
+        add_figure(&text, FIGURE_TRANSFERS, "{%s}", sources->transfers);
     if (sources->heard)
         add_figure(&text, FIGURE_HEARD_MS, "{%s}", sources->heard);
     add(&text, "%s}", text.group_bytes ? "}" : "");

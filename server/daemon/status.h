@@ -19,6 +19,7 @@ struct status_sources {
     const struct host *host;
     const char *address;
     const char *heard; /* JSON members: hosts that it reaches, and how many ms ago each has answered; NULL: not known */
+    const char *transfers; /* of status_print_transfers(); NULL: not known */
     const struct store_stats *store;
     const struct work_figures *queue;
     const struct writer_figures *writer;
@@ -26,6 +27,9 @@ struct status_sources {
     const struct net_counters *net;
     const struct security_figures *security; /* NULL: the host has no key */
 };
+
+/** Print the host's unfinished transfers as JSON members. False: they do not fit, or cannot be read. */
+bool status_print_transfers(struct store_txn *txn, char *to, size_t room_bytes);
 
 /** Returns the length without the final NUL, which is below `room_bytes` (STATUS_BYTES_MAX is always enough). */
 size_t status_print(const struct status_sources *sources, char *to, size_t room_bytes);

@@ -38,7 +38,6 @@ struct writer {
     atomic_bool is_done;
     struct outbox *outbox;
     uint64_t sweep_not_before_ns;
-    bool is_full; /* "no room" is logged, but not its end */
     struct log_limit trouble;
     pthread_mutex_t lock;
     struct writer_figures figures; /* under the lock */
@@ -50,6 +49,7 @@ struct attempt {
     enum effort effort;
     uint64_t now_ns;
     unsigned full_count;
+    uint64_t refused_bytes;   /* the largest fragment that found no room */
     unsigned stored_count;    /* values */
     struct job_item *damaged; /* the request whose corrupt record made the attempt fail */
 };
@@ -67,6 +67,13 @@ static bool is_value(const struct request *request)
 static bool needs_room(const struct request *request)
 {
     return is_value(request) || (request->kind == MESSAGE_CLAIM && request->claim.needed_bytes > 0);
+}
+
+static void count_full(struct attempt *attempt, const struct request *request)
+{
+    const uint64_t bytes = request->kind == MESSAGE_CLAIM ? request->claim.needed_bytes : request->payload.bytes;
+    attempt->full_count++;
+    attempt->refused_bytes = bytes > attempt->refused_bytes ? bytes : attempt->refused_bytes;
 }
 
 /** Log an error that may recur, with a rate limit. */
@@ -91,7 +98,7 @@ static void refuse(struct writer *writer, struct attempt *attempt, const struct 
         return; /* Confirmations and the worker's notes have no reply. */
     const struct reply reply = {
         .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_FULL};
-    attempt->full_count++;
+    count_full(attempt, request);
     answer(writer, job, &reply);
 }
 
@@ -107,13 +114,19 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
     }
     struct reply reply;
     bool has_reply = false;
-    const enum areg_error error =
-        replica_write(writer->with.host->replica, txn, attempt->now_ns, request, &reply, &has_reply);
+    struct host *host = writer->with.host;
+    const uint64_t damaged_count = replica_uncommitted_damage(host->replica);
+    const enum areg_error error = replica_write(host->replica, txn, attempt->now_ns, request, &reply, &has_reply);
+    if (replica_uncommitted_damage(host->replica) > damaged_count)
+        troubles_note_damage(&host->troubles, attempt->now_ns, request);
     if (error == AREG_ECORRUPT)
         attempt->damaged = item;
     if (error != AREG_OK || !has_reply)
         return error;
-    attempt->full_count += reply.status == REPLY_FULL;
+    if (reply.status == REPLY_FULL)
+        count_full(attempt, request);
+    if (request->kind == MESSAGE_REGISTER && reply.status == REPLY_DENIED)
+        troubles_note_other_incarnation(&host->troubles, attempt->now_ns, &request->registration);
     attempt->stored_count += reply.status == REPLY_OK && is_value(request);
     answer(writer, job, &reply);
     return AREG_OK;
@@ -174,17 +187,13 @@ static void refuse_batch(struct writer *writer, struct attempt *attempt)
             refuse(writer, attempt, job, &job->items[i].request);
 }
 
-/** Log once when room runs out, and once when there is room again. */
 static void note_fullness(struct writer *writer, const struct attempt *attempt)
 {
-    if (attempt->full_count > 0 && !writer->is_full) {
-        writer->is_full = true;
-        log_write(writer->with.host->log, LOG_WARN,
-                  "no room: writes are refused until values are deleted, or the quota or the disk grows");
-    } else if (attempt->full_count == 0 && attempt->stored_count > 0 && writer->is_full) {
-        writer->is_full = false;
-        log_write(writer->with.host->log, LOG_INFO, "there is room again");
-    }
+    struct host *host = writer->with.host;
+    if (attempt->full_count > 0)
+        troubles_note_no_room(&host->troubles, attempt->now_ns, host->store, attempt->refused_bytes);
+    else if (attempt->stored_count > 0)
+        troubles_watch_room(&host->troubles, host->store);
 }
 
 /**
@@ -195,6 +204,7 @@ static enum areg_error handle_batch(struct writer *writer, struct attempt *attem
 {
     for (;;) {
         attempt->full_count = attempt->stored_count = 0;
+        attempt->refused_bytes = 0;
         attempt->damaged = NULL;
         if (attempt->effort == EFFORT_NONE) {
             refuse_batch(writer, attempt);

@@ -117,7 +117,7 @@ class AregdTest(unittest.TestCase):
     def test_the_page_of_figures_lists_all_in_their_order(self):
         figures = []
         for name, value in self.status(self.start()).items():
-            is_group = isinstance(value, dict) and name != "heard_ms"
+            is_group = isinstance(value, dict) and name not in ("transfers", "heard_ms")
             figures += [f"{name}.{inner}" for inner in value] if is_group else [name]
         with open(os.path.join(os.path.dirname(__file__), "../../docs/figures.md"), encoding="utf-8") as page:
             documented = re.findall(r"^\| `([\w.]+)` \|", page.read(), re.MULTILINE)

@@ -346,6 +346,9 @@ static bool has_room(struct bench *bench, uint64_t more_bytes)
     const bool has = store_has_room(txn, more_bytes);
     assert_int_equal(store_stats_get(txn, &stats), AREG_OK);
     assert_int_equal(stats.is_full, !store_has_room(txn, 1));
+    assert_int_equal(has, stats.free_bytes >= more_bytes);
+    assert_false(store_has_room(txn, stats.free_bytes + 1));
+    assert_int_equal(stats.limit == STORE_LIMIT_QUOTA, stats.quota_bytes > 0);
     store_abort(txn);
     return has;
 }

@@ -165,6 +165,32 @@ void agent_wake(struct agent *agent)
     (void)agent;
 }
 
+uint64_t replica_uncommitted_damage(const struct replica *replica)
+{
+    (void)replica;
+    return 0;
+}
+
+void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct store *store, uint64_t fragment_bytes)
+{
+    (void)troubles, (void)now_ns, (void)store, (void)fragment_bytes;
+}
+
+void troubles_watch_room(struct troubles *troubles, struct store *store)
+{
+    (void)troubles, (void)store;
+}
+
+void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const struct request *request)
+{
+    (void)troubles, (void)now_ns, (void)request;
+}
+
+void troubles_note_other_incarnation(struct troubles *troubles, uint64_t now_ns, const struct registration *peer)
+{
+    (void)troubles, (void)now_ns, (void)peer;
+}
+
 /** The process would end here; the thread does. */
 void host_fail(const struct host *host, const char *doing, enum areg_error error)
 {

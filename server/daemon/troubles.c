@@ -1,0 +1,99 @@
+#include "server/daemon/troubles.h"
+
+#include "text/units.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* A host on the edge of its quota runs out of room again and again. */
+#define NO_ROOM_REPEAT_NS UINT64_C(60000000000)
+
+static bool is_no_room_news(struct troubles *troubles, uint64_t now_ns)
+{
+    uint64_t logged_ns = atomic_load(&troubles->no_room_ns);
+    if (atomic_load(&troubles->refused_bytes) > 0 || (logged_ns != 0 && now_ns < logged_ns + NO_ROOM_REPEAT_NS))
+        return false;
+    return atomic_compare_exchange_strong(&troubles->no_room_ns, &logged_ns, now_ns);
+}
+
+static bool read_stats(struct store *store, struct store_stats *stats)
+{
+    struct store_txn *txn;
+    if (store_begin(store, STORE_READ, &txn) != AREG_OK)
+        return false;
+    const enum areg_error error = store_stats_get(txn, stats);
+    store_abort(txn);
+    return error == AREG_OK;
+}
+
+void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct store *store, uint64_t fragment_bytes)
+{
+    static const char *const CAUSES[] = {
+        [STORE_LIMIT_DISK] = "the disk is full",
+        [STORE_LIMIT_QUOTA] = "the quota is reached",
+        [STORE_LIMIT_FILE_SIZE] = "the limit on file sizes is reached",
+    };
+    static const char *const REMEDIES[] = {
+        [STORE_LIMIT_DISK] = "free space on the disk (storage.reserve stays free)",
+        [STORE_LIMIT_QUOTA] = "raise storage.quota and send SIGHUP",
+        [STORE_LIMIT_FILE_SIZE] = "raise the limit (ulimit -f) and restart the host",
+    };
+    char used[UNITS_TEXT_BYTES];
+    struct store_stats stats;
+    if (!is_no_room_news(troubles, now_ns) || !read_stats(store, &stats))
+        return;
+    const uint64_t refused_bytes = fragment_bytes > 0 ? fragment_bytes : 1;
+    /* If the fragment seems to fit, then the file system has refused it. */
+    const enum store_limit limit = stats.free_bytes >= refused_bytes ? STORE_LIMIT_DISK : stats.limit;
+    atomic_store(&troubles->refused_bytes, refused_bytes);
+    log_write(troubles->log, LOG_WARN,
+              "no room for a fragment of %" PRIu64
+              " bytes: %s, with %s in use. This host refuses such writes; reads and deletes go on. Delete values, "
+              "or %s",
+              fragment_bytes, CAUSES[limit], units_print_bytes(stats.used_bytes, used), REMEDIES[limit]);
+}
+
+void troubles_watch_room(struct troubles *troubles, struct store *store)
+{
+    const uint64_t refused_bytes = atomic_load(&troubles->refused_bytes);
+    struct store_stats stats;
+    if (refused_bytes > 0 && read_stats(store, &stats) && stats.free_bytes >= refused_bytes &&
+        atomic_exchange(&troubles->refused_bytes, 0) > 0)
+        log_write(troubles->log, LOG_INFO, "there is room again");
+}
+
+void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const struct request *request)
+{
+    char suffix[MENTION_SUFFIX_BYTES];
+    char key[KEY_TEXT_BYTES];
+    if (mentions_take(&troubles->damaged, now_ns, request->key, suffix))
+        log_write(troubles->log, LOG_ERROR,
+                  "the fragment of register \"%s\" in shard %" PRIu32
+                  " is damaged: reads depend on the other hosts. Check the disk, and write the register anew%s",
+                  key_print(request->key, key), request->shard, suffix);
+}
+
+void troubles_note_other_cluster(struct troubles *troubles, uint64_t now_ns, const struct other_cluster *peer)
+{
+    char suffix[MENTION_SUFFIX_BYTES];
+    char digest[CONFIG_ID_TEXT_BYTES];
+    char own_digest[CONFIG_ID_TEXT_BYTES];
+    if (mentions_take(&troubles->other_clusters, now_ns, slice_borrow(peer->address, strlen(peer->address)), suffix))
+        log_write(troubles->log, LOG_ERROR,
+                  "%s at %s belongs to another cluster: its cluster file (genesis) has the digest %s, and this host's "
+                  "has %s. The two hosts do not work together. To see which is wrong, run: areg-reconfig status%s",
+                  peer->host.text, peer->address, config_id_print(peer->digest, digest),
+                  config_id_print(peer->own_digest, own_digest), suffix);
+}
+
+void troubles_note_other_incarnation(struct troubles *troubles, uint64_t now_ns, const struct registration *peer)
+{
+    char suffix[MENTION_SUFFIX_BYTES];
+    const struct slice subject = slice_borrow(&peer->incarnation, sizeof peer->incarnation);
+    if (mentions_take(&troubles->other_incarnations, now_ns, subject, suffix))
+        log_write(troubles->log, LOG_WARN,
+                  "%s was refused: it has another data directory (incarnation %016" PRIx64
+                  ") than the member of this name, so it does not serve. If its data is gone, run: areg-reconfig "
+                  "apply replace %s %s%s",
+                  peer->host.text, peer->incarnation, peer->host.text, peer->host.text, suffix);
+}

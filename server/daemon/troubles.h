@@ -1,0 +1,41 @@
+/*
+ * The log lines about problems that an admin has to solve: no room, damaged fragments, and peers that do not belong
+ * here. Each problem is logged once, however often it is met. Any thread may call these functions.
+ */
+#ifndef SERVER_DAEMON_TROUBLES_H
+#define SERVER_DAEMON_TROUBLES_H
+
+#include "server/daemon/mentions.h"
+#include "store/store.h"
+
+#include <stdatomic.h>
+
+/** Zero it, and set `log`. */
+struct troubles {
+    const struct log *log;               /* borrowed */
+    atomic_uint_least64_t refused_bytes; /* the fragment that was logged as too large; 0: there is room again */
+    atomic_uint_least64_t no_room_ns;    /* when that was; 0: never */
+    struct mentions damaged;
+    struct mentions other_clusters;
+    struct mentions other_incarnations;
+};
+
+/** Log that a fragment was refused, and why: once until there is room again, and once a minute at most. */
+void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct store *store, uint64_t fragment_bytes);
+/** Log it if the fragment that was logged as refused fits now. Costs nothing if there is none. */
+void troubles_watch_room(struct troubles *troubles, struct store *store);
+
+void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const struct request *request);
+
+/** A peer whose cluster file has another digest than this host's. */
+struct other_cluster {
+    struct host_id host;
+    const char *address;
+    struct config_id digest;
+    struct config_id own_digest;
+};
+void troubles_note_other_cluster(struct troubles *troubles, uint64_t now_ns, const struct other_cluster *peer);
+/** A REGISTER was refused, because another incarnation of its sender is recorded. */
+void troubles_note_other_incarnation(struct troubles *troubles, uint64_t now_ns, const struct registration *peer);
+
+#endif

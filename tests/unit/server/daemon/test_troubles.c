@@ -1,0 +1,73 @@
+/* Each problem of a host is logged once, with its cause. */
+#include "server/daemon/troubles.h"
+#include "tests/unit/server/daemon/capture.h"
+
+#define START_NS UINT64_C(1000000000000)
+#define MINUTE_NS UINT64_C(60000000000)
+
+static const struct log LOG = {.level = LOG_INFO, .format = LOG_TEXT, .host = "s1"};
+
+static unsigned count_of(const char *text, const char *part)
+{
+    unsigned count = 0;
+    for (; (text = strstr(text, part)); text++)
+        count++;
+    return count;
+}
+
+static void run_out_of_room(const struct log *log)
+{
+    struct troubles troubles = {.log = log};
+    struct store *store;
+    assert_int_equal(store_memory_open(&store, &(struct store_options){.quota_bytes = 1 << 20}), AREG_OK);
+    troubles_note_no_room(&troubles, START_NS, store, 2 << 20);
+    troubles_watch_room(&troubles, store);
+    troubles_note_no_room(&troubles, START_NS + 100 * MINUTE_NS, store, 2 << 20);
+
+    store_set_quota(store, 4 << 20, 0);
+    troubles_watch_room(&troubles, store);
+    troubles_watch_room(&troubles, store);
+    troubles_note_no_room(&troubles, START_NS + MINUTE_NS - 1, store, 8 << 20);
+    troubles_note_no_room(&troubles, START_NS + MINUTE_NS, store, 10);
+    store_close(store);
+}
+
+static void no_room_is_logged_once_until_the_refused_fragment_fits(void **state)
+{
+    char text[4096];
+    capture(state, &LOG, run_out_of_room, text, sizeof text);
+    assert_int_equal(count_of(text, "\n"), 3);
+    assert_int_equal(count_of(text, "the quota is reached"), 1);
+    assert_int_equal(count_of(text, "there is room again"), 1);
+    assert_int_equal(count_of(text, "the disk is full"), 1);
+}
+
+static void meet_much_damage(const struct log *log)
+{
+    struct troubles troubles = {.log = log};
+    for (unsigned i = 0; i <= 1000; i++) {
+        const uint8_t key[] = {'\n', (uint8_t)(i / 10)};
+        const struct request request = {.key = slice_borrow(key, sizeof key)};
+        troubles_note_damage(&troubles, START_NS + (i == 1000 ? MINUTE_NS : 0), &request);
+    }
+}
+
+static void damaged_registers_are_named_escaped_and_do_not_flood_the_log(void **state)
+{
+    char text[4096];
+    capture(state, &LOG, meet_much_damage, text, sizeof text);
+    assert_int_equal(count_of(text, "\n"), LOG_LIMIT_COUNT_MAX + 1);
+    assert_int_equal(count_of(text, "\"\\x0a\\x00\""), 1);
+    assert_int_equal(count_of(text, "(similar messages suppressed: 950)"), 1);
+}
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, scratch_create, scratch_destroy)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(no_room_is_logged_once_until_the_refused_fragment_fits),
+        CASE(damaged_registers_are_named_escaped_and_do_not_flood_the_log),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
