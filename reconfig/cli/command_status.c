@@ -3,6 +3,7 @@
 
 #include "cli/table.h"
 #include "reconfig/cli/exposure.h"
+#include "reconfig/cli/findings.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/view.h"
 #include "text/json.h"
@@ -16,6 +17,10 @@
 /* Hosts compare their allow-lists once a second, so a difference that lasts this long does not heal by itself. */
 #define DRIFT_NS UINT64_C(3000000000)
 #define DRIFT_LOOK_NS UINT64_C(200000000)
+
+/* A host reconnects within a second, so a cut that lasts this long is not that of a host that has just come back. */
+#define CUT_NS UINT64_C(3000000000)
+#define CUT_LOOK_NS_FIRST UINT64_C(5000000)
 
 static struct shard_health health_of(const struct cluster_view *view, const struct shard *shard)
 {
@@ -33,35 +38,49 @@ static enum health worst_health(const struct cluster_view *view)
     return worst;
 }
 
-/* A host has a state in each configuration of which it is a member. Return the worst one. */
-static enum member_state host_state(const struct cluster_view *view, const struct host_asked *host)
+/* ---------------------------------------------------------------- cuts between hosts */
+
+static bool has_cut(const struct cluster_view *view)
 {
-    enum member_state worst = host->is_up ? MEMBER_UP : MEMBER_DOWN;
-    for (unsigned i = 0; i < view->shards.count; i++) {
-        const struct shard *shard = &view->shards.at[i];
-        const struct config *configs[] = {shard->has_current ? &shard->current : NULL,
-                                          shard->has_pending ? &shard->pending : NULL};
-        for (unsigned j = 0; j < 2; j++) {
-            const int position = configs[j] ? config_member_index(configs[j], &host->id) : -1;
-            const enum member_state state =
-                position >= 0 ? member_state(configs[j], (unsigned)position, host) : MEMBER_UP;
-            worst = state > worst ? state : worst;
-        }
-    }
-    return worst;
+    for (unsigned i = 0; i < view->host_count; i++)
+        for (unsigned j = 0; j < view->host_count; j++)
+            if (findings_is_cut(view, &view->hosts[i], &view->hosts[j]))
+                return true;
+    return false;
 }
 
-static bool is_member_of_selected(const struct cluster_view *view, const struct host_id *id)
+/* Replace the status of each host that answers again. */
+static void ask_again(const struct admin *admin, struct cluster_view *view, uint64_t until_ns)
 {
-    for (unsigned i = 0; i < view->shards.count; i++) {
-        const struct shard *shard = &view->shards.at[i];
-        if (!shard->is_selected)
+    unsigned host_count;
+    struct host_asked *hosts = view_list_up(view, &host_count);
+    const bool is_asked = hosts && hosts_ask(admin->client->keyring, hosts, host_count, until_ns) == AREG_OK;
+    for (unsigned i = 0; is_asked && i < view->host_count; i++) {
+        const struct host_asked *again = hosts_find(hosts, host_count, &view->hosts[i].id);
+        if (!again || !again->text || !host_id_equal(&again->hello.host, &again->id))
             continue;
-        if ((shard->has_current && config_member_index(&shard->current, id) >= 0) ||
-            (shard->has_pending && config_member_index(&shard->pending, id) >= 0))
-            return true;
+        free(view->hosts[i].text);
+        view->hosts[i].text = again->text;
+        hosts[again - hosts].text = NULL;
     }
-    return false;
+    hosts_fini(hosts, host_count);
+    free(hosts);
+}
+
+/* A status query makes a host greet its peers, so a cut counts only if it outlasts several queries. */
+static void take_facts(const struct admin *admin, struct cluster_view *view)
+{
+    const uint64_t deadline_ns = admin_deadline_ns(admin);
+    const uint64_t until_ns = handle_now_ns() + CUT_NS < deadline_ns ? handle_now_ns() + CUT_NS : deadline_ns;
+    hosts_take_facts(view->hosts, view->host_count);
+    for (uint64_t pause_ns = CUT_LOOK_NS_FIRST; has_cut(view) && handle_now_ns() < until_ns;) {
+        const uint64_t look_ns = handle_now_ns() + pause_ns;
+        while (handle_now_ns() < look_ns)
+            handle_run(admin->client, look_ns);
+        ask_again(admin, view, deadline_ns);
+        hosts_take_facts(view->hosts, view->host_count);
+        pause_ns = 2 * pause_ns < DRIFT_LOOK_NS ? 2 * pause_ns : DRIFT_LOOK_NS;
+    }
 }
 
 /* ---------------------------------------------------------------- security */
@@ -148,6 +167,7 @@ static const char *print_state(enum member_state state, const struct host_asked 
         [MEMBER_UP] = "up",
         [MEMBER_DOWN] = "down",
         [MEMBER_STRANGER] = "another host answers at its address",
+        [MEMBER_FOREIGN] = "not serving: started from another cluster file (genesis)",
     };
     if (state == MEMBER_DENIED)
         snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
@@ -170,8 +190,8 @@ struct host_row {
 
 static void fill_row(const struct cluster_view *view, const struct host_asked *host, struct host_row *row)
 {
-    const enum member_state state = host_state(view, host);
-    const bool is_red = state != MEMBER_UP && stream_is_lively(stdout);
+    const struct host_findings findings = findings_of_host(view, host);
+    const bool is_red = (findings.state != MEMBER_UP || findings.is_full) && stream_is_lively(stdout);
     char state_text[STATE_TEXT_BYTES];
     uint64_t bytes;
     *row = (struct host_row){0};
@@ -179,11 +199,10 @@ static void fill_row(const struct cluster_view *view, const struct host_asked *h
     snprintf(row->address, sizeof row->address, "%s", host->address);
     if (host_number(host, FIGURE_USED_BYTES, &bytes))
         units_print_bytes(bytes, row->used);
-    if (host_number(host, FIGURE_DISK_FREE_BYTES, &bytes))
-        units_print_bytes(bytes, row->free);
+    if (host->facts.has_free_bytes)
+        units_print_bytes(host->facts.free_bytes, row->free);
     snprintf(row->state, sizeof row->state, "%s%s%s%s%s", is_red ? "\033[31m" : "",
-             print_state(state, host, state_text), is_red ? "\033[0m" : "",
-             host_says(host, FIGURE_IS_FULL, "true") ? ", full" : "",
+             print_state(findings.state, host, state_text), findings.is_full ? ", full" : "", is_red ? "\033[0m" : "",
              host_says(host, FIGURE_SYNC, "none") ? ", sync none" : "");
 }
 
@@ -200,7 +219,7 @@ static void print_hosts(const struct cluster_view *view)
     }
     table_print(columns, NULL, stdout);
     for (unsigned i = 0; i < view->host_count; i++) {
-        if (!is_member_of_selected(view, &view->hosts[i].id))
+        if (!findings_of_host(view, &view->hosts[i]).is_member)
             continue;
         fill_row(view, &view->hosts[i], &row);
         table_print(columns, &row, stdout);
@@ -229,17 +248,13 @@ static void print_shards(const struct cluster_view *view, unsigned first, unsign
         return;
     }
     print_config(stdout, &shard->current);
-    printf(", delta %u\n  %s: %u of %u members up", shard->current.delta, health_name(health.health), health.up_count,
-           shard->current.member_count);
-    if (health.spare_count >= 0)
-        printf(", tolerates the loss of %d more", health.spare_count);
-    if (shard->error)
-        printf(" (%s%s%s)", areg_strerror(shard->error), shard->detail[0] ? ": " : "", shard->detail);
+    printf(", delta %u\n  ", shard->current.delta);
+    findings_print_shard(stdout, shard, &health);
     putchar('\n');
     if (shard->has_pending) {
         fputs("  pending: ", stdout);
         print_config(stdout, &shard->pending);
-        puts("; to see its progress: areg-reconfig progress");
+        printf("; %s\n", findings_change_sentence(health.change));
     }
 }
 
@@ -257,6 +272,8 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
         print_shards(view, i, next - 1);
     }
     putchar('\n');
+    findings_print_warnings(stdout, admin->cluster, view);
+    puts("data: not checked: a damaged fragment is found only when it is read");
     print_security(view, drift);
     printf("%s %s: %s\n", admin->pool ? "pool" : "cluster", admin->pool ? admin->pool->name : admin->cluster->name,
            health_name(worst_health(view)));
@@ -264,23 +281,50 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
 
 /* ---------------------------------------------------------------- JSON */
 
+static void print_facts_json(const struct cluster_view *view, const struct host_asked *host,
+                             const struct host_findings *findings)
+{
+    if (host->facts.has_free_bytes)
+        printf("\"free_bytes\":%" PRIu64, host->facts.free_bytes);
+    else
+        fputs("\"free_bytes\":null", stdout);
+    printf(",\"full\":%s,\"other_cluster\":%s,\"damaged\":%" PRIu64 ",\"cannot_reach\":[",
+           findings->is_full ? "true" : "false", findings->state == MEMBER_FOREIGN ? "true" : "false",
+           host->facts.damaged_count);
+    for (unsigned i = 0, count = 0; i < view->host_count; i++)
+        if (findings_is_cut(view, host, &view->hosts[i]))
+            printf("%s\"%s\"", count++ ? "," : "", view->hosts[i].id.text);
+    putchar(']');
+}
+
 static void print_host_json(const struct cluster_view *view, const struct host_asked *host)
 {
-    static const char *const names[] = {"up", "down", "stranger", "silent", "denied"};
-    printf("{\"id\":\"%s\",\"address\":\"%s\",\"state\":\"%s\",\"round_trip_us\":%" PRIu32 ",\"status\":",
-           host->id.text, host->address, names[host_state(view, host)], host->round_trip_us);
+    static const char *const names[] = {
+        [MEMBER_UP] = "up",         [MEMBER_DOWN] = "down",     [MEMBER_STRANGER] = "stranger",
+        [MEMBER_SILENT] = "silent", [MEMBER_DENIED] = "denied", [MEMBER_FOREIGN] = "silent",
+    };
+    const struct host_findings findings = findings_of_host(view, host);
+    printf("{\"id\":\"%s\",\"address\":\"%s\",\"state\":\"%s\",\"round_trip_us\":%" PRIu32 ",", host->id.text,
+           host->address, names[findings.state], host->round_trip_us);
+    print_facts_json(view, host, &findings);
     /* A host's status is copied unparsed into our document, so check that it looks like a JSON object. */
     const size_t bytes = host->text ? strlen(host->text) : 0;
     const bool is_object =
         bytes >= 2 && host->text[0] == '{' && host->text[bytes - 1] == '}' && json_is_utf8(host->text, bytes);
-    printf("%s}", is_object ? host->text : "null");
+    printf(",\"status\":%s}", is_object ? host->text : "null");
 }
 
 static void print_shard_json(const struct cluster_view *view, const struct shard *shard)
 {
+    static const char *const changes[] = {
+        [CHANGE_NONE] = "none",     [CHANGE_IDLE] = "idle",     [CHANGE_UNKNOWN] = "unknown",
+        [CHANGE_MOVING] = "moving", [CHANGE_PAUSED] = "paused", [CHANGE_BLOCKED] = "blocked",
+        [CHANGE_STUCK] = "stuck",
+    };
     const struct shard_health health = health_of(view, shard);
     printf("{\"shard\":%" PRIu32 ",\"pool\":\"%s\",\"health\":\"%s\",\"up\":%u,\"tolerance_now\":%d,\"config\":",
-           shard->shard, shard->pool->name, health_json_name(health.health), health.up_count, health.spare_count);
+           shard->shard, shard->pool->name, health_json_name(health.health), voters_count(health.current.up),
+           health.spare_count);
     if (shard->has_current)
         print_config_json(stdout, &shard->current);
     else
@@ -290,7 +334,9 @@ static void print_shard_json(const struct cluster_view *view, const struct shard
         print_config_json(stdout, &shard->pending);
     else
         fputs("null", stdout);
-    putchar('}');
+    printf(",\"can_read\":%s,\"can_write\":%s,\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"}",
+           health.read_spare_count >= 0 ? "true" : "false", health.write_spare_count >= 0 ? "true" : "false",
+           health.read_spare_count, health.write_spare_count, changes[health.change]);
 }
 
 static void print_json_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
@@ -299,7 +345,7 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
            health_json_name(worst_health(view)));
     const char *before = "";
     for (unsigned i = 0; i < view->host_count; i++)
-        if (is_member_of_selected(view, &view->hosts[i].id)) {
+        if (findings_of_host(view, &view->hosts[i]).is_member) {
             fputs(before, stdout);
             print_host_json(view, &view->hosts[i]);
             before = ",";
@@ -314,15 +360,17 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
         }
     fputs("],", stdout);
     print_security_json(view, drift);
-    puts("}");
+    char digest[CONFIG_ID_TEXT_BYTES];
+    printf(",\"genesis\":\"%s\"}\n", config_id_print(admin->cluster->digest, digest));
 }
 
-static enum exit_code show_status(const struct admin *admin, const struct cluster_view *view)
+static enum exit_code show_status(const struct admin *admin, struct cluster_view *view)
 {
     enum exit_code code;
     struct drift drift;
     if (!shards_are_permitted(admin, &view->shards, &code))
         return code;
+    take_facts(admin, view);
     find_drift(admin, view, &drift);
     if (admin->call->flags.json)
         print_json_status(admin, view, &drift);
@@ -356,9 +404,13 @@ const struct command command_status = {
     .summary = "show hosts, configurations, and how many more hosts may fail",
     .text =
         "Show every host and, for each shard, its current configuration, a pending change, which members are up, and\n"
-        "how many more may fail. Also show whether the cluster is open to everybody.\n\n"
-        "Exit code: 0 healthy, 10 degraded (tolerates another failure), 11 at risk (the next failure makes a shard\n"
-        "unavailable), 12 unavailable. For all others see areg-reconfig --help.",
+        "how many more may fail, for reads and for writes. Full hosts count, and hosts that cannot reach each other.\n"
+        "Stored data is not checked. Also show whether the cluster is open to everybody.\n\n"
+        "Exit code: 0 healthy, 10 degraded (tolerates fewer failures than the code, but at least one), 11 at risk "
+        "(the\n"
+        "next failure stops reads or writes), 12 unavailable (something cannot be read or written now). For all "
+        "others\n"
+        "see areg-reconfig --help.",
     .examples = "  areg-reconfig status\n"
                 "  areg-reconfig status meta\n"
                 "  areg-reconfig status --json | jq '.shards[] | select(.pending) | .shard'\n",
@@ -392,36 +444,39 @@ static void suggest_host(const struct admin *admin, const struct cluster_view *v
                       id, near);
 }
 
-static enum exit_code check_stop(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids)
+static enum exit_code refuse_stop(const struct admin *admin, const struct shard *shard,
+                                  const struct shard_health *health)
+{
+    char why[MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) + 256] = "";
+    if (!shard->has_current)
+        return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
+                         shard->detail);
+    FILE *text = fmemopen(why, sizeof why, "w");
+    if (text) {
+        findings_print_refusal(text, shard, health);
+        fclose(text);
+    }
+    return call_fail(admin->call, EXIT_CODE_REFUSED, "no: pool %s, shard %u %s", shard->pool->name, shard->shard, why);
+}
+
+static enum exit_code check_stop(const struct admin *admin, struct cluster_view *view, const struct host_id *ids)
 {
     enum health worst = HEALTH_GOOD;
-    const struct shard *first_bad = NULL;
-    struct shard_health first_health = {0};
+    take_facts(admin, view);
     for (unsigned i = 0; i < view->shards.count; i++) {
         const struct shard *shard = &view->shards.at[i];
-        const struct shard_health health =
-            shard_health(shard, view->hosts, view->host_count, ids, admin->call->word_count);
         if (!shard->is_selected)
             continue;
+        const struct shard_health health =
+            shard_health(shard, view->hosts, view->host_count, ids, admin->call->word_count);
+        if (health.health == HEALTH_STOPPED || health.is_split)
+            return refuse_stop(admin, shard, &health);
         worst = health.health > worst ? health.health : worst;
-        if (health.health == HEALTH_STOPPED && !first_bad) {
-            first_bad = shard;
-            first_health = health;
-        }
     }
-    if (first_bad && !first_bad->has_current)
-        return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: %s", first_bad->pool->name,
-                         first_bad->shard, first_bad->detail);
-    if (first_bad) {
-        char needed[32] = "others";
-        if (code_counts(first_bad->current.code))
-            snprintf(needed, sizeof needed, "%u", code_quorum(first_bad->current.code));
-        return call_fail(
-            admin->call, EXIT_CODE_REFUSED,
-            "no: pool %s, shard %u would become unavailable: %u of %u members would be up, and it needs %s%s",
-            first_bad->pool->name, first_bad->shard, first_health.up_count, first_bad->current.member_count, needed,
-            first_bad->has_pending ? ", and a quorum of its pending configuration" : "");
-    }
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (view->hosts[i].facts.damaged_count > 0)
+            call_warn(admin->call, "%s has met damaged fragments: their values may need the hosts that you stop",
+                      view->hosts[i].id.text);
     if (admin->call->flags.json)
         printf("{\"v\":1,\"ok\":true,\"health\":\"%s\"}\n", health_json_name(worst));
     else
@@ -455,7 +510,8 @@ const struct command command_ok_to_stop = {
     .name = "ok-to-stop",
     .synopsis = "ok-to-stop [FLAG...] HOST...",
     .summary = "check whether hosts may be stopped for a while",
-    .text = "Check whether every shard keeps a quorum while these hosts are stopped, besides those that are down.\n\n"
+    .text = "Check whether every shard can still read and write while these hosts are stopped, besides those that are\n"
+            "down, full or cut off from others.\n\n"
             "Exit code: 0 yes, 9 no (the shard that would become unavailable is named), 3 a host is not a member.",
     .examples = "  areg-reconfig ok-to-stop s2 && ssh s2 systemctl restart aregd\n",
     .word_count_min = 1,

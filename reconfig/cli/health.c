@@ -1,43 +1,165 @@
 #include "reconfig/cli/health.h"
 
-/* Members of one configuration that are up. */
-static struct voters find_up(const struct config *config, const struct host_asked *hosts, unsigned host_count,
-                             const struct host_id *stopped, unsigned stopped_count)
+#include "codec/codec.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* A member that holds no values stores only where they are. */
+enum { RECORD_BYTES = 4096 };
+
+/** What a judgement is made from. */
+struct evidence {
+    const struct host_asked *hosts;
+    unsigned host_count;
+    const struct host_id *stopped;
+    unsigned stopped_count;
+};
+
+/* ---------------------------------------------------------------- one configuration */
+
+bool health_is_full(struct code code, unsigned member_index, const struct host_asked *host)
 {
-    struct voters up = {0};
-    for (unsigned i = 0; i < config->member_count; i++) {
-        const struct member *member = &config->members[i];
-        bool is_up = member_state(config, i, hosts_find(hosts, host_count, &member->id)) == MEMBER_UP;
-        for (unsigned j = 0; j < stopped_count; j++)
-            is_up = is_up && !host_id_equal(&member->id, &stopped[j]);
-        if (is_up)
-            voters_add(&up, i);
+    const bool is_holder = voters_has(code_holders(code), member_index);
+    const uint64_t needed_bytes = is_holder ? codec_fragment_bytes(AREG_VALUE_BYTES_MAX, code.k) : RECORD_BYTES;
+    return host->facts.has_free_bytes && host->facts.free_bytes < needed_bytes;
+}
+
+/* The host of a member that serves the configuration; otherwise NULL. */
+static const struct host_asked *find_serving(const struct evidence *evidence, const struct config *config,
+                                             unsigned member_index)
+{
+    const struct host_id *id = &config->members[member_index].id;
+    for (unsigned i = 0; i < evidence->stopped_count; i++)
+        if (host_id_equal(id, &evidence->stopped[i]))
+            return NULL;
+    const struct host_asked *host = hosts_find(evidence->hosts, evidence->host_count, id);
+    return member_state(config, member_index, host) == MEMBER_UP ? host : NULL;
+}
+
+/*
+ * Set members aside, those with the most cuts first, until no cut is left between the others. So one cut costs one
+ * member, and so does a member that is cut off from all others.
+ */
+static struct voters set_aside(const struct voters cuts[MEMBER_COUNT_MAX], unsigned member_count)
+{
+    struct voters aside = {0};
+    for (;;) {
+        unsigned worst = 0;
+        unsigned worst_count = 0;
+        for (unsigned i = 0; i < member_count; i++) {
+            const unsigned count = voters_has(aside, i) ? 0 : voters_count(voters_minus(cuts[i], aside));
+            worst = count > worst_count ? i : worst;
+            worst_count = count > worst_count ? count : worst_count;
+        }
+        if (worst_count == 0)
+            return aside;
+        voters_add(&aside, worst);
     }
-    return up;
+}
+
+static struct config_health judge_members(const struct evidence *evidence, const struct config *config)
+{
+    struct config_health health = {0};
+    const struct host_asked *serving[MEMBER_COUNT_MAX];
+    struct voters cuts[MEMBER_COUNT_MAX] = {0};
+    for (unsigned i = 0; i < config->member_count; i++) {
+        const struct host_asked *host = serving[i] = find_serving(evidence, config, i);
+        if (!host)
+            continue;
+        voters_add(&health.up, i);
+        if (health_is_full(config->code, i, host))
+            voters_add(&health.full, i);
+        for (unsigned j = 0; j < i; j++)
+            if (serving[j] &&
+                (host_misses(evidence->hosts, host, serving[j]) || host_misses(evidence->hosts, serving[j], host))) {
+                voters_add(&cuts[i], j);
+                voters_add(&cuts[j], i);
+            }
+    }
+    health.cut_off = set_aside(cuts, config->member_count);
+    return health;
+}
+
+/* ---------------------------------------------------------------- the shard */
+
+static int least(int a, int b)
+{
+    return a < b ? a : b;
+}
+
+/* Clients talk to each host directly, so cuts between hosts alone do not stop them. */
+static int count_spare(struct code code, struct voters members, struct voters cut_off)
+{
+    const int linked_count = code_spare_count(code, voters_minus(members, cut_off));
+    return least(code_spare_count(code, members), linked_count < 0 ? 0 : linked_count);
+}
+
+/*
+ * Lower the shard's figures to those of one configuration. A read may have to write its value back, so it counts on a
+ * write quorum, too. Returns whether all members do their part.
+ */
+static bool count_config(struct shard_health *health, struct code code, struct config_health members)
+{
+    const struct voters roomy = voters_minus(members.up, members.full);
+    health->spare_count = least(health->spare_count, code_spare_count(code, members.up));
+    health->read_spare_count = least(health->read_spare_count, count_spare(code, members.up, members.cut_off));
+    health->write_spare_count = least(health->write_spare_count, count_spare(code, roomy, members.cut_off));
+    health->is_split |= members.cut_off.bits && code_spare_count(code, voters_minus(members.up, members.cut_off)) < 0;
+    return voters_count(voters_minus(roomy, members.cut_off)) == code.n;
+}
+
+static enum change_state reported_change(const struct host_asked *host, const struct config *pending)
+{
+    char path[sizeof FIGURE_TRANSFERS + 32];
+    snprintf(path, sizeof path, FIGURE_TRANSFERS ".%" PRIu32 "/c%" PRIu32, pending->shard, pending->index);
+    if (!host->facts.has_transfers)
+        return CHANGE_UNKNOWN;
+    if (host_says(host, path, "moving"))
+        return CHANGE_MOVING;
+    if (host_says(host, path, "paused"))
+        return CHANGE_PAUSED;
+    return host_says(host, path, "stuck") ? CHANGE_STUCK : CHANGE_IDLE;
+}
+
+static enum change_state judge_change(const struct evidence *evidence, const struct config *pending,
+                                      const struct shard_health *health)
+{
+    enum change_state change = health->write_spare_count < 0 || health->is_split ? CHANGE_BLOCKED : CHANGE_IDLE;
+    for (unsigned i = 0; i < pending->member_count; i++) {
+        const struct host_asked *host = find_serving(evidence, pending, i);
+        const enum change_state reported = host ? reported_change(host, pending) : CHANGE_NONE;
+        change = reported > change ? reported : change;
+    }
+    return change;
 }
 
 struct shard_health shard_health(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
                                  const struct host_id *stopped, unsigned stopped_count)
 {
-    struct shard_health health = {.health = HEALTH_STOPPED, .spare_count = -1};
+    const struct evidence evidence = {hosts, host_count, stopped, stopped_count};
+    struct shard_health health = {
+        .health = HEALTH_STOPPED, .spare_count = -1, .read_spare_count = -1, .write_spare_count = -1};
     if (!shard->has_current)
         return health;
-    const struct voters up = find_up(&shard->current, hosts, host_count, stopped, stopped_count);
-    health.up_count = voters_count(up);
-    health.spare_count = code_spare_count(shard->current.code, up);
-    bool are_all_up = health.up_count == shard->current.member_count;
+    health.spare_count = health.read_spare_count = health.write_spare_count = MEMBER_COUNT_MAX;
+    health.current = judge_members(&evidence, &shard->current);
+    if (shard->has_pending)
+        health.current.full = (struct voters){0}; /* New values go to the pending configuration only. */
+    bool is_whole = count_config(&health, shard->current.code, health.current);
     if (shard->has_pending) {
-        const struct voters soon = find_up(&shard->pending, hosts, host_count, stopped, stopped_count);
-        const int spare_count = code_spare_count(shard->pending.code, soon);
-        health.spare_count = spare_count < health.spare_count ? spare_count : health.spare_count;
-        are_all_up = are_all_up && voters_count(soon) == shard->pending.member_count;
+        health.pending = judge_members(&evidence, &shard->pending);
+        is_whole &= count_config(&health, shard->pending.code, health.pending);
+        health.change = judge_change(&evidence, &shard->pending, &health);
     }
-    if (shard->error || health.spare_count < 0)
+    if (shard->error)
+        health.read_spare_count = health.write_spare_count = -1;
+    if (health.write_spare_count < 0 || health.change == CHANGE_STUCK)
         health.health = HEALTH_STOPPED;
-    else if (health.spare_count == 0)
+    else if (health.write_spare_count == 0)
         health.health = HEALTH_AT_RISK;
     else
-        health.health = are_all_up ? HEALTH_GOOD : HEALTH_DEGRADED;
+        health.health = is_whole ? HEALTH_GOOD : HEALTH_DEGRADED;
     return health;
 }
 

@@ -1,5 +1,6 @@
 /*
- * How many more hosts a shard can lose, given those that are down.
+ * The one judgement of a shard's health: whether it can read and write, and how many more hosts may fail. It is a pure
+ * function of the shard's configurations and of the hosts' replies, after hosts_take_facts().
  */
 #ifndef RECONFIG_CLI_HEALTH_H
 #define RECONFIG_CLI_HEALTH_H
@@ -7,21 +8,48 @@
 #include "reconfig/cli/shards.h"
 
 enum health {
-    HEALTH_GOOD,     /* all members are up, and a failure is tolerated */
-    HEALTH_DEGRADED, /* some members are down, but another failure is tolerated */
-    HEALTH_AT_RISK,  /* available, but the next failure may end that */
-    HEALTH_STOPPED,  /* no quorum, or the configuration cannot be read */
+    HEALTH_GOOD,     /* tolerates all failures that the code does, and at least one */
+    HEALTH_DEGRADED, /* tolerates fewer, but at least one */
+    HEALTH_AT_RISK,  /* the next failure may stop reads or writes */
+    HEALTH_STOPPED,  /* something cannot be read or written now */
 };
 
+/** The state of a pending change. Among the reports of several hosts, the later constant wins. */
+enum change_state {
+    CHANGE_NONE,
+    CHANGE_IDLE,    /* no host has registers to move: the next step is an admin's */
+    CHANGE_UNKNOWN, /* some hosts do not report their transfers */
+    CHANGE_MOVING,
+    CHANGE_PAUSED,
+    CHANGE_BLOCKED, /* too few hosts serve, have room, or reach each other */
+    CHANGE_STUCK,   /* some registers cannot be moved: their values are lost, or find no room */
+};
+
+/** The members of one configuration, by what they contribute. */
+struct config_health {
+    struct voters up;
+    struct voters full;    /* up, but without room for their part of the largest value */
+    struct voters cut_off; /* up, and set aside so that all others reach each other */
+};
+
+/** Spare counts are the further failures that are tolerated in the worst case; -1: there is no quorum now. */
 struct shard_health {
     enum health health;
-    unsigned up_count; /* of the members of the finalized configuration */
-    int spare_count;   /* further failures tolerated, also by the pending configuration; negative: no quorum */
+    struct config_health current;
+    struct config_health pending;
+    int spare_count;       /* counting only whether members are up */
+    int read_spare_count;  /* members that are cut off count as lost, but never take it below 0 */
+    int write_spare_count; /* so do full members, which may */
+    bool is_split;         /* no quorum of members all reach each other, though clients may reach one */
+    enum change_state change;
 };
 
 /** The health of a shard, counting the hosts in `stopped` as down. */
 struct shard_health shard_health(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
                                  const struct host_id *stopped, unsigned stopped_count);
+
+/** Whether a member lacks the room for its part of a value of the largest size. */
+bool health_is_full(struct code code, unsigned member_index, const struct host_asked *host);
 
 /** "healthy", "degraded", "at risk", "unavailable". */
 const char *health_name(enum health health);

@@ -154,11 +154,12 @@ static void hear_list(struct asking *asking, unsigned index, struct slice payloa
 
 static void hear_probe(struct asking *asking, unsigned index, struct host_probe *probe, enum reply_status status)
 {
-    const bool has_lost_data = host_says(&asking->hosts[index], FIGURE_HAS_LOST_DATA, "true");
+    const struct host_asked *host = &asking->hosts[index];
+    const bool is_final = host_says(host, FIGURE_HAS_LOST_DATA, "true") || host_is_foreign(host, probe->cluster);
     const uint64_t heard_ns = asking->lines[index].heard_ns;
     const bool is_new = heard_ns == 0 || handle_now_ns() < heard_ns + STARTED_NS;
     probe->status = status;
-    probe->has_answered = status != REPLY_UNKNOWN_CONFIG || !is_new || has_lost_data; /* otherwise retried */
+    probe->has_answered = status != REPLY_UNKNOWN_CONFIG || !is_new || is_final; /* otherwise retried */
 }
 
 /* A BUSY reply is ignored, so the request is retried. */
@@ -333,7 +334,8 @@ bool host_probe_add(struct host_asked *host, const struct config *config)
             return false;
         host->probes = probes;
     }
-    host->probes[host->probe_count++] = (struct host_probe){.shard = config->shard, .config = config->id};
+    host->probes[host->probe_count++] =
+        (struct host_probe){.shard = config->shard, .config = config->id, .cluster = config->cluster};
     return true;
 }
 
@@ -397,6 +399,36 @@ bool host_key(const struct host_asked *host, struct public_key *key)
            json_get_string(&figure, text, sizeof text) && public_key_parse(text, key);
 }
 
+bool host_genesis(const struct host_asked *host, struct config_id *digest)
+{
+    static const char DIGITS[] = "0123456789abcdef";
+    struct json_field figure;
+    if (!host->text || !json_find(host->text, FIGURE_GENESIS, &figure) || figure.text_bytes != 2 * sizeof digest->bytes)
+        return false;
+    *digest = (struct config_id){0};
+    for (size_t i = 0; i < figure.text_bytes; i++) {
+        const char *digit = strchr(DIGITS, figure.text[i]);
+        if (!digit)
+            return false;
+        digest->bytes[i / 2] = (uint8_t)(digest->bytes[i / 2] << 4 | (digit - DIGITS));
+    }
+    return true;
+}
+
+bool host_is_foreign(const struct host_asked *host, struct config_id cluster)
+{
+    struct config_id digest;
+    return host_genesis(host, &digest) && !config_id_equal(digest, cluster);
+}
+
+static bool is_unknown_to(const struct config *config, const struct host_asked *host)
+{
+    for (unsigned i = 0; i < host->probe_count; i++)
+        if (config_id_equal(host->probes[i].config, config->id))
+            return host->probes[i].status == REPLY_UNKNOWN_CONFIG;
+    return false;
+}
+
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host)
 {
     const struct member *member = &config->members[member_index];
@@ -404,12 +436,7 @@ enum member_state member_state(const struct config *config, unsigned member_inde
         return host && host->denial ? MEMBER_DENIED : MEMBER_DOWN;
     if (!host_id_equal(&member->id, &host->hello.host))
         return MEMBER_STRANGER;
-    if (member->incarnation != 0 && member->incarnation != host->hello.incarnation)
-        return MEMBER_SILENT;
-    for (unsigned i = 0; i < host->probe_count; i++) {
-        const struct host_probe *probe = &host->probes[i];
-        if (config_id_equal(probe->config, config->id))
-            return probe->status == REPLY_UNKNOWN_CONFIG ? MEMBER_SILENT : MEMBER_UP;
-    }
-    return MEMBER_UP;
+    if ((member->incarnation == 0 || member->incarnation == host->hello.incarnation) && !is_unknown_to(config, host))
+        return MEMBER_UP;
+    return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_SILENT;
 }

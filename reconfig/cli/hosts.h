@@ -8,12 +8,14 @@
 #include "core/error.h"
 #include "core/message.h"
 #include "net/dealers.h"
+#include "reconfig/cli/facts.h"
 #include "server/figures.h"
 
 /** A query whether a host serves one configuration. */
 struct host_probe {
     uint32_t shard;
     struct config_id config;
+    struct config_id cluster;
     bool has_answered;
     enum reply_status status;
 };
@@ -44,6 +46,7 @@ struct host_asked {
     struct transfer_progress transfer; /* TRANSFER, REPLY_OK */
     char *text;                        /* STATUS: a JSON object, to be freed with hosts_fini(); or NULL */
     struct allow_list *list;           /* to be released with hosts_fini(); or NULL */
+    struct host_facts facts;           /* by hosts_take_facts() */
 };
 
 /**
@@ -76,6 +79,10 @@ enum role hosts_role(const struct host_asked *hosts, unsigned host_count);
 bool host_is_proved(const struct host_asked *host);
 /** The key that the host reports as its present one; false if it reports none. */
 bool host_key(const struct host_asked *host, struct public_key *key) MUST_USE;
+/** The digest of the host's cluster file; false if it reports none. */
+bool host_genesis(const struct host_asked *host, struct config_id *digest) MUST_USE;
+/** Whether the host reports another cluster file than the one with this digest. */
+bool host_is_foreign(const struct host_asked *host, struct config_id cluster);
 
 enum member_state {
     MEMBER_UP,
@@ -83,6 +90,7 @@ enum member_state {
     MEMBER_STRANGER, /* another id answers at its address */
     MEMBER_SILENT,   /* running, but not serving: it has lost its disk, or has only just started */
     MEMBER_DENIED,   /* running, but the connection was refused */
+    MEMBER_FOREIGN,  /* running, but started from another cluster file */
 };
 /** The state of a member, according to the replies in `host`; NULL means that it was not queried. */
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host);

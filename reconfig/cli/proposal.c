@@ -275,6 +275,11 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
     } else if (!host_id_equal(&host->hello.host, &member->id)) {
         add_problem(problems, EXIT_CODE_UNAVAILABLE, "the host at %s is %s, not %s", member->address,
                     host->hello.host.text, member->id.text);
+    } else if (host_is_foreign(host, plan->base.cluster)) {
+        add_problem(problems, EXIT_CODE_REFUSED,
+                    "%s was started from another cluster file: stop it, move its data directory aside, and start it "
+                    "with this cluster's file, or with --join",
+                    member->id.text);
     } else if (before >= 0 && member_state(&plan->base, (unsigned)before, host) == MEMBER_SILENT) {
         add_problem(problems, EXIT_CODE_REFUSED,
                     "%s is not serving c%u: its data is gone (then add to this change: replace %s %s), or it is still "
@@ -304,22 +309,6 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
     return false;
 }
 
-/* A host's free space, within its quota; UINT64_MAX: not reported. */
-static uint64_t room_of(const struct host_asked *host)
-{
-    uint64_t room_bytes = UINT64_MAX;
-    uint64_t quota_bytes;
-    uint64_t used_bytes;
-    if (!host_number(host, FIGURE_DISK_FREE_BYTES, &room_bytes))
-        return UINT64_MAX;
-    if (host_number(host, FIGURE_QUOTA_BYTES, &quota_bytes) && quota_bytes > 0 &&
-        host_number(host, FIGURE_USED_BYTES, &used_bytes)) {
-        const uint64_t left_bytes = used_bytes < quota_bytes ? quota_bytes - used_bytes : 0;
-        room_bytes = left_bytes < room_bytes ? left_bytes : room_bytes;
-    }
-    return room_bytes;
-}
-
 /* Until the last step, every member holds its fragments of both configurations. */
 static void check_room(const struct proposal *proposal, const double *shard_bytes, const struct host_asked *host,
                        struct problems *problems)
@@ -331,10 +320,10 @@ static void check_room(const struct proposal *proposal, const double *shard_byte
         if (position >= 0 && voters_has(code_holders(wanted->code), (unsigned)position))
             needed_bytes += shard_bytes[i] / wanted->code.k;
     }
-    const uint64_t room_bytes = room_of(host);
+    uint64_t room_bytes;
     char needed[UNITS_TEXT_BYTES];
     char room[UNITS_TEXT_BYTES];
-    if (proposal->is_forced || needed_bytes <= (double)room_bytes)
+    if (proposal->is_forced || !host_free_bytes(host, &room_bytes) || needed_bytes <= (double)room_bytes)
         return;
     add_problem(problems, EXIT_CODE_REFUSED,
                 "%s has %s of free space, but needs about %s; use --force to change anyway", host->id.text,

@@ -9,6 +9,7 @@ the second: exactly there, every time.
 import contextlib
 import json
 import os
+import pathlib
 import select
 import socket
 import struct
@@ -23,6 +24,18 @@ SLOW_READS_PER_SECOND = 50  # a slow link passes its bytes in so many portions, 
 TO_HOST = "to host"
 TO_CLIENT = "to client"
 BOTH_WAYS = (TO_HOST, TO_CLIENT)
+
+
+def _is_from(connection: socket.socket, pid: int) -> bool:
+    """Whether the other end of a local connection belongs to this process."""
+    ports = [f"{connection.getpeername()[1]:04X}", f"{connection.getsockname()[1]:04X}"]
+    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()[1:]]
+    names = {f"socket:[{row[9]}]" for row in rows if [row[1][-4:], row[2][-4:]] == ports}
+    for descriptor in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(OSError):  # it was closed meanwhile
+            if os.readlink(descriptor) in names:
+                return True
+    return False
 
 
 class _Flow:
@@ -50,6 +63,7 @@ class Proxy:
         self._bytes_per_second = None  # of each connection, each way
         self._flips = []  # (direction, offset, bit), for the next bytes in that direction
         self._changes = {}  # direction -> function, for the next connection
+        self._barred_pid = None
         self.accepted_count = 0
         self._lock = threading.Lock()  # held for everything but waiting
         self._incoming = {}  # descriptor -> the flow that it is the source of
@@ -94,9 +108,16 @@ class Proxy:
         with self._lock:
             self._bytes_per_second = bytes_per_second
 
-    def heal(self):
-        """No longer stall, slow or flip anything."""
+    def bar(self, pid: int) -> None:
+        """End all connections, and accept none from this process: a firewall between it and the host."""
         with self._lock:
+            self._barred_pid = pid
+        self.cut()
+
+    def heal(self):
+        """No longer stall, slow, flip or bar anything."""
+        with self._lock:
+            self._barred_pid = None
             self._flips.clear()
             self._stalled = ()
             self._bytes_per_second = None
@@ -153,6 +174,9 @@ class Proxy:
     def _accept(self):
         with contextlib.suppress(OSError):  # it may be gone already
             client, _ = self._listener.accept()
+            if self._barred_pid and _is_from(client, self._barred_pid):
+                client.close()
+                return
             self.accepted_count += 1
             host = socket.socket()
             for end in (client, host):

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-enum { HOST_MAX = 8 };
+enum { HOST_MAX = 9, STATUS_TEXT_BYTES = 512 };
 
 static struct config config_of(const char *code, unsigned first_host)
 {
@@ -140,7 +140,7 @@ static void hosts_that_are_to_be_stopped_count_as_down_once(void **state)
     const struct host_id stopped[] = {{"s1"}, {"s1"}, {"s7"}};
     const struct shard_health health = shard_health(&shard, hosts, HOST_MAX, stopped, 3);
     assert_int_equal(health.health, HEALTH_AT_RISK);
-    assert_int_equal(health.up_count, 4);
+    assert_int_equal(voters_count(health.current.up), 4);
     assert_int_equal(health.spare_count, 0);
     make_hosts(hosts, 0xFD);
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, stopped, 3).health, HEALTH_AT_RISK);
@@ -156,6 +156,230 @@ static void a_shard_that_nobody_tells_of_is_unavailable(void **state)
     shard.has_current = true;
     shard.current = config_of("repl:3", 0);
     assert_int_equal(health_with(&shard, 0xFF), HEALTH_STOPPED);
+}
+
+/* ---------------------------------------------------------------- full hosts */
+
+static void set_free(struct host_asked hosts[HOST_MAX], uint32_t which, uint64_t free_bytes)
+{
+    for (unsigned i = 0; i < HOST_MAX; i++)
+        if (which >> i & 1)
+            hosts[i].facts = (struct host_facts){.has_free_bytes = true, .free_bytes = free_bytes};
+}
+
+/* The dumb twin of the spare counts: for each set of members, try the loss of each one. */
+static void count_spares(struct code code, int spares[1 << HOST_MAX])
+{
+    for (uint32_t members = 0; members < 1u << code.n; members++) {
+        spares[members] = code_is_quorum(code, QUORUM_WRITE, (struct voters){members}) ? HOST_MAX : -1;
+        for (unsigned lost = 0; lost < code.n; lost++)
+            if (members >> lost & 1 && spares[members & ~(1u << lost)] + 1 < spares[members])
+                spares[members] = spares[members & ~(1u << lost)] + 1;
+    }
+}
+
+static enum health health_for(int spare_count, bool is_whole)
+{
+    if (spare_count <= 0)
+        return spare_count < 0 ? HEALTH_STOPPED : HEALTH_AT_RISK;
+    return is_whole ? HEALTH_GOOD : HEALTH_DEGRADED;
+}
+
+static void every_mix_of_down_and_full_members_is_judged_right_with_every_code(void **state)
+{
+    (void)state;
+    for (unsigned c = 0; code_sample(c); c++) {
+        const struct shard shard = {.has_current = true, .current = config_of(code_sample(c), 0)};
+        const uint32_t all = voters_all(shard.current.code.n).bits;
+        int spares[1 << HOST_MAX];
+        assert_true(shard.current.code.n <= HOST_MAX);
+        count_spares(shard.current.code, spares);
+        for (uint32_t up = 0; up <= all; up++) {
+            struct host_asked hosts[HOST_MAX];
+            make_hosts(hosts, up);
+            for (uint32_t roomy = 0; roomy <= all; roomy++) {
+                if (roomy & ~up)
+                    continue;
+                set_free(hosts, all, 0);
+                set_free(hosts, roomy, AREG_VALUE_BYTES_MAX);
+                const struct shard_health health = shard_health(&shard, hosts, HOST_MAX, NULL, 0);
+                assert_int_equal(health.spare_count, spares[up]);
+                assert_int_equal(health.read_spare_count, spares[up]);
+                assert_int_equal(health.write_spare_count, spares[roomy]);
+                assert_int_equal(health.current.full.bits, up & ~roomy);
+                assert_int_equal(health.health, health_for(spares[roomy], roomy == all));
+            }
+        }
+    }
+}
+
+static bool is_full_with(const char *code, unsigned member_index, uint64_t free_bytes)
+{
+    const struct host_asked host = {.facts = {.has_free_bytes = true, .free_bytes = free_bytes}};
+    return health_is_full(config_of(code, 0).code, member_index, &host);
+}
+
+static void a_member_is_full_when_its_part_of_the_largest_value_does_not_fit(void **state)
+{
+    (void)state;
+    assert_false(is_full_with("rs:6,4", 0, 4 << 20));
+    assert_true(is_full_with("rs:6,4", 0, (4 << 20) - 1));
+    assert_true(is_full_with("repl:3", 0, (16 << 20) - 1));
+    assert_false(is_full_with("ldr:3,3", 2, 1 << 20));
+    assert_true(is_full_with("ldr:3,3", 3, 1 << 20));
+}
+
+static void during_a_change_only_the_new_members_need_room(void **state)
+{
+    (void)state;
+    const struct shard shard = {
+        .has_current = true, .current = config_of("repl:3", 0), .has_pending = true, .pending = config_of("repl:3", 3)};
+    struct host_asked hosts[HOST_MAX];
+    make_hosts(hosts, 0x3F);
+    set_free(hosts, 0x07, 0);
+    assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).health, HEALTH_GOOD);
+    set_free(hosts, 0x18, 0);
+    const struct shard_health health = shard_health(&shard, hosts, HOST_MAX, NULL, 0);
+    assert_int_equal(health.health, HEALTH_STOPPED);
+    assert_int_equal(health.read_spare_count, 1);
+    assert_int_equal(health.change, CHANGE_BLOCKED);
+}
+
+static uint64_t free_bytes_of(const char *store)
+{
+    char text[STATUS_TEXT_BYTES];
+    uint64_t free_bytes;
+    snprintf(text, sizeof text, "{\"store\":{\"used_bytes\":30,\"file_bytes\":50,%s}}", store);
+    return host_free_bytes(&(struct host_asked){.text = text}, &free_bytes) ? free_bytes : UINT64_MAX;
+}
+
+static void the_free_space_of_an_older_release_is_estimated(void **state)
+{
+    (void)state;
+    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"free_bytes\":7"), 7);
+    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"quota_bytes\":0"), 920);
+    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"quota_bytes\":100"), 70);
+    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"quota_bytes\":10"), 0);
+    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"is_full\":true"), 0);
+    assert_int_equal(free_bytes_of("\"disk_free_bytes\":\"much\""), UINT64_MAX);
+}
+
+/* ---------------------------------------------------------------- cuts */
+
+/* Five hosts that are up, with a cut for each bit of `cuts`: one of the ten pairs. Returns the shard's health. */
+static struct shard_health health_with_cuts(const struct shard *shard, uint32_t cuts, uint32_t missed[5])
+{
+    struct host_asked hosts[HOST_MAX];
+    make_hosts(hosts, 0x1F);
+    for (unsigned i = 0, pair = 0; i < 5; i++) {
+        missed[i] = 0;
+        for (unsigned j = 0; j < i; j++)
+            missed[i] |= (cuts >> pair++ & 1) << j;
+        hosts[i].facts = (struct host_facts){.is_settled = true, .unheard = {missed[i]}};
+    }
+    return shard_health(shard, hosts, HOST_MAX, NULL, 0);
+}
+
+static void any_cuts_lower_the_tolerance_but_never_stop_a_shard(void **state)
+{
+    (void)state;
+    const struct shard shard = {.has_current = true, .current = config_of("repl:5", 0)};
+    for (uint32_t cuts = 0; cuts < 1 << 10; cuts++) {
+        uint32_t missed[5];
+        const struct shard_health health = health_with_cuts(&shard, cuts, missed);
+        const int aside_count = (int)voters_count(health.current.cut_off);
+        for (unsigned i = 0; i < 5; i++)
+            assert_true(voters_has(health.current.cut_off, i) || !(missed[i] & ~health.current.cut_off.bits));
+        assert_true(aside_count <= __builtin_popcount(cuts));
+        assert_int_equal(health.spare_count, 2);
+        assert_int_equal(health.read_spare_count, aside_count < 2 ? 2 - aside_count : 0);
+        assert_int_equal(health.is_split, aside_count > 2);
+        assert_int_equal(health.health, health_for(health.read_spare_count, cuts == 0));
+    }
+    uint32_t missed[5];
+    assert_int_equal(health_with_cuts(&shard, 0x3C0, missed).current.cut_off.bits, 1 << 4); /* s4 reaches nobody */
+}
+
+static bool s0_misses_s1(unsigned uptime_s, unsigned other_uptime_s, const char *heard)
+{
+    char texts[2][STATUS_TEXT_BYTES];
+    struct host_asked hosts[HOST_MAX];
+    make_hosts(hosts, 0x03);
+    snprintf(texts[0], sizeof texts[0], "{\"uptime_s\":%u%s}", uptime_s, heard);
+    snprintf(texts[1], sizeof texts[1], "{\"uptime_s\":%u}", other_uptime_s);
+    hosts[0].text = texts[0];
+    hosts[1].text = texts[1];
+    hosts_take_facts(hosts, HOST_MAX);
+    return host_misses(hosts, &hosts[0], &hosts[1]);
+}
+
+static void a_peer_is_missed_only_after_a_long_silence_between_hosts_that_have_run_for_as_long(void **state)
+{
+    (void)state;
+    assert_true(s0_misses_s1(5, 5, ",\"heard_ms\":{\"s1@tcp://a:1\":5001,\"s2@tcp://a:2\":1,\"s1\":1}"));
+    assert_true(s0_misses_s1(5, 5, ",\"heard_ms\":{}"));
+    assert_false(s0_misses_s1(5, 5, ",\"heard_ms\":{\"s1@tcp://a:1\":5000,\"s1@tcp://old:1\":99999}"));
+    assert_false(s0_misses_s1(4, 5, ",\"heard_ms\":{}"));
+    assert_false(s0_misses_s1(5, 4, ",\"heard_ms\":{}"));
+    assert_false(s0_misses_s1(5, 5, ""));
+}
+
+/* ---------------------------------------------------------------- changes, and other clusters */
+
+/* Each argument is the figure "transfers" of one member; NULL: an older release. */
+static struct shard_health health_of_change(const char *first, const char *second)
+{
+    struct shard shard = {
+        .has_current = true, .current = config_of("repl:3", 0), .has_pending = true, .pending = config_of("repl:3", 0)};
+    const char *const reports[] = {first, second, ""};
+    char texts[3][STATUS_TEXT_BYTES];
+    struct host_asked hosts[HOST_MAX];
+    shard.pending.index = 1;
+    make_hosts(hosts, 0x07);
+    for (unsigned i = 0; i < 3; i++) {
+        snprintf(texts[i], sizeof texts[i], "{\"transfers\":{%s}}", reports[i] ? reports[i] : "");
+        hosts[i].text = reports[i] ? texts[i] : NULL;
+    }
+    hosts_take_facts(hosts, HOST_MAX);
+    return shard_health(&shard, hosts, HOST_MAX, NULL, 0);
+}
+
+static void a_change_is_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable(void **state)
+{
+    (void)state;
+    static const char *const reports[] = {
+        [CHANGE_IDLE] = "\"1/c1\":\"stuck\",\"0/c2\":\"stuck\"",
+        [CHANGE_UNKNOWN] = NULL,
+        [CHANGE_MOVING] = "\"0/c1\":\"moving\"",
+        [CHANGE_PAUSED] = "\"0/c1\":\"paused\"",
+        [CHANGE_STUCK] = "\"0/c1\":\"stuck\"",
+    };
+    static const enum change_state states[] = {CHANGE_IDLE, CHANGE_UNKNOWN, CHANGE_MOVING, CHANGE_PAUSED, CHANGE_STUCK};
+    for (unsigned i = 0; i < 5; i++)
+        for (unsigned j = 0; j < 5; j++) {
+            const struct shard_health health = health_of_change(reports[states[i]], reports[states[j]]);
+            assert_int_equal(health.change, states[i > j ? i : j]);
+            assert_int_equal(health.health, health.change == CHANGE_STUCK ? HEALTH_STOPPED : HEALTH_GOOD);
+        }
+}
+
+static void a_silent_host_with_another_digest_is_of_another_cluster(void **state)
+{
+    (void)state;
+    char same[] = "{\"genesis\":\"ab000000000000000000000000000001\"}";
+    char other[] = "{\"genesis\":\"ab000000000000000000000000000002\"}";
+    char nonsense[] = "{\"genesis\":\"ab00000000000000000000000000000x\"}";
+    struct config config = config_of("repl:3", 0);
+    struct host_asked hosts[HOST_MAX];
+    config.cluster = (struct config_id){{[0] = 0xab, [15] = 1}};
+    config.members[0].incarnation = 7;
+    make_hosts(hosts, 0x07);
+    hosts[0].text = same;
+    assert_int_equal(member_state(&config, 0, &hosts[0]), MEMBER_SILENT);
+    hosts[0].text = nonsense;
+    assert_int_equal(member_state(&config, 0, &hosts[0]), MEMBER_SILENT);
+    hosts[0].text = other;
+    assert_int_equal(member_state(&config, 0, &hosts[0]), MEMBER_FOREIGN);
 }
 
 static void numbers_are_found_in_a_status_and_nonsense_is_not(void **state)
@@ -185,6 +409,14 @@ int main(void)
         cmocka_unit_test(a_host_that_does_not_know_the_configuration_takes_no_part),
         cmocka_unit_test(hosts_that_are_to_be_stopped_count_as_down_once),
         cmocka_unit_test(a_shard_that_nobody_tells_of_is_unavailable),
+        cmocka_unit_test(every_mix_of_down_and_full_members_is_judged_right_with_every_code),
+        cmocka_unit_test(a_member_is_full_when_its_part_of_the_largest_value_does_not_fit),
+        cmocka_unit_test(during_a_change_only_the_new_members_need_room),
+        cmocka_unit_test(the_free_space_of_an_older_release_is_estimated),
+        cmocka_unit_test(any_cuts_lower_the_tolerance_but_never_stop_a_shard),
+        cmocka_unit_test(a_peer_is_missed_only_after_a_long_silence_between_hosts_that_have_run_for_as_long),
+        cmocka_unit_test(a_change_is_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable),
+        cmocka_unit_test(a_silent_host_with_another_digest_is_of_another_cluster),
         cmocka_unit_test(numbers_are_found_in_a_status_and_nonsense_is_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

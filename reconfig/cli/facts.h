@@ -1,0 +1,33 @@
+/* Reads from the hosts' status, of any release, what the judgement of health needs. */
+#ifndef RECONFIG_CLI_FACTS_H
+#define RECONFIG_CLI_FACTS_H
+
+#include "core/limits.h"
+#include "server/figures.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* A peer counts as unreachable when it has missed two greetings, and a second has passed. */
+enum { UNHEARD_MS = 2 * GREETING_INTERVAL_MS + 1000 };
+
+/** All zero for a host that has sent no status: nothing speaks against it. */
+struct host_facts {
+    bool has_free_bytes;
+    uint64_t free_bytes;    /* that areg may still use */
+    uint64_t damaged_count; /* reads that have met a damaged fragment */
+    bool has_transfers;     /* it reports FIGURE_TRANSFERS */
+    bool is_settled;        /* it has run for long enough to have greeted its peers, and to be greeted */
+    uint64_t unheard[DEALER_COUNT_MAX / 64]; /* a bit for each host of the list */
+};
+
+struct host_asked;
+
+/** Fill in `facts` of each host from its status. */
+void hosts_take_facts(struct host_asked *hosts, unsigned host_count);
+/** The space that areg may still use; false if the host has not reported it. For older releases it is an estimate. */
+bool host_free_bytes(const struct host_asked *host, uint64_t *free_bytes);
+/** Whether `from` has not heard from `to` for UNHEARD_MS. Both are elements of `hosts`. */
+bool host_misses(const struct host_asked *hosts, const struct host_asked *from, const struct host_asked *to);
+
+#endif

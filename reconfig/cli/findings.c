@@ -1,0 +1,203 @@
+#include "reconfig/cli/findings.h"
+
+#include "reconfig/cli/print.h"
+#include "text/units.h"
+
+#include <inttypes.h>
+
+/* ---------------------------------------------------------------- shards */
+
+static void print_full(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    const struct voters full = shard->has_pending ? health->pending.full : health->current.full;
+    if (!full.bits)
+        return;
+    fputs("; full: ", to);
+    print_members(to, shard->has_pending ? &shard->pending : &shard->current, full, " ");
+}
+
+void findings_print_shard(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    fprintf(to, "%s: %u of %u members up", health_name(health->health), voters_count(health->current.up),
+            shard->current.member_count);
+    if (health->read_spare_count >= 0)
+        fprintf(to, ", tolerates the loss of %d more", health->read_spare_count);
+    if (health->write_spare_count >= 0 && health->write_spare_count < health->read_spare_count)
+        fprintf(to, " for reads, and of %d for writes", health->write_spare_count);
+    else if (health->write_spare_count < health->read_spare_count)
+        fputs(" for reads, but cannot write values of every size", to);
+    print_full(to, shard, health);
+    if (health->current.cut_off.bits || health->pending.cut_off.bits)
+        fputs("; some members cannot reach each other", to);
+    if (shard->error)
+        fprintf(to, " (%s%s%s)", areg_strerror(shard->error), shard->detail[0] ? ": " : "", shard->detail);
+}
+
+const char *findings_change_sentence(enum change_state change)
+{
+    switch (change) {
+    case CHANGE_IDLE:
+        return "no host is moving registers; unless an apply is running, run: areg-reconfig resume";
+    case CHANGE_PAUSED:
+        return "paused; to continue: areg-reconfig resume";
+    case CHANGE_BLOCKED:
+        return "stuck: too few hosts serve, have room, or reach each other";
+    case CHANGE_STUCK:
+        return "stuck: some registers are lost, or find no room; to see where: areg-reconfig progress";
+    case CHANGE_NONE:
+    case CHANGE_UNKNOWN:
+    case CHANGE_MOVING:
+        break;
+    }
+    return "to see its progress: areg-reconfig progress";
+}
+
+void findings_print_refusal(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    const struct code code = shard->current.code;
+    if (health->read_spare_count < 0) {
+        fprintf(to, "would become unavailable: %u of %u members would be up, and it needs ",
+                voters_count(health->current.up), shard->current.member_count);
+        if (code_counts(code))
+            fprintf(to, "%u", code_quorum(code));
+        else
+            fputs("others", to);
+        fputs(shard->has_pending ? ", and a quorum of its pending configuration" : "", to);
+    } else if (health->write_spare_count < 0) {
+        fputs("would have too few members with room to write values of every size", to);
+        print_full(to, shard, health);
+    } else if (health->is_split) {
+        fputs("would have no quorum of members that reach each other; to see which: areg-reconfig status", to);
+    } else {
+        fprintf(to, "has a change that is %s", findings_change_sentence(health->change));
+    }
+}
+
+/* ---------------------------------------------------------------- hosts */
+
+/* The configurations of all shards, two for each; NULL if a shard lacks this one. */
+static const struct config *config_at(const struct cluster_view *view, unsigned index)
+{
+    const struct shard *shard = &view->shards.at[index / 2];
+    if (index % 2 == 0)
+        return shard->has_current ? &shard->current : NULL;
+    return shard->has_pending ? &shard->pending : NULL;
+}
+
+struct host_findings findings_of_host(const struct cluster_view *view, const struct host_asked *host)
+{
+    struct host_findings findings = {.state = host->is_up ? MEMBER_UP : MEMBER_DOWN};
+    for (unsigned i = 0; i < 2 * view->shards.count; i++) {
+        const struct config *config = config_at(view, i);
+        const int position = config ? config_member_index(config, &host->id) : -1;
+        if (position < 0)
+            continue;
+        const enum member_state state = member_state(config, (unsigned)position, host);
+        findings.state = state > findings.state ? state : findings.state;
+        if (!view->shards.at[i / 2].is_selected)
+            continue;
+        findings.is_member = true;
+        findings.is_full |= health_is_full(config->code, (unsigned)position, host);
+    }
+    return findings;
+}
+
+static bool serves(const struct config *config, const struct host_asked *host)
+{
+    const int position = config_member_index(config, &host->id);
+    return position >= 0 && member_state(config, (unsigned)position, host) == MEMBER_UP;
+}
+
+static bool serve_together(const struct cluster_view *view, const struct host_asked *a, const struct host_asked *b)
+{
+    for (unsigned i = 0; i < 2 * view->shards.count; i++) {
+        const struct config *config = config_at(view, i);
+        if (config && view->shards.at[i / 2].is_selected && serves(config, a) && serves(config, b))
+            return true;
+    }
+    return false;
+}
+
+bool findings_is_cut(const struct cluster_view *view, const struct host_asked *from, const struct host_asked *to)
+{
+    return host_misses(view->hosts, from, to) && serve_together(view, from, to);
+}
+
+static void warn_of_cuts(FILE *to, const struct cluster_view *view, const struct host_asked *host)
+{
+    unsigned count = 0;
+    for (const struct host_asked *peer = view->hosts; peer < view->hosts + view->host_count; peer++)
+        if (findings_is_cut(view, host, peer)) {
+            if (count == 0)
+                fprintf(to, "warning: %s cannot reach", host->id.text);
+            fprintf(to, "%s %s at %s", count++ ? "," : "", peer->id.text, peer->address);
+        }
+    if (count > 0)
+        fputs("; changes and readers' keys depend on that: check firewalls, routes and names\n", to);
+}
+
+static void warn_of_fullness(FILE *to, const struct host_asked *host)
+{
+    char free_text[UNITS_TEXT_BYTES];
+    const char *remedy = "give it more space"; /* older releases do not report what limits them */
+    if (host_says(host, FIGURE_LIMITED_BY, "quota"))
+        remedy = "raise its storage.quota";
+    else if (host_says(host, FIGURE_LIMITED_BY, "disk"))
+        remedy = "free space on its disk (storage.reserve stays free)";
+    else if (host_says(host, FIGURE_LIMITED_BY, "file_size"))
+        remedy = "raise its limit on file sizes (ulimit -f)";
+    fprintf(to, "warning: %s is full: %s free is too little for the largest values; delete values, or %s\n",
+            host->id.text, units_print_bytes(host->facts.free_bytes, free_text), remedy);
+}
+
+/* Whether more hosts have our cluster file than have this other one. */
+static bool is_outnumbered(const struct cluster *cluster, const struct cluster_view *view, struct config_id other)
+{
+    int lead = 0;
+    for (unsigned i = 0; i < view->host_count; i++) {
+        struct config_id digest;
+        if (host_genesis(&view->hosts[i], &digest))
+            lead += config_id_equal(digest, cluster->digest) - config_id_equal(digest, other);
+    }
+    return lead > 0;
+}
+
+/* Our cluster file is that of the first seed that has answered, which may be the wrong one. */
+static void warn_of_other_cluster(FILE *to, const struct cluster *cluster, const struct cluster_view *view,
+                                  const struct host_asked *host)
+{
+    struct config_id digest;
+    char text[CONFIG_ID_TEXT_BYTES];
+    char own_text[CONFIG_ID_TEXT_BYTES];
+    if (!host_genesis(host, &digest))
+        return;
+    fprintf(to, "warning: %s was started from another cluster file (genesis): its digest is %s, not %s\n",
+            host->id.text, config_id_print(digest, text), config_id_print(cluster->digest, own_text));
+    if (is_outnumbered(cluster, view, digest))
+        fprintf(to, "  stop %s, move its data directory aside, and start it with the cluster file of the others\n",
+                host->id.text);
+    else
+        fprintf(to, "  the seed that answered may be the host with the wrong file: ask again with %s as the seed\n",
+                host->address);
+}
+
+void findings_print_warnings(FILE *to, const struct cluster *cluster, const struct cluster_view *view)
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        const struct host_findings findings = findings_of_host(view, host);
+        if (!findings.is_member || findings.state == MEMBER_STRANGER)
+            continue;
+        if (findings.state == MEMBER_FOREIGN) {
+            warn_of_other_cluster(to, cluster, view, host);
+            continue;
+        }
+        if (findings.is_full)
+            warn_of_fullness(to, host);
+        if (host->facts.damaged_count > 0)
+            fprintf(to,
+                    "warning: %s has met a damaged fragment %" PRIu64
+                    " time%s since its start; values may be lost: its log names the registers\n",
+                    host->id.text, host->facts.damaged_count, host->facts.damaged_count == 1 ? "" : "s");
+        warn_of_cuts(to, view, host);
+    }
+}
