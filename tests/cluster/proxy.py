@@ -26,14 +26,23 @@ TO_CLIENT = "to client"
 BOTH_WAYS = (TO_HOST, TO_CLIENT)
 
 
-def _is_from(connection: socket.socket, pid: int) -> bool:
-    """Whether the other end of a local connection belongs to this process."""
-    ports = [f"{connection.getpeername()[1]:04X}", f"{connection.getsockname()[1]:04X}"]
-    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()[1:]]
-    names = {f"socket:[{row[9]}]" for row in rows if [row[1][-4:], row[2][-4:]] == ports}
+def _inode_of(source: tuple[str, int], target: tuple[str, int]) -> int:
+    """Of the local socket with these ends, by sock_diag(7); 0: it is gone. /proc/net/tcp is slow on a busy machine."""
+    netlink_sock_diag, sock_diag_by_family, nlm_f_request, everything = 4, 20, 1, 0xFFFFFFFF
+    request = struct.pack("BBxxI", socket.AF_INET, socket.IPPROTO_TCP, everything)
+    request += struct.pack("!HH16s16s", source[1], target[1], socket.inet_aton(source[0]), socket.inet_aton(target[0]))
+    request += struct.pack("III", 0, everything, everything)
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, netlink_sock_diag) as kernel:
+        kernel.send(struct.pack("IHHII", 16 + len(request), sock_diag_by_family, nlm_f_request, 0, 0) + request)
+        reply = kernel.recv(4096)
+    is_found = struct.unpack_from("H", reply, 4)[0] == sock_diag_by_family
+    return int(struct.unpack_from("I", reply, 84)[0]) if is_found else 0
+
+
+def _has_socket(pid: int, inode: int) -> bool:
     for descriptor in pathlib.Path(f"/proc/{pid}/fd").iterdir():
         with contextlib.suppress(OSError):  # it was closed meanwhile
-            if os.readlink(descriptor) in names:
+            if os.readlink(descriptor) == f"socket:[{inode}]":
                 return True
     return False
 
@@ -173,8 +182,8 @@ class Proxy:
 
     def _accept(self):
         with contextlib.suppress(OSError):  # it may be gone already
-            client, _ = self._listener.accept()
-            if self._barred_pid and _is_from(client, self._barred_pid):
+            client, source = self._listener.accept()
+            if self._barred_pid and _has_socket(self._barred_pid, _inode_of(source, client.getsockname())):
                 client.close()
                 return
             self.accepted_count += 1

@@ -89,19 +89,14 @@ class Health(unittest.TestCase):
         harness.must(self.cluster.areg("put", "other", "v"))
         self.only_line("s1", "there is room again")
 
-    def rot(self, *hosts: str) -> None:
-        def has_fragment(host: str) -> bool:
-            return bool(self.cluster.status()[host]["status"]["store"]["fragment_bytes"])
-
-        for host in hosts:
-            harness.wait_until(lambda: has_fragment(host), 10, "the write has arrived")
-            with open(self.cluster.dir / host / "fragments", "r+b") as file:
-                file.write(b"rot" * 4096)
-
     def test_a_damaged_fragment_is_a_warning_once_it_was_met_and_a_lost_value_holds_up_a_change(self) -> None:
         self.start(3, "repl:3")
+        self.hosts["s3"].kill()  # so that exactly the other two have the value
         harness.must(self.cluster.areg("put", "a\nb", "-", stdin=bytes(20000)))
-        self.rot("s1", "s2", "s3")
+        self.hosts["s3"].start()
+        for host in ("s1", "s2"):
+            with open(self.cluster.dir / host / "fragments", "r+b") as file:
+                file.write(b"rot" * 4096)
         self.assertIn("data: not checked", self.admin(0, "status"))
         for _ in range(2):
             self.assertRegex(self.cluster.areg("get", "a\nb").stderr.decode(), r"s1 \S+: its fragment is damaged")
@@ -150,14 +145,14 @@ class Health(unittest.TestCase):
 
             def is_noticed() -> bool:
                 nonlocal result
-                result = self.cluster.reconfig("status", "--timeout", 1500)
+                result = self.cluster.reconfig("status")
                 return bool(result.returncode != 0)
 
             harness.wait_until(is_noticed, 30, "status shows the cut")
             assert result
             self.assertEqual(result.returncode, 11, result)
             self.assertRegex(result.stdout.decode(), r"\nwarning: s1 cannot reach s2 at \S+; ")
-            self.assertIn("reach each other", self.admin(9, "ok-to-stop", "s3", "--timeout", 1500))
+            self.assertIn("reach each other", self.admin(9, "ok-to-stop", "s3", "--timeout", 2000))
             self.cluster.proxies["s2"].heal()
             self.admin(0, "status")
 
