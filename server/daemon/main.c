@@ -9,11 +9,14 @@
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
 #include "server/daemon/service.h"
+#include "text/escape.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -59,6 +62,19 @@ static const char EXAMPLES[] =
     "  aregd -c /etc/areg/aregd.conf --log-format json\n"
     "  aregd --check -c /etc/areg/aregd.conf\n"
     "  AREG_STORAGE_QUOTA='200 GiB' aregd -c /etc/areg/aregd.conf\n";
+
+/** A message from before the log has started. */
+__attribute__((format(printf, 1, 2))) static void complain(const char *format, ...)
+{
+    char message[PATH_MAX + CONF_WHY_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    fputs("aregd: ", stderr);
+    escape_print_message(stderr, message);
+    fputc('\n', stderr);
+}
 
 /* ---------------------------------------------------------------- command line */
 
@@ -109,12 +125,11 @@ static bool parse(struct options *options, int argc, char **argv)
     options->ready_fd = NO_FD;
     make_flags(options, flags);
     if (command_line_parse(flags, argc - 1, argv + 1, &line, why) != AREG_OK) {
-        fprintf(stderr, "aregd: %s; see aregd --help\n", why);
+        complain("%s; see aregd --help", why);
         return false;
     }
     if (line.word_count > 0 || line.rest) {
-        fprintf(stderr, "aregd: only flags are allowed, not \"%s\"; see aregd --help\n",
-                line.word_count ? line.words[0] : "--");
+        complain("only flags are allowed, not \"%s\"; see aregd --help", line.word_count ? line.words[0] : "--");
         return false;
     }
     if (options->wants_help) {
@@ -153,7 +168,7 @@ static enum exit_code check_credentials(const struct settings *settings)
     }
     const enum areg_error error = credentials_load(&credentials, settings, why);
     if (error != AREG_OK) {
-        fprintf(stderr, "aregd: %s\n", why);
+        complain("%s", why);
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
     printf("\n%s: public key %s, cipher library %s\n", settings->secret, public_key_print(&credentials.own.public, key),
@@ -359,7 +374,7 @@ static enum exit_code run(struct host_program *program)
     if (program->options.wants_check)
         settings_print(settings, stdout);
     if (error != AREG_OK) {
-        fprintf(stderr, "aregd: %s\n", why);
+        complain("%s", why);
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
     program->log = (struct log){.level = settings->log_level, .format = settings->log_format, .host = settings->id};
@@ -375,15 +390,15 @@ static enum exit_code run(struct host_program *program)
     print_cluster(program->cluster, settings->genesis);
     char problem[CLUSTER_WHY_BYTES];
     if (cluster_validate_addresses(program->cluster, problem) != AREG_OK)
-        fprintf(stderr, "aregd: %s: %s; new hosts refuse this file, hosts that already have data accept it\n",
-                settings->genesis, problem);
+        complain("%s: %s; new hosts refuse this file, hosts that already have data accept it", settings->genesis,
+                 problem);
     else if (problem[0])
-        fprintf(stderr, "aregd: %s: %s\n", settings->genesis, problem);
+        complain("%s: %s", settings->genesis, problem);
     struct host_id id;
     CHECK(host_id_parse(settings->id, &id));
     if (cluster_host_index(program->cluster, &id) >= 0)
         return EXIT_CODE_OK;
-    fprintf(stderr, "aregd: %s: there is no host \"%s\" in it\n", settings->genesis, settings->id);
+    complain("%s: there is no host \"%s\" in it", settings->genesis, settings->id);
     return EXIT_CODE_USAGE;
 }
 
@@ -399,7 +414,7 @@ int main(int argc, char **argv)
     if (program.options.wants_version || program.options.wants_help)
         return EXIT_CODE_OK;
     if (settings_load(&program.settings, &program.options.sources, why) != AREG_OK) {
-        fprintf(stderr, "aregd: %s\n", why);
+        complain("%s", why);
         return EXIT_CODE_USAGE;
     }
     program.cluster = calloc(1, sizeof *program.cluster);

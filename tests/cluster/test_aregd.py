@@ -134,6 +134,7 @@ class AregdTest(unittest.TestCase):
         for flags, words in [
             (["--genesi", "x"], "did you mean --genesis?"),
             (["serve"], 'not "serve"'),
+            (["\x1b[2J"], r'not "\x1b[2J"'),
             ([], "no id: give --id"),
             (["-c", "/nonexistent"], "/nonexistent: No such file"),
             (["-c", self.path("aregd.conf"), "--genesis", "/nonexistent"], "/nonexistent: No such file"),
