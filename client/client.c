@@ -466,7 +466,7 @@ uint64_t client_awaited_since(const struct client *client, unsigned peer_index)
 void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_index)
 {
     CHECK(peer_index < client->peer_count);
-    client->peers[peer_index].is_up = false;
+    client->peers[peer_index].is_up = client->peers[peer_index].name.has_cluster = false;
     peer_update_role(client);
     /* Its replies count as late from now on, so other members may be asked instead. */
     for (uint32_t i = 0; i < client->slot_count; i++) {

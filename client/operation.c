@@ -196,7 +196,7 @@ static const char *silence_at(const struct client *client, const struct client_p
 {
     if (peer->denial == DENIAL_HOST_UNTRUSTED || peer->denial == DENIAL_HOST_OPEN)
         return "has no trusted key";
-    if (peer->is_up && peer_is_of_other_cluster(client, peer))
+    if (peer_is_of_other_cluster(client, peer))
         return "has another cluster file";
     return silence_of(peer->denial == DENIAL_NONE ? status : REPLY_DENIED);
 }

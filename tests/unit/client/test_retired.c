@@ -274,6 +274,18 @@ static void hosts_that_are_greeted_are_known_by_what_they_answer(void **state)
     world_close();
 }
 
+static void the_cluster_of_a_host_is_forgotten_with_its_connection(void **state)
+{
+    (void)state;
+    world_open("repl:3", "012");
+    client_greet(world.client, world.descriptors[0], world.now_ns);
+    world_settle();
+    assert_true(client_peer_name(world.client, 1).has_cluster);
+    client_peer_down(world.client, world.now_ns, 1);
+    assert_false(client_peer_name(world.client, 1).has_cluster);
+    world_close();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -284,6 +296,7 @@ int main(void)
         cmocka_unit_test(if_nobody_of_it_answers_any_host_tells_which_is_in_use),
         cmocka_unit_test(hints_are_not_asked_for_while_members_answer),
         cmocka_unit_test(hosts_that_are_greeted_are_known_by_what_they_answer),
+        cmocka_unit_test(the_cluster_of_a_host_is_forgotten_with_its_connection),
         cmocka_unit_test(a_hint_of_nonsense_of_the_past_or_of_another_cluster_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
