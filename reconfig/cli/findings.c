@@ -169,15 +169,19 @@ static void warn_of_other_cluster(FILE *to, const struct cluster *cluster, const
     struct config_id digest;
     char text[CONFIG_ID_TEXT_BYTES];
     char own_text[CONFIG_ID_TEXT_BYTES];
+    uint64_t register_count;
     if (!host_genesis(host, &digest))
         return;
     fprintf(to, "warning: %s was started from another cluster file (genesis): its digest is %s, not %s\n",
             host->id.text, config_id_print(digest, text), config_id_print(cluster->digest, own_text));
-    if (is_outnumbered(cluster, view, digest))
+    if (!is_outnumbered(cluster, view, digest))
+        fprintf(to, "  the seed that answered may be the host with the wrong file: ask again with %s as the seed\n",
+                host->address);
+    else if (host_number(host, FIGURE_REGISTER_COUNT, &register_count) && register_count == 0)
         fprintf(to, "  stop %s, move its data directory aside, and start it with the cluster file of the others\n",
                 host->id.text);
     else
-        fprintf(to, "  the seed that answered may be the host with the wrong file: ask again with %s as the seed\n",
+        fprintf(to, "  it holds registers of that cluster, so keep its data: to see that cluster, use %s as the seed\n",
                 host->address);
 }
 

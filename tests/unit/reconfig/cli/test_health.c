@@ -1,6 +1,7 @@
 /* How many more hosts a shard can lose. */
 #include "reconfig/cli/health.h"
 
+#include "reconfig/cli/findings.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -363,6 +364,34 @@ static void a_change_is_as_its_worst_worker_and_only_stuck_registers_make_it_una
         }
 }
 
+/* Whether status advises to empty s0, which has another cluster file than s1 and s2. */
+static bool advises_to_empty(unsigned register_count)
+{
+    static const struct cluster cluster;
+    char own[] = "{\"genesis\":\"00000000000000000000000000000000\"}";
+    char other[STATUS_TEXT_BYTES];
+    char warnings[1024] = "";
+    struct shard shard = {.is_selected = true, .has_current = true, .current = config_of("repl:3", 0)};
+    struct host_asked hosts[HOST_MAX];
+    snprintf(other, sizeof other, "{\"genesis\":\"%032d\",\"store\":{\"register_count\":%u}}", 1, register_count);
+    shard.current.members[0].incarnation = 7;
+    make_hosts(hosts, 0x07);
+    hosts[0].text = other;
+    hosts[1].text = hosts[2].text = own;
+    const struct cluster_view view = {.shards = {.at = &shard, .count = 1}, .hosts = hosts, .host_count = 3};
+    FILE *to = fmemopen(warnings, sizeof warnings, "w");
+    findings_print_warnings(to, &cluster, &view);
+    fclose(to);
+    return strstr(warnings, "move its data directory aside") != NULL;
+}
+
+static void nobody_is_told_to_empty_a_host_that_holds_registers_of_another_cluster(void **state)
+{
+    (void)state;
+    assert_true(advises_to_empty(0));
+    assert_false(advises_to_empty(1));
+}
+
 static void a_silent_host_with_another_digest_is_of_another_cluster(void **state)
 {
     (void)state;
@@ -416,6 +445,7 @@ int main(void)
         cmocka_unit_test(any_cuts_lower_the_tolerance_but_never_stop_a_shard),
         cmocka_unit_test(a_peer_is_missed_only_after_a_long_silence_between_hosts_that_have_run_for_as_long),
         cmocka_unit_test(a_change_is_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable),
+        cmocka_unit_test(nobody_is_told_to_empty_a_host_that_holds_registers_of_another_cluster),
         cmocka_unit_test(a_silent_host_with_another_digest_is_of_another_cluster),
         cmocka_unit_test(numbers_are_found_in_a_status_and_nonsense_is_not),
     };
