@@ -82,19 +82,25 @@ static bool is_selected_member(const struct shards *shards, const struct host_id
     return false;
 }
 
-/* The change without the removals and replacements that concern only other shards. A host that no selected shard has
- * stays in it, so that a typing mistake is refused. */
+/* Whether this removal or replacement is for other shards, which may have made it already. A host that no selected
+ * shard has is otherwise a typing mistake, and must be refused. */
+static bool is_for_others(const struct host_change *host, const struct shards *shards, const struct config *base)
+{
+    if (host->kind == HOST_ADD || config_member_index(base, &host->out) >= 0)
+        return false;
+    return is_selected_member(shards, &host->out) ||
+           (host->kind != HOST_REMOVE && config_member_index(base, &host->in) < 0 &&
+            is_selected_member(shards, &host->in));
+}
+
 static void narrow_change(const struct change *change, const struct shards *shards, const struct config *base,
                           struct change *narrowed)
 {
     *narrowed = *change;
     narrowed->host_count = 0;
-    for (unsigned i = 0; i < change->host_count; i++) {
-        const struct host_change *host = &change->hosts[i];
-        if (host->kind == HOST_ADD || config_member_index(base, &host->out) >= 0 ||
-            !is_selected_member(shards, &host->out))
-            narrowed->hosts[narrowed->host_count++] = *host;
-    }
+    for (unsigned i = 0; i < change->host_count; i++)
+        if (!is_for_others(&change->hosts[i], shards, base))
+            narrowed->hosts[narrowed->host_count++] = change->hosts[i];
 }
 
 bool proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,
@@ -277,9 +283,9 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
                     host->hello.host.text, member->id.text);
     } else if (host_is_foreign(host, plan->base.cluster)) {
         add_problem(problems, EXIT_CODE_REFUSED,
-                    "%s was started from another cluster file: stop it, move its data directory aside, and start it "
-                    "with this cluster's file, or with --join",
-                    member->id.text);
+                    "%s was started from another cluster file: check its address, %s. If no other cluster uses it, "
+                    "start it with an empty directory and this cluster's file, or --join",
+                    member->id.text, member->address);
     } else if (before >= 0 && member_state(&plan->base, (unsigned)before, host) == MEMBER_SILENT) {
         add_problem(problems, EXIT_CODE_REFUSED,
                     "%s is not serving c%u: its data is gone (then add to this change: replace %s %s), or it is still "

@@ -205,6 +205,25 @@ static void a_pool_ignores_words_about_hosts_of_other_pools(void **state)
     fixture_destroy(fixture);
 }
 
+static void a_change_that_one_pool_has_made_can_be_repeated_for_the_others(void **state)
+{
+    (void)state;
+    static const char line[] = "replace s2 s8@tcp://h8:1 replace s1 s7@tcp://h7:1";
+    struct fixture *fixture = fixture_create(&command_plan);
+    struct proposal proposal;
+    enum exit_code code;
+    assert_true(make(fixture, line, &proposal, &code));
+    proposal.plan_count = 2; /* pool b, which has no s2, is left */
+    carry_out(fixture, &proposal, 1);
+    proposal_fini(&proposal);
+    assert_true(make(fixture, line, &proposal, &code));
+    assert_int_equal(proposal.plan_count, 1);
+    assert_string_equal(proposal.plans[0].wanted.members[0].id.text, "s7");
+    proposal_fini(&proposal);
+    assert_fails(fixture, "replace s3 s6 replace s9 s8", EXIT_CODE_REFUSED); /* no pool has had s9 */
+    fixture_destroy(fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -216,6 +235,7 @@ int main(void)
         cmocka_unit_test(undo_goes_back_in_the_shards_of_the_last_change),
         cmocka_unit_test(undo_needs_to_know_what_was_before),
         cmocka_unit_test(a_pool_ignores_words_about_hosts_of_other_pools),
+        cmocka_unit_test(a_change_that_one_pool_has_made_can_be_repeated_for_the_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
