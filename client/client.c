@@ -345,6 +345,8 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
 {
     CHECK(peer_index < client->peer_count);
     client->counters.bytes_received += reply->payload.bytes;
+    if (reply->status == REPLY_UNKNOWN_CONFIG)
+        client->peers[peer_index].is_doubted = client->has_doubts = true;
     if (reply->op == 0) {
         receive_news(client, now_ns, peer_index, reply);
         return;
@@ -490,12 +492,6 @@ void client_greet(struct client *client, struct slice descriptor, uint64_t now_n
     if (!current || current->config.index + 1 < view->config.index)
         sequence_want_hint(client, view->config.shard, now_ns);
     view_unref(view);
-}
-
-void client_doubt_peer(struct client *client, unsigned peer_index)
-{
-    CHECK(peer_index < client->peer_count);
-    client->peers[peer_index].is_doubted = client->has_doubts = true;
 }
 
 void client_tick(struct client *client, uint64_t now_ns)

@@ -246,8 +246,6 @@ struct client_peer_name {
 struct client_peer_name client_peer_name(const struct client *client, unsigned peer_index);
 /** Ask all peers for their host ids, including the members of this configuration and of its predecessor. */
 void client_greet(struct client *client, struct slice descriptor, uint64_t now_ns);
-/** Ask a peer for its cluster map, once for each connection, so that errors can name a host of another cluster. */
-void client_doubt_peer(struct client *client, unsigned peer_index);
 
 /** The cluster's map, once a seed has answered; NULL before. Lent for the life of the client. */
 const struct cluster *client_cluster(const struct client *client);

@@ -203,13 +203,6 @@ static void tell_all(struct hub *hub, unsigned line_index, enum line_event event
     }
 }
 
-static void pass_on(struct areg_client *client, unsigned peer_index, const struct reply *reply)
-{
-    if (reply->status == REPLY_UNKNOWN_CONFIG)
-        client_doubt_peer(client->engine, peer_index);
-    client_receive(client->engine, handle_now_ns(), peer_index, reply);
-}
-
 static void deliver(struct hub *hub, unsigned line_index, struct areg_client *client, const struct reply *reply)
 {
     if (!client)
@@ -217,7 +210,7 @@ static void deliver(struct hub *hub, unsigned line_index, struct areg_client *cl
     if (reply->kind == MESSAGE_STATUS || reply->status == REPLY_VERSION)
         ping_hear(client, line_index, reply);
     else if (client->seat.peers[line_index] != LINE_NONE)
-        pass_on(client, client->seat.peers[line_index], reply);
+        client_receive(client->engine, handle_now_ns(), client->seat.peers[line_index], reply);
     touch(hub, client);
 }
 
