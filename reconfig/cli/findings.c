@@ -108,11 +108,16 @@ static bool serves(const struct config *config, const struct host_asked *host)
     return position >= 0 && member_state(config, (unsigned)position, host) == MEMBER_UP;
 }
 
-static bool serve_together(const struct cluster_view *view, const struct host_asked *a, const struct host_asked *b)
+/* A member needs the others of its configuration, and a new member also needs the old ones. */
+static bool needs(const struct cluster_view *view, const struct host_asked *from, const struct host_asked *to)
 {
-    for (unsigned i = 0; i < 2 * view->shards.count; i++) {
-        const struct config *config = config_at(view, i);
-        if (config && view->shards.at[i / 2].is_selected && serves(config, a) && serves(config, b))
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (!shard->is_selected || !shard->has_current)
+            continue;
+        const bool is_to_old = serves(&shard->current, to);
+        if (is_to_old && serves(&shard->current, from))
+            return true;
+        if (shard->has_pending && serves(&shard->pending, from) && (is_to_old || serves(&shard->pending, to)))
             return true;
     }
     return false;
@@ -120,7 +125,7 @@ static bool serve_together(const struct cluster_view *view, const struct host_as
 
 bool findings_is_cut(const struct cluster_view *view, const struct host_asked *from, const struct host_asked *to)
 {
-    return host_misses(view->hosts, from, to) && serve_together(view, from, to);
+    return host_misses(view->hosts, from, to) && needs(view, from, to);
 }
 
 static void warn_of_cuts(FILE *to, const struct cluster_view *view, const struct host_asked *host)

@@ -122,10 +122,29 @@ static enum change_state reported_change(const struct host_asked *host, const st
     return host_says(host, path, "stuck") ? CHANGE_STUCK : CHANGE_IDLE;
 }
 
-static enum change_state judge_change(const struct evidence *evidence, const struct config *pending,
+/* Whether some new member reaches no quorum of the old ones, from which it has to read its share of the registers. */
+static bool is_cut_from_source(const struct evidence *evidence, const struct shard *shard)
+{
+    for (unsigned i = 0; i < shard->pending.member_count; i++) {
+        const struct host_asked *worker = find_serving(evidence, &shard->pending, i);
+        struct voters reached = {0};
+        for (unsigned j = 0; worker && j < shard->current.member_count; j++) {
+            const struct host_asked *source = find_serving(evidence, &shard->current, j);
+            if (source && !host_misses(evidence->hosts, worker, source))
+                voters_add(&reached, j);
+        }
+        if (worker && code_spare_count(shard->current.code, reached) < 0)
+            return true;
+    }
+    return false;
+}
+
+static enum change_state judge_change(const struct evidence *evidence, const struct shard *shard,
                                       const struct shard_health *health)
 {
-    enum change_state change = health->write_spare_count < 0 || health->is_split ? CHANGE_BLOCKED : CHANGE_IDLE;
+    const struct config *pending = &shard->pending;
+    const bool is_blocked = health->write_spare_count < 0 || health->is_split || is_cut_from_source(evidence, shard);
+    enum change_state change = is_blocked ? CHANGE_BLOCKED : CHANGE_IDLE;
     for (unsigned i = 0; i < pending->member_count; i++) {
         const struct host_asked *host = find_serving(evidence, pending, i);
         const enum change_state reported = host ? reported_change(host, pending) : CHANGE_NONE;
@@ -150,7 +169,8 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
     if (shard->has_pending) {
         health.pending = judge_members(&evidence, &shard->pending);
         is_whole &= count_config(&health, shard->pending.code, health.pending);
-        health.change = judge_change(&evidence, &shard->pending, &health);
+        health.change = judge_change(&evidence, shard, &health);
+        is_whole &= health.change != CHANGE_BLOCKED;
     }
     if (shard->error)
         health.read_spare_count = health.write_spare_count = -1;

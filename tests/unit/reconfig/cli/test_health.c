@@ -246,6 +246,31 @@ static void during_a_change_only_the_new_members_need_room(void **state)
     assert_int_equal(health.change, CHANGE_BLOCKED);
 }
 
+static void a_change_is_blocked_while_a_new_member_reaches_no_quorum_of_the_old_ones(void **state)
+{
+    (void)state;
+    struct shard shard = {.is_selected = true,
+                          .has_current = true,
+                          .current = config_of("repl:3", 0),
+                          .has_pending = true,
+                          .pending = config_of("repl:3", 3)};
+    struct host_asked hosts[HOST_MAX];
+    const struct cluster_view view = {.shards = {.at = &shard, .count = 1}, .hosts = hosts, .host_count = HOST_MAX};
+    make_hosts(hosts, 0x3F);
+    for (unsigned i = 0; i < 6; i++)
+        hosts[i].facts.is_settled = true;
+    hosts[0].facts.unheard[0] = 0x38; /* old members need no new ones */
+    for (uint32_t missed = 0; missed < 8; missed++) {
+        hosts[4].facts.unheard[0] = missed;
+        const struct shard_health health = shard_health(&shard, hosts, HOST_MAX, NULL, 0);
+        const bool is_blocked = voters_count((struct voters){missed}) > 1;
+        assert_int_equal(health.change == CHANGE_BLOCKED, is_blocked);
+        assert_int_equal(health.health, is_blocked ? HEALTH_DEGRADED : HEALTH_GOOD);
+        assert_int_equal(findings_is_cut(&view, &hosts[4], &hosts[0]), missed & 1);
+        assert_false(findings_is_cut(&view, &hosts[0], &hosts[4]));
+    }
+}
+
 static uint64_t free_bytes_of(const char *store)
 {
     char text[STATUS_TEXT_BYTES];
@@ -440,6 +465,7 @@ int main(void)
         cmocka_unit_test(a_shard_that_nobody_tells_of_is_unavailable),
         cmocka_unit_test(every_mix_of_down_and_full_members_is_judged_right_with_every_code),
         cmocka_unit_test(a_member_is_full_when_its_part_of_the_largest_value_does_not_fit),
+        cmocka_unit_test(a_change_is_blocked_while_a_new_member_reaches_no_quorum_of_the_old_ones),
         cmocka_unit_test(during_a_change_only_the_new_members_need_room),
         cmocka_unit_test(the_free_space_of_an_older_release_is_estimated),
         cmocka_unit_test(any_cuts_lower_the_tolerance_but_never_stop_a_shard),
