@@ -17,7 +17,7 @@ thread sanitizers. The release preset is built, too, because its optimisation re
   --preset NAME  only this preset (see CMakePresets.json); may be repeated
   --quick        only the dev preset, without the tests of real clusters
   --secure       only the tests of real clusters, with keys and sealed connections (default preset: dev)
-  --full         also run the long tests: slow tests of the laboratory, those of --secure, the whole model of decided
+  --full         also run the long tests: the slowest ones, those of --secure, the whole model of decided
                  pools, 100 rounds of the coordination tests, and, each for AREG_TEST_SECONDS (default: 3600), the
                  simulator with new seeds, real clusters with network faults, and random handshakes
 EOT
@@ -80,11 +80,12 @@ for preset in "${builds[@]}"; do
     scripts/build.sh "$preset" || failed_presets+=("$preset (build)")
 done
 declare -A targets=([tsan]=threads_tests) # build only the tests that run with this preset
-# Slow tests of the laboratory, which need --full. Those listed for asan always run in the dev build.
+# Slow tests, which need --full. Those listed for asan always run in the dev build.
 declare -A slow=(
     [dev]='^cluster.(bench|experiments)$'
-    [asan]='^(cluster.(lab|report)|sim.regress|unit.sim.(run|study)|unit.lab.scale.scale)$'
+    [asan]='^(cluster.(lab|report|outcomes.*|reconfiguration_chain|security_admin)|sim.regress|'
 )
+slow[asan]+='unit.sim.(run|study)|unit.lab.scale.scale)$'
 [[ -z $is_full ]] || slow=()
 # Security changes nothing for these: they have no cluster, or decide about keys themselves.
 same='^cluster.(allow_list|demo|experiments|grid|handshakes|roles|report.*|security.*|upgrade|.*[.]secure)$'
