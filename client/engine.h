@@ -304,7 +304,7 @@ struct client {
     unsigned seed_count;
     struct client_peer *peers; /* room for HOST_COUNT_MAX seeds and as many hosts */
     enum role role;            /* the most limited one among the connections */
-    uint64_t forget_ns;        /* when to forget old refusals; UINT64_MAX: there are none */
+    uint64_t forget_ns;        /* when to forget old refusals; UINT64_MAX: no refusals */
     uint64_t greet_ns;         /* the last client_greet(); 0: there was none */
     bool has_doubts;           /* some peer may have `is_doubted`, and not be greeted yet */
     uint64_t round_trip_ns;    /* moving average of get replies without a large payload */

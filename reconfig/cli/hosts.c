@@ -226,7 +226,7 @@ static uint64_t patience_ns(const struct asking *asking, unsigned index)
     return asking->lines[index].asked_ns != 0 ? BUSY_NS : SILENCE_NS;
 }
 
-/* When to stop waiting for the remaining hosts; in the past if there are none. */
+/* When to stop waiting for the remaining hosts; in the past if no host remains. */
 static uint64_t end_ns(const struct asking *asking)
 {
     uint64_t longest_ns = 0;

@@ -16,7 +16,7 @@ enum areg_error amendment_merge(struct allow_list **merged, const struct allow_l
 enum { AMENDMENT_TEXT_BYTES = 1024 };
 /**
  * Describe the records of `after` that differ from `before`: "web (write, key 1f03aa52) added, ...". The first few are
- * named, and the others counted. False: there are none.
+ * named, and the others counted. False: nothing differs.
  */
 bool amendment_print(const struct allow_list *before, const struct allow_list *after, char text[AMENDMENT_TEXT_BYTES]);
 

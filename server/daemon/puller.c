@@ -42,7 +42,7 @@ struct puller {
     struct packet_writer *writer;
     uint64_t due_ns; /* of the next round of requests */
     bool is_searching;
-    uint64_t release_ns;  /* of the held replies, at the latest; 0: there are none */
+    uint64_t release_ns;  /* of the held replies, at the latest; 0: no reply is held */
     unsigned first_group; /* of the roll: the first one that this round searches for */
     struct log_limit refusals;
     struct pull *pull_of[DEALER_COUNT_MAX]; /* by contact; NULL: none */

@@ -216,7 +216,7 @@ class Workspace:
 
 
 class Clients(Workspace):
-    """Programs on a cluster; whoever makes it sets `addresses` (id -> address) and `seeds`."""
+    """Programs on a cluster; its creator sets `addresses` (id -> address) and `seeds`."""
 
     def __init__(self, name, bin_dir=BIN_DIR, secure=IS_SECURE):
         super().__init__(name)

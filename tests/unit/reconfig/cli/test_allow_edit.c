@@ -1,4 +1,4 @@
-/* Which records an edit of the allow-list changes, and which edits lock somebody out. */
+/* Which records an edit of the allow-list changes, and which edits lock out an admin or a member. */
 #include "reconfig/cli/allow_edit.h"
 
 #include <setjmp.h>
