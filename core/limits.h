@@ -62,6 +62,9 @@ enum {
     KEY_PAGE_COUNT_MAX = 1000,
     KEY_PAGE_BYTES_MAX = 256 << 10,
 
+    /* The earlier configurations of a shard in one message. */
+    HISTORY_PAGE_BYTES_MAX = 128 << 10,
+
     /* A packet: messages for one peer that travel together. */
     PACKET_MESSAGE_COUNT_MAX = 256,
     PACKET_HEADER_BYTES_MAX = 1 << 20,

@@ -46,6 +46,10 @@ enum message_kind {
     /* Only on sealed connections. */
     MESSAGE_SETTLE = 19, /* do the helping steps that the sender's role forbids */
     MESSAGE_ALLOW = 20,  /* read the allow-list, and merge the payload into it, if there is one */
+    /* Only to hosts whose status shows that they know them: an older release would drop the rest of the packet. */
+    MESSAGE_SCRUB = 21,         /* begin to check and repair the host's fragments now */
+    MESSAGE_READ_HISTORY = 22,  /* earlier configurations of the shard, in the reply's payload */
+    MESSAGE_WRITE_HISTORY = 23, /* keep the earlier configurations in the payload */
     /* Never on the wire: a worker reports a completed registration, or transfer progress, to its own host. */
     MESSAGE_REGISTERED = 254,
     MESSAGE_TRANSFERRED = 255,
@@ -181,6 +185,14 @@ struct allow {
     uint8_t known[DIGEST_BYTES]; /* of the list that the sender has; zeroes: none */
 };
 
+struct scrub {
+    bool reads_fragments; /* false: only compare the registers with the other members, and repair what is known */
+};
+
+struct read_history {
+    uint32_t index_max; /* of the latest configuration that is wanted */
+};
+
 struct request {
     enum message_kind kind;
     uint64_t op;
@@ -208,6 +220,8 @@ struct request {
         struct registration registration;
         struct settle settle;
         struct allow allow;
+        struct scrub scrub;
+        struct read_history read_history;
     };
     struct slice payload;
 };
@@ -317,6 +331,8 @@ static inline bool message_is_read_only(enum message_kind kind)
     case MESSAGE_READ_CONFIG:
     case MESSAGE_HINT:
     case MESSAGE_ALLOW:
+    case MESSAGE_SCRUB:
+    case MESSAGE_READ_HISTORY:
         return true;
     default:
         return false;

@@ -24,6 +24,7 @@ static unsigned roles_of(enum message_kind kind)
     case MESSAGE_READ_CONFIG:
     case MESSAGE_HINT:
     case MESSAGE_SETTLE:
+    case MESSAGE_READ_HISTORY:
         return READERS;
     case MESSAGE_GET_TAG: /* A reader's write fails here, before its outcome could become unknown. */
     case MESSAGE_PUT_DATA:
@@ -37,6 +38,8 @@ static unsigned roles_of(enum message_kind kind)
     case MESSAGE_JOIN:
     case MESSAGE_FINALIZE:
     case MESSAGE_TRANSFER:
+    case MESSAGE_SCRUB:
+    case MESSAGE_WRITE_HISTORY:
         return ADMINS;
     case MESSAGE_ALLOW:
         return ADMINS & ~(1 << ROLE_OPEN);

@@ -253,6 +253,9 @@ static const struct reply_kind kinds[] = {
     [MESSAGE_CLAIM] = {0, false, 4, data_problem, put_data, get_data},
     [MESSAGE_SETTLE] = {AREG_VALUE_BYTES_MAX, true, 3, settle_problem, put_settle, get_settle},
     [MESSAGE_ALLOW] = {ALLOW_ENCODED_BYTES_MAX, true, 1, NULL, put_allow, get_allow},
+    [MESSAGE_SCRUB] = {0},
+    [MESSAGE_READ_HISTORY] = {HISTORY_PAGE_BYTES_MAX, true, 0, NULL, NULL, NULL},
+    [MESSAGE_WRITE_HISTORY] = {0},
 };
 
 /* The formats of replies with any other status. */

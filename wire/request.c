@@ -277,6 +277,27 @@ static void get_allow(struct field_reader *reader, struct request *request)
         memcpy(request->allow.known, known.at, DIGEST_BYTES);
 }
 
+static void put_scrub(struct bytes_writer *writer, const struct request *request)
+{
+    field_put_bool(writer, request->scrub.reads_fragments);
+}
+
+static void get_scrub(struct field_reader *reader, struct request *request)
+{
+    request->scrub.reads_fragments = field_get_bool(reader, "`reads fragments` is not a boolean");
+}
+
+static void put_read_history(struct bytes_writer *writer, const struct request *request)
+{
+    field_put_number(writer, request->read_history.index_max);
+}
+
+static void get_read_history(struct field_reader *reader, struct request *request)
+{
+    request->read_history.index_max =
+        (uint32_t)field_get_number(reader, UINT32_MAX, "the configuration's index is not a 32-bit number");
+}
+
 /* ---------------------------------------------------------------- the kinds */
 
 /* Whether a kind of request carries a descriptor. */
@@ -353,6 +374,9 @@ static const struct request_kind kinds[] = {
                        .body_field_count = 1,
                        .put_body = put_allow,
                        .get_body = get_allow},
+    [MESSAGE_SCRUB] = {.body_field_count = 1, .put_body = put_scrub, .get_body = get_scrub},
+    [MESSAGE_READ_HISTORY] = {.body_field_count = 1, .put_body = put_read_history, .get_body = get_read_history},
+    [MESSAGE_WRITE_HISTORY] = {.payload_bytes_max = HISTORY_PAGE_BYTES_MAX},
 };
 
 static const struct request_kind *kind_of(uint64_t number)

@@ -30,7 +30,7 @@ static void check_consensus(const struct consensus_reply *consensus)
 /* What a client relies on, said independently of how wire/ judges it. */
 static void check_promises(const struct reply *reply)
 {
-    CHECK(reply->kind >= MESSAGE_HELLO && reply->kind <= MESSAGE_ALLOW);
+    CHECK(reply->kind >= MESSAGE_HELLO && reply->kind <= MESSAGE_WRITE_HISTORY);
     CHECK(reply->status <= REPLY_OVERTAKEN);
     check_next(reply);
     CHECK(reply->payload.bytes == 0 || (reply->status == REPLY_OK && reply->payload.owner));

@@ -17,13 +17,14 @@ static void every_role_may_send_exactly_its_kinds(void **state)
     (void)state;
     /* By the first letter: open, read, write, admin, host. Other kinds are denied to all. */
     static const char *const allowed[256] = {
-        [MESSAGE_HELLO] = "orwah",   [MESSAGE_GET_TAG] = "owah",      [MESSAGE_GET_DATA] = "orwah",
-        [MESSAGE_PUT_DATA] = "owah", [MESSAGE_CONFIRM] = "owah",      [MESSAGE_LIST_KEYS] = "orwah",
-        [MESSAGE_STATUS] = "orwah",  [MESSAGE_READ_CONFIG] = "orwah", [MESSAGE_WRITE_CONFIG] = "oah",
-        [MESSAGE_PREPARE] = "oah",   [MESSAGE_ACCEPT] = "oah",        [MESSAGE_JOIN] = "oah",
-        [MESSAGE_FINALIZE] = "oah",  [MESSAGE_HINT] = "orwah",        [MESSAGE_ADOPT] = "oh",
-        [MESSAGE_TRANSFER] = "oah",  [MESSAGE_REGISTER] = "oh",       [MESSAGE_CLAIM] = "owah",
-        [MESSAGE_SETTLE] = "orwah",  [MESSAGE_ALLOW] = "ah",
+        [MESSAGE_HELLO] = "orwah",        [MESSAGE_GET_TAG] = "owah",      [MESSAGE_GET_DATA] = "orwah",
+        [MESSAGE_PUT_DATA] = "owah",      [MESSAGE_CONFIRM] = "owah",      [MESSAGE_LIST_KEYS] = "orwah",
+        [MESSAGE_STATUS] = "orwah",       [MESSAGE_READ_CONFIG] = "orwah", [MESSAGE_WRITE_CONFIG] = "oah",
+        [MESSAGE_PREPARE] = "oah",        [MESSAGE_ACCEPT] = "oah",        [MESSAGE_JOIN] = "oah",
+        [MESSAGE_FINALIZE] = "oah",       [MESSAGE_HINT] = "orwah",        [MESSAGE_ADOPT] = "oh",
+        [MESSAGE_TRANSFER] = "oah",       [MESSAGE_REGISTER] = "oh",       [MESSAGE_CLAIM] = "owah",
+        [MESSAGE_SETTLE] = "orwah",       [MESSAGE_ALLOW] = "ah",          [MESSAGE_SCRUB] = "oah",
+        [MESSAGE_READ_HISTORY] = "orwah", [MESSAGE_WRITE_HISTORY] = "oah",
     };
     for (unsigned kind = 0; kind < 256; kind++) {
         for (enum role role = ROLE_OPEN; role <= ROLE_HOST; role++) {

@@ -227,6 +227,15 @@ static void random_request_body(struct message_source *source, size_t payload_by
         memcpy(request->allow.known, random_slice(source, DIGEST_BYTES, DIGEST_BYTES).at, DIGEST_BYTES);
         request->payload = random_payload(source, ALLOW_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
+    case MESSAGE_SCRUB:
+        request->scrub.reads_fragments = random_bool(source);
+        break;
+    case MESSAGE_READ_HISTORY:
+        request->read_history.index_max = (uint32_t)random_number(source, UINT32_MAX);
+        break;
+    case MESSAGE_WRITE_HISTORY:
+        request->payload = random_payload(source, HISTORY_PAGE_BYTES_MAX, payload_bytes_max);
+        break;
     default:
         break;
     }
@@ -353,6 +362,9 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
     case MESSAGE_ALLOW:
         reply->allow.is_fresh = random_bool(source);
         reply->payload = random_payload(source, ALLOW_ENCODED_BYTES_MAX, payload_bytes_max);
+        break;
+    case MESSAGE_READ_HISTORY:
+        reply->payload = random_payload(source, HISTORY_PAGE_BYTES_MAX, payload_bytes_max);
         break;
     default:
         break;
@@ -481,6 +493,12 @@ static void assert_request_body_equal(const struct request *actual, const struct
         break;
     case MESSAGE_ALLOW:
         assert_memory_equal(actual->allow.known, expected->allow.known, DIGEST_BYTES);
+        break;
+    case MESSAGE_SCRUB:
+        assert_int_equal(actual->scrub.reads_fragments, expected->scrub.reads_fragments);
+        break;
+    case MESSAGE_READ_HISTORY:
+        assert_int_equal(actual->read_history.index_max, expected->read_history.index_max);
         break;
     default:
         break;

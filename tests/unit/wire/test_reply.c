@@ -47,7 +47,7 @@ static void every_kind_arrives_as_it_was_sent(void **state)
         const bool is_sealed =
             sent.status == REPLY_OK &&
             (sent.kind == MESSAGE_HELLO || sent.kind == MESSAGE_LIST_KEYS || sent.kind == MESSAGE_STATUS ||
-             sent.kind == MESSAGE_SETTLE || sent.kind == MESSAGE_ALLOW);
+             sent.kind == MESSAGE_SETTLE || sent.kind == MESSAGE_ALLOW || sent.kind == MESSAGE_READ_HISTORY);
         assert_int_equal(seal.is_there, is_sealed);
         assert_true(seal.sum == (is_sealed ? seal_of(sent.payload) : 0));
     }
@@ -178,7 +178,7 @@ static void a_head_that_is_not_right_is_refused(void **state)
         {"[]", "a field is missing"},
         {"[- 1 2 0 0 - -]", "the kind of a reply is not a number"},
         {"[0 1 2 0 0 - -]", "an unknown kind of reply"},
-        {"[21 1 2 0 0 - -]", "an unknown kind of reply"},
+        {"[99 1 2 0 0 - -]", "an unknown kind of reply"},
         {"[19 1 2 0 0 - - 4 [0 0] 0 0]", "the result of a settle is invalid"},
         {"[19 1 2 0 0 - 1 1 [0 0] 1 0]", "the size of the settled value is out of range"},
         {"[19 1 2 0 0 - 2 2 [1 1] 3 0]", "the settled value is not of the announced size"},

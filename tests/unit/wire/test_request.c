@@ -151,7 +151,7 @@ static void a_head_that_is_not_right_is_refused(void **state)
         {"[]", "a field is missing"},
         {"[\"1\" 1 2 3 #16 #1 - -]", "the kind of a request is not a number"},
         {"[0 1 2 3 #16 #1 - -]", "an unknown kind of request"},
-        {"[21 1 2 3 #16 #0 - -]", "an unknown kind of request"},
+        {"[99 1 2 3 #16 #0 - -]", "an unknown kind of request"},
         {"[19 1 2 3 #16 #1 - - 3 0 [0 0] 0]", "the goal of a settle is invalid"},
         {"[19 1 2 3 #16 #1 - - 0 0 [0 0] 0]", "an unexpected key"},
         {"[19 1 2 3 #16 #0 - - 2 0 [1 1] 0]", "the key is empty or too long"},
