@@ -42,9 +42,10 @@ enum { GREETING_INTERVAL_MS = 2000 };
 #define FIGURE_SCRUB_AGE_S "scrub.age_s"     /* since the last whole scrub ended; null: there was none yet */
 #define FIGURE_SCRUB_EVERY_S "scrub.every_s" /* 0: only on request */
 #define FIGURE_SCRUB_BYTES_PER_S "scrub.bytes_per_s"
-#define FIGURE_REPAIR_IS_RUNNING "repair.is_running" /* from the reply to a SCRUB until all that it asks for is done   \
-                                                      */
-#define FIGURE_REPAIR_FRAGMENTS "repair.fragments"   /* rebuilt since the start */
+#define FIGURE_REPAIR_IS_RUNNING                                                                                       \
+    "repair.is_running"                            /* from the reply to a SCRUB until all that it asks for is done     \
+                                                    */
+#define FIGURE_REPAIR_FRAGMENTS "repair.fragments" /* rebuilt since the start */
 #define FIGURE_REPAIR_BYTES "repair.bytes"
 /*
  * An object, with a member for each shard in which the host lacks something. "*" sums up the shards that did not fit:
@@ -53,6 +54,11 @@ enum { GREETING_INTERVAL_MS = 2000 };
 #define FIGURE_REPAIR_SHARDS "repair.shards"
 /* Some of these registers, worst first, and only for admins: [{"shard":0,"key":"k","state":"lost"}] */
 #define FIGURE_REPAIR_KEYS "repair.keys"
+
+/* Older releases report neither. Only a host in the state "none" votes (docs/fencing.md). */
+#define FIGURE_FENCE "fence.state"   /* "none", "waiting" (it starts, and is not judged yet), "went_back" or "damaged" \
+                                      */
+#define FIGURE_FENCE_WHY "fence.why" /* a sentence with the cause; empty in the state "none" */
 
 /* Older releases report none of these. A host without a key reports only the state. */
 #define FIGURE_SECURITY_STATE "security.state" /* "off" (no key), "open" or "closed" */
