@@ -46,6 +46,9 @@ struct backend {
     enum areg_error (*fragment_put)(struct store_txn *txn, uint64_t number, struct slice fragment);
     /** AREG_ECORRUPT: the fragment is missing or has another size. The caller verifies the checksum. */
     enum areg_error (*fragment_get)(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes);
+    /** The checksum of the fragment as the disk has it; errors as for fragment_get. */
+    enum areg_error (*fragment_checksum)(struct store_txn *txn, uint64_t number, size_t fragment_bytes,
+                                         uint32_t *checksum);
     /** AREG_OK also if there is none. */
     enum areg_error (*fragment_del)(struct store_txn *txn, uint64_t number);
     enum areg_error (*usage)(struct store_txn *txn, struct usage *usage);

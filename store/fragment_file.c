@@ -1,5 +1,6 @@
 #include "store/fragment_file.h"
 
+#include "codec/checksum.h"
 #include "core/check.h"
 #include "core/limits.h"
 
@@ -222,19 +223,34 @@ enum areg_error fragment_file_write(struct fragment_file *file, struct slice fra
     return error;
 }
 
-static enum areg_error read_fully(int descriptor, uint64_t offset, uint8_t *to, size_t bytes)
+int disk_read(int descriptor, uint64_t offset, uint8_t *to, size_t bytes)
 {
     while (bytes > 0) {
         const ssize_t count = pread(descriptor, to, bytes, (off_t)offset);
         if (count < 0 && errno == EINTR)
             continue;
         if (count <= 0)
-            return AREG_ECORRUPT;
+            return count < 0 ? errno : ENODATA;
         offset += (uint64_t)count;
         to += count;
         bytes -= (size_t)count;
     }
-    return AREG_OK;
+    return 0;
+}
+
+/** Returns 0 or an errno. */
+static int read_extents(int descriptor, const struct extent *extents, uint32_t extent_count, uint8_t *to, size_t bytes)
+{
+    size_t offset = 0;
+    for (uint32_t i = 0; i < extent_count && offset < bytes; i++) {
+        const size_t extent_bytes = (size_t)extents[i].count * BLOCK_BYTES;
+        const size_t part_bytes = extent_bytes < bytes - offset ? extent_bytes : bytes - offset;
+        const int code = disk_read(descriptor, extents[i].block * BLOCK_BYTES, to + offset, part_bytes);
+        if (code)
+            return code;
+        offset += part_bytes;
+    }
+    return offset == bytes ? 0 : ENODATA;
 }
 
 enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
@@ -242,15 +258,26 @@ enum areg_error fragment_file_read(struct fragment_file *file, const struct exte
 {
     if (is_large(bytes))
         atomic_store(&file->unread_bytes, 0);
-    size_t offset = 0;
-    for (uint32_t i = 0; i < extent_count && offset < bytes; i++) {
-        const size_t extent_bytes = (size_t)extents[i].count * BLOCK_BYTES;
-        const size_t part_bytes = extent_bytes < bytes - offset ? extent_bytes : bytes - offset;
-        const enum areg_error error =
-            read_fully(file->descriptor, extents[i].block * BLOCK_BYTES, to + offset, part_bytes);
-        if (error)
-            return error;
-        offset += part_bytes;
-    }
-    return offset == bytes ? AREG_OK : AREG_ECORRUPT;
+    return read_extents(file->descriptor, extents, extent_count, to, bytes) ? AREG_ECORRUPT : AREG_OK;
+}
+
+enum areg_error fragment_file_checksum(const struct fragment_file *file, const struct extent *extents,
+                                       uint32_t extent_count, size_t bytes, uint32_t *checksum)
+{
+    const size_t whole_bytes = (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+    uint8_t *const copy = aligned_alloc(BLOCK_BYTES, whole_bytes);
+    if (!copy)
+        return AREG_ENOMEM;
+    int code = EINVAL;
+    if (file->direct_descriptor >= 0)
+        code = read_extents(file->direct_descriptor, extents, extent_count, copy, whole_bytes);
+    /* EINVAL: the device needs a larger alignment. ENODATA: perhaps only the zeroes of the last block are missing. */
+    if (code == EINVAL || code == ENODATA)
+        code = read_extents(file->descriptor, extents, extent_count, copy, bytes);
+    if (code == 0)
+        *checksum = checksum_fragment(slice_borrow(copy, bytes));
+    free(copy);
+    if (code == ENOMEM)
+        return AREG_ENOMEM;
+    return code ? AREG_ECORRUPT : AREG_OK;
 }

@@ -6,7 +6,7 @@
  * when the file is opened. Blocks of deleted fragments may still be read by transactions that began before: they are
  * given out again only when the last of those has ended.
  *
- * Only the writer thread calls these functions, except for fragment_file_read().
+ * Only the writer thread calls these functions, except for fragment_file_read() and fragment_file_checksum().
  */
 #ifndef STORE_FRAGMENT_FILE_H
 #define STORE_FRAGMENT_FILE_H
@@ -50,6 +50,8 @@ struct fragment_file {
 /** What the errno of a write or a flush means: AREG_EFULL (the disk, a quota, or the limit on the size of a file),
  * AREG_ENOMEM, or else AREG_EIO. */
 enum areg_error disk_error(int code) MUST_USE;
+/** Read all of a range of a file. Returns 0 or an errno: ENODATA if the file ends before. */
+int disk_read(int descriptor, uint64_t offset, uint8_t *to, size_t bytes) MUST_USE;
 
 /** Open or make the file "fragments" of a directory. AREG_EFULL, AREG_EIO. */
 enum areg_error fragment_file_open(struct fragment_file *file, int directory) MUST_USE;
@@ -75,4 +77,8 @@ void fragment_file_end(struct fragment_file *file, bool is_committed);
 /** Any thread, in a transaction that sees the fragment. AREG_ECORRUPT: the bytes are not there, or cannot be read. */
 enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
                                    uint8_t *to, size_t bytes) MUST_USE;
+/** Likewise, but only the checksum, and past the page cache if that is allowed. It ends no stream. AREG_ENOMEM. */
+enum areg_error fragment_file_checksum(const struct fragment_file *file, const struct extent *extents,
+                                       uint32_t extent_count, size_t bytes, uint32_t *checksum) MUST_USE;
+
 #endif

@@ -154,6 +154,23 @@ enum areg_error store_fragment_get(struct store_txn *txn, uint32_t slot, struct 
     return error;
 }
 
+enum areg_error store_fragment_verify(struct store_txn *txn, uint32_t slot, struct slice key,
+                                      const struct stored_entry *entry)
+{
+    if (entry->place == PLACE_INLINE || entry->fragment_bytes == 0) {
+        struct slice fragment;
+        const enum areg_error error = store_fragment_get(txn, slot, key, entry, &fragment);
+        slice_unref(&fragment);
+        return error;
+    }
+    uint32_t checksum;
+    const enum areg_error error =
+        txn->store->backend->fragment_checksum(txn, entry->place, entry->fragment_bytes, &checksum);
+    if (error)
+        return error;
+    return checksum == entry->entry.fragment_checksum ? AREG_OK : AREG_ECORRUPT;
+}
+
 /* ---------------------------------------------------------------- put */
 
 /** The plan of a store_register_put(), made before the first change. */

@@ -49,6 +49,19 @@ void store_close(struct store *store);
 /** Change the limits of an open store (thread-safe). */
 void store_set_quota(struct store *store, uint64_t quota_bytes, uint64_t reserve_bytes);
 
+/* ---------------------------------------------------------------- damage of the index */
+
+typedef void store_stop_fn(const char *why);
+/**
+ * For the whole process: what to do when the index of an open store turns out to be damaged. The store writes a marker,
+ * so that store_lmdb_open() returns AREG_ECORRUPT from then on, and calls `stop`: on any thread, perhaps on several,
+ * perhaps from a signal handler. `stop` must be async-signal-safe, and must not return.
+ *
+ * This installs handlers for SIGSEGV and SIGBUS, which no thread that uses a store may block. Other faults go to the
+ * handlers that were there before. Without this call, errors are AREG_ECORRUPT, and signals end the process.
+ */
+void store_on_damage(store_stop_fn *stop);
+
 /* ---------------------------------------------------------------- transactions */
 
 enum store_mode { STORE_READ, STORE_WRITE };
@@ -168,6 +181,12 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
  */
 enum areg_error store_fragment_get(struct store_txn *txn, uint32_t slot, struct slice key,
                                    const struct stored_entry *entry, struct slice *fragment) MUST_USE;
+/**
+ * Like store_fragment_get() without a result, for the scrub. AREG_ECORRUPT: the checksum does not match, or the disk
+ * cannot read the fragment. Large fragments come from the disk itself, past the page cache, where that is possible.
+ */
+enum areg_error store_fragment_verify(struct store_txn *txn, uint32_t slot, struct slice key,
+                                      const struct stored_entry *entry) MUST_USE;
 
 /**
  * Called for each register in the order of core/key.h; returning false stops the scan. `found` is NULL for a corrupt

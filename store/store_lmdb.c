@@ -15,6 +15,7 @@
 #include "store/backend.h"
 #include "store/fragment_file.h"
 #include "store/record.h"
+#include "store/store_lmdb_guard.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -61,6 +62,7 @@ struct lmdb_store {
     int directory;
     int lock_file;
     bool sync;
+    struct guard guard;
 
     pthread_mutex_t writer_lock; /* held by the open write transaction; it guards what follows */
     struct lmdb_txn writer;
@@ -127,7 +129,9 @@ static enum areg_error lmdb_get(struct store_txn *txn, enum table table, struct 
 {
     MDB_val from = value_of(key);
     MDB_val found;
+    guard_enter(&lmdb_store_of(txn)->guard);
     const int code = mdb_get(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &from, &found);
+    guard_leave();
     if (code == MDB_SUCCESS)
         *value = slice_of_value(found);
     return error_of(code);
@@ -205,6 +209,18 @@ static enum areg_error lmdb_fragment_get(struct store_txn *txn, uint64_t number,
     if (error)
         return error == AREG_ENOTFOUND ? AREG_ECORRUPT : error;
     return fragment_file_read(&lmdb_store_of(txn)->fragments, extents, extent_count, to, fragment_bytes);
+}
+
+static enum areg_error lmdb_fragment_checksum(struct store_txn *txn, uint64_t number, size_t fragment_bytes,
+                                              uint32_t *checksum)
+{
+    struct extent extents[EXTENT_COUNT_MAX];
+    uint32_t extent_count;
+    uint8_t key[FRAGMENT_KEY_BYTES];
+    const enum areg_error error = extents_find(txn, fragment_key(number, key), extents, &extent_count);
+    if (error)
+        return error == AREG_ENOTFOUND ? AREG_ECORRUPT : error;
+    return fragment_file_checksum(&lmdb_store_of(txn)->fragments, extents, extent_count, fragment_bytes, checksum);
 }
 
 static enum areg_error lmdb_fragment_del(struct store_txn *txn, uint64_t number)
@@ -537,6 +553,7 @@ static const struct backend LMDB_BACKEND = {
     .seek = lmdb_seek,
     .fragment_put = lmdb_fragment_put,
     .fragment_get = lmdb_fragment_get,
+    .fragment_checksum = lmdb_fragment_checksum,
     .fragment_del = lmdb_fragment_del,
     .usage = lmdb_usage,
 };
@@ -659,6 +676,11 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
                                  char why[STORE_WHY_BYTES])
 {
     enum areg_error error = directory_lock(store, options->path, why);
+    if (error)
+        return error;
+    store->guard.directory = store->directory;
+    snprintf(store->guard.path, sizeof store->guard.path, "%s", options->path);
+    error = guard_check_marker(&store->guard, why);
     if (error)
         return error;
     int code = env_open(store, options->path, options->sync);

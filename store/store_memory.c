@@ -1,5 +1,6 @@
 #include "store/store_memory.h"
 
+#include "codec/checksum.h"
 #include "core/check.h"
 #include "store/backend.h"
 #include "store/map.h"
@@ -124,6 +125,18 @@ static enum areg_error memory_fragment_get(struct store_txn *txn, uint64_t numbe
     return AREG_OK;
 }
 
+static enum areg_error memory_fragment_checksum(struct store_txn *txn, uint64_t number, size_t fragment_bytes,
+                                                uint32_t *checksum)
+{
+    uint8_t key[FRAGMENT_KEY_BYTES];
+    struct slice found;
+    const enum areg_error error = memory_get(txn, TABLE_FRAGMENTS, fragment_key(number, key), &found);
+    if (error || found.bytes != fragment_bytes)
+        return AREG_ECORRUPT;
+    *checksum = checksum_fragment(found);
+    return AREG_OK;
+}
+
 static enum areg_error memory_fragment_del(struct store_txn *txn, uint64_t number)
 {
     uint8_t key[FRAGMENT_KEY_BYTES];
@@ -217,6 +230,7 @@ static const struct backend MEMORY_BACKEND = {
     .seek = memory_seek,
     .fragment_put = memory_fragment_put,
     .fragment_get = memory_fragment_get,
+    .fragment_checksum = memory_fragment_checksum,
     .fragment_del = memory_fragment_del,
     .usage = memory_usage,
 };
