@@ -47,6 +47,7 @@ enum { GREETING_INTERVAL_MS = 2000 };
                                                     */
 #define FIGURE_REPAIR_FRAGMENTS "repair.fragments" /* rebuilt since the start */
 #define FIGURE_REPAIR_BYTES "repair.bytes"
+#define FIGURE_REPAIR_COMPARED "repair.compared" /* registers compared with other members since the start */
 /*
  * An object, with a member for each shard in which the host lacks something. "*" sums up the shards that did not fit:
  *   "0":{"is_catching_up":false,"missing":0,"missing_s":0,"damaged":2,"lost":1,"bad_records":0}
@@ -56,7 +57,8 @@ enum { GREETING_INTERVAL_MS = 2000 };
 #define FIGURE_REPAIR_KEYS "repair.keys"
 
 /* Older releases report neither. Only a host in the state "none" votes (docs/fencing.md). */
-#define FIGURE_FENCE "fence.state"   /* "none", "waiting" (it starts, and is not judged yet), "went_back" or "damaged" \
+#define FIGURE_FENCE                                                                                                   \
+    "fence.state"                    /* "none", "waiting" (it starts, and is not judged yet), "went_back" or "damaged" \
                                       */
 #define FIGURE_FENCE_WHY "fence.why" /* a sentence with the cause; empty in the state "none" */
 

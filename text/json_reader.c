@@ -120,25 +120,37 @@ static bool read_value(struct json_reader *reader, struct json_field *field)
     return read_bare_word(reader, field);
 }
 
-bool json_next(struct json_reader *reader, struct json_field *field)
+/* Move to the next member of the object or array between `brackets`; false at its end. */
+static bool begin_member(struct json_reader *reader, const char brackets[2])
 {
-    *field = (struct json_field){0};
     if (reader->failed)
         return false;
-    if (!reader->has_begun && !take(reader, '{'))
+    if (!reader->has_begun && !take(reader, brackets[0]))
         return fail(reader);
     const bool is_first = !reader->has_begun;
     reader->has_begun = true;
-    if (take(reader, '}')) {
+    if (take(reader, brackets[1])) {
         skip_space(reader);
         return reader->at == reader->end ? false : fail(reader);
     }
-    if (!is_first && !take(reader, ','))
-        return fail(reader);
+    return is_first || take(reader, ',') || fail(reader);
+}
+
+bool json_next(struct json_reader *reader, struct json_field *field)
+{
+    *field = (struct json_field){0};
+    if (!begin_member(reader, "{}"))
+        return false;
     bool name_has_escapes;
     if (!read_string(reader, &field->name, &field->name_bytes, &name_has_escapes) || !take(reader, ':'))
         return fail(reader);
     return read_value(reader, field);
+}
+
+bool json_next_element(struct json_reader *reader, struct json_field *field)
+{
+    *field = (struct json_field){0};
+    return begin_member(reader, "[]") && read_value(reader, field);
 }
 
 bool json_name_is(const struct json_field *field, const char *name)

@@ -37,6 +37,8 @@ struct json_reader {
 struct json_reader json_reader_on(const char *text, size_t text_bytes);
 /** Read the next field. False at the end of the object, or with `failed` set if the text is not exactly one object. */
 bool json_next(struct json_reader *reader, struct json_field *field);
+/** The same for a reader on an array: its next element, which has no name. */
+bool json_next_element(struct json_reader *reader, struct json_field *field);
 bool json_name_is(const struct json_field *field, const char *name);
 /** Find a field by its path, of one or two levels: "sync" or "store.used_bytes". */
 bool json_find(const char *text, const char *path, struct json_field *field);

@@ -2,12 +2,12 @@
 #include "reconfig/cli/health.h"
 
 #include "cli/table.h"
+#include "reconfig/cli/census.h"
 #include "reconfig/cli/exposure.h"
 #include "reconfig/cli/findings.h"
 #include "reconfig/cli/print.h"
-#include "reconfig/cli/view.h"
+#include "reconfig/cli/settle.h"
 #include "text/json.h"
-#include "text/suggest.h"
 #include "text/units.h"
 
 #include <inttypes.h>
@@ -18,69 +18,9 @@
 #define DRIFT_NS UINT64_C(3000000000)
 #define DRIFT_LOOK_NS UINT64_C(200000000)
 
-/* A host reconnects within a second, so a cut that lasts this long is not that of a host that has just come back. */
-#define CUT_NS UINT64_C(3000000000)
-#define CUT_LOOK_NS_FIRST UINT64_C(5000000)
-
 static struct shard_health health_of(const struct cluster_view *view, const struct shard *shard)
 {
     return shard_health(shard, view->hosts, view->host_count, NULL, 0);
-}
-
-static enum health worst_health(const struct cluster_view *view)
-{
-    enum health worst = HEALTH_GOOD;
-    for (unsigned i = 0; i < view->shards.count; i++) {
-        const struct shard *shard = &view->shards.at[i];
-        const enum health health = health_of(view, shard).health;
-        worst = shard->is_selected && health > worst ? health : worst;
-    }
-    return worst;
-}
-
-/* ---------------------------------------------------------------- cuts between hosts */
-
-static bool has_cut(const struct cluster_view *view)
-{
-    for (unsigned i = 0; i < view->host_count; i++)
-        for (unsigned j = 0; j < view->host_count; j++)
-            if (findings_is_cut(view, &view->hosts[i], &view->hosts[j]))
-                return true;
-    return false;
-}
-
-/* Replace the status of each host that answers again. */
-static void ask_again(const struct admin *admin, struct cluster_view *view, uint64_t until_ns)
-{
-    unsigned host_count;
-    struct host_asked *hosts = view_list_up(view, &host_count);
-    const bool is_asked = hosts && hosts_ask(admin->client->keyring, hosts, host_count, until_ns) == AREG_OK;
-    for (unsigned i = 0; is_asked && i < view->host_count; i++) {
-        const struct host_asked *again = hosts_find(hosts, host_count, &view->hosts[i].id);
-        if (!again || !again->text || !host_id_equal(&again->hello.host, &again->id))
-            continue;
-        free(view->hosts[i].text);
-        view->hosts[i].text = again->text;
-        hosts[again - hosts].text = NULL;
-    }
-    hosts_fini(hosts, host_count);
-    free(hosts);
-}
-
-/* A status query makes a host greet its peers, so a cut counts only if it outlasts several queries. */
-static void take_facts(const struct admin *admin, struct cluster_view *view)
-{
-    const uint64_t deadline_ns = admin_deadline_ns(admin);
-    const uint64_t until_ns = handle_now_ns() + CUT_NS < deadline_ns ? handle_now_ns() + CUT_NS : deadline_ns;
-    hosts_take_facts(view->hosts, view->host_count);
-    for (uint64_t pause_ns = CUT_LOOK_NS_FIRST; has_cut(view) && handle_now_ns() < until_ns;) {
-        const uint64_t look_ns = handle_now_ns() + pause_ns;
-        while (handle_now_ns() < look_ns)
-            handle_run(admin->client, look_ns);
-        ask_again(admin, view, deadline_ns);
-        hosts_take_facts(view->hosts, view->host_count);
-        pause_ns = 2 * pause_ns < DRIFT_LOOK_NS ? 2 * pause_ns : DRIFT_LOOK_NS;
-    }
 }
 
 /* ---------------------------------------------------------------- security */
@@ -159,33 +99,12 @@ static void print_security_json(const struct cluster_view *view, const struct dr
 
 /* ---------------------------------------------------------------- text */
 
-enum { STATE_TEXT_BYTES = 192 };
-
-static const char *print_state(enum member_state state, const struct host_asked *host, char text[STATE_TEXT_BYTES])
-{
-    static const char *const texts[] = {
-        [MEMBER_UP] = "up",
-        [MEMBER_DOWN] = "down",
-        [MEMBER_STRANGER] = "another host answers at its address",
-        [MEMBER_FOREIGN] = "not serving: started from another cluster file (genesis)",
-    };
-    if (state == MEMBER_DENIED)
-        snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
-    else if (state == MEMBER_SILENT)
-        snprintf(text, STATE_TEXT_BYTES,
-                 "not serving: its data is gone (run: areg-reconfig apply replace %s %s), or it is still starting",
-                 host->id.text, host->id.text);
-    else
-        return texts[state];
-    return text;
-}
-
 struct host_row {
     char id[HOST_ID_BYTES_MAX + 1];
     char address[ADDRESS_BYTES_MAX + 1];
     char used[UNITS_TEXT_BYTES];
     char free[UNITS_TEXT_BYTES];
-    char state[STATE_TEXT_BYTES + 32];
+    char state[STATE_TEXT_BYTES + 48];
 };
 
 static void fill_row(const struct cluster_view *view, const struct host_asked *host, struct host_row *row)
@@ -201,8 +120,9 @@ static void fill_row(const struct cluster_view *view, const struct host_asked *h
         units_print_bytes(bytes, row->used);
     if (host->facts.has_free_bytes)
         units_print_bytes(host->facts.free_bytes, row->free);
-    snprintf(row->state, sizeof row->state, "%s%s%s%s%s", is_red ? "\033[31m" : "",
-             print_state(findings.state, host, state_text), findings.is_full ? ", full" : "", is_red ? "\033[0m" : "",
+    snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s", is_red ? "\033[31m" : "",
+             findings_state_text(findings.state, host, state_text), findings.is_full ? ", full" : "",
+             findings_lack(view, host).is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "",
              host_says(host, FIGURE_SYNC, "none") ? ", sync none" : "");
 }
 
@@ -226,13 +146,20 @@ static void print_hosts(const struct cluster_view *view)
     }
 }
 
+static bool are_members_alike(struct config_health a, struct config_health b)
+{
+    return a.up.bits == b.up.bits && a.lacking.bits == b.lacking.bits && a.silent.bits == b.silent.bits &&
+           !a.losing.bits == !b.losing.bits;
+}
+
 /* Whether two shards would be printed alike, apart from their numbers. */
-static bool reads_the_same(const struct shard *a, const struct shard *b)
+static bool reads_the_same(const struct cluster_view *view, const struct shard *a, const struct shard *b)
 {
     if (a->pool != b->pool || !a->has_current || !b->has_current || a->has_pending || b->has_pending || a->error ||
         b->error)
         return false;
-    return configs_are_alike(&a->current, &b->current);
+    return configs_are_alike(&a->current, &b->current) &&
+           are_members_alike(health_of(view, a).current, health_of(view, b).current);
 }
 
 static void print_shards(const struct cluster_view *view, unsigned first, unsigned last)
@@ -267,16 +194,19 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
         next = i + 1;
         if (!view->shards.at[i].is_selected)
             continue;
-        while (next < view->shards.count && reads_the_same(&view->shards.at[i], &view->shards.at[next]))
+        while (next < view->shards.count && reads_the_same(view, &view->shards.at[i], &view->shards.at[next]))
             next++;
         print_shards(view, i, next - 1);
     }
     putchar('\n');
     findings_print_warnings(stdout, admin->cluster, view);
-    puts("data: not checked: a damaged fragment is found only when it is read");
+    struct census census;
+    census_take(view, &census);
+    census_print(stdout, view, &census, admin->call->flags.verbose);
+    census_print_scrubs(stdout, view);
     print_security(view, drift);
     printf("%s %s: %s\n", admin->pool ? "pool" : "cluster", admin->pool ? admin->pool->name : admin->cluster->name,
-           health_name(worst_health(view)));
+           health_name(findings_worst_health(view)));
 }
 
 /* ---------------------------------------------------------------- JSON */
@@ -294,14 +224,20 @@ static void print_facts_json(const struct cluster_view *view, const struct host_
     for (unsigned i = 0, count = 0; i < view->host_count; i++)
         if (findings_is_cut(view, host, &view->hosts[i]))
             printf("%s\"%s\"", count++ ? "," : "", view->hosts[i].id.text);
-    putchar(']');
+    printf("],\"fenced\":%s,\"waiting\":%s,\"lacks\":", findings->state == MEMBER_FENCED ? "true" : "false",
+           findings->state == MEMBER_WAITING ? "true" : "false");
+    if (host->facts.checks_data)
+        lack_print_json(stdout, findings_lack(view, host));
+    else
+        fputs("null", stdout);
 }
 
 static void print_host_json(const struct cluster_view *view, const struct host_asked *host)
 {
     static const char *const names[] = {
-        [MEMBER_UP] = "up",         [MEMBER_DOWN] = "down",     [MEMBER_STRANGER] = "stranger",
-        [MEMBER_SILENT] = "silent", [MEMBER_DENIED] = "denied", [MEMBER_FOREIGN] = "silent",
+        [MEMBER_UP] = "up",          [MEMBER_DOWN] = "down",     [MEMBER_STRANGER] = "stranger",
+        [MEMBER_SILENT] = "silent",  [MEMBER_DENIED] = "denied", [MEMBER_FOREIGN] = "silent",
+        [MEMBER_WAITING] = "silent", [MEMBER_FENCED] = "silent",
     };
     const struct host_findings findings = findings_of_host(view, host);
     printf("{\"id\":\"%s\",\"address\":\"%s\",\"state\":\"%s\",\"round_trip_us\":%" PRIu32 ",", host->id.text,
@@ -334,15 +270,19 @@ static void print_shard_json(const struct cluster_view *view, const struct shard
         print_config_json(stdout, &shard->pending);
     else
         fputs("null", stdout);
-    printf(",\"can_read\":%s,\"can_write\":%s,\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"}",
+    printf(",\"can_read\":%s,\"can_write\":%s,\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"",
            health.read_spare_count >= 0 ? "true" : "false", health.write_spare_count >= 0 ? "true" : "false",
            health.read_spare_count, health.write_spare_count, changes[health.change]);
+    printf(",\"has_lost_values\":%s,\"lacking\":",
+           health.current.losing.bits || health.pending.losing.bits ? "true" : "false");
+    print_members_json(stdout, &shard->current, health.current.lacking);
+    putchar('}');
 }
 
 static void print_json_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
     printf("{\"v\":1,\"cluster\":\"%s\",\"health\":\"%s\",\"hosts\":[", admin->cluster->name,
-           health_json_name(worst_health(view)));
+           health_json_name(findings_worst_health(view)));
     const char *before = "";
     for (unsigned i = 0; i < view->host_count; i++)
         if (findings_of_host(view, &view->hosts[i]).is_member) {
@@ -359,6 +299,10 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
             before = ",";
         }
     fputs("],", stdout);
+    struct census census;
+    census_take(view, &census);
+    census_print_json(stdout, view, &census);
+    putchar(',');
     print_security_json(view, drift);
     char digest[CONFIG_ID_TEXT_BYTES];
     printf(",\"genesis\":\"%s\"}\n", config_id_print(admin->cluster->digest, digest));
@@ -370,13 +314,13 @@ static enum exit_code show_status(const struct admin *admin, struct cluster_view
     struct drift drift;
     if (!shards_are_permitted(admin, &view->shards, &code))
         return code;
-    take_facts(admin, view);
+    settle_view(admin, view);
     find_drift(admin, view, &drift);
     if (admin->call->flags.json)
         print_json_status(admin, view, &drift);
     else
         print_text_status(admin, view, &drift);
-    return health_exit_code(worst_health(view));
+    return health_exit_code(findings_worst_health(view));
 }
 
 static enum exit_code run_status(struct call *call)
@@ -404,13 +348,12 @@ const struct command command_status = {
     .summary = "show hosts, configurations, and how many more hosts may fail",
     .text =
         "Show every host and, for each shard, its current configuration, a pending change, which members are up, and\n"
-        "how many more may fail, for reads and for writes. Full hosts count, and hosts that cannot reach each other.\n"
-        "Stored data is not checked. Also show whether the cluster is open to everybody.\n\n"
-        "Exit code: 0 healthy, 10 degraded (tolerates fewer failures than the code, but at least one), 11 at risk "
-        "(the\n"
-        "next failure stops reads or writes), 12 unavailable (something cannot be read or written now). For all "
-        "others\n"
-        "see areg-reconfig --help.",
+        "how many more may fail, for reads and for writes. Full and fenced hosts count, hosts that cannot reach each\n"
+        "other, and fragments that hosts have found to be damaged or missing. Also show lost values (with --verbose\n"
+        "also others that lack fragments), the last scrub, and whether the cluster is open to everybody.\n\n"
+        "Exit code: 0 healthy, 10 degraded (tolerates fewer failures than the code, or lacks fragments), 11 at risk\n"
+        "(the next failure may stop reads or writes, or lose a value), 12 unavailable (something cannot be read or\n"
+        "written now, lost values included). For all others see areg-reconfig --help.",
     .examples = "  areg-reconfig status\n"
                 "  areg-reconfig status meta\n"
                 "  areg-reconfig status --json | jq '.shards[] | select(.pending) | .shard'\n",
@@ -422,63 +365,59 @@ const struct command command_status = {
 
 /* ---------------------------------------------------------------- ok-to-stop */
 
-static bool parse_hosts(const struct admin *admin, struct host_id *ids, enum exit_code *code)
-{
-    for (unsigned i = 0; i < admin->call->word_count; i++)
-        if (!host_id_parse(admin->call->words[i], &ids[i])) {
-            *code = call_fail_usage(admin->call, "\"%s\" is not a valid host id", admin->call->words[i]);
-            return false;
-        }
-    return true;
-}
-
-static void suggest_host(const struct admin *admin, const struct cluster_view *view, const char *id,
-                         enum exit_code *code)
-{
-    const char *names[HOST_COUNT_MAX + 1] = {0};
-    for (unsigned i = 0; i < view->host_count && i < HOST_COUNT_MAX; i++)
-        names[i] = view->hosts[i].id.text;
-    const char *near = text_suggest(id, names);
-    *code = call_fail(admin->call, EXIT_CODE_NOT_FOUND,
-                      near ? "%s is not a member of any shard (did you mean %s?)" : "%s is not a member of any shard",
-                      id, near);
-}
-
 static enum exit_code refuse_stop(const struct admin *admin, const struct shard *shard,
-                                  const struct shard_health *health)
+                                  const struct shard_health *health, enum shortage shortage)
 {
-    char why[MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) + 256] = "";
+    char why[2 * MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) + 256] = "";
     if (!shard->has_current)
         return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
                          shard->detail);
     FILE *text = fmemopen(why, sizeof why, "w");
     if (text) {
-        findings_print_refusal(text, shard, health);
+        findings_print_refusal(text, shard, health, shortage);
         fclose(text);
     }
     return call_fail(admin->call, EXIT_CODE_REFUSED, "no: pool %s, shard %u %s", shard->pool->name, shard->shard, why);
 }
 
+/* The judgement assumes that all lacking members lack the same value, and knows nothing of older hosts' fragments. */
+static void warn_of_doubts(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids)
+{
+    unsigned lacking_count = 0;
+    bool is_one_stopped = false;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        const bool is_lacking = lack_is_open(findings_lack(view, host));
+        lacking_count += is_lacking;
+        for (unsigned i = 0; i < admin->call->word_count; i++)
+            is_one_stopped |= is_lacking && host_id_equal(&host->id, &ids[i]);
+        if (host->facts.damaged_count > 0 && !host->facts.checks_data)
+            call_warn(admin->call, "%s has met damaged fragments: their values may need the hosts that you stop",
+                      host->id.text);
+    }
+    if (is_one_stopped && lacking_count > admin->call->word_count)
+        call_warn(admin->call, "other hosts lack fragments, too: their values may need the hosts that you stop; if "
+                               "you can, first run: areg-reconfig repair");
+}
+
 static enum exit_code check_stop(const struct admin *admin, struct cluster_view *view, const struct host_id *ids)
 {
-    enum health worst = HEALTH_GOOD;
-    take_facts(admin, view);
-    for (unsigned i = 0; i < view->shards.count; i++) {
-        const struct shard *shard = &view->shards.at[i];
+    const unsigned id_count = admin->call->word_count;
+    settle_view(admin, view);
+    enum health worst = findings_worst_health(view); /* A host that stops no longer reports its lost values. */
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
         if (!shard->is_selected)
             continue;
-        const struct shard_health health =
-            shard_health(shard, view->hosts, view->host_count, ids, admin->call->word_count);
-        if (health.health == HEALTH_STOPPED || health.is_split)
-            return refuse_stop(admin, shard, &health);
+        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, ids, id_count);
+        const enum shortage shortage = shard_shortage(shard, view->hosts, view->host_count, ids, id_count);
+        if (shortage)
+            return refuse_stop(admin, shard, &health, shortage);
         worst = health.health > worst ? health.health : worst;
     }
-    for (unsigned i = 0; i < view->host_count; i++)
-        if (view->hosts[i].facts.damaged_count > 0)
-            call_warn(admin->call, "%s has met damaged fragments: their values may need the hosts that you stop",
-                      view->hosts[i].id.text);
+    warn_of_doubts(admin, view, ids);
     if (admin->call->flags.json)
         printf("{\"v\":1,\"ok\":true,\"health\":\"%s\"}\n", health_json_name(worst));
+    else if (worst == HEALTH_STOPPED)
+        puts("yes: something is unavailable already (see areg-reconfig status), and no shard loses what it needs");
     else
         printf("yes: all shards stay available; meanwhile the cluster is %s\n", health_name(worst));
     return EXIT_CODE_OK;
@@ -489,16 +428,11 @@ static enum exit_code run_ok_to_stop(struct call *call)
     struct admin *admin = call->own;
     enum exit_code code;
     struct host_id ids[ADMIN_WORD_COUNT_MAX];
-    if (!call_parse(call, NULL, &code) || !parse_hosts(admin, ids, &code) || !admin_open(admin, &code))
+    if (!call_parse(call, NULL, &code) || !admin_parse_hosts(admin, ids, &code) || !admin_open(admin, &code))
         return code;
     struct cluster_view view;
     if (view_take(admin, VIEW_MEMBERS, &view, &code)) {
-        if (shards_are_permitted(admin, &view.shards, &code))
-            code = EXIT_CODE_OK;
-        for (unsigned i = 0; i < admin->call->word_count && code == EXIT_CODE_OK; i++)
-            if (!shards_have_host(&view.shards, &ids[i]))
-                suggest_host(admin, &view, admin->call->words[i], &code);
-        if (code == EXIT_CODE_OK)
+        if (shards_are_permitted(admin, &view.shards, &code) && view_check_members(admin, &view, ids, &code))
             code = check_stop(admin, &view, ids);
         view_drop(&view);
     }
@@ -511,7 +445,8 @@ const struct command command_ok_to_stop = {
     .synopsis = "ok-to-stop [FLAG...] HOST...",
     .summary = "check whether hosts may be stopped for a while",
     .text = "Check whether every shard can still read and write while these hosts are stopped, besides those that are\n"
-            "down, full or cut off from others.\n\n"
+            "down, fenced, full or cut off from others, and whether every value keeps enough fragments. Values that\n"
+            "are lost already do not count. A host that is full or lacks fragments may stop while a quorum remains.\n\n"
             "Exit code: 0 yes, 9 no (the shard that would become unavailable is named), 3 a host is not a member.",
     .examples = "  areg-reconfig ok-to-stop s2 && ssh s2 systemctl restart aregd\n",
     .word_count_min = 1,

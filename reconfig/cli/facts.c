@@ -2,7 +2,6 @@
 
 #include "core/check.h"
 #include "reconfig/cli/hosts.h"
-#include "text/json_reader.h"
 
 #include <string.h>
 
@@ -62,18 +61,32 @@ static void take_unheard(const struct host_asked *hosts, unsigned host_count, st
     }
 }
 
+/* Later releases may have more causes for a fence. */
+void host_take_fence(struct host_asked *host)
+{
+    struct json_field state;
+    host->facts.is_waiting = host_says(host, FIGURE_FENCE, "waiting");
+    host->facts.is_fenced = host->text && json_find(host->text, FIGURE_FENCE, &state) && !host->facts.is_waiting &&
+                            !host_says(host, FIGURE_FENCE, "none");
+}
+
 void hosts_take_facts(struct host_asked *hosts, unsigned host_count)
 {
     CHECK(host_count <= DEALER_COUNT_MAX); /* hosts_ask() refuses more */
     for (unsigned i = 0; i < host_count; i++) {
         struct host_asked *host = &hosts[i];
         struct json_field transfers;
+        struct json_field shards;
         host->facts = (struct host_facts){
             .damaged_count = number_or_zero(host, FIGURE_DAMAGED),
             .has_transfers = host->text && json_find(host->text, FIGURE_TRANSFERS, &transfers),
             .is_settled = number_or_zero(host, FIGURE_UPTIME_S) >= UNHEARD_MS / 1000,
         };
         host->facts.has_free_bytes = host_free_bytes(host, &host->facts.free_bytes);
+        host->facts.checks_data = host->text && json_find(host->text, FIGURE_REPAIR_SHARDS, &shards);
+        if (host->facts.checks_data)
+            host->facts.lacking_shards = shards;
+        host_take_fence(host);
         take_unheard(hosts, host_count, host);
     }
 }

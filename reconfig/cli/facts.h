@@ -4,6 +4,7 @@
 
 #include "core/limits.h"
 #include "server/figures.h"
+#include "text/json_reader.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,8 +17,13 @@ struct host_facts {
     bool has_free_bytes;
     uint64_t free_bytes;    /* that areg may still use */
     uint64_t damaged_count; /* reads that have met a damaged fragment */
-    bool has_transfers;     /* it reports FIGURE_TRANSFERS */
-    bool is_settled;        /* it has run for long enough to have greeted its peers, and to be greeted */
+    bool is_waiting;        /* it has just started, and does not serve until other members have answered it */
+    bool is_fenced;         /* it does not serve, because its data directory went back in time or is damaged */
+    bool checks_data;       /* its release scrubs and repairs, and knows MESSAGE_SCRUB */
+    bool has_repaired;      /* set by the caller: a repair has just ended, so missing fragments count at once */
+    struct json_field lacking_shards; /* with `checks_data`: FIGURE_REPAIR_SHARDS, inside the host's status */
+    bool has_transfers;               /* it reports FIGURE_TRANSFERS */
+    bool is_settled;                  /* it has run for long enough to have greeted its peers, and to be greeted */
     uint64_t unheard[DEALER_COUNT_MAX / 64]; /* a bit for each host of the list */
 };
 
@@ -25,6 +31,8 @@ struct host_asked;
 
 /** Fill in `facts` of each host from its status. */
 void hosts_take_facts(struct host_asked *hosts, unsigned host_count);
+/** Fill in only `is_waiting` and `is_fenced`. */
+void host_take_fence(struct host_asked *host);
 /** The space that areg may still use; false if the host has not reported it. For older releases it is an estimate. */
 bool host_free_bytes(const struct host_asked *host, uint64_t *free_bytes);
 /** Whether `from` has not heard from `to` for UNHEARD_MS. Both are elements of `hosts`. */

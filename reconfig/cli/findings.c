@@ -1,19 +1,40 @@
 #include "reconfig/cli/findings.h"
 
 #include "reconfig/cli/print.h"
+#include "text/escape.h"
 #include "text/units.h"
 
 #include <inttypes.h>
 
+enum { FENCE_WHY_BYTES_MAX = 2048 };
+
 /* ---------------------------------------------------------------- shards */
+
+/* "; full: s1 s2", for members of the current configuration and of the pending one; nothing if there are none. */
+static void print_named(FILE *to, const char *name, const struct shard *shard, struct voters current,
+                        struct voters pending)
+{
+    for (unsigned i = 0; pending.bits && i < shard->current.member_count; i++) {
+        const int position = config_member_index(&shard->pending, &shard->current.members[i].id);
+        if (voters_has(current, i) && position >= 0)
+            voters_remove(&pending, (unsigned)position);
+    }
+    if (!current.bits && !pending.bits)
+        return;
+    fprintf(to, "; %s: ", name);
+    print_members(to, &shard->current, current, " ");
+    fputs(current.bits && pending.bits ? " " : "", to);
+    print_members(to, &shard->pending, pending, " ");
+}
 
 static void print_full(FILE *to, const struct shard *shard, const struct shard_health *health)
 {
-    const struct voters full = shard->has_pending ? health->pending.full : health->current.full;
-    if (!full.bits)
-        return;
-    fputs("; full: ", to);
-    print_members(to, shard->has_pending ? &shard->pending : &shard->current, full, " ");
+    print_named(to, "full", shard, health->current.full, health->pending.full);
+}
+
+static void print_lacking(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    print_named(to, "lacking fragments", shard, health->current.lacking, health->pending.lacking);
 }
 
 void findings_print_shard(FILE *to, const struct shard *shard, const struct shard_health *health)
@@ -26,7 +47,10 @@ void findings_print_shard(FILE *to, const struct shard *shard, const struct shar
         fprintf(to, " for reads, and of %d for writes", health->write_spare_count);
     else if (health->write_spare_count < health->read_spare_count)
         fputs(" for reads, but cannot write values of every size", to);
+    if (health->current.losing.bits || health->pending.losing.bits)
+        fputs("; some values are lost", to);
     print_full(to, shard, health);
+    print_lacking(to, shard, health);
     if (health->current.cut_off.bits || health->pending.cut_off.bits)
         fputs("; some members cannot reach each other", to);
     if (shard->error)
@@ -41,7 +65,7 @@ const char *findings_change_sentence(enum change_state change)
     case CHANGE_PAUSED:
         return "paused; to continue: areg-reconfig resume";
     case CHANGE_BLOCKED:
-        return "stuck: too few hosts serve, have room, or reach each other";
+        return "blocked: too few hosts serve, have room, or reach each other";
     case CHANGE_STUCK:
         return "stuck: some registers are lost, or find no room; to see where: areg-reconfig progress";
     case CHANGE_NONE:
@@ -52,25 +76,55 @@ const char *findings_change_sentence(enum change_state change)
     return "to see its progress: areg-reconfig progress";
 }
 
-void findings_print_refusal(FILE *to, const struct shard *shard, const struct shard_health *health)
+static void print_missing_quorum(FILE *to, const struct shard *shard, const struct shard_health *health)
 {
     const struct code code = shard->current.code;
-    if (health->read_spare_count < 0) {
-        fprintf(to, "would become unavailable: %u of %u members would be up, and it needs ",
-                voters_count(health->current.up), shard->current.member_count);
-        if (code_counts(code))
-            fprintf(to, "%u", code_quorum(code));
-        else
-            fputs("others", to);
-        fputs(shard->has_pending ? ", and a quorum of its pending configuration" : "", to);
-    } else if (health->write_spare_count < 0) {
+    fprintf(to, "would become unavailable: %u of %u members would be up, and it needs ",
+            voters_count(health->current.up), shard->current.member_count);
+    if (code_counts(code))
+        fprintf(to, "%u", code_quorum(code));
+    else
+        fputs("others", to);
+    fputs(shard->has_pending ? ", and a quorum of its pending configuration" : "", to);
+}
+
+void findings_print_refusal(FILE *to, const struct shard *shard, const struct shard_health *health,
+                            enum shortage shortage)
+{
+    switch (shortage) {
+    case SHORTAGE_NONE:
+        break;
+    case SHORTAGE_MEMBERS:
+        print_missing_quorum(to, shard, health);
+        break;
+    case SHORTAGE_ROOM:
         fputs("would have too few members with room to write values of every size", to);
         print_full(to, shard, health);
-    } else if (health->is_split) {
+        break;
+    case SHORTAGE_LINKS:
         fputs("would have no quorum of members that reach each other; to see which: areg-reconfig status", to);
-    } else {
-        fprintf(to, "has a change that is %s", findings_change_sentence(health->change));
+        break;
+    case SHORTAGE_RECORDS:
+        fputs("may have no quorum for some registers", to);
+        print_named(to, "corrupt records", shard, health->current.silent, health->pending.silent);
+        fputs("; for the remedy: areg-reconfig status", to);
+        break;
+    case SHORTAGE_FRAGMENTS:
+        fputs("may have too few fragments to read some values", to);
+        print_lacking(to, shard, health);
+        fputs("; first run: areg-reconfig repair", to);
+        break;
     }
+}
+
+enum health findings_worst_health(const struct cluster_view *view)
+{
+    enum health worst = HEALTH_GOOD;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        const enum health health = shard_health(shard, view->hosts, view->host_count, NULL, 0).health;
+        worst = shard->is_selected && health > worst ? health : worst;
+    }
+    return worst;
 }
 
 /* ---------------------------------------------------------------- hosts */
@@ -102,10 +156,53 @@ struct host_findings findings_of_host(const struct cluster_view *view, const str
     return findings;
 }
 
+const char *findings_state_text(enum member_state state, const struct host_asked *host, char text[STATE_TEXT_BYTES])
+{
+    static const char *const texts[] = {
+        [MEMBER_UP] = "up",
+        [MEMBER_DOWN] = "down",
+        [MEMBER_STRANGER] = "another host answers at its address",
+        [MEMBER_WAITING] = "not serving: starting, and waiting for other members",
+        [MEMBER_FENCED] = "not serving: fenced",
+        [MEMBER_FOREIGN] = "not serving: started from another cluster file (genesis)",
+    };
+    if (state == MEMBER_DENIED)
+        snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
+    else if (state == MEMBER_SILENT)
+        snprintf(text, STATE_TEXT_BYTES,
+                 "not serving: its data is gone (run: areg-reconfig apply replace %s %s), or it is still starting",
+                 host->id.text, host->id.text);
+    else
+        return texts[state];
+    return text;
+}
+
 static bool serves(const struct config *config, const struct host_asked *host)
 {
     const int position = config_member_index(config, &host->id);
     return position >= 0 && member_state(config, (unsigned)position, host) == MEMBER_UP;
+}
+
+bool findings_counts(const struct cluster_view *view, const struct host_asked *host, uint32_t shard)
+{
+    if (shard == SHARD_OTHERS) {
+        const struct host_findings findings = findings_of_host(view, host);
+        return findings.is_member && findings.state == MEMBER_UP;
+    }
+    const struct shard *known = shard < view->shards.count ? &view->shards.at[shard] : NULL;
+    return known && known->is_selected && known->has_current &&
+           (serves(&known->current, host) || (known->has_pending && serves(&known->pending, host)));
+}
+
+struct lack findings_lack(const struct cluster_view *view, const struct host_asked *host)
+{
+    struct json_reader reader = lack_reader_on(host);
+    struct lack sum = {0};
+    struct lack lack;
+    for (uint32_t shard; lack_next(host, &reader, &shard, &lack);)
+        if (findings_counts(view, host, shard))
+            lack_add(&sum, lack);
+    return sum;
 }
 
 /* A member needs the others of its configuration, and a new member also needs the old ones. */
@@ -155,6 +252,37 @@ static void warn_of_fullness(FILE *to, const struct host_asked *host)
             host->id.text, units_print_bytes(host->facts.free_bytes, free_text), remedy);
 }
 
+static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack lack, bool is_full)
+{
+    const char *id = host->id.text;
+    char text[LACK_TEXT_BYTES];
+    char age[AGE_TEXT_BYTES];
+    if (lack.damaged_count + lack.missing_count > 0) {
+        const struct lack rebuilt = {.damaged_count = lack.damaged_count, .missing_count = lack.missing_count};
+        fprintf(to, "warning: %s lacks fragments: %s", id, lack_print(rebuilt, text));
+        if (lack.missing_count > 0)
+            fprintf(to, " for %s", print_age(lack.missing_s, age));
+        fprintf(to, "; it rebuilds them %s%s\n", is_full ? "when it has room" : "from the other members",
+                lack.damaged_count > 0 ? ". Check its disk" : "");
+    }
+    if (lack.bad_record_count > 0)
+        fprintf(to,
+                "warning: %s has corrupt records, and does not answer for %" PRIu64
+                " register%s; check its disk, and run: areg-reconfig apply replace %s %s\n",
+                id, lack.bad_record_count, lack.bad_record_count == 1 ? "" : "s", id, id);
+}
+
+static void warn_of_fence(FILE *to, const struct host_asked *host, enum member_state state)
+{
+    struct json_field figure;
+    char why[FENCE_WHY_BYTES_MAX];
+    if (!host->text || !json_find(host->text, FIGURE_FENCE_WHY, &figure) || !json_get_string(&figure, why, sizeof why))
+        snprintf(why, sizeof why, "see its log");
+    fprintf(to, "warning: %s is %s: ", host->id.text, state == MEMBER_FENCED ? "fenced" : "starting");
+    escape_print_message(to, why);
+    fputc('\n', to);
+}
+
 /* Whether more hosts have our cluster file than have this other one. */
 static bool is_outnumbered(const struct cluster *cluster, const struct cluster_view *view, struct config_id other)
 {
@@ -200,9 +328,14 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
             warn_of_other_cluster(to, cluster, view, host);
             continue;
         }
+        if (findings.state == MEMBER_FENCED || findings.state == MEMBER_WAITING) {
+            warn_of_fence(to, host, findings.state);
+            continue;
+        }
         if (findings.is_full)
             warn_of_fullness(to, host);
-        if (host->facts.damaged_count > 0)
+        warn_of_lack(to, host, findings_lack(view, host), findings.is_full);
+        if (host->facts.damaged_count > 0 && !host->facts.checks_data)
             fprintf(to,
                     "warning: %s has met a damaged fragment %" PRIu64
                     " time%s since its start; values may be lost: its log names the registers\n",

@@ -1,6 +1,7 @@
 #include "reconfig/cli/health.h"
 
 #include "codec/codec.h"
+#include "reconfig/cli/lack.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -58,6 +59,16 @@ static struct voters set_aside(const struct voters cuts[MEMBER_COUNT_MAX], unsig
     }
 }
 
+static void note_lack(struct config_health *health, unsigned member_index, struct lack lack)
+{
+    if (lack_is_open(lack))
+        voters_add(&health->lacking, member_index);
+    if (lack.bad_record_count > 0)
+        voters_add(&health->silent, member_index);
+    if (lack.lost_count > 0)
+        voters_add(&health->losing, member_index);
+}
+
 static struct config_health judge_members(const struct evidence *evidence, const struct config *config)
 {
     struct config_health health = {0};
@@ -70,6 +81,7 @@ static struct config_health judge_members(const struct evidence *evidence, const
         voters_add(&health.up, i);
         if (health_is_full(config->code, i, host))
             voters_add(&health.full, i);
+        note_lack(&health, i, lack_in_shard(host, config->shard));
         for (unsigned j = 0; j < i; j++)
             if (serving[j] &&
                 (host_misses(evidence->hosts, host, serving[j]) || host_misses(evidence->hosts, serving[j], host))) {
@@ -88,11 +100,20 @@ static int least(int a, int b)
     return a < b ? a : b;
 }
 
-/* Clients talk to each host directly, so cuts between hosts alone do not stop them. */
-static int count_spare(struct code code, struct voters members, struct voters cut_off)
+/*
+ * The loss of a doubtful member never counts as the loss of the quorum: clients talk to each host directly, so cuts
+ * between hosts alone do not stop them, and two silent members may be silent for different registers.
+ */
+static int count_spare(struct code code, struct voters members, struct voters doubtful)
 {
-    const int linked_count = code_spare_count(code, voters_minus(members, cut_off));
-    return least(code_spare_count(code, members), linked_count < 0 ? 0 : linked_count);
+    const int sure_count = code_spare_count(code, voters_minus(members, doubtful));
+    return least(code_spare_count(code, members), sure_count < 0 ? 0 : sure_count);
+}
+
+/* The members that have a fragment of every value. In the worst case all the others lack the same one. */
+static struct voters whole_holders(struct code code, struct config_health members)
+{
+    return voters_common(code_holders(code), voters_minus(members.up, members.lacking));
 }
 
 /*
@@ -102,11 +123,14 @@ static int count_spare(struct code code, struct voters members, struct voters cu
 static bool count_config(struct shard_health *health, struct code code, struct config_health members)
 {
     const struct voters roomy = voters_minus(members.up, members.full);
+    const struct voters doubtful = voters_union(members.cut_off, members.silent);
+    const int fragment_spare_count = (int)voters_count(whole_holders(code, members)) - code.k;
     health->spare_count = least(health->spare_count, code_spare_count(code, members.up));
-    health->read_spare_count = least(health->read_spare_count, count_spare(code, members.up, members.cut_off));
-    health->write_spare_count = least(health->write_spare_count, count_spare(code, roomy, members.cut_off));
+    health->read_spare_count = least(health->read_spare_count, count_spare(code, members.up, doubtful));
+    health->read_spare_count = least(health->read_spare_count, fragment_spare_count < 0 ? 0 : fragment_spare_count);
+    health->write_spare_count = least(health->write_spare_count, count_spare(code, roomy, doubtful));
     health->is_split |= members.cut_off.bits && code_spare_count(code, voters_minus(members.up, members.cut_off)) < 0;
-    return voters_count(voters_minus(roomy, members.cut_off)) == code.n;
+    return voters_count(voters_minus(roomy, voters_union(members.cut_off, members.lacking))) == code.n;
 }
 
 static enum change_state reported_change(const struct host_asked *host, const struct config *pending)
@@ -139,11 +163,8 @@ static bool is_cut_from_source(const struct evidence *evidence, const struct sha
     return false;
 }
 
-static enum change_state judge_change(const struct evidence *evidence, const struct shard *shard,
-                                      const struct shard_health *health)
+static enum change_state judge_change(const struct evidence *evidence, const struct config *pending, bool is_blocked)
 {
-    const struct config *pending = &shard->pending;
-    const bool is_blocked = health->write_spare_count < 0 || health->is_split || is_cut_from_source(evidence, shard);
     enum change_state change = is_blocked ? CHANGE_BLOCKED : CHANGE_IDLE;
     for (unsigned i = 0; i < pending->member_count; i++) {
         const struct host_asked *host = find_serving(evidence, pending, i);
@@ -169,19 +190,78 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
     if (shard->has_pending) {
         health.pending = judge_members(&evidence, &shard->pending);
         is_whole &= count_config(&health, shard->pending.code, health.pending);
-        health.change = judge_change(&evidence, shard, &health);
-        is_whole &= health.change != CHANGE_BLOCKED;
+        const bool is_blocked = health.write_spare_count < 0 || health.is_split || is_cut_from_source(&evidence, shard);
+        health.change = judge_change(&evidence, &shard->pending, is_blocked);
+        is_whole &= !is_blocked;
     }
     if (shard->error)
         health.read_spare_count = health.write_spare_count = -1;
-    if (health.write_spare_count < 0 || health.change == CHANGE_STUCK)
+    const bool has_lost_values = health.current.losing.bits || health.pending.losing.bits;
+    if (health.write_spare_count < 0 || health.change == CHANGE_STUCK || has_lost_values)
         health.health = HEALTH_STOPPED;
-    else if (health.write_spare_count == 0)
+    else if (health.write_spare_count == 0 || health.read_spare_count == 0)
         health.health = HEALTH_AT_RISK;
     else
         health.health = is_whole ? HEALTH_GOOD : HEALTH_DEGRADED;
     return health;
 }
+
+/* ---------------------------------------------------------------- stopping hosts */
+
+/* Whether a set of members shrinks, and is then no quorum. */
+static bool loses_quorum(struct code code, struct voters before, struct voters after)
+{
+    return voters_count(after) < voters_count(before) && code_spare_count(code, after) < 0;
+}
+
+static enum shortage find_shortage(struct code code, struct config_health before, struct config_health after)
+{
+    const unsigned whole_count = voters_count(whole_holders(code, after));
+    if (loses_quorum(code, voters_minus(before.up, before.full), voters_minus(after.up, after.full)))
+        return SHORTAGE_ROOM;
+    if (loses_quorum(code, voters_minus(before.up, before.cut_off), voters_minus(after.up, after.cut_off)))
+        return SHORTAGE_LINKS;
+    if (loses_quorum(code, voters_minus(before.up, before.silent), voters_minus(after.up, after.silent)))
+        return SHORTAGE_RECORDS;
+    if (whole_count < voters_count(whole_holders(code, before)) && whole_count < code.k)
+        return SHORTAGE_FRAGMENTS;
+    return SHORTAGE_NONE;
+}
+
+/* A member that looks down from here may still serve clients, and one that waits is about to. */
+static bool may_stop_server(const struct evidence *evidence, const struct config *config)
+{
+    for (unsigned i = 0; i < evidence->stopped_count; i++) {
+        const int position = config_member_index(config, &evidence->stopped[i]);
+        if (position < 0)
+            continue;
+        const struct host_asked *host = hosts_find(evidence->hosts, evidence->host_count, &evidence->stopped[i]);
+        const enum member_state state = member_state(config, (unsigned)position, host);
+        if (state != MEMBER_FENCED && state != MEMBER_FOREIGN && state != MEMBER_SILENT)
+            return true;
+    }
+    return false;
+}
+
+enum shortage shard_shortage(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
+                             const struct host_id *stopped, unsigned stopped_count)
+{
+    const struct evidence evidence = {hosts, host_count, stopped, stopped_count};
+    const struct shard_health before = shard_health(shard, hosts, host_count, NULL, 0);
+    const struct shard_health after = shard_health(shard, hosts, host_count, stopped, stopped_count);
+    if (shard->error || !shard->has_current)
+        return SHORTAGE_MEMBERS;
+    if (!may_stop_server(&evidence, &shard->current) &&
+        !(shard->has_pending && may_stop_server(&evidence, &shard->pending)))
+        return SHORTAGE_NONE;
+    if (after.spare_count < 0)
+        return SHORTAGE_MEMBERS;
+    const enum shortage shortage = find_shortage(shard->current.code, before.current, after.current);
+    return shortage || !shard->has_pending ? shortage
+                                           : find_shortage(shard->pending.code, before.pending, after.pending);
+}
+
+/* ---------------------------------------------------------------- names */
 
 const char *health_name(enum health health)
 {

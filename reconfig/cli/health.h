@@ -10,7 +10,7 @@
 enum health {
     HEALTH_GOOD,     /* tolerates all failures that the code does, and at least one */
     HEALTH_DEGRADED, /* tolerates fewer, but at least one */
-    HEALTH_AT_RISK,  /* the next failure may stop reads or writes */
+    HEALTH_AT_RISK,  /* the next failure may stop reads or writes, or lose a value */
     HEALTH_STOPPED,  /* something cannot be read or written now */
 };
 
@@ -20,9 +20,9 @@ enum change_state {
     CHANGE_IDLE,    /* no host has registers to move: the next step is an admin's */
     CHANGE_UNKNOWN, /* some hosts do not report their transfers */
     CHANGE_MOVING,
-    CHANGE_PAUSED,
     CHANGE_BLOCKED, /* too few hosts serve, have room, or reach each other */
     CHANGE_STUCK,   /* some registers cannot be moved: their values are lost, or find no room */
+    CHANGE_PAUSED,  /* an admin has halted it, whatever else would hold it up */
 };
 
 /** The members of one configuration, by what they contribute. */
@@ -30,6 +30,9 @@ struct config_health {
     struct voters up;
     struct voters full;    /* up, but without room for their part of the largest value */
     struct voters cut_off; /* up, and set aside so that all others reach each other */
+    struct voters lacking; /* up, and may lack a fragment of a value that is not known to be lost */
+    struct voters silent;  /* of these, those that do not answer for some registers */
+    struct voters losing;  /* up, and report lost values */
 };
 
 /** Spare counts are the further failures that are tolerated in the worst case; -1: there is no quorum now. */
@@ -38,8 +41,8 @@ struct shard_health {
     struct config_health current;
     struct config_health pending;
     int spare_count;       /* counting only whether members are up */
-    int read_spare_count;  /* members that are cut off count as lost, but never take it below 0 */
-    int write_spare_count; /* so do full members, which may */
+    int read_spare_count;  /* cuts and lacking fragments lower it, but never below 0 */
+    int write_spare_count; /* so do cuts; full members may take it below 0 */
     bool is_split;         /* no quorum of members all reach each other, though clients may reach one */
     enum change_state change;
 };
@@ -47,6 +50,23 @@ struct shard_health {
 /** The health of a shard, counting the hosts in `stopped` as down. */
 struct shard_health shard_health(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
                                  const struct host_id *stopped, unsigned stopped_count);
+
+/** What a shard would be short of without some hosts. */
+enum shortage {
+    SHORTAGE_NONE,
+    SHORTAGE_MEMBERS,   /* a quorum */
+    SHORTAGE_ROOM,      /* a quorum of members that are not full */
+    SHORTAGE_LINKS,     /* a quorum of members that reach each other */
+    SHORTAGE_RECORDS,   /* a quorum of members that answer for all registers */
+    SHORTAGE_FRAGMENTS, /* k holders that lack nothing */
+};
+
+/**
+ * Why the hosts in `stopped` must keep running. A host may stop if it adds nothing to what the shard is short of: a
+ * full host does not help with writes, and may need a restart to be mended. Values that are lost already do not count.
+ */
+enum shortage shard_shortage(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
+                             const struct host_id *stopped, unsigned stopped_count);
 
 /** Whether a member lacks the room for its part of a value of the largest size. */
 bool health_is_full(struct code code, unsigned member_index, const struct host_asked *host);

@@ -25,6 +25,8 @@
 #define OPTIONAL_NS UINT64_C(200000000)
 /* The retry interval for a host whose allow-list does not show our changes yet: about the time of a commit. */
 #define STORING_NS UINT64_C(20000000)
+/* The retry interval for a host that is waiting for the other members after its start. */
+#define WAITING_NS UINT64_C(20000000)
 /* How often the result of probing an address is polled. */
 #define LOOK_NS UINT64_C(100000000)
 
@@ -121,22 +123,35 @@ static void ask(struct asking *asking, unsigned index)
 
 static bool is_complete(const struct host_asked *host)
 {
-    if (host->denial)
-        return true;
+    if (host->denial || (host->is_up && host->has_answered && (host->facts.is_fenced || host->facts.is_waiting)))
+        return true; /* It would not answer the other requests. */
     for (unsigned i = 0; i < host->probe_count; i++)
         if (!host->probes[i].has_answered)
             return false;
     return host->is_up && !awaits_request(host) && !awaits_list(host);
 }
 
-static void hear_request(struct host_asked *host, const struct reply *reply)
+static bool is_newly_heard(const struct host_line *line)
 {
+    return line->heard_ns == 0 || handle_now_ns() < line->heard_ns + STARTED_NS;
+}
+
+static void hear_request(struct asking *asking, unsigned index, const struct reply *reply)
+{
+    struct host_asked *host = &asking->hosts[index];
     host->has_answered = true;
     host->status = reply->status;
     if (reply->kind == MESSAGE_TRANSFER && reply->status == REPLY_OK)
         host->transfer = reply->transfer;
-    if (reply->kind == MESSAGE_STATUS && reply->status == REPLY_OK && reply->payload.bytes <= STATUS_BYTES_MAX)
-        host->text = strndup((const char *)reply->payload.at, reply->payload.bytes);
+    if (reply->kind != MESSAGE_STATUS || reply->status != REPLY_OK || reply->payload.bytes > STATUS_BYTES_MAX)
+        return;
+    free(host->text);
+    host->text = strndup((const char *)reply->payload.at, reply->payload.bytes);
+    host_take_fence(host);
+    if (host->facts.is_waiting && is_newly_heard(&asking->lines[index])) {
+        host->has_answered = false;
+        asking->lines[index].again_ns = handle_now_ns() + WAITING_NS;
+    }
 }
 
 /* The payload is empty if the list is still the known one. */
@@ -156,8 +171,7 @@ static void hear_probe(struct asking *asking, unsigned index, struct host_probe 
 {
     const struct host_asked *host = &asking->hosts[index];
     const bool is_final = host_says(host, FIGURE_HAS_LOST_DATA, "true") || host_is_foreign(host, probe->cluster);
-    const uint64_t heard_ns = asking->lines[index].heard_ns;
-    const bool is_new = heard_ns == 0 || handle_now_ns() < heard_ns + STARTED_NS;
+    const bool is_new = is_newly_heard(&asking->lines[index]);
     probe->status = status;
     probe->has_answered = status != REPLY_UNKNOWN_CONFIG || !is_new || is_final; /* otherwise retried */
 }
@@ -177,7 +191,7 @@ static void hear_reply(struct asking *asking, unsigned index, const struct reply
             host->hello.host = host->proof.host;
         host->round_trip_us = round_trip_us < UINT32_MAX ? (uint32_t)round_trip_us : UINT32_MAX;
     } else if (reply->op == OP_REQUEST && reply->kind == host->request.kind && !host->has_answered) {
-        hear_request(host, reply);
+        hear_request(asking, index, reply);
     } else if (reply->op == OP_LIST && reply->kind == MESSAGE_ALLOW && reply->status == REPLY_OK) {
         hear_list(asking, index, reply->payload);
     } else if (reply->op >= OP_PROBE && reply->op - OP_PROBE < host->probe_count &&
@@ -436,6 +450,10 @@ enum member_state member_state(const struct config *config, unsigned member_inde
         return host && host->denial ? MEMBER_DENIED : MEMBER_DOWN;
     if (!host_id_equal(&member->id, &host->hello.host))
         return MEMBER_STRANGER;
+    if (host->facts.is_fenced)
+        return MEMBER_FENCED;
+    if (host->facts.is_waiting)
+        return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
     if ((member->incarnation == 0 || member->incarnation == host->hello.incarnation) && !is_unknown_to(config, host))
         return MEMBER_UP;
     return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_SILENT;

@@ -46,7 +46,7 @@ struct host_asked {
     struct transfer_progress transfer; /* TRANSFER, REPLY_OK */
     char *text;                        /* STATUS: a JSON object, to be freed with hosts_fini(); or NULL */
     struct allow_list *list;           /* to be released with hosts_fini(); or NULL */
-    struct host_facts facts;           /* by hosts_take_facts() */
+    struct host_facts facts;           /* by hosts_take_facts(); those of host_take_fence() by hosts_ask(), too */
 };
 
 /**
@@ -90,6 +90,8 @@ enum member_state {
     MEMBER_STRANGER, /* another id answers at its address */
     MEMBER_SILENT,   /* running, but not serving: it has lost its disk, or has only just started */
     MEMBER_DENIED,   /* running, but the connection was refused */
+    MEMBER_WAITING,  /* running, but it has only just started, and waits for other members */
+    MEMBER_FENCED,   /* running, but its data directory went back in time, or is damaged */
     MEMBER_FOREIGN,  /* running, but started from another cluster file */
 };
 /** The state of a member, according to the replies in `host`; NULL means that it was not queried. */

@@ -85,3 +85,16 @@ const char *print_time(uint64_t time_ns, char text[TIME_TEXT_BYTES])
         snprintf(text, TIME_TEXT_BYTES, "-");
     return text;
 }
+
+const char *print_age(uint64_t age_s, char text[AGE_TEXT_BYTES])
+{
+    static const struct {
+        const char *name;
+        uint64_t seconds;
+    } units[] = {{"d", 86400}, {"h", 3600}, {"min", 60}, {"s", 1}};
+    size_t i = 0;
+    while (units[i].seconds > 1 && age_s < 2 * units[i].seconds)
+        i++;
+    snprintf(text, AGE_TEXT_BYTES, "%" PRIu64 " %s", age_s / units[i].seconds, units[i].name);
+    return text;
+}

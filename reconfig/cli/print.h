@@ -25,4 +25,8 @@ enum { TIME_TEXT_BYTES = 24 };
 /** "2026-07-30T12:00:00Z", or "-" for 0. */
 const char *print_time(uint64_t time_ns, char text[TIME_TEXT_BYTES]);
 
+enum { AGE_TEXT_BYTES = 32 };
+/** "90 s", "5 min", "30 h", "7 d": rounded down. */
+const char *print_age(uint64_t age_s, char text[AGE_TEXT_BYTES]);
+
 #endif

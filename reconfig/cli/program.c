@@ -17,6 +17,13 @@ uint64_t admin_answer_ns(const struct admin *admin)
     return is_bounded ? handle_now_ns() + TIMEOUT_MS_QUICK * UINT64_C(1000000) : admin_deadline_ns(admin);
 }
 
+void admin_pause(const struct admin *admin, uint64_t pause_ns)
+{
+    const uint64_t until_ns = handle_now_ns() + pause_ns;
+    while (handle_now_ns() < until_ns)
+        handle_run(admin->client, until_ns);
+}
+
 static bool find_pool(struct admin *admin, enum exit_code *code)
 {
     const char *names[POOL_COUNT_MAX + 1] = {0};
@@ -48,6 +55,16 @@ bool admin_open(struct admin *admin, enum exit_code *code)
         return true;
     admin_close(admin);
     return false;
+}
+
+bool admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX], enum exit_code *code)
+{
+    for (unsigned i = 0; i < admin->call->word_count; i++)
+        if (!host_id_parse(admin->call->words[i], &ids[i])) {
+            *code = call_fail_usage(admin->call, "\"%s\" is not a valid host id", admin->call->words[i]);
+            return false;
+        }
+    return true;
 }
 
 bool admin_check_role(const struct admin *admin, enum role role, enum exit_code *code)

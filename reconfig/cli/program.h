@@ -14,7 +14,9 @@ extern const struct command command_ok_to_stop;
 extern const struct command command_pause;
 extern const struct command command_plan;
 extern const struct command command_progress;
+extern const struct command command_repair;
 extern const struct command command_resume;
+extern const struct command command_scrub;
 extern const struct command command_secure;
 extern const struct command command_seeds;
 extern const struct command command_status;
@@ -41,6 +43,9 @@ struct admin {
 /** Open the handle, fetch the cluster's description, and look up --pool. False: exit with `*code`. */
 bool admin_open(struct admin *admin, enum exit_code *code);
 void admin_close(struct admin *admin);
+/** Parse the command's words as host ids. If one is none, print the reason and return false. */
+bool admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX],
+                       enum exit_code *code) MUST_USE;
 /** Check that `role`, which the hosts grant to our key, is an admin's. If not, print the reason and return false. */
 bool admin_check_role(const struct admin *admin, enum role role, enum exit_code *code) MUST_USE;
 /** The public half of our key; false if the connections are open. */
@@ -52,5 +57,7 @@ uint64_t admin_deadline_ns(const struct admin *admin);
  * that a machine that is switched off does not delay them.
  */
 uint64_t admin_answer_ns(const struct admin *admin);
+/** Let some time pass, and keep the connections alive. */
+void admin_pause(const struct admin *admin, uint64_t pause_ns);
 
 #endif

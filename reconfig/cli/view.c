@@ -1,6 +1,7 @@
 #include "reconfig/cli/view.h"
 
 #include "reconfig/cli/kept.h"
+#include "text/suggest.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -166,4 +167,23 @@ struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_
         memcpy(host->address, seen->address, sizeof host->address);
     }
     return hosts;
+}
+
+bool view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
+                        enum exit_code *code)
+{
+    const char *names[HOST_COUNT_MAX + 1] = {0};
+    for (unsigned i = 0; i < view->host_count && i < HOST_COUNT_MAX; i++)
+        names[i] = view->hosts[i].id.text;
+    for (unsigned i = 0; i < admin->call->word_count; i++) {
+        if (shards_have_host(&view->shards, &ids[i]))
+            continue;
+        const char *near = text_suggest(ids[i].text, names);
+        *code =
+            call_fail(admin->call, EXIT_CODE_NOT_FOUND,
+                      near ? "%s is not a member of any shard (did you mean %s?)" : "%s is not a member of any shard",
+                      ids[i].text, near);
+        return false;
+    }
+    return true;
 }

@@ -25,6 +25,10 @@ void view_drop(struct cluster_view *view);
 /** Prepare new status queries for the hosts that were up, for hosts_fini() and free(). NULL: out of memory. */
 struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_count);
 
+/** Check that each of the ids, one for each of the command's words, is a member's. If not, print the reason. */
+bool view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
+                        enum exit_code *code) MUST_USE;
+
 /** Whether a host counts towards a majority. */
 typedef bool host_counts_fn(const struct host_id *id, const void *arg);
 /** The first shard in whose current configuration no majority counts; NULL: there is none. */

@@ -2,16 +2,14 @@
 
 #include "cli/table.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/signals.h"
 #include "reconfig/cli/verdict.h"
 #include "text/json.h"
 #include "text/units.h"
 
 #include <inttypes.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/signalfd.h>
-#include <unistd.h>
 
 #define LINE_NS UINT64_C(1000000000)
 enum { BAR_COLUMNS = 24 };
@@ -25,47 +23,6 @@ struct watch {
     uint64_t begun_ns;
     uint64_t told_ns; /* when progress was last printed */
 };
-
-/* ---------------------------------------------------------------- signals */
-
-/* Open a signalfd for Ctrl-C and similar signals; -1 on failure. Signals ignored at startup stay ignored. */
-static int open_signals(void)
-{
-    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
-    sigset_t set;
-    sigemptyset(&set);
-    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
-        struct sigaction action;
-        if (sigaction(signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
-            sigaddset(&set, signals[i]);
-    }
-    if (sigprocmask(SIG_BLOCK, &set, NULL) != 0)
-        return -1;
-    const int fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    if (fd < 0)
-        sigprocmask(SIG_UNBLOCK, &set, NULL);
-    return fd;
-}
-
-static bool heard_signal(const struct watch *watch)
-{
-    struct signalfd_siginfo signal;
-    return watch->signal_fd >= 0 && read(watch->signal_fd, &signal, sizeof signal) == (ssize_t)sizeof signal;
-}
-
-/* Unblock the signals, so that the next one ends the program at once. */
-static void close_signals(struct watch *watch)
-{
-    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
-    sigset_t set;
-    sigemptyset(&set);
-    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++)
-        sigaddset(&set, signals[i]);
-    sigprocmask(SIG_UNBLOCK, &set, NULL);
-    if (watch->signal_fd >= 0)
-        close(watch->signal_fd);
-    watch->signal_fd = -1;
-}
 
 /* ---------------------------------------------------------------- progress */
 
@@ -212,7 +169,7 @@ static bool watch_turn(struct runs *runs, void *arg)
         }
     }
     tell_progress(watch, runs);
-    return !heard_signal(watch);
+    return !signals_take(watch->signal_fd);
 }
 
 /* ---------------------------------------------------------------- results */
@@ -306,7 +263,7 @@ enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct run
     struct watch watch = {
         .admin = admin,
         .register_count = register_count,
-        .signal_fd = open_signals(),
+        .signal_fd = signals_open(),
         .has_bar = stream_is_lively(stderr),
         .begun_ns = handle_now_ns(),
         .told_ns = handle_now_ns(),
@@ -316,7 +273,7 @@ enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct run
     runs->arg = &watch;
     runs_run(runs);
     hide_bar(&watch);
-    close_signals(&watch);
+    signals_close(watch.signal_fd);
     enum exit_code code = EXIT_CODE_OK;
     for (unsigned i = 0; i < runs->count; i++) {
         const enum exit_code run_code = verdict_of(&runs->at[i]).code;

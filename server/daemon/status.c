@@ -211,7 +211,7 @@ bool status_print_transfers(struct store_txn *txn, char *to, size_t room_bytes)
         if (store_config_next(txn, &found, &descriptor) != AREG_OK || found != slot ||
             config_decode(descriptor, &config) != AREG_OK)
             return false;
-        const char *state = progress->stuck_count > 0 ? "stuck" : progress->is_paused ? "paused" : "moving";
+        const char *state = progress->is_paused ? "paused" : progress->stuck_count > 0 ? "stuck" : "moving";
         used_bytes +=
             (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, "%s\"%" PRIu32 "/c%" PRIu32 "\":\"%s\"",
                              used_bytes > 0 ? "," : "", config.shard, config.index, state);

@@ -95,6 +95,21 @@ static struct json_field field_of(const char *text, enum json_kind kind)
     return (struct json_field){.kind = kind, .text = text, .text_bytes = strlen(text)};
 }
 
+static void elements_of_an_array_come_in_order(void **state)
+{
+    (void)state;
+    static const char text[] = "[{\"a\":\"]}\"}, 7]";
+    struct json_field field;
+    for (size_t bytes = 0; bytes <= strlen(text); bytes++) {
+        struct json_reader reader = json_reader_on(text, bytes);
+        unsigned count = 0;
+        while (json_next_element(&reader, &field))
+            assert_int_equal(field.kind, count++ == 0 ? JSON_NESTED : JSON_NUMBER);
+        assert_int_equal(reader.failed, bytes < strlen(text));
+        assert_true(reader.failed || count == 2);
+    }
+}
+
 static void counts_are_whole_and_fit_64_bits(void **state)
 {
     (void)state;
@@ -180,6 +195,7 @@ int main(void)
         cmocka_unit_test(fields_come_in_order),
         cmocka_unit_test(malformed_objects_fail),
         cmocka_unit_test(every_cut_of_a_good_object_fails),
+        cmocka_unit_test(elements_of_an_array_come_in_order),
         cmocka_unit_test(counts_are_whole_and_fit_64_bits),
         cmocka_unit_test(a_field_is_found_by_its_path_alone),
         cmocka_unit_test(escapes_are_undone),

@@ -370,7 +370,7 @@ static struct shard_health health_of_change(const char *first, const char *secon
     return shard_health(&shard, hosts, HOST_MAX, NULL, 0);
 }
 
-static void a_change_is_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable(void **state)
+static void a_change_is_paused_or_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable(void **state)
 {
     (void)state;
     static const char *const reports[] = {
@@ -380,7 +380,7 @@ static void a_change_is_as_its_worst_worker_and_only_stuck_registers_make_it_una
         [CHANGE_PAUSED] = "\"0/c1\":\"paused\"",
         [CHANGE_STUCK] = "\"0/c1\":\"stuck\"",
     };
-    static const enum change_state states[] = {CHANGE_IDLE, CHANGE_UNKNOWN, CHANGE_MOVING, CHANGE_PAUSED, CHANGE_STUCK};
+    static const enum change_state states[] = {CHANGE_IDLE, CHANGE_UNKNOWN, CHANGE_MOVING, CHANGE_STUCK, CHANGE_PAUSED};
     for (unsigned i = 0; i < 5; i++)
         for (unsigned j = 0; j < 5; j++) {
             const struct shard_health health = health_of_change(reports[states[i]], reports[states[j]]);
@@ -470,7 +470,7 @@ int main(void)
         cmocka_unit_test(the_free_space_of_an_older_release_is_estimated),
         cmocka_unit_test(any_cuts_lower_the_tolerance_but_never_stop_a_shard),
         cmocka_unit_test(a_peer_is_missed_only_after_a_long_silence_between_hosts_that_have_run_for_as_long),
-        cmocka_unit_test(a_change_is_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable),
+        cmocka_unit_test(a_change_is_paused_or_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable),
         cmocka_unit_test(nobody_is_told_to_empty_a_host_that_holds_registers_of_another_cluster),
         cmocka_unit_test(a_silent_host_with_another_digest_is_of_another_cluster),
         cmocka_unit_test(numbers_are_found_in_a_status_and_nonsense_is_not),

@@ -1,0 +1,303 @@
+#include "reconfig/cli/census.h"
+
+#include "reconfig/cli/findings.h"
+#include "reconfig/cli/print.h"
+#include "text/escape.h"
+#include "text/json.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+enum {
+    SHOWN_KEY_COUNT_MAX = 10,
+    KEY_JSON_BYTES_MAX = 6 * AREG_KEY_BYTES_MAX, /* every byte as \u00XX */
+};
+
+/* ---------------------------------------------------------------- kinds of hosts */
+
+typedef bool host_test_fn(const struct cluster_view *view, const struct host_asked *host);
+
+static bool is_serving(const struct cluster_view *view, const struct host_asked *host)
+{
+    const struct host_findings findings = findings_of_host(view, host);
+    return findings.is_member && findings.state == MEMBER_UP && host->text;
+}
+
+static bool is_absent(const struct cluster_view *view, const struct host_asked *host)
+{
+    return findings_of_host(view, host).is_member && !is_serving(view, host);
+}
+
+static bool is_older(const struct cluster_view *view, const struct host_asked *host)
+{
+    return !host->facts.checks_data && is_serving(view, host);
+}
+
+static bool is_checked(const struct cluster_view *view, const struct host_asked *host)
+{
+    return host->facts.checks_data && is_serving(view, host);
+}
+
+static bool is_unchecked(const struct cluster_view *view, const struct host_asked *host)
+{
+    return is_absent(view, host) || is_older(view, host);
+}
+
+static bool is_catching_up(const struct cluster_view *view, const struct host_asked *host)
+{
+    return findings_lack(view, host).is_catching_up;
+}
+
+static bool is_scrubbing(const struct cluster_view *view, const struct host_asked *host)
+{
+    return host_says(host, FIGURE_SCRUB_IS_RUNNING, "true") && is_checked(view, host);
+}
+
+static bool is_never_scrubbed(const struct cluster_view *view, const struct host_asked *host)
+{
+    uint64_t age_s;
+    return !host_number(host, FIGURE_SCRUB_AGE_S, &age_s) && is_checked(view, host);
+}
+
+static bool is_unscheduled(const struct cluster_view *view, const struct host_asked *host)
+{
+    return host_says(host, FIGURE_SCRUB_EVERY_S, "0") && is_checked(view, host);
+}
+
+static bool has_any(const struct cluster_view *view, host_test_fn *passes)
+{
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (passes(view, &view->hosts[i]))
+            return true;
+    return false;
+}
+
+/* The checked host whose last scrub is the oldest; NULL if none has finished one. */
+static const struct host_asked *find_oldest_scrub(const struct cluster_view *view, uint64_t *oldest_s)
+{
+    const struct host_asked *oldest = NULL;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        uint64_t age_s;
+        if (host_number(host, FIGURE_SCRUB_AGE_S, &age_s) && is_checked(view, host) && (!oldest || age_s > *oldest_s)) {
+            oldest = host;
+            *oldest_s = age_s;
+        }
+    }
+    return oldest;
+}
+
+/* ---------------------------------------------------------------- counting */
+
+static uint64_t most(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t lost_count(struct lack lack)
+{
+    return lack.lost_count;
+}
+
+/* Members of one shard may all count the same registers, but different shards have different ones. */
+static struct tally tally_up(const struct cluster_view *view, uint64_t (*count_of)(struct lack))
+{
+    uint64_t shard_counts[SHARD_COUNT_MAX] = {0};
+    uint64_t host_sum = 0;
+    uint64_t shard_sum = 0;
+    struct tally tally = {0};
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        struct json_reader reader = lack_reader_on(host);
+        struct lack lack;
+        for (uint32_t shard; lack_next(host, &reader, &shard, &lack);)
+            if (shard != SHARD_OTHERS && findings_counts(view, host, shard))
+                shard_counts[shard] = most(shard_counts[shard], count_of(lack));
+        const uint64_t count = count_of(findings_lack(view, host));
+        tally.count = most(tally.count, count);
+        host_sum += count;
+    }
+    for (unsigned i = 0; i < SHARD_COUNT_MAX; i++)
+        shard_sum += shard_counts[i];
+    tally.count = most(tally.count, shard_sum);
+    tally.is_exact = tally.count == host_sum;
+    return tally;
+}
+
+static bool has_key(const struct census *census, const struct lacking_key *key)
+{
+    for (const struct lacking_key *known = census->keys; known < census->keys + census->key_count; known++)
+        if (known->is_base64 == key->is_base64 && known->key.text_bytes == key->key.text_bytes &&
+            memcmp(known->key.text, key->key.text, key->key.text_bytes) == 0)
+            return true;
+    return false;
+}
+
+/* Add the lost registers that the host names, or the others. Returns how many of them are in the census now. */
+static uint64_t add_keys(const struct cluster_view *view, const struct host_asked *host, bool is_lost,
+                         struct census *census)
+{
+    struct json_reader reader = lacking_key_reader_on(host);
+    uint64_t count = 0;
+    for (struct lacking_key key; census->key_count < CENSUS_KEY_COUNT_MAX && lacking_key_next(&reader, &key);) {
+        if (key.is_lost != is_lost || !findings_counts(view, host, key.shard))
+            continue;
+        const struct lack lack = lack_in_shard(host, key.shard);
+        if ((is_lost ? lack.lost_count : lack_count(lack)) == 0)
+            continue; /* It has been missing for less than MISSING_S_MIN. */
+        count++;
+        if (!has_key(census, &key))
+            census->keys[census->key_count++] = key;
+    }
+    return count;
+}
+
+void census_take(const struct cluster_view *view, struct census *census)
+{
+    *census = (struct census){.lacking = tally_up(view, lack_count), .lost = tally_up(view, lost_count)};
+    census->lacking.is_exact &= !has_any(view, is_catching_up);
+    bool are_all_named = true;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        are_all_named &= add_keys(view, host, true, census) == findings_lack(view, host).lost_count;
+    census->lost.count = most(census->lost.count, census->key_count);
+    census->lost.is_exact |= are_all_named;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        add_keys(view, host, false, census);
+}
+
+/* ---------------------------------------------------------------- text */
+
+/* The hosts that pass a test, between two texts; nothing if there are none. */
+static void print_hosts(FILE *to, const struct cluster_view *view, host_test_fn *passes, const char *before,
+                        const char *after)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (passes(view, &view->hosts[i]))
+            fprintf(to, "%s%s", count++ ? " " : before, view->hosts[i].id.text);
+    if (count > 0)
+        fputs(after, to);
+}
+
+/* Unescape a string from a host; false if it is malformed. */
+static bool unescape(const struct json_field *field, char to[KEY_JSON_BYTES_MAX], size_t *bytes)
+{
+    return field->text_bytes <= KEY_JSON_BYTES_MAX && json_unescape(field, to, bytes);
+}
+
+static void print_string(FILE *to, const struct json_field *field)
+{
+    char text[KEY_JSON_BYTES_MAX];
+    size_t bytes;
+    if (unescape(field, text, &bytes))
+        escape_print_bytes(to, text, bytes);
+}
+
+static void print_keys(FILE *to, const struct census *census, bool is_verbose)
+{
+    unsigned count = 0;
+    uint64_t unnamed_count = census->lost.count;
+    for (const struct lacking_key *key = census->keys; key < census->keys + census->key_count; key++) {
+        if (!is_verbose && (!key->is_lost || count++ == SHOWN_KEY_COUNT_MAX))
+            break;
+        unnamed_count -= key->is_lost;
+        fputs("  ", to);
+        print_string(to, &key->state);
+        fputs(": \"", to);
+        print_string(to, &key->key);
+        fputs(key->is_base64 ? "\" (base64)\n" : "\"\n", to);
+    }
+    if (unnamed_count > 0 && unnamed_count == census->lost.count)
+        fputs("  hosts name the lost registers only to admins, and in their logs\n", to);
+    else if (unnamed_count > 0)
+        fprintf(to, "  and %" PRIu64 " more lost: see --verbose, and the hosts' logs\n", unnamed_count);
+}
+
+static void print_tally(FILE *to, struct tally tally, const char *singular, const char *plural)
+{
+    fprintf(to, "%s%" PRIu64 " %s", tally.is_exact ? "" : "at least ", tally.count,
+            tally.count == 1 ? singular : plural);
+}
+
+void census_print(FILE *to, const struct cluster_view *view, const struct census *census, bool is_verbose)
+{
+    const bool is_lost = census->lost.count > 0;
+    fputs("data: ", to);
+    if (is_lost)
+        print_tally(to, census->lost, "value is lost", "values are lost");
+    if (census->lacking.count > 0) {
+        fputs(is_lost ? "; " : "", to);
+        print_tally(to, census->lacking, "register lacks fragments", "registers lack fragments");
+    } else if (!is_lost) {
+        fputs(has_any(view, is_checked) ? "no fragment is known to be damaged or missing" : "not checked", to);
+    }
+    print_hosts(to, view, is_catching_up, "; still catching up: ", "");
+    fputc('\n', to);
+    print_keys(to, census, is_verbose);
+    if (is_lost && has_any(view, is_absent))
+        print_hosts(to, view, is_absent, "  first bring back ", ", which may have the fragments that are needed\n");
+    else if (is_lost)
+        fputs("  too few intact fragments are left: write these registers anew, or delete them\n", to);
+    print_hosts(to, view, is_absent, "  not checked: ", " (not serving)\n");
+    print_hosts(to, view, is_older, "  not checked: ", " (an older release, which finds damage only in a read)\n");
+}
+
+void census_print_scrubs(FILE *to, const struct cluster_view *view)
+{
+    char age[AGE_TEXT_BYTES];
+    uint64_t age_s = 0;
+    const struct host_asked *oldest = find_oldest_scrub(view, &age_s);
+    if (!has_any(view, is_checked))
+        return;
+    if (!oldest)
+        fputs("scrub: none has finished yet", to);
+    else if (has_any(view, is_never_scrubbed))
+        print_hosts(to, view, is_never_scrubbed, "scrub: none has finished yet on ", "");
+    else
+        fprintf(to, "scrub: the oldest ended %s ago, on %s", print_age(age_s, age), oldest->id.text);
+    print_hosts(to, view, is_scrubbing, "; running on ", "");
+    print_hosts(to, view, is_unscheduled, "; only on request on ", "");
+    fputc('\n', to);
+}
+
+/* ---------------------------------------------------------------- JSON */
+
+static void print_hosts_json(FILE *to, const struct cluster_view *view, host_test_fn *passes, const char *name)
+{
+    fprintf(to, ",\"%s\":[", name);
+    for (unsigned i = 0, count = 0; i < view->host_count; i++)
+        if (passes(view, &view->hosts[i]))
+            fprintf(to, "%s\"%s\"", count++ ? "," : "", view->hosts[i].id.text);
+    fputc(']', to);
+}
+
+static void print_string_json(FILE *to, const char *name, const struct json_field *field)
+{
+    char text[KEY_JSON_BYTES_MAX];
+    size_t bytes;
+    const bool is_valid = unescape(field, text, &bytes) && json_is_utf8(text, bytes);
+    fprintf(to, ",\"%s\":", name);
+    json_print_string(to, text, is_valid ? bytes : 0);
+}
+
+void census_print_json(FILE *to, const struct cluster_view *view, const struct census *census)
+{
+    uint64_t age_s = 0;
+    fprintf(to, "\"data\":{\"lacking\":%" PRIu64 ",\"lacking_is_exact\":%s,\"lost\":%" PRIu64 ",\"lost_is_exact\":%s",
+            census->lacking.count, census->lacking.is_exact ? "true" : "false", census->lost.count,
+            census->lost.is_exact ? "true" : "false");
+    fputs(",\"registers\":[", to);
+    for (const struct lacking_key *key = census->keys; key < census->keys + census->key_count; key++) {
+        fprintf(to, "%s{\"shard\":%" PRIu32, key > census->keys ? "," : "", key->shard);
+        print_string_json(to, key->is_base64 ? "key_base64" : "key", &key->key);
+        print_string_json(to, "state", &key->state);
+        fputc('}', to);
+    }
+    fputc(']', to);
+    print_hosts_json(to, view, is_catching_up, "catching_up");
+    print_hosts_json(to, view, is_unchecked, "not_checked");
+    print_hosts_json(to, view, is_scrubbing, "scrubbing");
+    print_hosts_json(to, view, is_never_scrubbed, "never_scrubbed");
+    if (find_oldest_scrub(view, &age_s) && !has_any(view, is_never_scrubbed))
+        fprintf(to, ",\"scrub_age_s\":%" PRIu64 "}", age_s);
+    else
+        fputs(",\"scrub_age_s\":null}", to);
+}

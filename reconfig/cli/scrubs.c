@@ -1,0 +1,117 @@
+#include "reconfig/cli/scrubs.h"
+
+#include "reconfig/cli/lack.h"
+
+#include <string.h>
+
+/* Take a figure, if the host reports it. Returns whether it has changed. */
+static bool update(const struct host_asked *host, const char *path, uint64_t *number)
+{
+    const uint64_t before = *number;
+    return host_number(host, path, number) && *number != before;
+}
+
+struct scrub_run scrub_run_begin(const struct host_asked *host, enum member_state state, struct scrub request,
+                                 uint64_t now_ns)
+{
+    struct scrub_run run = {
+        .host = host, .reads_fragments = request.reads_fragments, .request = request, .progress_ns = now_ns};
+    if (state != MEMBER_UP || !host->text)
+        run.state = state == MEMBER_DENIED ? SCRUB_DENIED : SCRUB_NOT_SERVING;
+    else if (!host->facts.checks_data)
+        run.state = SCRUB_UNSUPPORTED;
+    update(host, FIGURE_UPTIME_S, &run.uptime_s);
+    update(host, FIGURE_REPAIR_FRAGMENTS, &run.repaired_count);
+    return run;
+}
+
+bool scrub_run_is_active(const struct scrub_run *run)
+{
+    return run->state == SCRUB_ASKING || run->state == SCRUB_RUNNING;
+}
+
+struct host_asked scrub_run_query(const struct scrub_run *run)
+{
+    struct host_asked query = {.id = run->host->id, .request.kind = MESSAGE_STATUS, .is_awaited = true};
+    memcpy(query.address, run->host->address, sizeof query.address);
+    if (run->state == SCRUB_ASKING)
+        query.request = (struct request){.kind = MESSAGE_SCRUB, .scrub = run->request};
+    return query;
+}
+
+static void hear_acceptance(struct scrub_run *run, enum reply_status status, uint64_t now_ns)
+{
+    if (status != REPLY_OK) {
+        run->state = status == REPLY_DENIED ? SCRUB_DENIED : SCRUB_NOT_SERVING;
+        return;
+    }
+    run->state = SCRUB_RUNNING;
+    run->accepted_ns = run->progress_ns = now_ns;
+}
+
+/* Counters begin again at 0 when the host restarts. Returns whether there was progress. */
+static bool take_figures(struct scrub_run *run, const struct host_asked *host)
+{
+    const uint64_t uptime_s = run->uptime_s;
+    const uint64_t repaired_count = run->repaired_count;
+    bool has_moved = update(host, FIGURE_REPAIR_FRAGMENTS, &run->repaired_count);
+    update(host, FIGURE_UPTIME_S, &run->uptime_s);
+    const bool has_restarted = run->uptime_s < uptime_s || run->repaired_count < repaired_count;
+    run->rebuilt_count += run->repaired_count - (has_restarted ? 0 : repaired_count);
+    run->has_restarted |= has_restarted || run->is_away;
+    has_moved |= update(host, FIGURE_REPAIR_COMPARED, &run->compared_count);
+    if (!run->reads_fragments)
+        return has_moved;
+    has_moved |= update(host, FIGURE_SCRUB_REGISTERS, &run->register_count);
+    has_moved |= update(host, FIGURE_SCRUB_BYTES, &run->bytes);
+    update(host, FIGURE_SCRUB_DAMAGED, &run->damaged_count);
+    return has_moved;
+}
+
+static bool is_busy(const struct scrub_run *run, const struct host_asked *host)
+{
+    return host_says(host, FIGURE_REPAIR_IS_RUNNING, "true") || lack_in_all(host).is_catching_up ||
+           (run->reads_fragments && host_says(host, FIGURE_SCRUB_IS_RUNNING, "true"));
+}
+
+/* A host continues its scrub after a restart, unless it ended before it had stored the request. */
+static void ask_for_rest(struct scrub_run *run, const struct host_asked *host, uint64_t now_ns)
+{
+    uint64_t age_s;
+    const bool is_scrubbed =
+        host_number(host, FIGURE_SCRUB_AGE_S, &age_s) && age_s <= (now_ns - run->accepted_ns) / 1000000000 + 1;
+    run->request.reads_fragments &= !is_scrubbed;
+    run->has_restarted = false;
+    run->state = SCRUB_ASKING;
+}
+
+static void hear_status(struct scrub_run *run, const struct host_asked *host, uint64_t now_ns)
+{
+    if (host->facts.is_fenced || !host->facts.checks_data) {
+        run->state = host->facts.is_fenced ? SCRUB_NOT_SERVING : SCRUB_UNSUPPORTED;
+        return;
+    }
+    if (take_figures(run, host))
+        run->progress_ns = now_ns;
+    if (is_busy(run, host))
+        return;
+    if (run->has_restarted)
+        ask_for_rest(run, host, now_ns);
+    else
+        run->state = SCRUB_FINISHED;
+}
+
+void scrub_run_hear(struct scrub_run *run, const struct host_asked *reply, uint64_t now_ns, uint64_t timeout_ns)
+{
+    const bool is_there = reply->is_up && reply->has_answered && host_id_equal(&reply->hello.host, &run->host->id) &&
+                          !reply->facts.is_waiting;
+    if (reply->denial)
+        run->state = SCRUB_DENIED;
+    else if (is_there && run->state == SCRUB_ASKING)
+        hear_acceptance(run, reply->status, now_ns);
+    else if (is_there && reply->text)
+        hear_status(run, reply, now_ns);
+    run->is_away = !is_there;
+    if (scrub_run_is_active(run) && now_ns - run->progress_ns > timeout_ns)
+        run->state = SCRUB_STALLED;
+}

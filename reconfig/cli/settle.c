@@ -1,0 +1,54 @@
+#include "reconfig/cli/settle.h"
+
+#include "reconfig/cli/findings.h"
+
+#include <stdlib.h>
+
+/* A host reconnects within a second, and has compared a small store with its peers by then. */
+#define SETTLE_NS UINT64_C(3000000000)
+#define LOOK_NS_FIRST UINT64_C(5000000)
+#define LOOK_NS_MAX UINT64_C(200000000)
+
+/* A status query makes a host greet its peers, so a cut counts only if it outlasts several queries. */
+static bool may_pass(const struct cluster_view *view)
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        if (!host->facts.is_settled && findings_lack(view, host).is_catching_up)
+            return true;
+        for (unsigned i = 0; i < view->host_count; i++)
+            if (findings_is_cut(view, host, &view->hosts[i]))
+                return true;
+    }
+    return false;
+}
+
+/* Replace the status of each host that answers again. */
+static void ask_again(const struct admin *admin, struct cluster_view *view, uint64_t until_ns)
+{
+    unsigned host_count;
+    struct host_asked *hosts = view_list_up(view, &host_count);
+    const bool is_asked = hosts && hosts_ask(admin->client->keyring, hosts, host_count, until_ns) == AREG_OK;
+    for (unsigned i = 0; is_asked && i < view->host_count; i++) {
+        const struct host_asked *again = hosts_find(hosts, host_count, &view->hosts[i].id);
+        if (!again || !again->text || !host_id_equal(&again->hello.host, &again->id))
+            continue;
+        free(view->hosts[i].text);
+        view->hosts[i].text = again->text;
+        hosts[again - hosts].text = NULL;
+    }
+    hosts_fini(hosts, host_count);
+    free(hosts);
+}
+
+void settle_view(const struct admin *admin, struct cluster_view *view)
+{
+    const uint64_t deadline_ns = admin_deadline_ns(admin);
+    const uint64_t until_ns = handle_now_ns() + SETTLE_NS < deadline_ns ? handle_now_ns() + SETTLE_NS : deadline_ns;
+    hosts_take_facts(view->hosts, view->host_count);
+    for (uint64_t pause_ns = LOOK_NS_FIRST; may_pass(view) && handle_now_ns() < until_ns;) {
+        admin_pause(admin, pause_ns);
+        ask_again(admin, view, deadline_ns);
+        hosts_take_facts(view->hosts, view->host_count);
+        pause_ns = 2 * pause_ns < LOOK_NS_MAX ? 2 * pause_ns : LOOK_NS_MAX;
+    }
+}

@@ -1,0 +1,14 @@
+/* Lets a command that waits notice Ctrl-C, SIGTERM and SIGHUP, so that it can say what it leaves behind. */
+#ifndef RECONFIG_CLI_SIGNALS_H
+#define RECONFIG_CLI_SIGNALS_H
+
+#include <stdbool.h>
+
+/** Returns a signalfd; -1 on failure, and then a signal ends the program. Signals ignored at startup stay ignored. */
+int signals_open(void);
+/** Whether a signal has arrived since the last call. */
+bool signals_take(int signal_fd);
+/** Unblock the signals, so that the next one ends the program at once. */
+void signals_close(int signal_fd);
+
+#endif

@@ -1,0 +1,59 @@
+/*
+ * The status of a host, as areg-reconfig reads it. Whatever it holds, no control character reaches the terminal, and
+ * the JSON that is made from it is well-formed.
+ */
+#include "reconfig/cli/census.h"
+#include "reconfig/cli/findings.h"
+#include "tests/fuzz/fuzz.h"
+#include "tests/unit/reconfig/cli/reported.h"
+#include "text/json.h"
+
+#include <stdlib.h>
+
+static void check_text(const struct cluster_view *view, const struct census *census)
+{
+    static const struct cluster cluster;
+    char *text;
+    size_t bytes;
+    FILE *to = open_memstream(&text, &bytes);
+    CHECK(to != NULL);
+    findings_print_warnings(to, &cluster, view);
+    census_print(to, view, census, true);
+    census_print_scrubs(to, view);
+    fclose(to);
+    for (size_t i = 0; i < bytes; i++)
+        CHECK(text[i] == '\n' || (unsigned char)text[i] >= ' ');
+    free(text);
+}
+
+static void check_json(const struct cluster_view *view, const struct census *census)
+{
+    char *text;
+    size_t bytes;
+    struct json_field field;
+    FILE *to = open_memstream(&text, &bytes);
+    CHECK(to != NULL);
+    fputc('{', to);
+    census_print_json(to, view, census);
+    fputc('}', to);
+    fclose(to);
+    CHECK(json_is_utf8(text, bytes));
+    CHECK(json_find(text, "data.scrub_age_s", &field));
+    free(text);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
+{
+    static struct reported reported;
+    struct census census;
+    char *status = strndup(bytes > 0 ? (const char *)at : "", bytes);
+    CHECK(status != NULL);
+    reported_init(&reported, "repl:3");
+    reported.hosts[0].text = reported.hosts[1].text = status;
+    hosts_take_facts(reported.hosts, reported.view.host_count);
+    census_take(&reported.view, &census);
+    check_text(&reported.view, &census);
+    check_json(&reported.view, &census);
+    free(status);
+    return 0;
+}
