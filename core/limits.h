@@ -62,6 +62,8 @@ enum {
     KEY_PAGE_COUNT_MAX = 1000,
     KEY_PAGE_BYTES_MAX = 256 << 10,
 
+    /* Finalized configurations that a host keeps of each shard: 55 KiB with five members. Part of the disk format. */
+    HISTORY_COUNT_MAX = 128,
     /* The earlier configurations of a shard in one message. */
     HISTORY_PAGE_BYTES_MAX = 128 << 10,
 

@@ -5,6 +5,7 @@
 #include "core/check.h"
 #include "dap/dap.h"
 #include "reconfig/config_answer.h"
+#include "reconfig/history_answer.h"
 #include "reconfig/transfer_answer.h"
 #include "server/engine.h"
 
@@ -155,7 +156,10 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     struct memberships *memberships = &replica->memberships;
     struct config final;
     struct config_effect effect;
-    enum areg_error error = config_answer_finalize(txn, replica->cluster->digest, request, reply, &final, &effect);
+    /* The one that is about to be replaced may have found no room, or an older release. */
+    enum areg_error error = history_keep_final(txn, request->shard);
+    if (error == AREG_OK)
+        error = config_answer_finalize(txn, replica->cluster->digest, request, reply, &final, &effect);
     if (error != AREG_OK)
         return error;
     replica->counters->uncommitted.successors_refused += effect.is_refused;
@@ -168,7 +172,7 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     for (; joining && error == AREG_OK; joining = joining->next)
         if (joining->config.shard == final.shard)
             error = supersede(replica, joining, txn, &final, request->descriptor);
-    return error;
+    return error ? error : history_keep_final(txn, final.shard);
 }
 
 enum areg_error configurations_answer_host(struct replica *replica, struct store_txn *txn,
@@ -179,6 +183,8 @@ enum areg_error configurations_answer_host(struct replica *replica, struct store
         reply->status = REPLY_INVALID;
     else if (request->kind == MESSAGE_JOIN)
         error = join(replica, txn, request, reply);
+    else if (request->kind == MESSAGE_WRITE_HISTORY)
+        error = history_answer_write(txn, replica->cluster->digest, request, reply);
     else
         error = finalize(replica, txn, request, reply);
     replica->counters->uncommitted.invalid += reply->status == REPLY_INVALID;

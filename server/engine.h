@@ -57,7 +57,7 @@ struct seat seat_of(const struct membership *membership, struct store_txn *txn);
 
 /** Load the memberships from the store. At the first start, create them from genesis. */
 enum areg_error configurations_load(struct replica *replica, struct store_txn *txn) MUST_USE;
-/** JOIN and FINALIZE: the host need not be a member of the configuration. */
+/** JOIN, FINALIZE and WRITE_HISTORY: the host need not be a member of the configuration. */
 enum areg_error configurations_answer_host(struct replica *replica, struct store_txn *txn,
                                            const struct request *request, struct reply *reply) MUST_USE;
 /** The other mutating messages about a configuration. The seat's configuration must not be retired. */

@@ -8,7 +8,9 @@
 #define FIGURE_GENESIS "genesis"
 #define FIGURE_UPTIME_S "uptime_s"
 #define FIGURE_SYNC "sync"
-#define FIGURE_CAN_DECIDE "can_decide" /* older releases do not report it */
+#define FIGURE_CAN_DECIDE "can_decide"   /* older releases do not report it */
+#define FIGURE_HISTORY_MAX "history_max" /* older releases do not report it, and do not know the messages */
+#define FIGURE_MEMBERSHIPS "replica.memberships"
 #define FIGURE_HAS_LOST_DATA "has_lost_data"
 #define FIGURE_REGISTER_COUNT "store.register_count"
 #define FIGURE_FRAGMENT_BYTES "store.fragment_bytes"

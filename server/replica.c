@@ -4,6 +4,7 @@
 #include "core/plant.h"
 #include "dap/claim_answer.h"
 #include "reconfig/config_answer.h"
+#include "reconfig/history_answer.h"
 #include "reconfig/transfer_answer.h"
 #include "server/engine.h"
 
@@ -206,6 +207,8 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
         return answer_hello(replica, request, reply);
     if (request->kind == MESSAGE_HINT)
         return config_answer_hint(txn, request->shard, reply);
+    if (request->kind == MESSAGE_READ_HISTORY)
+        return history_answer_read(txn, request, reply);
     const struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
     if (!membership || !may_answer(membership, request->kind))
         return config_answer_unknown(txn, request->shard, reply);
@@ -337,7 +340,7 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
 {
     begin_reply(request, reply);
     *has_reply = request->kind != MESSAGE_CONFIRM && request->kind < MESSAGE_REGISTERED;
-    if (request->kind == MESSAGE_JOIN || request->kind == MESSAGE_FINALIZE)
+    if (request->kind == MESSAGE_JOIN || request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_WRITE_HISTORY)
         return configurations_answer_host(replica, txn, request, reply);
     const struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
     if (!membership || !may_answer(membership, request->kind))

@@ -79,6 +79,7 @@ static void add_host(struct status_text *text, const struct host *host, const ch
     add_figure(text, "version", "\"%d.%d.%d\"", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
     add_number(text, "protocol", PROTOCOL_VERSION);
     add_bool(text, FIGURE_CAN_DECIDE, true);
+    add_number(text, FIGURE_HISTORY_MAX, HISTORY_COUNT_MAX);
     add_figure(text, "address", "\"%s\"", address);
     add_number(text, FIGURE_UPTIME_S, (clock_now_ns() - host->started_ns) / UINT64_C(1000000000));
     add_figure(text, FIGURE_SYNC, "\"%s\"", host->sync ? "batch" : "none");
@@ -114,7 +115,7 @@ static void add_replica(struct status_text *text, const struct replica *replica)
     add_number(text, FIGURE_DAMAGED, counters.damaged);
     add_number(text, "replica.full", counters.full);
     add_number(text, "replica.invalid", counters.invalid);
-    add_number(text, "replica.memberships", counters.memberships);
+    add_number(text, FIGURE_MEMBERSHIPS, counters.memberships);
     add_number(text, "replica.retired", counters.retired);
     add_number(text, "replica.registers_deleted", counters.registers_deleted);
     add_number(text, "replica.successors_refused", counters.successors_refused);

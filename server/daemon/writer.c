@@ -66,7 +66,8 @@ static bool is_value(const struct request *request)
 /** Refusing a put's claim lets the write fail without effect, and leaves the remaining room to deletes. */
 static bool needs_room(const struct request *request)
 {
-    return is_value(request) || (request->kind == MESSAGE_CLAIM && request->claim.needed_bytes > 0);
+    return is_value(request) || request->kind == MESSAGE_WRITE_HISTORY ||
+           (request->kind == MESSAGE_CLAIM && request->claim.needed_bytes > 0);
 }
 
 static void count_full(struct attempt *attempt, const struct request *request)

@@ -11,9 +11,9 @@ if(AREG_FUZZ AND NOT CMAKE_C_COMPILER_ID STREQUAL "Clang")
 endif()
 
 add_library(fuzz_packet STATIC packet.c)
-target_link_libraries(fuzz_packet PUBLIC areg_lib areg_link areg_net areg_wire)
+target_link_libraries(fuzz_packet PUBLIC areg_reconfig areg_lib areg_link areg_net areg_wire)
 
-foreach(decoder requests replies lines link status zmtp handshake config cluster key_page allow stored)
+foreach(decoder requests replies lines link status zmtp handshake config cluster key_page allow stored history_page)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
     add_test(NAME fuzz.corpus.${decoder} COMMAND replay_${decoder} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${decoder})
