@@ -82,7 +82,7 @@ done
 declare -A targets=([tsan]=threads_tests) # build only the tests that run with this preset
 # Slow tests, which need --full. Those listed for asan always run in the dev build.
 declare -A slow=(
-    [dev]='^cluster.(bench|experiments)$'
+    [dev]='^cluster.(bench|experiments|plan)$'
     [asan]='^(cluster.(lab|report|outcomes.*|reconfiguration_chain|security_admin)|sim.regress|'
 )
 slow[asan]+='unit.sim.(run|study)|unit.lab.scale.scale)$'

@@ -132,6 +132,14 @@ static bool check_problems(struct apply *apply, const struct shards *shards, str
     return false;
 }
 
+static void hand_over_history(const struct admin *admin, const struct shards *shards, const struct proposal *proposal)
+{
+    const struct config *next[SHARD_COUNT_MAX];
+    for (unsigned i = 0; i < proposal->plan_count; i++)
+        next[i] = &proposal->plans[i].wanted;
+    past_hand_over(admin, shards, next, proposal->plan_count, proposal->hosts, proposal->host_count);
+}
+
 static enum exit_code carry_out(struct apply *apply, struct shards *shards, struct proposal *proposal)
 {
     enum exit_code code = EXIT_CODE_OK;
@@ -144,6 +152,7 @@ static enum exit_code carry_out(struct apply *apply, struct shards *shards, stru
     proposal_sign(proposal, author, apply->reason, (uint64_t)now.tv_sec * UINT64_C(1000000000) + (uint64_t)now.tv_nsec);
     if (!apply->admin->call->flags.quiet && !apply->admin->call->flags.json)
         proposal_print(shards, proposal, stderr);
+    hand_over_history(apply->admin, shards, proposal);
     struct runs runs;
     if (!runs_init(&runs, apply->admin, proposal->plan_count, &code))
         return code;
@@ -156,6 +165,17 @@ static enum exit_code carry_out(struct apply *apply, struct shards *shards, stru
     return code;
 }
 
+static bool plan_undo(const struct apply *apply, const struct shards *shards, struct proposal *proposal,
+                      enum exit_code *code)
+{
+    struct past past;
+    if (!past_gather(&past, apply->admin, shards, code))
+        return false;
+    const bool is_made = proposal_undo(apply->admin, &past, apply->is_forced, proposal, code);
+    past_fini(&past);
+    return is_made;
+}
+
 static enum exit_code run(struct apply *apply, bool is_undo)
 {
     enum exit_code code;
@@ -166,7 +186,7 @@ static enum exit_code run(struct apply *apply, bool is_undo)
         kept_configs_add(apply->admin, &shards);
         struct proposal proposal;
         const bool is_made = shards_check_admin(apply->admin, &shards, &code) &&
-                             (is_undo ? proposal_undo(apply->admin, &shards, apply->is_forced, &proposal, &code)
+                             (is_undo ? plan_undo(apply, &shards, &proposal, &code)
                                       : check_kept(apply, &shards, &code) &&
                                             proposal_make(apply->admin, &shards, &apply->change, &proposal, &code));
         if (is_made) {
@@ -245,7 +265,7 @@ const struct command command_undo = {
         "Change the members, the code and delta back to what they were before the last change. This is a new change:\n"
         "removed hosts have to be up again, with or without data, and values keep what was written meanwhile.\n"
         "The switch to a decided pool cannot be undone.\n\n"
-        "Exit code: as for apply; 3 if the previous configuration is not recorded on this machine.",
+        "Exit code: as for apply; 3 if the previous configuration is not in the history.",
     .examples = "  areg-reconfig undo\n"
                 "  areg-reconfig undo --pool default -m \"rs:9,5 is too slow\"\n",
     .word_count_min = 0,

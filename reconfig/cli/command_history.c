@@ -1,124 +1,98 @@
 /* areg-reconfig history: lists the past and present configurations of each shard. */
-#include "reconfig/cli/kept.h"
+#include "reconfig/cli/past.h"
 #include "reconfig/cli/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Limits the list of configurations to about 70 MB of memory. */
-enum { HISTORY_COUNT_MAX = 10000 };
-
-struct history {
-    const struct shards *shards;
-    bool is_cut;
+/* The configurations of one shard, oldest first. They are large, so only two shards are decoded at a time. */
+struct listing {
+    const struct shard *shard;
     unsigned count;
-    unsigned room;
     struct config *at;
 };
-
-static bool add_config(const struct config *config, void *arg)
-{
-    struct history *history = arg;
-    if (config->shard >= history->shards->count || !history->shards->at[config->shard].is_selected)
-        return true;
-    if (history->count == history->room) {
-        const unsigned room = history->room ? 2 * history->room : 64;
-        struct config *more = history->room < HISTORY_COUNT_MAX ? realloc(history->at, room * sizeof *more) : NULL;
-        if (!more) {
-            history->is_cut = true;
-            return false;
-        }
-        history->at = more;
-        history->room = room;
-    }
-    history->at[history->count++] = *config;
-    return true;
-}
 
 static int compare_configs(const void *a, const void *b)
 {
     const struct config *first = a;
     const struct config *second = b;
-    if (first->shard != second->shard)
-        return first->shard < second->shard ? -1 : 1;
     if (first->index != second->index)
         return first->index < second->index ? -1 : 1;
     return memcmp(first->id.bytes, second->id.bytes, sizeof first->id.bytes);
 }
 
-/* Collect the genesis, cached, current and pending configurations, sorted and without duplicates. */
-static void collect(const struct admin *admin, struct history *history)
+/* Records of this machine stand in where the chain does not reach: before its end, and after a configuration that may
+ * be outdated. Elsewhere they repeat it, or stem from an earlier cluster with the same file. */
+static bool fills_gap(const struct shard *shard, const struct shard_past *past, const struct config *cached)
 {
-    for (unsigned i = 0; i < history->shards->count; i++) {
-        const struct shard *shard = &history->shards->at[i];
-        struct config genesis;
-        if (!shard->is_selected)
-            continue;
-        cluster_genesis_config(admin->cluster, i, &genesis);
-        add_config(&genesis, history);
-        if (shard->has_current)
-            add_config(&shard->current, history);
-        if (shard->has_pending)
-            add_config(&shard->pending, history);
-    }
-    kept_configs_each(admin, add_config, history);
-    if (history->count > 0)
-        qsort(history->at, history->count, sizeof *history->at, compare_configs);
-    unsigned kept_count = 0;
-    for (unsigned i = 0; i < history->count; i++)
-        if (i == 0 || compare_configs(&history->at[i], &history->at[kept_count - 1]) != 0)
-            history->at[kept_count++] = history->at[i];
-    history->count = kept_count;
+    const bool is_later = !shard->has_current || cached->index > shard->current.index;
+    return is_later ? shard->error != AREG_OK
+                    : cached->index < past->trail.index || config_id_equal(cached->id, past->trail.id);
 }
 
-static const char *config_state(const struct history *history, const struct config *config)
+static void list_shard(const struct admin *admin, const struct past *all, unsigned index, struct listing *listing)
 {
-    const struct shard *shard = &history->shards->at[config->shard];
-    if (shard->has_pending && config_id_equal(shard->pending.id, config->id))
+    const struct shard *shard = listing->shard = &all->shards->at[index];
+    const struct shard_past *past = &all->at[index];
+    struct config *at = listing->at;
+    unsigned count = 0;
+    cluster_genesis_config(admin->cluster, index, &at[count++]);
+    if (shard->has_pending)
+        at[count++] = shard->pending;
+    for (unsigned i = 0; i < past->count; i++)
+        count += config_decode(past->chain[i], &at[count]) == AREG_OK;
+    for (unsigned i = 0; i < past->cached_count; i++)
+        count += config_decode(past->cached[i].descriptor, &at[count]) == AREG_OK && fills_gap(shard, past, &at[count]);
+    qsort(at, count, sizeof *at, compare_configs);
+    listing->count = 1;
+    for (unsigned i = 1; i < count; i++)
+        if (compare_configs(&at[i], &at[listing->count - 1]) != 0)
+            at[listing->count++] = at[i];
+}
+
+static const char *state_at(const struct listing *listing, unsigned position)
+{
+    const struct shard *shard = listing->shard;
+    if (shard->has_pending && config_id_equal(shard->pending.id, listing->at[position].id))
         return "pending";
-    if (shard->has_current && config_id_equal(shard->current.id, config->id))
+    if (shard->has_current && config_id_equal(shard->current.id, listing->at[position].id))
         return "current";
     return "over";
 }
 
-static unsigned end_of_shard(const struct history *history, unsigned first)
+static uint32_t count_missing_before(const struct listing *listing, unsigned position)
 {
-    unsigned end = first + 1;
-    while (end < history->count && history->at[end].shard == history->at[first].shard)
-        end++;
-    return end;
+    const uint32_t step = position > 0 ? listing->at[position].index - listing->at[position - 1].index : 0;
+    return step > 1 ? step - 1 : 0;
 }
 
-static bool reads_the_same(const struct history *history, const struct config *a, const struct config *b)
+static bool read_the_same(const struct listing *first, const struct listing *second)
 {
-    return configs_are_alike(a, b) && a->time_ns == b->time_ns && strcmp(a->author, b->author) == 0 &&
-           strcmp(a->reason, b->reason) == 0 && config_state(history, a) == config_state(history, b);
+    bool is_same = first->shard->pool == second->shard->pool && first->count == second->count;
+    for (unsigned i = 0; i < first->count && is_same; i++) {
+        const struct config *a = &first->at[i];
+        const struct config *b = &second->at[i];
+        is_same = configs_are_alike(a, b) && a->time_ns == b->time_ns && strcmp(a->author, b->author) == 0 &&
+                  strcmp(a->reason, b->reason) == 0 && strcmp(state_at(first, i), state_at(second, i)) == 0;
+    }
+    return is_same;
 }
 
-/* Whether the shards whose entries begin at the indices `a` and `b` have the same history. */
-static bool shards_read_the_same(const struct history *history, unsigned a, unsigned b)
+/* Print the history that the shards from the listing's to `last` have in common. */
+static void print_listing(const struct listing *listing, unsigned last)
 {
-    const unsigned count = end_of_shard(history, a) - a;
-    const bool same_pool =
-        history->shards->at[history->at[a].shard].pool == history->shards->at[history->at[b].shard].pool;
-    if (!same_pool || end_of_shard(history, b) - b != count)
-        return false;
-    for (unsigned i = 0; i < count; i++)
-        if (!reads_the_same(history, &history->at[a + i], &history->at[b + i]))
-            return false;
-    return true;
-}
-
-static void print_shard(const struct history *history, unsigned first)
-{
+    const struct shard *shard = listing->shard;
     char time_text[TIME_TEXT_BYTES];
-    const unsigned end = end_of_shard(history, first);
-    for (unsigned i = first; i < end; i++) {
-        const struct config *config = &history->at[i];
-        if (i > first && config->index > history->at[i - 1].index + 1)
-            puts("  ... not recorded on this machine");
-        printf("  %-7s  %-20s  ", config_state(history, config), print_time(config->time_ns, time_text));
+    printf("pool %s, shard%s %" PRIu32, shard->pool->name, last > shard->shard ? "s" : "", shard->shard);
+    if (last > shard->shard)
+        printf("..%u", last);
+    putchar('\n');
+    for (unsigned i = 0; i < listing->count; i++) {
+        const struct config *config = &listing->at[i];
+        if (count_missing_before(listing, i) > 0)
+            puts("  ... not recorded on this machine, nor on the hosts that answered");
+        printf("  %-7s  %-20s  ", state_at(listing, i), print_time(config->time_ns, time_text));
         print_config(stdout, config);
         printf(", delta %u", config->delta);
         if (config->author[0])
@@ -131,37 +105,65 @@ static void print_shard(const struct history *history, unsigned first)
     }
 }
 
-static void print_history(const struct history *history)
+static void print_history(const struct admin *admin, const struct past *past, struct listing *first,
+                          struct listing *other)
 {
     unsigned next;
-    for (unsigned i = 0; i < history->count; i = next) {
-        unsigned last = i;
-        for (next = end_of_shard(history, i); next < history->count; next = end_of_shard(history, next)) {
-            if (history->at[next].shard != history->at[last].shard + 1 || !shards_read_the_same(history, i, next))
+    for (unsigned i = 0; i < past->shards->count; i = next) {
+        next = i + 1;
+        if (!past->shards->at[i].is_selected)
+            continue;
+        list_shard(admin, past, i, first);
+        for (; next < past->shards->count; next++) {
+            list_shard(admin, past, next, other);
+            if (!read_the_same(first, other))
                 break;
-            last = next;
         }
-        const struct config *first = &history->at[i];
-        printf("pool %s, shard%s %" PRIu32, history->shards->at[first->shard].pool->name, last > i ? "s" : "",
-               first->shard);
-        if (last > i)
-            printf("..%" PRIu32, history->at[last].shard);
-        putchar('\n');
-        print_shard(history, i);
+        print_listing(first, next - 1);
     }
 }
 
-static void print_history_json(const struct history *history)
+static void print_history_json(const struct admin *admin, const struct past *past, struct listing *listing)
 {
+    const char *separator = "";
     fputs("{\"v\":1,\"configs\":[", stdout);
-    for (unsigned i = 0; i < history->count; i++) {
-        const struct config *config = &history->at[i];
-        printf("%s{\"shard\":%" PRIu32 ",\"pool\":\"%s\",\"state\":\"%s\",\"config\":", i > 0 ? "," : "", config->shard,
-               history->shards->at[config->shard].pool->name, config_state(history, config));
-        print_config_json(stdout, config);
-        putchar('}');
+    for (unsigned i = 0; i < past->shards->count; i++) {
+        if (!past->shards->at[i].is_selected)
+            continue;
+        list_shard(admin, past, i, listing);
+        for (unsigned j = 0; j < listing->count; j++, separator = ",") {
+            printf("%s{\"shard\":%u,\"pool\":\"%s\",\"state\":\"%s\",\"config\":", separator, i,
+                   listing->shard->pool->name, state_at(listing, j));
+            print_config_json(stdout, &listing->at[j]);
+            printf(",\"missing_before\":%" PRIu32 "}", count_missing_before(listing, j));
+        }
     }
     puts("]}");
+}
+
+static enum exit_code show(const struct admin *admin, const struct past *past)
+{
+    size_t room = 0;
+    for (unsigned i = 0; i < past->shards->count; i++) {
+        const size_t count = 2 + (size_t)past->at[i].count + past->at[i].cached_count; /* with c0, and one pending */
+        room = count > room ? count : room;
+    }
+    struct config *configs = calloc(2 * room, sizeof *configs);
+    if (!configs)
+        return call_fail(admin->call, EXIT_CODE_ERROR, "%s", areg_strerror(AREG_ENOMEM));
+    struct listing first = {.at = configs};
+    struct listing other = {.at = configs + room};
+    if (admin->call->flags.json)
+        print_history_json(admin, past, &first);
+    else
+        print_history(admin, past, &first, &other);
+    free(configs);
+    const unsigned unknown_count = past->shards->unknown_count;
+    if (unknown_count == 0)
+        return EXIT_CODE_OK;
+    call_say(admin->call, "%u shard%s without a quorum: the current configuration is unknown there", unknown_count,
+             unknown_count == 1 ? "" : "s");
+    return EXIT_CODE_UNAVAILABLE;
 }
 
 static enum exit_code run_history(struct call *call)
@@ -169,27 +171,17 @@ static enum exit_code run_history(struct call *call)
     struct admin *admin = call->own;
     enum exit_code code;
     struct shards shards;
+    struct past past;
     if (!call_parse(call, NULL, &code))
         return code;
     if (admin->call->word_count > 0)
         admin->pool_name = admin->call->words[0];
     if (!admin_open(admin, &code))
         return code;
-    if (shards_look(admin, &shards, &code) && shards_are_permitted(admin, &shards, &code)) {
-        kept_configs_add(admin, &shards);
-        struct history history = {.shards = &shards};
-        collect(admin, &history);
-        if (admin->call->flags.json)
-            print_history_json(&history);
-        else
-            print_history(&history);
-        code = shards.unknown_count > 0 ? EXIT_CODE_UNAVAILABLE : EXIT_CODE_OK;
-        if (shards.unknown_count > 0)
-            call_say(admin->call, "%u shard%s without a quorum: the current configuration is unknown there",
-                     shards.unknown_count, shards.unknown_count == 1 ? "" : "s");
-        if (history.is_cut)
-            call_say(admin->call, "more than %d configurations, so some are not shown; name a pool", HISTORY_COUNT_MAX);
-        free(history.at);
+    if (shards_look(admin, &shards, &code) && shards_are_permitted(admin, &shards, &code) &&
+        past_gather(&past, admin, &shards, &code)) {
+        code = show(admin, &past);
+        past_fini(&past);
     }
     shards_fini(&shards);
     admin_close(admin);
@@ -200,9 +192,9 @@ const struct command command_history = {
     .name = "history",
     .synopsis = "history [FLAG...] [POOL]",
     .summary = "list past configurations: who changed them, when and why",
-    .text =
-        "List the configurations of each shard. Hosts store the first one, the current one and its successor; others\n"
-        "are listed if areg-reconfig has seen them on this machine.",
+    .text = "List the configurations of each shard. Hosts keep the first one and the latest 128. Older ones, and those "
+            "that\n"
+            "hosts of an older release have not kept, are listed if the change was made from this machine.",
     .examples = "  areg-reconfig history\n"
                 "  areg-reconfig history meta --json\n",
     .word_count_min = 0,

@@ -1,6 +1,6 @@
 /* areg-reconfig plan: shows what a change would do, and saves the plan on this machine. The cluster is not changed. */
+#include "reconfig/cli/forecast.h"
 #include "reconfig/cli/kept.h"
-#include "reconfig/cli/proposal.h"
 #include "text/json.h"
 
 #include <stdlib.h>
@@ -55,18 +55,34 @@ static void print_text(const struct shards *shards, const struct proposal *propo
 }
 
 /* A plan is shown with its problems. It is saved unless it is unsafe: hosts that are down may come back. */
-static enum exit_code show(struct admin *admin, const struct shards *shards, struct proposal *proposal)
+static enum exit_code show(struct admin *admin, const struct shards *shards, struct proposal *proposal, bool is_admin)
 {
     struct problems problems;
     enum exit_code code = EXIT_CODE_OK;
     if (!proposal_check(admin, shards, proposal, &problems, &code))
         return code;
+    if (problems.count == 0)
+        forecast_reach(admin, shards, proposal, &problems);
     const bool is_kept = problems.code != EXIT_CODE_REFUSED && keep(admin, proposal);
+    if (!is_admin)
+        problems_add(&problems, EXIT_CODE_DENIED, "apply needs an admin's key");
     if (admin->call->flags.json)
         print_json(proposal, &problems);
     else
         print_text(shards, proposal, &problems, is_kept);
     return problems.code;
+}
+
+/* Run the first check of apply. Its complaint goes to stderr alone, since the plan is printed all the same. */
+static bool may_apply(const struct admin *admin, const struct shards *shards)
+{
+    struct call call = *admin->call;
+    struct admin applying = *admin;
+    enum exit_code code;
+    call.command = &command_apply;
+    call.flags.json = false;
+    applying.call = &call;
+    return shards_check_admin(&applying, shards, &code);
 }
 
 static enum exit_code run_plan(struct call *call)
@@ -88,12 +104,13 @@ static enum exit_code run_plan(struct call *call)
         return code;
     struct shards shards;
     if (shards_look(admin, &shards, &code)) {
-        kept_configs_add(admin, &shards);
+        const bool is_admin = may_apply(admin, &shards);
         struct proposal proposal;
         if (proposal_make(admin, &shards, &change, &proposal, &code)) {
-            code = show(admin, &shards, &proposal);
+            code = show(admin, &shards, &proposal, is_admin);
             proposal_fini(&proposal);
         }
+        code = is_admin ? code : EXIT_CODE_DENIED;
         shards_fini(&shards);
     }
     admin_close(admin);
@@ -118,8 +135,9 @@ const struct command command_plan = {
         "  decided                    switch to a decided pool, for compare-and-set; this cannot be undone\n"
         "Hosts in the cluster file need no address. Without --pool, the change is for all pools; a pool ignores\n"
         "\"remove\" and \"replace\" of hosts that only other pools have.\n\n"
-        "Exit code: what an admin's apply would give now: 0 possible, 4 hosts do not answer, 5 another change is\n"
-        "pending, 7 a host denies access, 9 refused as unsafe.",
+        "Exit code: what apply would give now: 0 possible, 4 hosts do not answer or cannot reach each other, 5 "
+        "another\n"
+        "change is pending, 7 no admin's key (the plan is still shown) or a host denies access, 9 refused as unsafe.",
     .examples = "  areg-reconfig plan replace s2 s6@tcp://10.0.0.6:7600\n"
                 "  areg-reconfig plan --pool default recode rs:9,5 add s6@tcp://h6:7600 add s7@tcp://h7:7600 \\\n"
                 "                     add s8@tcp://h8:7600 add s9@tcp://h9:7600\n"

@@ -21,10 +21,8 @@ static bool look(struct admin *admin, struct shards *shards, enum exit_code *cod
 {
     if (!admin_open(admin, code))
         return false;
-    if (shards_look(admin, shards, code) && shards_check_admin(admin, shards, code)) {
-        kept_configs_add(admin, shards);
+    if (shards_look(admin, shards, code) && shards_check_admin(admin, shards, code))
         return true;
-    }
     shards_fini(shards);
     admin_close(admin);
     return false;
@@ -267,20 +265,25 @@ const struct command command_throttle = {
 
 /* ---------------------------------------------------------------- resume */
 
-/* Estimate the number of registers in all shards with a pending change. */
-static double estimate_registers(struct admin *admin, const struct shards *shards)
+/* Hand the history to the new members. Returns an estimate of the registers in all shards with a pending change. */
+static double prepare(struct admin *admin, const struct shards *shards)
 {
     struct host_asked *hosts;
     unsigned host_count;
     enum exit_code code;
+    const struct config *next[SHARD_COUNT_MAX];
+    unsigned next_count = 0;
     double sum = 0;
     if (!shards_ask_hosts(admin, shards, admin_answer_ns(admin), &hosts, &host_count, &code))
         return 0;
     for (unsigned i = 0; i < shards->count; i++) {
-        const double share =
-            is_pending(&shards->at[i]) ? shard_share(&shards->at[i], hosts, host_count, FIGURE_REGISTER_COUNT) : 0;
+        if (!is_pending(&shards->at[i]))
+            continue;
+        const double share = shard_share(&shards->at[i], hosts, host_count, FIGURE_REGISTER_COUNT);
         sum += share > 0 ? share : 0;
+        next[next_count++] = &shards->at[i].pending;
     }
+    past_hand_over(admin, shards, next, next_count, hosts, host_count);
     hosts_fini(hosts, host_count);
     free(hosts);
     return sum;
@@ -295,7 +298,7 @@ static enum exit_code finish(struct admin *admin, struct shards *shards)
     for (unsigned i = 0; i < shards->count; i++)
         if (is_pending(&shards->at[i]))
             runs_add(&runs, &shards->at[i], NULL);
-    code = watch_runs(admin, shards, &runs, NULL, estimate_registers(admin, shards));
+    code = watch_runs(admin, shards, &runs, NULL, prepare(admin, shards));
     kept_configs_add(admin, shards);
     runs_fini(&runs);
     return code;
@@ -353,6 +356,7 @@ static enum exit_code run_resume(struct call *call)
     if (!look(admin, &shards, &code))
         return code;
     code = check_unknown(admin, &shards);
+    kept_configs_add(admin, &shards);
     const unsigned settled_count = settle(admin, &shards);
     if (count_pending(&shards) > 0) {
         (void)set_pace(admin, &shards, &pace); /* hosts that are down are reported, and others do their work */

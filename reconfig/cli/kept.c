@@ -340,30 +340,3 @@ void kept_configs_add(const struct admin *admin, const struct shards *shards)
     if (fd >= 0)
         close(fd);
 }
-
-struct search {
-    uint32_t shard;
-    struct config_id id;
-    struct config *config;
-    bool is_found;
-};
-
-static bool compare_config(const struct config *config, void *arg)
-{
-    struct search *search = arg;
-    if (config->shard != search->shard || !config_id_equal(config->id, search->id))
-        return true;
-    *search->config = *config;
-    search->is_found = true;
-    return false;
-}
-
-bool kept_config_find(const struct admin *admin, uint32_t shard, struct config_id id, struct config *config)
-{
-    cluster_genesis_config(admin->cluster, shard, config);
-    if (config_id_equal(config->id, id))
-        return true;
-    struct search search = {.shard = shard, .id = id, .config = config};
-    kept_configs_each(admin, compare_config, &search);
-    return search.is_found;
-}

@@ -1,7 +1,7 @@
 /*
- * The local cache of areg-reconfig. It holds plans, so that they can be applied by id, and the configurations seen from
- * this machine, because hosts forget retired ones. Correctness does not depend on it: a plan can be made again, and a
- * configuration is verified by its id.
+ * The local cache of areg-reconfig. It holds plans, so that they can be applied by id, and the configurations before
+ * and after the changes made from this machine, because hosts of older releases keep no history. Correctness does not
+ * depend on it: a plan can be made again, and a configuration is verified by its id.
  *
  *     DIR/p-0123456789     a plan
  *     DIR/DIGEST.configs   the configurations of the cluster with that digest, one line of hexadecimal each
@@ -52,7 +52,5 @@ void kept_configs_add(const struct admin *admin, const struct shards *shards);
 typedef bool kept_config_fn(const struct config *config, void *arg);
 /** Visit the cached configurations in the order in which they were added. Malformed lines are skipped. */
 void kept_configs_each(const struct admin *admin, kept_config_fn *each, void *arg);
-/** Find a shard's configuration by its id, in genesis or in the cache. False if it is in neither. */
-bool kept_config_find(const struct admin *admin, uint32_t shard, struct config_id id, struct config *config);
 
 #endif

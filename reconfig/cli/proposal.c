@@ -2,7 +2,6 @@
 
 #include "core/address.h"
 #include "reconfig/cli/allow_edit.h"
-#include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
 #include "text/units.h"
 
@@ -157,6 +156,8 @@ bool proposal_make(const struct admin *admin, const struct shards *shards, const
 
 void proposal_fini(struct proposal *proposal)
 {
+    hosts_fini(proposal->hosts, proposal->host_count);
+    free(proposal->hosts);
     free(proposal->plans);
     *proposal = (struct proposal){0};
 }
@@ -185,9 +186,10 @@ static void plan_return(struct plan *plan, const struct config *before)
     plan_settle(plan);
 }
 
-bool proposal_undo(const struct admin *admin, const struct shards *shards, bool is_forced, struct proposal *proposal,
+bool proposal_undo(const struct admin *admin, const struct past *past, bool is_forced, struct proposal *proposal,
                    enum exit_code *code)
 {
+    const struct shards *shards = past->shards;
     if (!begin(admin, shards, proposal, code))
         return false;
     proposal->is_forced = is_forced;
@@ -202,10 +204,10 @@ bool proposal_undo(const struct admin *admin, const struct shards *shards, bool 
         struct config before;
         if (!shard->is_selected || shard->current.index == 0 || shard->current.time_ns != last_ns)
             continue;
-        if (!kept_config_find(admin, shard->shard, shard->current.parent, &before)) {
+        if (!past_parent(past, admin, shard->shard, &before)) {
             *code = call_fail(admin->call, EXIT_CODE_NOT_FOUND,
-                              "pool %s, shard %u: the previous configuration, c%u, is not recorded on this machine; "
-                              "describe the change instead: areg-reconfig apply CHANGE",
+                              "pool %s, shard %u: the previous configuration, c%u, is not recorded on this machine, "
+                              "nor on the hosts that answered; describe the change instead: areg-reconfig apply CHANGE",
                               shard->pool->name, shard->shard, shard->current.index - 1);
             proposal_fini(proposal);
             return false;
@@ -233,9 +235,7 @@ bool proposal_undo(const struct admin *admin, const struct shards *shards, bool 
 
 /* ---------------------------------------------------------------- checks */
 
-static void add_problem(struct problems *problems, enum exit_code code, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-static void add_problem(struct problems *problems, enum exit_code code, const char *format, ...)
+void problems_add(struct problems *problems, enum exit_code code, const char *format, ...)
 {
     if (problems->code != EXIT_CODE_REFUSED)
         problems->code = code;
@@ -255,15 +255,16 @@ static bool check_access(const struct host_asked *host, const struct allow_list 
     const bool has_key = host_is_proved(host) && host_key(host, &key);
     const bool is_unlisted = list && list->closing.is_closed && !allow_has_host(list, &host->id, has_key ? &key : NULL);
     if (host->denial == DENIAL_HOST_OPEN)
-        add_problem(problems, EXIT_CODE_REFUSED,
-                    "%s has no key: make one with areg-reconfig keygen %s, list it with allow add --role host, and "
-                    "start the host with security.secret",
-                    id, id);
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s has no key: make one with areg-reconfig keygen %s, list it with allow add --role host, and "
+                     "start the host with security.secret",
+                     id, id);
     else if (host->denial == DENIAL_HOST_UNTRUSTED || (is_unlisted && (has_key || !host->is_up)))
-        add_problem(problems, EXIT_CODE_REFUSED,
-                    "%s is not on the allow-list: add its key with areg-reconfig allow add %s KEY --role host", id, id);
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s is not on the allow-list: add its key with areg-reconfig allow add %s KEY --role host", id,
+                     id);
     else if (host->denial)
-        add_problem(problems, EXIT_CODE_DENIED, "%s denies access: %s", id, denial_sentence(host->denial));
+        problems_add(problems, EXIT_CODE_DENIED, "%s denies access: %s", id, denial_sentence(host->denial));
     else
         return true;
     return false;
@@ -276,21 +277,21 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
     const struct member *member = &plan->wanted.members[position];
     const int before = voters_has(plan->renewed, position) ? -1 : config_member_index(&plan->base, &member->id);
     if (!host->is_up) {
-        add_problem(problems, EXIT_CODE_UNAVAILABLE, "%s does not answer at %s: all members must be up%s",
-                    member->id.text, member->address, before >= 0 ? "; remove or replace it in the same change" : "");
+        problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s does not answer at %s: all members must be up%s",
+                     member->id.text, member->address, before >= 0 ? "; remove or replace it in the same change" : "");
     } else if (!host_id_equal(&host->hello.host, &member->id)) {
-        add_problem(problems, EXIT_CODE_UNAVAILABLE, "the host at %s is %s, not %s", member->address,
-                    host->hello.host.text, member->id.text);
+        problems_add(problems, EXIT_CODE_UNAVAILABLE, "the host at %s is %s, not %s", member->address,
+                     host->hello.host.text, member->id.text);
     } else if (host_is_foreign(host, plan->base.cluster)) {
-        add_problem(problems, EXIT_CODE_REFUSED,
-                    "%s was started from another cluster file: check its address, %s. If no other cluster uses it, "
-                    "start it with an empty directory and this cluster's file, or --join",
-                    member->id.text, member->address);
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s was started from another cluster file: check its address, %s. If no other cluster uses it, "
+                     "start it with an empty directory and this cluster's file, or --join",
+                     member->id.text, member->address);
     } else if (before >= 0 && member_state(&plan->base, (unsigned)before, host) == MEMBER_SILENT) {
-        add_problem(problems, EXIT_CODE_REFUSED,
-                    "%s is not serving c%u: its data is gone (then add to this change: replace %s %s), or it is still "
-                    "starting",
-                    member->id.text, plan->base.index, member->id.text, member->id.text);
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s is not serving c%u: its data is gone (then add to this change: replace %s %s), or it is still "
+                     "starting",
+                     member->id.text, plan->base.index, member->id.text, member->id.text);
     } else {
         return true;
     }
@@ -307,11 +308,11 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
     if (!is_needed || !is_up || host_says(host, FIGURE_CAN_DECIDE, "true"))
         return true;
     if (host->text)
-        add_problem(problems, EXIT_CODE_REFUSED,
-                    "%s runs an older release, which cannot serve a decided pool: upgrade it first", host->id.text);
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s runs an older release, which cannot serve a decided pool: upgrade it first", host->id.text);
     else
-        add_problem(problems, EXIT_CODE_UNAVAILABLE, "%s did not report whether it can serve a decided pool: try again",
-                    host->id.text);
+        problems_add(problems, EXIT_CODE_UNAVAILABLE,
+                     "%s did not report whether it can serve a decided pool: try again", host->id.text);
     return false;
 }
 
@@ -331,9 +332,48 @@ static void check_room(const struct proposal *proposal, const double *shard_byte
     char room[UNITS_TEXT_BYTES];
     if (proposal->is_forced || !host_free_bytes(host, &room_bytes) || needed_bytes <= (double)room_bytes)
         return;
-    add_problem(problems, EXIT_CODE_REFUSED,
-                "%s has %s of free space, but needs about %s; use --force to change anyway", host->id.text,
-                units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
+    problems_add(problems, EXIT_CODE_REFUSED,
+                 "%s has %s of free space, but needs about %s; use --force to change anyway", host->id.text,
+                 units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
+}
+
+/* A host at its limit would refuse to join, perhaps after the change is made in some shards. */
+static void check_memberships(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
+{
+    uint64_t count;
+    if (!host_number(host, FIGURE_MEMBERSHIPS, &count))
+        return;
+    for (unsigned i = 0; i < proposal->plan_count; i++)
+        count += config_member_index(&proposal->plans[i].wanted, &host->id) >= 0;
+    if (count > MEMBERSHIP_COUNT_MAX)
+        problems_add(problems, EXIT_CODE_UNAVAILABLE,
+                     "%s would be a member of more than %d configurations, counting retired ones: restart it, which "
+                     "drops those",
+                     host->id.text, MEMBERSHIP_COUNT_MAX);
+}
+
+/* Members without their data answer greetings, so the change would be decided, and then never finish. Those that are
+ * down are left to the check of reach.h, which waits for them. */
+static bool check_sources(const struct shards *shards, const struct config *base, const struct host_asked *hosts,
+                          unsigned host_count, struct problems *problems)
+{
+    struct voters sources = voters_all(base->member_count);
+    const struct member *idle = NULL;
+    for (unsigned i = 0; i < base->member_count; i++) {
+        const struct host_asked *host = hosts_find(hosts, host_count, &base->members[i].id);
+        if (host->is_up && member_state(base, i, host) != MEMBER_UP) {
+            voters_remove(&sources, i);
+            idle = &base->members[i];
+        }
+    }
+    if (!idle || code_is_quorum(base->code, QUORUM_READ, sources))
+        return true;
+    problems_add(problems, EXIT_CODE_UNAVAILABLE,
+                 "pool %s, shard %u: at most %u of %u members serve c%u, too few to move the registers; start %s or "
+                 "another one with its data",
+                 shards->at[base->shard].pool->name, base->shard, voters_count(sources), base->member_count,
+                 base->index, idle->id.text);
+    return false;
 }
 
 /* Give each host a probe for every current configuration of which it is a member. NULL: out of memory. */
@@ -388,6 +428,7 @@ static void check_host(const struct proposal *proposal, const double *shard_byte
             return;
     }
     check_room(proposal, shard_bytes, host, problems);
+    check_memberships(proposal, host, problems);
 }
 
 /* Estimate the bytes in each planned shard and the total number of registers, from the hosts' status. */
@@ -423,11 +464,14 @@ bool proposal_check(struct admin *admin, const struct shards *shards, struct pro
         estimate(shards, hosts, host_count, proposal, shard_bytes);
         for (unsigned i = 0; i < host_count; i++)
             check_host(proposal, shard_bytes, &hosts[i], list, problems);
+        for (unsigned i = 0; i < proposal->plan_count; i++)
+            if (!check_sources(shards, &proposal->plans[i].base, hosts, host_count, problems))
+                break;
     } else {
         *code = call_fail_error(admin->call, error, "%s", areg_strerror(error));
     }
-    hosts_fini(hosts, hosts ? host_count : 0);
-    free(hosts);
+    proposal->hosts = hosts;
+    proposal->host_count = hosts ? host_count : 0;
     free(shard_bytes);
     allow_unref(list);
     return !error;

@@ -5,7 +5,7 @@
 #ifndef RECONFIG_CLI_PROPOSAL_H
 #define RECONFIG_CLI_PROPOSAL_H
 
-#include "reconfig/cli/shards.h"
+#include "reconfig/cli/past.h"
 #include "reconfig/plan/change.h"
 
 struct proposal {
@@ -13,7 +13,11 @@ struct proposal {
     unsigned plan_count;
     struct plan *plans; /* one for each shard that changes, sorted by shard */
     char id[PLAN_ID_TEXT_BYTES];
-    double register_count; /* an estimate, set by proposal_check() */
+
+    /* Set by proposal_check(). */
+    double register_count; /* an estimate */
+    unsigned host_count;
+    struct host_asked *hosts; /* the old and the new members, with their status */
 };
 
 /**
@@ -25,7 +29,7 @@ struct proposal {
 bool proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,
                    struct proposal *proposal, enum exit_code *code) MUST_USE;
 /** Plan the reversal of the last change of the selected shards. On failure, prints the error and returns false. */
-bool proposal_undo(const struct admin *admin, const struct shards *shards, bool is_forced, struct proposal *proposal,
+bool proposal_undo(const struct admin *admin, const struct past *past, bool is_forced, struct proposal *proposal,
                    enum exit_code *code) MUST_USE;
 void proposal_fini(struct proposal *proposal);
 
@@ -40,6 +44,9 @@ struct problems {
     enum exit_code code; /* EXIT_CODE_REFUSED takes precedence over EXIT_CODE_UNAVAILABLE */
     char texts[PROPOSAL_PROBLEM_COUNT_MAX][PROPOSAL_PROBLEM_BYTES];
 };
+
+void problems_add(struct problems *problems, enum exit_code code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /** Query the hosts and fill in `problems`. If the query itself fails, prints the error and returns false. */
 bool proposal_check(struct admin *admin, const struct shards *shards, struct proposal *proposal,

@@ -1,6 +1,5 @@
 #include "reconfig/cli/view.h"
 
-#include "reconfig/cli/kept.h"
 #include "text/suggest.h"
 
 #include <stdlib.h>
@@ -138,7 +137,6 @@ bool view_take(struct admin *admin, enum view_kind kind, struct cluster_view *vi
                                                       : areg_strerror(error));
         return false;
     }
-    kept_configs_add(admin, &view->shards);
     return true;
 }
 

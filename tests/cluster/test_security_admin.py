@@ -179,7 +179,7 @@ class Closed(KeysTest):
         added = self.document("allow", "add", "web", "web.secret", "--role", "write")
         self.assertEqual((added["outcome"], added["stored"], added["lacking"]), ("added", list(HOSTS), []))
         self.assertIn("security: closed", self.admin("status", key="web"))
-        self.admin("plan", "delta", "4", key="web")
+        self.admin("plan", "delta", "4", key="web", code=7)
         for words in ("apply delta 4", "undo", "resume", "pause", "progress", "allow list", "secure --open"):
             self.assertIn("your key has the role write", self.admin(*words.split(), key="web", code=7))
         self.assertIn("removed: web", self.admin("allow", "del", "web"))

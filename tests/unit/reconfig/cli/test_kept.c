@@ -174,28 +174,19 @@ static void go_on(struct shard *shard)
     config_encode(&shard->current, encoded, sizeof encoded);
 }
 
-static void configurations_are_kept_once_and_found_by_their_ids(void **state)
+static void configurations_are_kept_once(void **state)
 {
     const struct scratch *scratch = *state;
     struct fixture *fixture = fixture_create(&command_history);
     fixture->admin.plans = scratch->plans;
     struct shard *shard = &fixture->shards.at[1];
-    struct config_id ids[4] = {shard->current.id};
     kept_configs_add(&fixture->admin, &fixture->shards);
     assert_int_equal(count_kept(&fixture->admin), 0); /* configurations from genesis are not cached */
     for (unsigned i = 1; i < 4; i++) {
         go_on(shard);
-        ids[i] = shard->current.id;
         kept_configs_add(&fixture->admin, &fixture->shards);
         kept_configs_add(&fixture->admin, &fixture->shards);
         assert_int_equal(count_kept(&fixture->admin), i);
-    }
-    for (unsigned i = 0; i < 4; i++) {
-        struct config found;
-        assert_true(kept_config_find(&fixture->admin, 1, ids[i], &found));
-        assert_int_equal(found.index, i);
-        assert_int_equal(found.shard, 1);
-        assert_false(kept_config_find(&fixture->admin, 0, ids[i], &found));
     }
     fixture_destroy(fixture);
 }
@@ -247,8 +238,7 @@ int main(void)
         cmocka_unit_test(the_largest_plan_fits_its_file),
         cmocka_unit_test(a_plan_that_was_cut_off_is_none),
         cmocka_unit_test(a_damaged_plan_is_refused_or_another_plan_but_never_trouble),
-        cmocka_unit_test_setup_teardown(configurations_are_kept_once_and_found_by_their_ids, make_scratch,
-                                        remove_scratch),
+        cmocka_unit_test_setup_teardown(configurations_are_kept_once, make_scratch, remove_scratch),
         cmocka_unit_test_setup_teardown(lines_that_are_no_configurations_are_passed_over, make_scratch, remove_scratch),
         cmocka_unit_test_setup_teardown(a_saved_plan_is_flushed, make_scratch, remove_scratch),
     };

@@ -1,7 +1,6 @@
 /* Changes of many shards before they are carried out. */
 #include "reconfig/cli/proposal.h"
 
-#include "reconfig/cli/kept.h"
 #include "tests/unit/reconfig/cli/cluster.h"
 
 #include <setjmp.h>
@@ -24,6 +23,15 @@ static bool make(struct fixture *fixture, const char *line, struct proposal *pro
     assert_int_equal(change_parse(words, count, &change, why), AREG_OK);
     *code = EXIT_CODE_OK;
     return proposal_make(&fixture->admin, &fixture->shards, &change, proposal, code);
+}
+
+static bool undo(struct fixture *fixture, struct proposal *proposal, enum exit_code *code)
+{
+    struct past past;
+    assert_true(past_init(&past, &fixture->admin, &fixture->shards));
+    const bool is_made = proposal_undo(&fixture->admin, &past, false, proposal, code);
+    past_fini(&past);
+    return is_made;
 }
 
 static void assert_fails(struct fixture *fixture, const char *line, enum exit_code expected)
@@ -137,7 +145,7 @@ static void undo_goes_back_in_the_shards_of_the_last_change(void **state)
     fixture->admin.plans = "/nonexistent";
     struct proposal proposal;
     enum exit_code code = EXIT_CODE_OK;
-    assert_false(proposal_undo(&fixture->admin, &fixture->shards, false, &proposal, &code));
+    assert_false(undo(fixture, &proposal, &code));
     assert_int_equal(code, EXIT_CODE_NOT_FOUND);
     const struct config genesis = fixture->shards.at[2].current;
     assert_true(make(fixture, "replace s2 s6", &proposal, &code));
@@ -148,7 +156,7 @@ static void undo_goes_back_in_the_shards_of_the_last_change(void **state)
     carry_out(fixture, &proposal, 6);
     proposal_fini(&proposal);
     fixture->shards.at[0].is_selected = fixture->shards.at[1].is_selected = true;
-    assert_true(proposal_undo(&fixture->admin, &fixture->shards, false, &proposal, &code));
+    assert_true(undo(fixture, &proposal, &code));
     assert_int_equal(proposal.plan_count, 1);
     const struct plan *plan = &proposal.plans[0];
     assert_int_equal(plan->wanted.shard, 2);
@@ -175,7 +183,7 @@ static void undo_needs_to_know_what_was_before(void **state)
         carry_out(fixture, &proposal, delta);
         proposal_fini(&proposal);
     }
-    assert_false(proposal_undo(&fixture->admin, &fixture->shards, false, &proposal, &code));
+    assert_false(undo(fixture, &proposal, &code));
     assert_int_equal(code, EXIT_CODE_NOT_FOUND);
     fixture_destroy(fixture);
 }

@@ -1,0 +1,96 @@
+#include "reconfig/cli/forecast.h"
+
+#include "reconfig/cli/reach.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* The pause between two queries. Each query makes the hosts greet their peers. */
+#define AGAIN_NS UINT64_C(100000000)
+
+/* A majority suffices to read a configuration, but its registers can be moved only with a quorum of its code. */
+static bool has_quorum(const struct shards *shards, const struct proposal *proposal, const struct config *base,
+                       struct problems *problems)
+{
+    struct voters up = {0};
+    const struct member *down = NULL;
+    for (unsigned i = 0; i < base->member_count; i++) {
+        const struct host_asked *host = hosts_find(proposal->hosts, proposal->host_count, &base->members[i].id);
+        if (host->is_up && host_id_equal(&host->hello.host, &host->id))
+            voters_add(&up, i);
+        else
+            down = &base->members[i];
+    }
+    if (!down || code_is_quorum(base->code, QUORUM_WRITE, up))
+        return true;
+    problems_add(
+        problems, EXIT_CODE_UNAVAILABLE,
+        "pool %s, shard %u: only %u of %u members answer, too few to move the registers; start %s or another one",
+        shards->at[base->shard].pool->name, base->shard, voters_count(up), base->member_count, down->id.text);
+    return false;
+}
+
+static bool has_newcomer(const struct plan *plan)
+{
+    for (unsigned i = 0; i < plan->wanted.member_count; i++) {
+        const struct member *member = &plan->wanted.members[i];
+        const int before = config_member_index(&plan->base, &member->id);
+        if (before < 0 || voters_has(plan->renewed, i) ||
+            strcmp(plan->base.members[before].address, member->address) != 0)
+            return true;
+    }
+    return false;
+}
+
+static bool reach_each_other(const struct proposal *proposal, const struct host_asked *hosts, unsigned host_count,
+                             uint64_t age_ms_max, char why[PROPOSAL_PROBLEM_BYTES])
+{
+    for (unsigned i = 0; i < proposal->plan_count; i++) {
+        const struct plan *plan = &proposal->plans[i];
+        const struct shard shard = {.current = plan->base, .pending = plan->wanted};
+        if (!has_newcomer(plan) && !reach_is_proven(&shard, voters_all(MEMBER_COUNT_MAX), hosts, host_count, age_ms_max,
+                                                    why, PROPOSAL_PROBLEM_BYTES))
+            return false;
+    }
+    return true;
+}
+
+/* The same, with a fresh status of the new members. True also if they cannot be asked: then nothing is known. */
+static bool reach_each_other_now(const struct admin *admin, const struct proposal *proposal, uint64_t age_ms_max,
+                                 char why[PROPOSAL_PROBLEM_BYTES])
+{
+    struct host_asked *hosts = calloc(proposal->host_count, sizeof *hosts);
+    unsigned host_count = 0;
+    for (unsigned i = 0; i < proposal->host_count && hosts; i++) {
+        const struct host_asked *seen = &proposal->hosts[i];
+        if (!seen->is_awaited)
+            continue;
+        hosts[host_count] = (struct host_asked){.id = seen->id, .request.kind = MESSAGE_STATUS, .is_awaited = true};
+        memcpy(hosts[host_count++].address, seen->address, sizeof seen->address);
+    }
+    const bool is_asked =
+        hosts && hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
+    const bool do_reach = !is_asked || reach_each_other(proposal, hosts, host_count, age_ms_max, why);
+    hosts_fini(hosts, host_count);
+    free(hosts);
+    return do_reach;
+}
+
+void forecast_reach(const struct admin *admin, const struct shards *shards, const struct proposal *proposal,
+                    struct problems *problems)
+{
+    for (unsigned i = 0; i < proposal->plan_count; i++)
+        if (!has_quorum(shards, proposal, &proposal->plans[i].base, problems))
+            return;
+    char why[PROPOSAL_PROBLEM_BYTES];
+    const uint64_t until_ns = admin_answer_ns(admin);
+    bool do_reach = reach_each_other(proposal, proposal->hosts, proposal->host_count, GREETING_INTERVAL_MS, why);
+    while (!do_reach && handle_now_ns() < until_ns) {
+        const uint64_t again_ns = handle_now_ns() + AGAIN_NS;
+        while (handle_now_ns() < again_ns)
+            handle_run(admin->client, again_ns);
+        do_reach = reach_each_other_now(admin, proposal, GREETING_INTERVAL_MS, why);
+    }
+    if (!do_reach)
+        problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s", why);
+}

@@ -1,0 +1,428 @@
+/*
+ * First all hosts list what they have, which takes a few bytes per configuration. Then each descriptor is read from one
+ * host, and for a handover only if a member lacks it. So a change among hosts that have the history moves none of it.
+ */
+#include "reconfig/cli/past.h"
+
+#include "reconfig/cli/kept.h"
+#include "reconfig/cli/queries.h"
+
+#include <stdlib.h>
+
+/* ---------------------------------------------------------------- chains */
+
+static struct slice describe(struct config config)
+{
+    uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
+    return slice_copy(slice_borrow(encoded, config_encode(&config, encoded, sizeof encoded)));
+}
+
+static bool is_whole(const struct shard_past *past)
+{
+    return past->trail.index == 0 || past->count == HISTORY_COUNT_MAX;
+}
+
+/* Append the entry if it is the one that comes next. Its descriptor must be counted. */
+static bool extend(struct shard_past *past, struct history_entry entry)
+{
+    if (is_whole(past) || !history_trail_follow(&past->trail, entry))
+        return false;
+    past->chain[past->count++] = slice_ref(entry.descriptor);
+    return true;
+}
+
+static void extend_from_cache(struct shard_past *past)
+{
+    for (bool has_grown = true; has_grown;) {
+        has_grown = false;
+        for (unsigned i = past->cached_count; i-- > 0;)
+            has_grown |= extend(past, past->cached[i]);
+    }
+}
+
+struct cache_visit {
+    struct past *past;
+    bool has_memory;
+};
+
+static bool add_cached(const struct config *config, void *arg)
+{
+    struct cache_visit *visit = arg;
+    const struct shards *shards = visit->past->shards;
+    if (config->shard >= shards->count || !shards->at[config->shard].is_selected)
+        return true;
+    struct shard_past *past = &visit->past->at[config->shard];
+    struct history_entry *more = realloc(past->cached, (past->cached_count + 1) * sizeof *more);
+    if (more) {
+        past->cached = more;
+        more[past->cached_count] = (struct history_entry){config->index, describe(*config)};
+    }
+    visit->has_memory = more && more[past->cached_count++].descriptor.owner;
+    return visit->has_memory;
+}
+
+bool past_init(struct past *past, const struct admin *admin, const struct shards *shards)
+{
+    *past = (struct past){.shards = shards, .at = calloc(shards->count, sizeof *past->at)};
+    struct cache_visit visit = {.past = past, .has_memory = past->at != NULL};
+    if (visit.has_memory)
+        kept_configs_each(admin, add_cached, &visit);
+    for (unsigned i = 0; i < shards->count && visit.has_memory; i++) {
+        const struct config *current = &shards->at[i].current;
+        if (!shards->at[i].is_selected || !shards->at[i].has_current)
+            continue;
+        struct slice descriptor = describe(*current);
+        visit.has_memory = descriptor.owner != NULL;
+        past->at[i].trail = (struct history_trail){current->cluster, i, current->index, current->id};
+        extend(&past->at[i], (struct history_entry){current->index, descriptor});
+        extend_from_cache(&past->at[i]);
+        slice_unref(&descriptor);
+    }
+    if (!visit.has_memory)
+        past_fini(past);
+    return visit.has_memory;
+}
+
+void past_fini(struct past *past)
+{
+    for (unsigned i = 0; past->at && i < past->shards->count; i++) {
+        struct shard_past *shard = &past->at[i];
+        for (unsigned j = 0; j < shard->count; j++)
+            slice_unref(&shard->chain[j]);
+        for (unsigned j = 0; j < shard->cached_count; j++)
+            slice_unref(&shard->cached[j].descriptor);
+        free(shard->cached);
+    }
+    free(past->at);
+    *past = (struct past){0};
+}
+
+bool past_parent(const struct past *past, const struct admin *admin, uint32_t shard, struct config *parent)
+{
+    cluster_genesis_config(admin->cluster, shard, parent);
+    return config_id_equal(parent->id, past->shards->at[shard].current.parent) ||
+           (past->at[shard].count > 1 && config_decode(past->at[shard].chain[1], parent) == AREG_OK);
+}
+
+/* ---------------------------------------------------------------- asking hosts what they have */
+
+/* What one host has of one shard's history. The age of a configuration is its position in the chain. */
+struct holding {
+    unsigned host;
+    bool is_heir;   /* a member of the next configuration */
+    bool is_silent; /* it has not listed its entries, or has stopped answering */
+    bool has[HISTORY_COUNT_MAX];
+};
+
+struct holdings {
+    unsigned count;
+    struct holding *at; /* room for the members of two configurations */
+};
+
+struct inquiry {
+    struct past *past;
+    bool is_handover;
+    struct queries queries;
+    unsigned host_count;
+    const struct host_asked *hosts[DEALER_COUNT_MAX]; /* as numbered by `queries` */
+    struct holdings *holdings;                        /* for each shard */
+};
+
+/* An older release would drop the packet, and a fenced host would not answer it. */
+static bool keeps_history(const struct host_asked *host, struct config_id cluster)
+{
+    uint64_t count_max;
+    return host_number(host, FIGURE_HISTORY_MAX, &count_max) && host_id_equal(&host->hello.host, &host->id) &&
+           !host_is_foreign(host, cluster) && !host_says(host, FIGURE_FENCE, "went_back") &&
+           !host_says(host, FIGURE_FENCE, "damaged");
+}
+
+/* Connect to the hosts that keep history. Call inquiry_close() in any case. */
+static enum areg_error inquiry_open(struct inquiry *inquiry, const struct admin *admin, const struct host_asked *hosts,
+                                    unsigned host_count)
+{
+    inquiry->holdings = calloc(inquiry->past->shards->count, sizeof *inquiry->holdings);
+    enum areg_error error = inquiry->holdings ? queries_open(&inquiry->queries, admin->client->keyring) : AREG_ENOMEM;
+    for (unsigned i = 0; i < host_count && !error; i++) {
+        if (!keeps_history(&hosts[i], admin->cluster->digest))
+            continue;
+        error = queries_add_host(&inquiry->queries, hosts[i].address);
+        if (!error)
+            inquiry->hosts[inquiry->host_count++] = &hosts[i];
+    }
+    return error;
+}
+
+static void inquiry_close(struct inquiry *inquiry)
+{
+    for (unsigned i = 0; inquiry->holdings && i < inquiry->past->shards->count; i++)
+        free(inquiry->holdings[i].at);
+    free(inquiry->holdings);
+    queries_close(&inquiry->queries);
+}
+
+/* Queue a request for their lists to the members of the shard's current configuration, and of `next` unless NULL. */
+static enum areg_error ask_members(struct inquiry *inquiry, const struct shard *shard, const struct config *next)
+{
+    struct holdings *holdings = &inquiry->holdings[shard->shard];
+    const struct request request = {.kind = MESSAGE_READ_HISTORY, .shard = shard->shard};
+    holdings->at = calloc((size_t)shard->current.member_count + (next ? next->member_count : 0), sizeof *holdings->at);
+    if (!holdings->at)
+        return AREG_ENOMEM;
+    for (unsigned i = 0; i < inquiry->host_count; i++) {
+        const bool is_heir = next && config_member_index(next, &inquiry->hosts[i]->id) >= 0;
+        if (!is_heir && config_member_index(&shard->current, &inquiry->hosts[i]->id) < 0)
+            continue;
+        holdings->at[holdings->count++] = (struct holding){.host = i, .is_heir = is_heir};
+        if (!queries_add(&inquiry->queries, i, &request))
+            return AREG_ENOMEM;
+    }
+    return AREG_OK;
+}
+
+static struct holding *holding_of(const struct inquiry *inquiry, const struct query *query)
+{
+    struct holding *holding = inquiry->holdings[query->request.shard].at;
+    while (holding->host != query->host)
+        holding++;
+    return holding;
+}
+
+static void hear_list(struct inquiry *inquiry, const struct query *query, const struct history_page *page)
+{
+    const uint32_t current_index = inquiry->past->shards->at[query->request.shard].current.index;
+    struct holding *holding = holding_of(inquiry, query);
+    for (unsigned i = 0; i < page->count; i++) {
+        const uint32_t index = page->entries[i].index;
+        if (index <= current_index && current_index - index < HISTORY_COUNT_MAX)
+            holding->has[current_index - index] = true;
+    }
+}
+
+/* ---------------------------------------------------------------- reading descriptors */
+
+/* The first host that can send the configuration of this age; NULL: none. */
+static const struct holding *find_source(const struct holdings *holdings, unsigned age)
+{
+    for (unsigned i = 0; i < holdings->count; i++)
+        if (holdings->at[i].has[age] && !holdings->at[i].is_silent)
+            return &holdings->at[i];
+    return NULL;
+}
+
+static bool is_cached(const struct shard_past *past, uint32_t index)
+{
+    for (unsigned i = 0; i < past->cached_count; i++)
+        if (past->cached[i].index == index)
+            return true;
+    return false;
+}
+
+static bool is_lacked(const struct holding *holding, unsigned age)
+{
+    return holding->is_heir && !holding->is_silent && !holding->has[age];
+}
+
+/* Whether the chain can be continued to a configuration that an heir lacks. */
+static bool leads_to_lacked(const struct shard_past *past, const struct holdings *holdings)
+{
+    uint32_t index = past->trail.index;
+    for (unsigned age = past->count; age < HISTORY_COUNT_MAX && index > 0; age++, index--) {
+        if (!find_source(holdings, age) && !is_cached(past, index))
+            return false;
+        for (unsigned i = 0; i < holdings->count; i++)
+            if (is_lacked(&holdings->at[i], age))
+                return true;
+    }
+    return false;
+}
+
+/* Queue a request for the next part of the shard's chain, if that is needed, and a host has it. */
+static enum areg_error ask_for_more(struct inquiry *inquiry, uint32_t shard)
+{
+    const struct shard_past *past = &inquiry->past->at[shard];
+    const struct holdings *holdings = &inquiry->holdings[shard];
+    const struct holding *source = is_whole(past) ? NULL : find_source(holdings, past->count);
+    if (!source || (inquiry->is_handover && !leads_to_lacked(past, holdings)))
+        return AREG_OK;
+    const struct request request = {
+        .kind = MESSAGE_READ_HISTORY, .shard = shard, .read_history.index_max = past->trail.index};
+    return queries_add(&inquiry->queries, source->host, &request) ? AREG_OK : AREG_ENOMEM;
+}
+
+static void hear_descriptors(struct inquiry *inquiry, const struct query *query, const struct history_page *page)
+{
+    struct shard_past *past = &inquiry->past->at[query->request.shard];
+    const unsigned age = past->count;
+    for (unsigned i = 0; i < page->count; i++) {
+        struct history_entry entry = page->entries[i];
+        entry.descriptor.owner = query->payload.owner;
+        extend(past, entry);
+    }
+    if (past->count == age)
+        holding_of(inquiry, query)->has[age] = false; /* It has sent something else than it listed. */
+    extend_from_cache(past);
+}
+
+/* Run the queued requests for lists, then read descriptors. Each round extends a chain or rules out a source. */
+static enum areg_error read_chains(struct inquiry *inquiry)
+{
+    struct queries *queries = &inquiry->queries;
+    enum areg_error error = AREG_OK;
+    while (queries->count > 0 && !error) {
+        queries_run(queries);
+        for (unsigned i = 0; i < queries->count; i++) {
+            const struct query *query = &queries->at[i];
+            struct history_page page;
+            if (!query->is_ok || history_page_decode(query->payload, &page) != AREG_OK)
+                holding_of(inquiry, query)->is_silent = true;
+            else if (query->request.read_history.index_max == 0)
+                hear_list(inquiry, query, &page);
+            else
+                hear_descriptors(inquiry, query, &page);
+        }
+        queries_clear(queries);
+        for (unsigned i = 0; i < inquiry->past->shards->count && !error; i++)
+            error = ask_for_more(inquiry, i);
+    }
+    return error;
+}
+
+static enum areg_error gather_from(struct past *past, const struct admin *admin, const struct host_asked *hosts,
+                                   unsigned host_count)
+{
+    struct inquiry inquiry = {.past = past};
+    enum areg_error error = inquiry_open(&inquiry, admin, hosts, host_count);
+    for (unsigned i = 0; i < past->shards->count && !error; i++) {
+        const struct shard *shard = &past->shards->at[i];
+        if (!is_whole(&past->at[i]))
+            error = ask_members(&inquiry, shard, shard->has_pending ? &shard->pending : NULL);
+    }
+    if (!error)
+        error = read_chains(&inquiry);
+    inquiry_close(&inquiry);
+    return error;
+}
+
+static enum areg_error gather(struct past *past, const struct admin *admin)
+{
+    struct host_asked *hosts;
+    unsigned host_count;
+    bool is_needed = false;
+    for (unsigned i = 0; i < past->shards->count; i++)
+        is_needed |= !is_whole(&past->at[i]);
+    if (!is_needed)
+        return AREG_OK;
+    if (!shards_list_hosts(past->shards, &hosts, &host_count))
+        return AREG_ENOMEM;
+    for (unsigned i = 0; i < host_count; i++) {
+        hosts[i].probe_count = 0;
+        hosts[i].is_awaited = false;
+    }
+    enum areg_error error = hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin));
+    if (!error)
+        error = gather_from(past, admin, hosts, host_count);
+    hosts_fini(hosts, host_count);
+    free(hosts);
+    return error;
+}
+
+bool past_gather(struct past *past, const struct admin *admin, const struct shards *shards, enum exit_code *code)
+{
+    const enum areg_error error = past_init(past, admin, shards) ? gather(past, admin) : AREG_ENOMEM;
+    if (!error)
+        return true;
+    past_fini(past);
+    *code = call_fail_error(admin->call, error, "cannot read the history: %s", areg_strerror(error));
+    return false;
+}
+
+/* ---------------------------------------------------------------- handing over */
+
+/* Encode the chain from `*age` on, as far as it fits a page, and advance `*age`. No payload: out of memory. */
+static struct request make_page(const struct shard_past *past, const struct config *current, unsigned *age)
+{
+    struct request request = {.kind = MESSAGE_WRITE_HISTORY, .shard = current->shard};
+    const unsigned first = *age;
+    size_t page_bytes = 0;
+    digest_of(past->chain[first], request.config.bytes);
+    while (*age < past->count &&
+           page_bytes + HISTORY_ENTRY_HEAD_BYTES + past->chain[*age].bytes <= HISTORY_PAGE_BYTES_MAX)
+        page_bytes += HISTORY_ENTRY_HEAD_BYTES + past->chain[(*age)++].bytes;
+    struct buffer *room = buffer_create(page_bytes);
+    if (!room)
+        return request;
+    struct bytes_writer writer = bytes_writer_on(buffer_at(room), page_bytes);
+    for (unsigned i = first; i < *age; i++)
+        history_entry_put(&writer, (struct history_entry){current->index - i, past->chain[i]});
+    request.payload = slice_of(room, 0, page_bytes);
+    return request;
+}
+
+static bool lacks_any(const struct holding *holding, unsigned age, unsigned end)
+{
+    while (age < end && !is_lacked(holding, age))
+        age++;
+    return age < end;
+}
+
+/* Queue each page of the shard's chain for the heirs that lack a part of it. */
+static enum areg_error offer_pages(struct inquiry *inquiry, uint32_t shard)
+{
+    const struct shard_past *past = &inquiry->past->at[shard];
+    const struct holdings *holdings = &inquiry->holdings[shard];
+    bool has_memory = true;
+    for (unsigned age = 0; age < past->count && has_memory;) {
+        const unsigned first = age;
+        struct request request = make_page(past, &inquiry->past->shards->at[shard].current, &age);
+        has_memory = request.payload.owner != NULL;
+        for (unsigned i = 0; i < holdings->count && has_memory; i++)
+            if (lacks_any(&holdings->at[i], first, age))
+                has_memory = queries_add(&inquiry->queries, holdings->at[i].host, &request);
+        slice_unref(&request.payload);
+    }
+    return has_memory ? AREG_OK : AREG_ENOMEM;
+}
+
+static void mention_failures(const struct inquiry *inquiry, const struct admin *admin)
+{
+    bool has_failed[DEALER_COUNT_MAX] = {0};
+    for (unsigned i = 0; i < inquiry->past->shards->count; i++)
+        for (unsigned j = 0; j < inquiry->holdings[i].count; j++) {
+            const struct holding *holding = &inquiry->holdings[i].at[j];
+            has_failed[holding->host] |= holding->is_heir && holding->is_silent;
+        }
+    for (unsigned i = 0; i < inquiry->queries.count; i++)
+        has_failed[inquiry->queries.at[i].host] |= !inquiry->queries.at[i].is_ok;
+    for (unsigned i = 0; i < inquiry->host_count; i++)
+        if (has_failed[i])
+            call_say(admin->call,
+                     "%s did not store the list of earlier configurations: it is full, or did not answer. No data is "
+                     "affected, and the next change tries again",
+                     inquiry->hosts[i]->id.text);
+}
+
+void past_hand_over(const struct admin *admin, const struct shards *shards, const struct config *const *next,
+                    unsigned next_count, const struct host_asked *hosts, unsigned host_count)
+{
+    struct past past;
+    struct inquiry inquiry = {.past = &past, .is_handover = true};
+    enum areg_error error =
+        past_init(&past, admin, shards) ? inquiry_open(&inquiry, admin, hosts, host_count) : AREG_ENOMEM;
+    for (unsigned i = 0; i < next_count && !error; i++)
+        if (past.at[next[i]->shard].count > 0)
+            error = ask_members(&inquiry, &shards->at[next[i]->shard], next[i]);
+    if (!error)
+        error = read_chains(&inquiry);
+    for (unsigned i = 0; i < next_count && !error; i++)
+        error = offer_pages(&inquiry, next[i]->shard);
+    if (error) {
+        call_say(admin->call, "the new members do not get the list of earlier configurations: %s. No data is affected",
+                 areg_strerror(error));
+    } else {
+        queries_run(&inquiry.queries);
+        mention_failures(&inquiry, admin);
+    }
+    inquiry_close(&inquiry);
+    past_fini(&past);
+}

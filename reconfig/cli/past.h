@@ -1,0 +1,43 @@
+/*
+ * The earlier configurations of shards, gathered from the hosts and from this machine's cache, and handed to the
+ * members of the next configuration. What a host sends counts only if the current configuration descends from it, so a
+ * proposal that was never decided cannot appear.
+ */
+#ifndef RECONFIG_CLI_PAST_H
+#define RECONFIG_CLI_PAST_H
+
+#include "reconfig/cli/shards.h"
+#include "reconfig/history_page.h"
+
+struct shard_past {
+    unsigned count;
+    struct slice chain[HISTORY_COUNT_MAX]; /* descriptors: the current one, its parent, and so on; without c0 */
+    struct history_trail trail;            /* the parent of the last of these */
+    unsigned cached_count;
+    struct history_entry *cached; /* all that this machine has recorded, in no order */
+};
+
+struct past {
+    const struct shards *shards;
+    struct shard_past *at; /* for each shard; empty unless it is selected */
+};
+
+/** Begin with what this machine knows. `shards` is borrowed until past_fini(). False: out of memory. */
+bool past_init(struct past *past, const struct admin *admin, const struct shards *shards) MUST_USE;
+void past_fini(struct past *past);
+/** past_init(), and add what the members know that answer. On a local failure, prints the error and returns false. */
+bool past_gather(struct past *past, const struct admin *admin, const struct shards *shards,
+                 enum exit_code *code) MUST_USE;
+
+/** The configuration before the shard's current one; false if it is unknown. */
+bool past_parent(const struct past *past, const struct admin *admin, uint32_t shard, struct config *parent) MUST_USE;
+
+/**
+ * Give the members of `next`, the successors of some shards' current configurations, what they lack of these shards'
+ * history. Call this before the change is finalized: afterwards, nobody may know the old members any more. `hosts` has
+ * the status of the old and new members. A failure is only mentioned, since it is no obstacle to the change.
+ */
+void past_hand_over(const struct admin *admin, const struct shards *shards, const struct config *const *next,
+                    unsigned next_count, const struct host_asked *hosts, unsigned host_count);
+
+#endif
