@@ -17,6 +17,19 @@ enum table {
     TABLE_COUNT,
 };
 
+/* Keys of TABLE_HOST: a kind, followed by a name, id or slot. */
+enum host_key_kind {
+    HOST_KEY_STATE = 1,
+    HOST_KEY_META = 2,
+    HOST_KEY_SLOT = 3, /* by configuration id */
+    HOST_KEY_DESCRIPTOR = 4,
+    HOST_KEY_LINK = 5,
+    HOST_KEY_ACCEPTOR = 6,
+    HOST_KEY_TRANSFER = 7,
+    HOST_KEY_INCARNATIONS = 8,
+    HOST_KEY_SUMS = 9, /* private to the backend (store_lmdb_index.h) */
+};
+
 /* LMDB's limit. */
 enum { TABLE_KEY_BYTES_MAX = 511 };
 
@@ -52,6 +65,8 @@ struct backend {
     /** AREG_OK also if there is none. */
     enum areg_error (*fragment_del)(struct store_txn *txn, uint64_t number);
     enum areg_error (*usage)(struct store_txn *txn, struct usage *usage);
+    /** NULL if the index cannot be damaged. */
+    enum areg_error (*index_verify)(struct store *store);
 };
 
 /* Each backend's own structs begin with these. */
@@ -79,6 +94,8 @@ struct store_txn {
     struct state state; /* write transactions only */
 };
 
+/** From the body of its record. AREG_ECORRUPT, AREG_EVERSION. */
+enum areg_error state_decode(struct slice body, struct state *state) MUST_USE;
 /** For the open functions: make a new store, or check the one that is there. */
 enum areg_error store_state_settle(struct store *store) MUST_USE;
 /** Keys of TABLE_FRAGMENTS: big-endian, so that they are only ever appended. */

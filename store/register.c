@@ -393,7 +393,7 @@ enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct
         struct stored_register found;
         struct slice key;
         const bool is_damaged = register_validate(table_key, record, &key, &found) != AREG_OK;
-        if (is_damaged && !key_of_damaged(table_key, record, &key))
+        if (table_key.bytes >= sizeof from.at || (is_damaged && !key_of_damaged(table_key, record, &key)))
             return AREG_ECORRUPT;
         register_key_advance(&from, table_key);
         if (key_has_prefix(key, prefix) && !each(key, is_damaged ? NULL : &found, arg))

@@ -11,18 +11,6 @@
 
 #include <string.h>
 
-/* Keys of TABLE_HOST: a kind, followed by a name, id or slot. */
-enum host_key_kind {
-    HOST_KEY_STATE = 1,
-    HOST_KEY_META = 2,
-    HOST_KEY_SLOT = 3, /* by configuration id */
-    HOST_KEY_DESCRIPTOR = 4,
-    HOST_KEY_LINK = 5,
-    HOST_KEY_ACCEPTOR = 6,
-    HOST_KEY_TRANSFER = 7,
-    HOST_KEY_INCARNATIONS = 8,
-};
-
 enum {
     META_NAME_BYTES_MAX = 64,
     HOST_RECORD_BYTES_MAX = CONFIG_ENCODED_BYTES_MAX + AREG_KEY_BYTES_MAX + 64, /* all but meta values */
@@ -113,18 +101,13 @@ static enum areg_error host_next(struct store_txn *txn, enum host_key_kind kind,
 
 /* ---------------------------------------------------------------- state */
 
-static enum areg_error state_get(struct store_txn *txn, uint32_t *format, struct state *state)
+enum areg_error state_decode(struct slice body, struct state *state)
 {
-    const struct host_key key = host_key(HOST_KEY_STATE, NULL, 0);
-    struct slice body;
-    const enum areg_error error = host_get(txn, &key, &body);
-    if (error)
-        return error;
     struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
-    *format = bytes_get_u32(&reader);
+    const uint32_t format = bytes_get_u32(&reader);
     if (reader.failed)
         return AREG_ECORRUPT;
-    if (*format != STORE_FORMAT)
+    if (format != STORE_FORMAT)
         return AREG_EVERSION;
     state->fragment_next = bytes_get_u64(&reader);
     state->slot_next = bytes_get_u32(&reader);
@@ -132,6 +115,14 @@ static enum areg_error state_get(struct store_txn *txn, uint32_t *format, struct
     state->entry_count = bytes_get_u64(&reader);
     state->fragment_bytes = bytes_get_u64(&reader);
     return bytes_reader_is_done(&reader) ? AREG_OK : AREG_ECORRUPT;
+}
+
+static enum areg_error state_get(struct store_txn *txn, struct state *state)
+{
+    const struct host_key key = host_key(HOST_KEY_STATE, NULL, 0);
+    struct slice body;
+    const enum areg_error error = host_get(txn, &key, &body);
+    return error ? error : state_decode(body, state);
 }
 
 static enum areg_error state_put(struct store_txn *txn)
@@ -155,8 +146,7 @@ enum areg_error store_state_settle(struct store *store)
     enum areg_error error = store->backend->begin(store, STORE_WRITE, &txn);
     if (error)
         return error;
-    uint32_t format = 0;
-    error = state_get(txn, &format, &txn->state);
+    error = state_get(txn, &txn->state);
     if (error != AREG_ENOTFOUND) {
         store_abort(txn);
         return error;
@@ -179,13 +169,17 @@ void store_set_quota(struct store *store, uint64_t quota_bytes, uint64_t reserve
     atomic_store(&store->reserve_bytes, reserve_bytes);
 }
 
+enum areg_error store_index_verify(struct store *store)
+{
+    return store->backend->index_verify ? store->backend->index_verify(store) : AREG_OK;
+}
+
 enum areg_error store_begin(struct store *store, enum store_mode mode, struct store_txn **txn)
 {
     enum areg_error error = store->backend->begin(store, mode, txn);
     if (error || mode == STORE_READ)
         return error;
-    uint32_t format;
-    error = state_get(*txn, &format, &(*txn)->state);
+    error = state_get(*txn, &(*txn)->state);
     if (error == AREG_OK)
         return AREG_OK;
     store_abort(*txn);
@@ -252,9 +246,8 @@ bool store_has_room(struct store_txn *txn, uint64_t more_bytes)
 enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats)
 {
     struct state state = txn->state;
-    uint32_t format;
     struct usage usage;
-    enum areg_error error = txn->mode == STORE_WRITE ? AREG_OK : state_get(txn, &format, &state);
+    enum areg_error error = txn->mode == STORE_WRITE ? AREG_OK : state_get(txn, &state);
     if (error == AREG_OK)
         error = txn->store->backend->usage(txn, &usage);
     if (error)

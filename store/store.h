@@ -38,7 +38,8 @@ enum { STORE_WHY_BYTES = 256 };
 /**
  * Open the LMDB store of a directory, or make one there.
  * Returns AREG_EBUSY (another process has it), AREG_EVERSION (a format that this program does not read), AREG_EIO,
- * AREG_ECORRUPT, AREG_ENOMEM; `why` is a sentence with the path.
+ * AREG_ENOMEM, or AREG_ECORRUPT: the index, all of which is checked, is damaged, and no file was changed. `why` is a
+ * sentence with the path.
  */
 enum areg_error store_lmdb_open(struct store **store, const struct store_options *options,
                                 char why[STORE_WHY_BYTES]) MUST_USE;
@@ -61,6 +62,12 @@ typedef void store_stop_fn(const char *why);
  * handlers that were there before. Without this call, errors are AREG_ECORRUPT, and signals end the process.
  */
 void store_on_damage(store_stop_fn *stop);
+/**
+ * Check the whole index of an open store, as store_lmdb_open() does. Any thread may call this, outside a transaction,
+ * while others read and write. It holds one read transaction while it reads the index (docs/store.md has the times).
+ * Damage is reported as store_on_damage() says. AREG_ECORRUPT; AREG_ENOMEM, AREG_EBUSY, AREG_EIO: not checked.
+ */
+enum areg_error store_index_verify(struct store *store) MUST_USE;
 
 /* ---------------------------------------------------------------- transactions */
 

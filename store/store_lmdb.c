@@ -1,6 +1,6 @@
 /*
  * The store on disk: tables in one LMDB environment, large fragments in a file beside it (fragment_file.h says how the
- * two stay together). Nothing else includes lmdb.h.
+ * two stay together). Only the files named store_lmdb* know LMDB.
  *
  * - Fragments do not go into LMDB, because a value of many pages needs a run of free ones there, and small records
  *   leave none: docs/store.md has the figures.
@@ -8,42 +8,29 @@
  *   acknowledged survives a power cut. Never MDB_WRITEMAP (a stray pointer would write into the data base) and never
  *   MDB_NOMETASYNC (a power cut would take acknowledged commits back).
  * - The map is larger than any store will be, so it never has to grow. Address space costs nothing.
- * - A directory belongs to one process at a time: a lock file of our own says which.
+ * - LMDB sees no file that has not passed store_lmdb_index.h. For damage that comes later, see store_lmdb_guard.h.
  * - Reading is cheap: read transactions are kept and renewed, not begun anew.
  */
 #include "core/check.h"
 #include "store/backend.h"
 #include "store/fragment_file.h"
 #include "store/record.h"
+#include "store/store_lmdb_directory.h"
+#include "store/store_lmdb_env.h"
 #include "store/store_lmdb_guard.h"
+#include "store/store_lmdb_index.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <lmdb.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* The map size to try first. It is halved until the system accepts it (valgrind, address-space limits). */
-static const size_t MAP_BYTES_MAX = (size_t)8 << 40;
-static const size_t MAP_BYTES_MIN = (size_t)1 << 30;
-
-enum {
-    READER_COUNT_MAX = 126,
-    LOCK_TEXT_BYTES = 32,
-    COMMIT_OVERHEAD_BYTES = 64 << 10,
-    /*
-     * Disk space preallocated beyond LMDB's last page. A delete needs new pages before it frees old ones, and must work
-     * even if another program has filled the disk.
-     */
-    HEADROOM_BYTES = 4 << 20,
-};
+enum { COMMIT_OVERHEAD_BYTES = 64 << 10 };
 
 struct lmdb_txn {
     struct store_txn base;
@@ -51,6 +38,10 @@ struct lmdb_txn {
     uint64_t put_bytes;      /* values of this transaction: about what its commit writes to LMDB's file */
     uint64_t disk_bytes;     /* free space of the file system plus the fragment file's size; 0: not read yet */
     uint64_t file_bytes_max; /* RLIMIT_FSIZE, read at the same time */
+    bool is_changed;
+    struct index_sums sums; /* without the last record that was put */
+    struct slice last_put;  /* which the caller may still be filling; empty: none */
+    uint64_t last_put_key_hash;
     struct lmdb_txn *next;
     struct lmdb_txn **link; /* in `open_readers`: the pointer to this reader */
 };
@@ -59,8 +50,7 @@ struct lmdb_store {
     struct store base;
     MDB_env *env;
     MDB_dbi tables[TABLE_COUNT];
-    int directory;
-    int lock_file;
+    struct directory directory;
     bool sync;
     struct guard guard;
 
@@ -68,6 +58,7 @@ struct lmdb_store {
     struct lmdb_txn writer;
     struct fragment_file fragments;
     uint64_t allocated_bytes; /* of LMDB's file */
+    struct index_sums sums;   /* of the last commit */
 
     pthread_mutex_t readers_lock;
     struct lmdb_txn *open_readers;
@@ -97,6 +88,9 @@ static enum areg_error error_of(int code)
     case MDB_CORRUPTED:
     case MDB_PAGE_NOTFOUND:
     case MDB_INVALID:
+    case MDB_CURSOR_FULL: /* pages that form a loop */
+    case MDB_PAGE_FULL:
+    case MDB_INCOMPATIBLE:
     case MDB_KEYEXIST: /* fragment numbers only rise, unless the state or the table is wrong */
         return AREG_ECORRUPT;
     case MDB_VERSION_MISMATCH:
@@ -106,6 +100,19 @@ static enum areg_error error_of(int code)
     default:
         return disk_error(code);
     }
+}
+
+/** After guard_enter() and a call of LMDB. */
+static enum areg_error guarded_error_of(struct store_txn *txn, int code)
+{
+    guard_leave();
+    /* If LMDB meets a bad page while it looks up a table, it says only that the transaction has failed. */
+    if (code == MDB_BAD_TXN && txn->failed == AREG_OK)
+        code = MDB_CORRUPTED;
+    const enum areg_error error = error_of(code);
+    if (error == AREG_ECORRUPT)
+        guard_report(&lmdb_store_of(txn)->guard, mdb_strerror(code));
+    return error;
 }
 
 /* ---------------------------------------------------------------- tables */
@@ -131,46 +138,89 @@ static enum areg_error lmdb_get(struct store_txn *txn, enum table table, struct 
     MDB_val found;
     guard_enter(&lmdb_store_of(txn)->guard);
     const int code = mdb_get(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &from, &found);
-    guard_leave();
     if (code == MDB_SUCCESS)
         *value = slice_of_value(found);
-    return error_of(code);
+    return guarded_error_of(txn, code);
+}
+
+/** Before each change, and before the commit: the last record that was put is complete now, and has not moved yet. */
+static void sums_add_last_put(struct lmdb_txn *txn)
+{
+    if (txn->last_put.bytes > 0)
+        index_sums_add(&txn->sums, txn->last_put_key_hash, txn->last_put);
+    txn->last_put = (struct slice){0};
+}
+
+/** Take a record out of the sums before it is replaced or deleted. AREG_ENOTFOUND: there is none. */
+static enum areg_error sums_remove(struct store_txn *txn, enum table table, struct slice key)
+{
+    struct slice record;
+    sums_add_last_put(lmdb_txn_of(txn));
+    const enum areg_error error = lmdb_get(txn, table, key, &record);
+    if (error == AREG_OK)
+        index_sums_remove(&lmdb_txn_of(txn)->sums, index_key_hash(table, key), record);
+    return error;
+}
+
+static enum areg_error table_put(struct store_txn *txn, enum table table, struct slice key, size_t value_bytes,
+                                 uint8_t **room)
+{
+    MDB_val at = value_of(key);
+    MDB_val value = {.mv_size = value_bytes};
+    const unsigned flags = table == TABLE_FRAGMENTS ? MDB_RESERVE | MDB_APPEND : MDB_RESERVE;
+    guard_enter(&lmdb_store_of(txn)->guard);
+    const int code = mdb_put(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &at, &value, flags);
+    lmdb_txn_of(txn)->put_bytes += value_bytes;
+    lmdb_txn_of(txn)->is_changed = true;
+    *room = value.mv_data;
+    return guarded_error_of(txn, code);
 }
 
 static enum areg_error lmdb_put(struct store_txn *txn, enum table table, struct slice key, size_t value_bytes,
                                 uint8_t **room)
 {
-    MDB_val at = value_of(key);
-    MDB_val value = {.mv_size = value_bytes};
-    const unsigned flags = table == TABLE_FRAGMENTS ? MDB_RESERVE | MDB_APPEND : MDB_RESERVE;
-    const int code = mdb_put(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &at, &value, flags);
-    lmdb_txn_of(txn)->put_bytes += value_bytes;
-    *room = value.mv_data;
-    return error_of(code);
+    enum areg_error error = sums_remove(txn, table, key);
+    if (error == AREG_OK || error == AREG_ENOTFOUND)
+        error = table_put(txn, table, key, value_bytes, room);
+    if (error)
+        return error;
+    lmdb_txn_of(txn)->last_put = slice_borrow(*room, value_bytes);
+    lmdb_txn_of(txn)->last_put_key_hash = index_key_hash(table, key);
+    return AREG_OK;
 }
 
 static enum areg_error lmdb_del(struct store_txn *txn, enum table table, struct slice key)
 {
     MDB_val at = value_of(key);
-    return error_of(mdb_del(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &at, NULL));
+    const enum areg_error error = sums_remove(txn, table, key);
+    if (error)
+        return error;
+    lmdb_txn_of(txn)->is_changed = true;
+    guard_enter(&lmdb_store_of(txn)->guard);
+    const int code = mdb_del(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &at, NULL);
+    return guarded_error_of(txn, code);
 }
 
 static enum areg_error lmdb_seek(struct store_txn *txn, enum table table, struct slice from, struct slice *key,
                                  struct slice *value)
 {
     MDB_cursor *cursor;
+    guard_enter(&lmdb_store_of(txn)->guard);
     int code = mdb_cursor_open(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &cursor);
     if (code)
-        return error_of(code);
+        return guarded_error_of(txn, code);
     MDB_val at = value_of(from);
     MDB_val found;
     code = mdb_cursor_get(cursor, &at, &found, MDB_SET_RANGE);
     if (code == MDB_SUCCESS) {
         *key = slice_of_value(at);
         *value = slice_of_value(found);
+        /* A key out of order would make a scan go round in circles. */
+        if (key->bytes > TABLE_KEY_BYTES_MAX || slice_compare(*key, from) < 0)
+            code = MDB_CORRUPTED;
     }
     mdb_cursor_close(cursor);
-    return error_of(code);
+    return guarded_error_of(txn, code);
 }
 
 /* ---------------------------------------------------------------- fragments */
@@ -197,7 +247,10 @@ static enum areg_error extents_find(struct store_txn *txn, struct slice key, str
 {
     struct slice record;
     const enum areg_error error = lmdb_get(txn, TABLE_FRAGMENTS, key, &record);
-    return error ? error : extents_decode(record, extents, extent_count);
+    if (error || extents_decode(record, extents, extent_count) == AREG_OK)
+        return error;
+    guard_report(&lmdb_store_of(txn)->guard, "a record in the table of fragments is corrupt");
+    return AREG_ECORRUPT;
 }
 
 static enum areg_error lmdb_fragment_get(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes)
@@ -273,9 +326,10 @@ static enum areg_error pages_used(struct store_txn *txn, uint64_t *bytes)
     uint64_t page_count = 2; /* LMDB's meta pages */
     MDB_stat stat;
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) {
-        const int code = mdb_stat(lmdb_txn_of(txn)->handle, trees[i], &stat);
-        if (code)
-            return error_of(code);
+        guard_enter(&store->guard);
+        const enum areg_error error = guarded_error_of(txn, mdb_stat(lmdb_txn_of(txn)->handle, trees[i], &stat));
+        if (error)
+            return error;
         page_count += stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages;
     }
     *bytes = page_count * stat.ms_psize;
@@ -294,7 +348,7 @@ static enum areg_error disk_free(struct store_txn *txn, uint64_t blocks_end_byte
     uint64_t *const disk_bytes = &lmdb_txn_of(txn)->disk_bytes;
     if (*disk_bytes == 0) {
         struct statvfs file_system;
-        if (fstatvfs(lmdb_store_of(txn)->directory, &file_system) != 0)
+        if (fstatvfs(lmdb_store_of(txn)->directory.descriptor, &file_system) != 0)
             return AREG_EIO;
         *disk_bytes = (uint64_t)file_system.f_bavail * file_system.f_frsize + blocks_end_bytes;
         struct rlimit file_limit;
@@ -344,42 +398,6 @@ static enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage)
     return AREG_OK;
 }
 
-/**
- * Preallocate an unused range of a file. Returns 0 or an errno. Without fallocate() (NFS before 4.2, many FUSE file
- * systems), write zeroes and flush them, since some report a full disk only then.
- */
-static int space_take(int file, uint64_t from, uint64_t bytes)
-{
-    static const uint8_t zeroes[64 << 10];
-    if (fallocate(file, 0, (off_t)from, (off_t)bytes) == 0)
-        return 0;
-    if (errno != EOPNOTSUPP && errno != ENOSYS)
-        return errno;
-    for (uint64_t offset = 0; offset < bytes;) {
-        const uint64_t left_bytes = bytes - offset;
-        const size_t part_bytes = left_bytes < sizeof zeroes ? left_bytes : sizeof zeroes;
-        const ssize_t written = pwrite(file, zeroes, part_bytes, (off_t)(from + offset));
-        if (written < 0 && errno != EINTR)
-            return errno;
-        offset += written > 0 ? (uint64_t)written : 0;
-    }
-    return fdatasync(file) == 0 ? 0 : errno;
-}
-
-/**
- * Whether the disk has no room for what the transaction wrote. LMDB reports a write that was cut short by a full disk
- * as EIO; a request for as much space tells the two apart.
- */
-static bool disk_is_full(const struct lmdb_store *store, uint64_t bytes)
-{
-    struct stat file;
-    int data_file;
-    if (mdb_env_get_fd(store->env, &data_file) || fstat(data_file, &file))
-        return false;
-    const int code = space_take(data_file, (uint64_t)file.st_size, bytes);
-    return code && disk_error(code) == AREG_EFULL;
-}
-
 /* ---------------------------------------------------------------- transactions */
 
 /** The oldest commit that an open reader sees. */
@@ -395,22 +413,6 @@ static uint64_t commit_seen(struct lmdb_store *store)
     return seen;
 }
 
-/** Preallocate the headroom. A failure only leaves less of it, and is ignored. */
-static void headroom_keep(struct lmdb_store *store)
-{
-    MDB_envinfo info;
-    MDB_stat stat;
-    int data_file;
-    if (mdb_env_info(store->env, &info) || mdb_env_stat(store->env, &stat))
-        return;
-    const uint64_t end_bytes = (info.me_last_pgno + 1) * (uint64_t)stat.ms_psize;
-    if (store->allocated_bytes >= end_bytes + HEADROOM_BYTES / 2 || mdb_env_get_fd(store->env, &data_file))
-        return;
-    const uint64_t from = store->allocated_bytes > end_bytes ? store->allocated_bytes : end_bytes;
-    if (space_take(data_file, from, end_bytes + HEADROOM_BYTES - from) == 0)
-        store->allocated_bytes = end_bytes + HEADROOM_BYTES;
-}
-
 static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **txn)
 {
     MDB_txn *handle;
@@ -420,9 +422,10 @@ static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **
         pthread_mutex_unlock(&store->writer_lock);
         return error_of(code);
     }
-    headroom_keep(store);
+    env_keep_headroom(store->env, &store->allocated_bytes);
     fragment_file_begin(&store->fragments, commit_seen(store));
     store->writer = (struct lmdb_txn){.base = {.store = &store->base, .mode = STORE_WRITE}, .handle = handle};
+    store->writer.sums = store->sums;
     *txn = &store->writer.base;
     return AREG_OK;
 }
@@ -500,21 +503,70 @@ static void lmdb_abort(struct store_txn *txn)
     pthread_mutex_unlock(&store->writer_lock);
 }
 
+static enum areg_error sums_put(struct lmdb_txn *txn)
+{
+    const uint8_t key = HOST_KEY_SUMS;
+    uint8_t *room;
+    sums_add_last_put(txn);
+    const enum areg_error error =
+        table_put(&txn->base, TABLE_HOST, slice_borrow(&key, sizeof key), INDEX_SUMS_RECORD_BYTES, &room);
+    if (error == AREG_OK)
+        index_sums_encode(&txn->sums, mdb_txn_id(txn->handle), room);
+    return error;
+}
+
 /** Flush the fragments first: they must be durable before the commit that refers to them. */
 static enum areg_error lmdb_commit(struct store_txn *txn)
 {
     struct lmdb_store *const store = lmdb_store_of(txn);
-    enum areg_error error = store->sync ? fragment_file_flush(&store->fragments) : AREG_OK;
+    enum areg_error error = store->writer.is_changed ? sums_put(&store->writer) : AREG_OK;
+    if (error == AREG_OK && store->sync)
+        error = fragment_file_flush(&store->fragments);
     if (error) {
         lmdb_abort(txn);
         return error;
     }
+    const size_t commit = mdb_txn_id(store->writer.handle);
+    guard_enter(&store->guard);
     const int code = mdb_txn_commit(store->writer.handle);
-    error = error_of(code);
-    if (code == EIO && disk_is_full(store, store->writer.put_bytes + COMMIT_OVERHEAD_BYTES))
+    error = guarded_error_of(txn, code);
+    if (error)
+        env_withdraw_commit(store->env, commit);
+    else
+        store->sums = store->writer.sums;
+    if (code == EIO && env_disk_is_full(store->env, store->writer.put_bytes + COMMIT_OVERHEAD_BYTES))
         error = AREG_EFULL;
     fragment_file_end(&store->fragments, error == AREG_OK);
     pthread_mutex_unlock(&store->writer_lock);
+    return error;
+}
+
+static enum areg_error lmdb_index_verify(struct store *store)
+{
+    struct lmdb_store *const lmdb = (struct lmdb_store *)store;
+    struct store_txn *txn;
+    struct pages pages;
+    struct index_summary summary;
+    int data_file;
+    if (mdb_env_get_fd(lmdb->env, &data_file))
+        return AREG_EIO;
+    /* Without a writer, the meta pages are those of the reader, which then keeps their pages from being reused. */
+    pthread_mutex_lock(&lmdb->writer_lock);
+    enum areg_error error = begin_read(lmdb, &txn);
+    if (error) {
+        pthread_mutex_unlock(&lmdb->writer_lock);
+        return error;
+    }
+    error = pages_init(&pages, data_file);
+    pthread_mutex_unlock(&lmdb->writer_lock);
+    if (error == AREG_OK && pages.newer.commit != mdb_txn_id(lmdb_txn_of(txn)->handle))
+        error = pages_refuse(&pages, "the meta page of the last commit is missing");
+    if (error == AREG_OK)
+        error = index_check(&pages, &summary);
+    lmdb_abort(txn);
+    pages_fini(&pages);
+    if (error == AREG_ECORRUPT)
+        guard_report(&lmdb->guard, pages.problem);
     return error;
 }
 
@@ -531,12 +583,10 @@ static void lmdb_close(struct store *store)
         reader = next;
     }
     fragment_file_close(&lmdb->fragments);
+    guard_unwatch(&lmdb->guard);
     if (lmdb->env)
         mdb_env_close(lmdb->env);
-    if (lmdb->lock_file >= 0)
-        close(lmdb->lock_file); /* releases the lock */
-    if (lmdb->directory >= 0)
-        close(lmdb->directory);
+    directory_close(&lmdb->directory);
     pthread_mutex_destroy(&lmdb->readers_lock);
     pthread_mutex_destroy(&lmdb->writer_lock);
     free(lmdb);
@@ -556,71 +606,8 @@ static const struct backend LMDB_BACKEND = {
     .fragment_checksum = lmdb_fragment_checksum,
     .fragment_del = lmdb_fragment_del,
     .usage = lmdb_usage,
+    .index_verify = lmdb_index_verify,
 };
-
-/** Lock the directory. The lock ends with the process; the lock file holds the owner's pid. */
-static enum areg_error directory_lock(struct lmdb_store *store, const char *path, char why[STORE_WHY_BYTES])
-{
-    char text[LOCK_TEXT_BYTES] = {0};
-    store->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (store->directory >= 0)
-        store->lock_file = openat(store->directory, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (store->lock_file < 0) {
-        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the data directory: %s", path, strerror(errno));
-        return AREG_EIO;
-    }
-    if (flock(store->lock_file, LOCK_EX | LOCK_NB) != 0) {
-        if (errno != EWOULDBLOCK) {
-            snprintf(why, STORE_WHY_BYTES, "%s: cannot lock the data directory: %s", path, strerror(errno));
-            return AREG_EIO;
-        }
-        const bool has_text = pread(store->lock_file, text, sizeof text - 1, 0) > 0;
-        snprintf(why, STORE_WHY_BYTES, "%s: in use by another process (pid %ld)", path,
-                 has_text ? strtol(text, NULL, 10) : 0L);
-        return AREG_EBUSY;
-    }
-    /* Overwrite, then truncate: on a full disk, a file that was emptied first would stay empty. */
-    const int text_bytes = snprintf(text, sizeof text, "%ld\n", (long)getpid());
-    if (pwrite(store->lock_file, text, (size_t)text_bytes, 0) != text_bytes ||
-        ftruncate(store->lock_file, text_bytes) != 0) {
-        snprintf(why, STORE_WHY_BYTES, "%s: cannot write the lock file: %s", path, strerror(errno));
-        return disk_error(errno);
-    }
-    return AREG_OK;
-}
-
-static int env_open_with_map(struct lmdb_store *store, const char *path, bool sync, size_t map_bytes)
-{
-    int code = mdb_env_create(&store->env);
-    if (code) {
-        store->env = NULL;
-        return code;
-    }
-    const unsigned flags = MDB_NOTLS | (sync ? 0 : MDB_NOSYNC);
-    code = mdb_env_set_mapsize(store->env, map_bytes);
-    if (code == MDB_SUCCESS)
-        code = mdb_env_set_maxdbs(store->env, TABLE_COUNT);
-    if (code == MDB_SUCCESS)
-        code = mdb_env_set_maxreaders(store->env, READER_COUNT_MAX);
-    if (code == MDB_SUCCESS)
-        code = mdb_env_open(store->env, path, flags, 0600);
-    if (code) {
-        mdb_env_close(store->env);
-        store->env = NULL;
-    }
-    return code;
-}
-
-static int env_open(struct lmdb_store *store, const char *path, bool sync)
-{
-    size_t map_bytes = MAP_BYTES_MAX;
-    int code;
-    do {
-        code = env_open_with_map(store, path, sync, map_bytes);
-        map_bytes /= 2;
-    } while ((code == ENOMEM || code == EINVAL || code == EOVERFLOW) && map_bytes >= MAP_BYTES_MIN);
-    return code;
-}
 
 static int tables_open(struct lmdb_store *store)
 {
@@ -628,78 +615,98 @@ static int tables_open(struct lmdb_store *store)
     int code = mdb_txn_begin(store->env, NULL, 0, &txn);
     if (code)
         return code;
-    /*
-     * LMDB's main table also holds the names of the other tables. Our keys begin with a small byte, so none collides.
-     */
     code = mdb_dbi_open(txn, NULL, 0, &store->tables[TABLE_HOST]);
     if (code == MDB_SUCCESS)
-        code = mdb_dbi_open(txn, "registers", MDB_CREATE, &store->tables[TABLE_REGISTERS]);
+        code = mdb_dbi_open(txn, INDEX_REGISTERS_NAME, MDB_CREATE, &store->tables[TABLE_REGISTERS]);
     if (code == MDB_SUCCESS)
-        code = mdb_dbi_open(txn, "fragments", MDB_CREATE, &store->tables[TABLE_FRAGMENTS]);
+        code = mdb_dbi_open(txn, INDEX_FRAGMENTS_NAME, MDB_CREATE, &store->tables[TABLE_FRAGMENTS]);
     if (code == MDB_SUCCESS)
         return mdb_txn_commit(txn);
     mdb_txn_abort(txn);
     return code;
 }
 
-/** The usual sentence for AREG_ECORRUPT is about a client's read. */
-static const char *open_problem(enum areg_error error)
+/** Make the tables and the state, unless they are there. */
+static enum areg_error database_open(struct lmdb_store *store, const struct store_options *options,
+                                     char why[STORE_WHY_BYTES])
 {
-    return error == AREG_ECORRUPT ? "data.mdb is damaged" : error_sentence(error);
+    int code = env_open(&store->env, options, &store->guard);
+    int stale_reader_count;
+    if (code == MDB_SUCCESS)
+        code = mdb_reader_check(store->env, &stale_reader_count);
+    if (code == MDB_SUCCESS)
+        code = tables_open(store);
+    const enum areg_error error = code ? error_of(code) : store_state_settle(&store->base);
+    if (error)
+        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the database: %s", options->path,
+                 code ? mdb_strerror(code) : error_sentence(error));
+    return error;
+}
+
+/** LMDB does not say where its map is, but the state record is in it, at a known offset. */
+static enum areg_error map_watch(struct lmdb_store *store, struct store_txn *txn, uint64_t state_offset)
+{
+    const uint8_t key = HOST_KEY_STATE;
+    struct slice record;
+    MDB_envinfo info;
+    const enum areg_error error = lmdb_get(txn, TABLE_HOST, slice_borrow(&key, sizeof key), &record);
+    if (error || mdb_env_info(store->env, &info))
+        return error ? error : AREG_EIO;
+    store->guard.map_at = (uintptr_t)record.at - (uintptr_t)state_offset;
+    store->guard.map_bytes = info.me_mapsize;
+    guard_watch(&store->guard);
+    return AREG_OK;
 }
 
 static enum areg_error fragments_open(struct lmdb_store *store, const struct store_options *options,
                                       char why[STORE_WHY_BYTES])
 {
-    enum areg_error error = fragment_file_open(&store->fragments, store->directory);
-    /* Sync the directory, so that the names of new files survive a power cut. */
-    if (error == AREG_OK && options->sync && fsync(store->directory) != 0)
+    /* Make the names of new files durable, that of data.mdb first: `fragments` without it is damage. */
+    enum areg_error error = options->sync && fsync(store->directory.descriptor) != 0 ? disk_error(errno) : AREG_OK;
+    if (error == AREG_OK)
+        error = fragment_file_open(&store->fragments, store->directory.descriptor);
+    if (error == AREG_OK && options->sync && fsync(store->directory.descriptor) != 0)
         error = disk_error(errno);
-    if (error) {
-        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the fragment file: %s", options->path, strerror(errno));
-        return error;
-    }
-    if (options->sync)
-        fragment_file_allow_direct(&store->fragments, store->directory);
-    struct store_txn *txn;
-    error = begin_read(store, &txn);
-    if (error == AREG_OK) {
-        error = fragments_claim(store, txn);
-        lmdb_abort(txn);
-    }
     if (error)
-        snprintf(why, STORE_WHY_BYTES, "%s: cannot find the fragments: %s", options->path, open_problem(error));
+        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the fragment file: %s", options->path, strerror(errno));
+    else if (options->sync)
+        fragment_file_allow_direct(&store->fragments, store->directory.descriptor);
     return error;
 }
 
 static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_options *options,
                                  char why[STORE_WHY_BYTES])
 {
-    enum areg_error error = directory_lock(store, options->path, why);
+    struct index_summary summary;
+    enum areg_error error = directory_open(&store->directory, options->path, why);
     if (error)
         return error;
-    store->guard.directory = store->directory;
-    snprintf(store->guard.path, sizeof store->guard.path, "%s", options->path);
-    error = guard_check_marker(&store->guard, why);
+    guard_init(&store->guard, store->directory.descriptor, options->path);
+    error = directory_check(&store->directory, &store->guard, &summary, why);
     if (error)
         return error;
-    int code = env_open(store, options->path, options->sync);
-    int stale_reader_count;
-    if (code == MDB_SUCCESS)
-        code = mdb_reader_check(store->env, &stale_reader_count);
-    if (code == MDB_SUCCESS)
-        code = tables_open(store);
-    if (code) {
-        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the database: %s", options->path, mdb_strerror(code));
-        return error_of(code) == AREG_ENOTFOUND ? AREG_ECORRUPT : error_of(code);
+    store->sums = summary.sums;
+    error = database_open(store, options, why);
+    if (error == AREG_OK && summary.state_offset == 0) /* it has just been made */
+        error = directory_check(&store->directory, &store->guard, &summary, why);
+    if (error == AREG_OK)
+        error = fragments_open(store, options, why);
+    if (error)
+        return error;
+
+    struct store_txn *txn;
+    error = begin_read(store, &txn);
+    if (error == AREG_OK) {
+        error = map_watch(store, txn, summary.state_offset);
+        if (error == AREG_OK)
+            error = fragments_claim(store, txn);
+        lmdb_abort(txn);
     }
-    error = store_state_settle(&store->base);
-    if (error == AREG_EVERSION)
-        snprintf(why, STORE_WHY_BYTES, "%s: not in the format %d that this program reads", options->path, STORE_FORMAT);
+    if (error == AREG_ECORRUPT)
+        guard_explain(&store->guard, "the blocks of two fragments overlap", why);
     else if (error)
-        snprintf(why, STORE_WHY_BYTES, "%s: cannot read the state of the store: %s", options->path,
-                 open_problem(error));
-    return error ? error : fragments_open(store, options, why);
+        snprintf(why, STORE_WHY_BYTES, "%s: cannot find the fragments: %s", options->path, error_sentence(error));
+    return error ? error : directory_sign(&store->directory, options->path, why);
 }
 
 enum areg_error store_lmdb_open(struct store **store, const struct store_options *options, char why[STORE_WHY_BYTES])
@@ -713,8 +720,6 @@ enum areg_error store_lmdb_open(struct store **store, const struct store_options
     }
     lmdb->base.backend = &LMDB_BACKEND;
     store_set_quota(&lmdb->base, options->quota_bytes, options->reserve_bytes);
-    lmdb->directory = -1;
-    lmdb->lock_file = -1;
     lmdb->fragments.descriptor = lmdb->fragments.direct_descriptor = -1;
     lmdb->sync = options->sync;
     pthread_mutex_init(&lmdb->readers_lock, NULL);

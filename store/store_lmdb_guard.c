@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,6 +18,12 @@ static _Atomic(const struct guard *) watched[WATCHED_COUNT_MAX];
 static _Thread_local const struct guard *volatile entered;
 static struct sigaction segv_before;
 static struct sigaction bus_before;
+
+void guard_init(struct guard *guard, int directory, const char *path)
+{
+    *guard = (struct guard){.directory = directory};
+    snprintf(guard->path, sizeof guard->path, "%s", path);
+}
 
 static void watched_replace(const struct guard *from, const struct guard *to)
 {

@@ -7,8 +7,6 @@
 
 #include "store/store.h"
 
-#include <stdatomic.h>
-
 /** What a signal handler needs to know of one open store. */
 struct guard {
     int directory;
@@ -17,6 +15,8 @@ struct guard {
     size_t map_bytes;
 };
 
+/** The directory is borrowed, its path is copied. */
+void guard_init(struct guard *guard, int directory, const char *path);
 /** From now on, a fault at an address of the map is damage. The guard is borrowed until guard_unwatch(). */
 void guard_watch(const struct guard *guard);
 /** Also allowed for a guard that is not watched. */

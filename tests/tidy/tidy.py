@@ -74,6 +74,9 @@ IMPURE_FILES = [
 # What the pure floors may keep in writable memory.
 GLOBALS = {
     ("core", "kept"),  # freed buffers, as malloc keeps them
+    # what the handler of faults in the index needs
+    ("store", "stop_process"), ("store", "watched"), ("store", "entered"), ("store", "segv_before"),
+    ("store", "bus_before"),
     ("secure", "loaded"), ("secure", "ipsec"), ("secure", "openssl"),  # the cipher's library and its functions
 }
 

@@ -327,6 +327,38 @@ static void a_power_cut_in_any_place_leaves_all_of_a_transaction_or_nothing(void
         run(*state, FAULT_CUT, expect_broken);
 }
 
+/** Let the n-th call of the very first open fail, for each n. */
+static void run_creation(char *path, enum fault fault)
+{
+    const struct store_options options = {.path = path, .sync = true};
+    disk.has_failed = true;
+    for (unsigned n = 0; disk.has_failed; n++) {
+        struct store *store;
+        char why[STORE_WHY_BYTES];
+        directory_remove(path);
+        directory_make(path);
+        disk.fault = fault;
+        disk.calls_before = n;
+        disk.has_failed = false;
+        if (store_lmdb_open(&store, &options, why) == AREG_OK)
+            store_close(store);
+        disk.fault = FAULT_NONE;
+        undo_forget(NULL);
+        store = open_store(path);
+        assert_int_equal(write_generation(store, 1), AREG_OK);
+        store_close(store);
+    }
+}
+
+static void a_store_whose_creation_failed_in_any_place_starts_normally(void **state)
+{
+    disk.random = test_random();
+    run_creation(*state, FAULT_FULL);
+    run_creation(*state, FAULT_BROKEN);
+    for (int i = 0; i < 3; i++)
+        run_creation(*state, FAULT_CUT);
+}
+
 static int setup(void **state)
 {
     char *const path = malloc(64);
@@ -348,6 +380,7 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_store_whose_creation_failed_in_any_place_starts_normally, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_disk_in_any_place_changes_nothing_and_passes, setup, teardown),
         cmocka_unit_test_setup_teardown(a_quota_that_is_used_up_is_a_full_disk, setup, teardown),
         cmocka_unit_test_setup_teardown(a_file_that_may_not_grow_is_a_full_disk, setup, teardown),
