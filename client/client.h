@@ -61,6 +61,7 @@ enum client_op_kind {
     CLIENT_LIST,        /* one page of keys of one shard */
     CLIENT_REGISTER,    /* tell the other members of `source` a host's incarnation (a host's worker) */
     CLIENT_MOVE,        /* copy a register from a configuration to its successor (a host's worker) */
+    CLIENT_REBUILD,     /* find a register's value in `source`, and compute a member's fragment (a host's mender) */
     CLIENT_RECONFIGURE, /* read a shard's configurations, finish a pending change, or make a new one (an admin) */
 };
 
@@ -103,11 +104,14 @@ struct client_op {
     void *context;                /* the driver's own; comes back with the outcome */
     /*
      * Encoded configurations. MOVE: a configuration and its pending successor. LIST by a worker: the same, and the
-     * listing includes deleted registers. LIST by an application: both empty. REGISTER: only `source`.
+     * listing includes deleted registers. LIST by an application: both empty. REGISTER, REBUILD, and LIST by a mender:
+     * only `source`.
      */
     struct slice source;
     struct slice target;
-    struct registration registration; /* REGISTER, MOVE: this host; a MOVE does not count its bytes as traffic */
+    struct registration
+        registration;    /* REGISTER, MOVE, REBUILD: this host; a MOVE does not count its bytes as traffic */
+    bool wants_fragment; /* REBUILD: otherwise only the entry is found */
     /* RECONFIGURE. */
     enum reconfigure_goal goal;
     const struct config *wanted; /* CHANGE: copied. Members (without incarnations), code, delta, author, reason, time;
@@ -206,7 +210,10 @@ struct client_done {
     bool is_decided;        /* the operation has reached a decided configuration */
     enum denial denial;     /* why access was denied, if that has ended the operation */
     char detail[256];       /* hosts that did not answer */
-    /* LIST: keys in order, tombstones left out. */
+    /* REBUILD: zero if the register has no value. pieces[0] is the fragment, and pieces[1] the lineage. */
+    struct entry entry;
+    bool is_complete;
+    /* LIST: keys in order, tombstones left out. For a mender, the pieces are the members' own pages. */
     struct slice page; /* of core/key_page.h; the driver takes over the reference */
     bool has_more;
     struct slice more_after; /* ask for the next page after this key; the driver takes over the reference */

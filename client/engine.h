@@ -8,6 +8,7 @@
  *     phases.c       reads, writes and listings, across configurations
  *     reconfigure.c  a change of a shard's configuration, from proposal to finalization
  *     move.c         a worker's move of one register from a configuration to its successor
+ *   rebuild.c      computes a member's fragment of the value that a repair has found
  *   decide.c       reads, writes and moves inside one decided configuration
  *   settle.c       asks a host for the helping steps that the client's role forbids
  *   operation.c    common parts of all operations: states, timers, completion
@@ -222,9 +223,9 @@ struct operation {
             unsigned page_count;   /* pages collected from earlier configurations */
             struct listing_page *pages;
         } list;
-        /* MOVE. */
+        /* MOVE, REBUILD. */
         struct {
-            bool needs_value;           /* some member of the target cannot reuse a fragment that it has */
+            bool needs_value;           /* MOVE: some member of the target cannot reuse a fragment that it has */
             struct registration worker; /* this host; empty id: unknown */
             uint32_t bytes;             /* payload bytes exchanged with other hosts */
         } move;
@@ -487,6 +488,10 @@ void settle_successor(struct client *client, struct operation *operation, uint64
 void settle_read(struct client *client, struct operation *operation, struct tag tag, uint64_t now_ns);
 /** End the read with the result of its ask, which is not SETTLED_NOTHING. */
 void settle_end_read(struct client *client, struct operation *operation);
+
+/* rebuild.c */
+/** End a REBUILD whose get-data is done, or has failed. */
+void rebuild_end(struct client *client, struct operation *operation);
 
 /* decide.c */
 /** Start or continue in operation->view, which is decided. `parent` is its predecessor; NULL if it is finalized. */

@@ -3,8 +3,8 @@
  * docs/protocol.md, "The transfer"]: get-data from members of the source that know the target, then put-data to the
  * target. Members that had the same fragment before copy it on their own disk: mostly, only new members receive any.
  *
- * Workers also ask the members of one configuration for listings, and whether they know of another incarnation of this
- * host. Those questions are here, too.
+ * Hosts also ask the members of one configuration for listings, for a value to repair, and whether they know of another
+ * incarnation of this host. Those questions are here, too.
  */
 #include "client/engine.h"
 
@@ -48,15 +48,27 @@ static enum areg_error submit_registration(struct operation *operation, const st
     return AREG_OK;
 }
 
+static enum areg_error submit_rebuild(struct operation *operation, const struct client_op *op)
+{
+    operation->move.needs_value = op->wants_fragment;
+    operation->move.worker = op->registration;
+    return config_member_index(&operation->source->config, &op->registration.host) < 0 ? AREG_EINVAL : AREG_OK;
+}
+
 enum areg_error move_submit(struct client *client, struct operation *operation, const struct client_op *op)
 {
     operation->source = sequence_view(client, op->source);
-    if (operation->source)
-        operation->shard = operation->source->config.shard;
+    if (!operation->source)
+        return AREG_ENOMEM;
+    operation->shard = operation->source->config.shard;
     if (op->kind == CLIENT_REGISTER)
-        return operation->source ? submit_registration(operation, op) : AREG_ENOMEM;
+        return submit_registration(operation, op);
+    if (op->kind == CLIENT_REBUILD)
+        return submit_rebuild(operation, op);
+    if (op->kind == CLIENT_LIST && op->target.bytes == 0)
+        return AREG_OK;
     operation->target = sequence_view(client, op->target);
-    if (!operation->source || !operation->target)
+    if (!operation->target)
         return AREG_ENOMEM;
     const struct config *source = &operation->source->config;
     const struct config *target = &operation->target->config;
@@ -78,6 +90,9 @@ static void ask_members(struct client *client, struct operation *operation, enum
     struct ask_options options = operation_ask_options(client, operation, now_ns);
     if (operation->target && !is_in_target)
         options.link = operation->target->descriptor;
+    options.is_for_repair = operation->kind == CLIENT_REBUILD;
+    if (options.is_for_repair) /* Do not count on its fragment. */
+        voters_add(&options.slow, (unsigned)config_member_index(options.config, &operation->move.worker.host));
     enum areg_error error;
     if (state == OP_REGISTERING)
         error = config_ask_begin(&operation->ask, &options, ASK_REGISTER, operation->question, now_ns);
@@ -93,8 +108,10 @@ static void ask_members(struct client *client, struct operation *operation, enum
 
 void move_begin(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    static const enum operation_state states[] = {
-        [CLIENT_LIST] = OP_LISTING, [CLIENT_REGISTER] = OP_REGISTERING, [CLIENT_MOVE] = OP_GETTING_DATA};
+    static const enum operation_state states[] = {[CLIENT_LIST] = OP_LISTING,
+                                                  [CLIENT_REGISTER] = OP_REGISTERING,
+                                                  [CLIENT_MOVE] = OP_GETTING_DATA,
+                                                  [CLIENT_REBUILD] = OP_GETTING_DATA};
     if (operation->kind == CLIENT_MOVE && operation->target->config.is_decided) {
         view_set(&operation->view, view_ref(operation->target));
         decide_begin(client, operation, operation->source, now_ns);
@@ -172,8 +189,11 @@ static void merge_pages(struct client *client, struct operation *operation)
     for (unsigned i = 0; i < ask->config->member_count; i++)
         if (voters_has(ask->replied, i) && !(PLANTED(PLANT_LIST_SHORT) && page_count > 0))
             pages[page_count++] = (struct listing_page){.page = ask->pages[i], .has_more = voters_has(ask->more, i)};
+    CHECK(page_count > 0);
     const enum areg_error error =
         listing_merge(pages, page_count, true, operation->list.keys.key_count_max, &operation->outcome);
+    for (unsigned i = 0; i < page_count && !operation->target; i++)
+        operation->outcome.pieces[operation->outcome.piece_count++] = slice_ref(pages[i].page);
     operation_end(client, operation, error);
 }
 
@@ -212,6 +232,8 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         decide_proceed(client, operation, now_ns);
     } else if (ask->state == ASK_WAITING) {
         operation_settle(client, operation);
+    } else if (operation->kind == CLIENT_REBUILD) {
+        rebuild_end(client, operation);
     } else if (ask->state == ASK_FAILED && ask->error == AREG_EBUSY && !operation->move.needs_value) {
         operation_close_ask(client, operation);
         operation->move.needs_value = true;

@@ -114,6 +114,13 @@ enum {
     TRANSFER_INFLIGHT_MAX = 64,
     /* Their bytes in flight, which a single move may exceed: enough for 10 Gbit/s and ten milliseconds. */
     TRANSFER_INFLIGHT_BYTES_MAX = 16 << 20,
+    /* Registers that a host repairs at a time, and the bytes of their values; one value is always allowed. */
+    REPAIR_COUNT_MAX = 64,
+    REPAIR_BYTES_MAX = 8 << 20,
+    /* Shards that a host compares with the other members at a time. */
+    SURVEY_COUNT_MAX = 16,
+    /* Damaged registers that wait for their repair. Beyond this, a survey finds them. */
+    SUSPECT_COUNT_MAX = 1024,
     /* SETTLE requests that one host's worker holds; further ones are answered BUSY. Most take a few milliseconds. */
     SETTLE_COUNT_MAX = 128,
     /* The worker begins no further one while it reads values of this many bytes for them. */

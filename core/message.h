@@ -50,7 +50,10 @@ enum message_kind {
     MESSAGE_SCRUB = 21,         /* begin to check and repair the host's fragments now */
     MESSAGE_READ_HISTORY = 22,  /* earlier configurations of the shard, in the reply's payload */
     MESSAGE_WRITE_HISTORY = 23, /* keep the earlier configurations in the payload */
-    /* Never on the wire: a worker reports a completed registration, or transfer progress, to its own host. */
+    /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
+    MESSAGE_MARK = 251,     /* record that a fragment is damaged, or that this no longer matters */
+    MESSAGE_MEND = 252,     /* store a fragment that was rebuilt from the other members */
+    MESSAGE_SCRUBBED = 253, /* the payload is the scrub's progress */
     MESSAGE_REGISTERED = 254,
     MESSAGE_TRANSFERRED = 255,
 };
@@ -189,6 +192,17 @@ struct scrub {
     bool reads_fragments; /* false: only compare the registers with the other members, and repair what is known */
 };
 
+struct mark {
+    struct tag tag;
+    bool is_damaged;
+};
+
+/** The payload is the member's own fragment. */
+struct mend {
+    struct entry entry;
+    bool is_complete; /* an operation with this tag has completed */
+};
+
 struct read_history {
     uint32_t index_max; /* of the latest configuration that is wanted */
 };
@@ -221,6 +235,8 @@ struct request {
         struct settle settle;
         struct allow allow;
         struct scrub scrub;
+        struct mark mark;
+        struct mend mend;
         struct read_history read_history;
     };
     struct slice payload;
@@ -339,6 +355,11 @@ static inline bool message_is_read_only(enum message_kind kind)
     }
 }
 
+static inline bool message_is_note(enum message_kind kind)
+{
+    return kind >= MESSAGE_MARK;
+}
+
 /** Whether every message of this kind concerns one register. */
 static inline bool message_has_key(enum message_kind kind)
 {
@@ -349,6 +370,8 @@ static inline bool message_has_key(enum message_kind kind)
     case MESSAGE_CONFIRM:
     case MESSAGE_ADOPT:
     case MESSAGE_CLAIM:
+    case MESSAGE_MARK:
+    case MESSAGE_MEND:
         return true;
     default:
         return false;

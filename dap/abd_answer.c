@@ -54,6 +54,7 @@ static enum areg_error abd_sweep(const struct seat *seat, struct slice key, stru
     (void)tag;
     *effect = (struct answer_effect){0};
     const enum areg_error error = store_register_get(seat->txn, seat->slot, key, &held);
+    effect->is_missed = tag_compare(seat->confirmed, list_newest(&held)) > 0;
     if (error != AREG_OK || tag_compare(seat->confirmed, held.confirmed) <= 0)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     held.confirmed = seat->confirmed;

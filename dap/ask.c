@@ -203,6 +203,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->absent = options->absent;
     ask->near = options->near;
     ask->asks_all = options->asks_all;
+    ask->is_for_repair = options->is_for_repair;
     ask->role = options->role;
     ask->due = ask->spared = (struct voters){0};
     ask->replied = ask->first = (struct voters){0};

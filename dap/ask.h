@@ -135,6 +135,7 @@ struct ask {
     struct voters slow;           /* members that were slow recently: not preferred */
     struct voters absent;         /* members that have been silent for too long to be waited for */
     struct voters near;           /* members whose bytes cross no network: preferred */
+    bool is_for_repair;           /* GET_DATA: see struct ask_options */
     bool asks_all;                /* ask all members at once, slow ones too, in random order */
     enum role role;               /* readers send no PUT_DATA, and neither they nor writers send WRITE_CONFIG */
 
@@ -238,6 +239,11 @@ struct ask_options {
     struct voters absent; /* silent for long: operations do not wait for them */
     struct voters near;   /* a worker's own host */
     bool asks_all;
+    /*
+     * A get-data for a repair takes the oldest value that a read may return, since a newer one may never complete. It
+     * fails with AREG_ECORRUPT as soon as the members that serve have too few intact fragments.
+     */
+    bool is_for_repair;
     enum role role;
     struct slice link; /* a worker's question: members must show this successor; else empty */
 };

@@ -505,14 +505,14 @@ static void fetch(struct ask *ask, uint64_t now_ns)
 static bool is_corrupt(const struct ask *ask)
 {
     const int target = target_of(ask);
-    if (target < 0 || ask->round_count < 3 || voters_minus(replicas(ask), ask->replied).bits)
+    if (target < 0 || ask->round_count < 3 || voters_common(replicas(ask), list_last_hopes(ask)).bits)
         return false;
     const struct candidate *candidate = &ask->candidates[target];
     struct voters unfit = candidate->damaged;
     if (list_is_always_bent(ask))
         unfit = voters_union(unfit, candidate->bent);
     const struct voters listed = voters_common(candidate->listed, replicas(ask));
-    return has_replica_quorum(ask, listed) && voters_minus(listed, unfit).bits == 0;
+    return has_replica_quorum(ask, voters_union(listed, ask_missing(ask))) && voters_minus(listed, unfit).bits == 0;
 }
 
 /* ---------------------------------------------------------------- get-data: writing back, and the end */

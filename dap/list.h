@@ -24,6 +24,8 @@ bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag
 void list_count_bent(struct ask *ask);
 /** GET_DATA: whether so many rounds had damage in transit that those fragments count as damaged on their members. */
 bool list_is_always_bent(const struct ask *ask);
+/** GET_DATA: the members that must still answer before the value counts as lost. */
+struct voters list_last_hopes(const struct ask *ask);
 /** GET_DATA: the replies do not suffice. Set `again_ns`, once all members have answered or the rest are late. */
 void list_plan_again(struct ask *ask, uint64_t now_ns);
 /** The time at which a member's reply with a payload of this size is late. */
@@ -40,6 +42,8 @@ enum areg_error list_request_put(struct ask *ask, unsigned member_index, struct 
 
 /* ---------------------------------------------------------------- answering: list_answer.c, treas_answer.c */
 
+/** The largest tag that the register has or had. */
+struct tag list_newest(const struct stored_register *held);
 enum areg_error list_get_tag(const struct seat *seat, struct slice key, struct tag *newest);
 enum areg_error list_get_data(const struct seat *seat, struct slice key, const struct get_data *asked,
                               struct data_reply *reply, struct slice *payload);

@@ -9,6 +9,11 @@
 
 #include <string.h>
 
+struct tag list_newest(const struct stored_register *held)
+{
+    return tag_max(held->trimmed, held->entry_count > 0 ? held->entries[held->entry_count - 1].entry.tag : TAG_ZERO);
+}
+
 enum areg_error list_get_tag(const struct seat *seat, struct slice key, struct tag *newest)
 {
     struct stored_register found;
@@ -16,9 +21,7 @@ enum areg_error list_get_tag(const struct seat *seat, struct slice key, struct t
     const enum areg_error error = store_register_get(seat->txn, seat->slot, key, &found);
     if (error != AREG_OK)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
-    *newest = found.trimmed;
-    if (found.entry_count > 0)
-        *newest = tag_max(*newest, found.entries[found.entry_count - 1].entry.tag);
+    *newest = list_newest(&found);
     return AREG_OK;
 }
 
@@ -27,7 +30,7 @@ static enum areg_error attach(const struct seat *seat, struct slice key, const s
                               unsigned index, struct data_reply *reply, struct slice *payload)
 {
     const struct stored_entry *stored = &found->entries[index];
-    if (stored->fragment_bytes == 0 || (reply->entries[index].flags & ENTRY_DAMAGED))
+    if (stored->fragment_bytes == 0)
         return AREG_OK;
     const enum areg_error error = store_fragment_get(seat->txn, seat->slot, key, stored, payload);
     if (error == AREG_ECORRUPT) {
@@ -84,8 +87,12 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
     reply->confirmed = found.confirmed;
     reply->promised = seat->config->is_decided ? claim_promised(&found) : TAG_ZERO;
     reply->entry_count = found.entry_count;
-    for (unsigned i = 0; i < found.entry_count; i++)
+    for (unsigned i = 0; i < found.entry_count; i++) {
+        /* A mark is only a reminder for the repair. The disk may read the fragment again, and a write that replaces a
+         * lost value needs no fragment. */
         reply->entries[i] = found.entries[i].entry;
+        reply->entries[i].flags &= ~(uint32_t)ENTRY_DAMAGED;
+    }
     if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && asked->want != WANT_TAGS)
         return attach_all(seat, key, &found, reply, payload);
     if (asked->want == WANT_NEWEST && found.entry_count > 0)

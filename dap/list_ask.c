@@ -150,6 +150,15 @@ bool list_is_always_bent(const struct ask *ask)
     return ask->bent_round_count >= BENT_ROUND_COUNT_MAX;
 }
 
+struct voters list_last_hopes(const struct ask *ask)
+{
+    struct voters hopes = ask_missing(ask);
+    for (unsigned i = 0; i < ask->config->member_count && ask->is_for_repair; i++)
+        if (voters_has(ask->absent, i) || ask->members[i].status != REPLY_OK)
+            voters_remove(&hopes, i);
+    return hopes;
+}
+
 uint64_t list_payload_late_ns(const struct ask *ask, unsigned member_index, uint64_t payload_bytes)
 {
     const uint64_t sent_ns = ask->members[member_index].sent_ns;

@@ -145,6 +145,7 @@ enum areg_error list_sweep(const struct seat *seat, struct slice key, struct tag
     struct stored_register list;
     *effect = (struct answer_effect){0};
     const enum areg_error error = store_register_get(seat->txn, seat->slot, key, &list);
+    effect->is_missed = tag_compare(seat->confirmed, list_newest(&list)) > 0;
     if (error == AREG_ENOTFOUND)
         return AREG_OK; /* A confirmation alone needs no record. */
     if (error != AREG_OK)

@@ -262,6 +262,18 @@ static struct voters sources_of(const struct candidate *candidate)
     return voters_union(voters_minus(intact_holders(candidate), candidate->bent), candidate->value.present);
 }
 
+/* The oldest candidate at or above T0 that enough members still have; -1: none. */
+static int repair_target_of(const struct ask *ask)
+{
+    for (unsigned i = 0; i < ask->candidate_count && !tag_is_zero(ask->floor); i++) {
+        const struct candidate *candidate = &ask->candidates[i];
+        if (tag_compare(candidate->value.entry.tag, ask->floor) >= 0 &&
+            voters_count(sources_of(candidate)) >= candidate->needed_count)
+            return (int)i;
+    }
+    return -1;
+}
+
 /* The newest candidate at or above T0 with enough fragments at hand, else the newest that enough members still have;
  * -1: none. */
 static int target_of(const struct ask *ask)
@@ -382,7 +394,7 @@ static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_
 static bool is_corrupt(const struct ask *ask)
 {
     const bool hopes = !list_is_always_bent(ask);
-    if (ask->round_count < 3 || ask_missing(ask).bits)
+    if (ask->round_count < 3 || list_last_hopes(ask).bits)
         return false;
     for (unsigned i = 0; i < ask->candidate_count; i++) {
         const struct candidate *candidate = &ask->candidates[i];
@@ -390,7 +402,7 @@ static bool is_corrupt(const struct ask *ask)
         if (hopes)
             sources = voters_union(sources, intact_holders(candidate));
         if (tag_compare(candidate->value.entry.tag, ask->floor) >= 0 && candidate->gone.bits == 0 &&
-            code_is_quorum(ask->config->code, QUORUM_WRITE, candidate->listed) &&
+            code_is_quorum(ask->config->code, QUORUM_WRITE, voters_union(candidate->listed, ask_missing(ask))) &&
             voters_count(sources) < candidate->needed_count)
             return true;
     }
@@ -564,7 +576,8 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
         ask_wake_at(ask, ask->decoded_ns + ask->hedge_ns);
         return AREG_OK;
     }
-    if (complete || ask->wants_value || will_put || ask->config->is_decided || ask->role == ROLE_READ) {
+    if (complete || ask->wants_value || will_put || ask->config->is_decided || ask->role == ROLE_READ ||
+        ask->is_for_repair) {
         finish_get_data(ask, target, complete);
         return AREG_OK;
     }
@@ -598,7 +611,7 @@ static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
     }
     /* Each turn discards a fragment or a candidate, raises the number of fragments needed, or returns. */
     for (unsigned turn = 0; turn <= 2 * MEMBER_COUNT_MAX * CANDIDATE_COUNT_MAX; turn++) {
-        const int target = target_of(ask);
+        const int target = ask->is_for_repair ? repair_target_of(ask) : target_of(ask);
         if (target < 0) {
             finish_without_target(ask, now_ns);
             return AREG_OK;

@@ -1,6 +1,6 @@
 /*
  * Internals of the replica, shared only by its own files: replica.c answers requests, configurations.c joins and
- * retires configurations, and upkeep.c deletes old data in the background.
+ * retires configurations, upkeep.c deletes old data in the background, and mend.c records damage and its repair.
  */
 #ifndef SERVER_ENGINE_H
 #define SERVER_ENGINE_H
@@ -40,6 +40,7 @@ struct replica {
     struct slice cluster_map; /* encoded, counted */
     struct memberships memberships;
     struct counters *counters; /* the only part that a reading thread changes */
+    struct suspects suspects;
 
     /* Used only by the writer thread. */
     struct sweep_queue sweep;
@@ -63,6 +64,12 @@ enum areg_error configurations_answer_host(struct replica *replica, struct store
 /** The other mutating messages about a configuration. The seat's configuration must not be retired. */
 enum areg_error configurations_answer_member(struct replica *replica, const struct seat *seat,
                                              const struct request *request, struct reply *reply) MUST_USE;
+
+/* mend.c */
+
+/** MESSAGE_MARK and MESSAGE_MEND. */
+enum areg_error mend_take_note(struct replica *replica, const struct membership *membership, struct store_txn *txn,
+                               uint64_t now_ns, const struct request *note) MUST_USE;
 
 /* upkeep.c */
 

@@ -37,25 +37,22 @@ enum { GREETING_INTERVAL_MS = 2000 };
 
 /* Older releases report none of these, and do not know MESSAGE_SCRUB. */
 #define FIGURE_SCRUB_IS_RUNNING "scrub.is_running"
-#define FIGURE_SCRUB_REGISTERS                                                                                         \
-    "scrub.registers" /* read by the running scrub, or else by the last one since the start */
+#define FIGURE_SCRUB_REGISTERS "scrub.registers" /* read by the running scrub, or else by the last one */
 #define FIGURE_SCRUB_BYTES "scrub.bytes"
 #define FIGURE_SCRUB_DAMAGED "scrub.damaged"
 #define FIGURE_SCRUB_AGE_S "scrub.age_s"     /* since the last whole scrub ended; null: there was none yet */
 #define FIGURE_SCRUB_EVERY_S "scrub.every_s" /* 0: only on request */
 #define FIGURE_SCRUB_BYTES_PER_S "scrub.bytes_per_s"
-#define FIGURE_REPAIR_IS_RUNNING                                                                                       \
-    "repair.is_running"                            /* from the reply to a SCRUB until all that it asks for is done     \
-                                                    */
-#define FIGURE_REPAIR_FRAGMENTS "repair.fragments" /* rebuilt since the start */
+#define FIGURE_REPAIR_IS_RUNNING "repair.is_running" /* from the reply to a SCRUB until its work is done */
+#define FIGURE_REPAIR_COMPARED "repair.compared"     /* registers since the start; shows that a survey proceeds */
+#define FIGURE_REPAIR_FRAGMENTS "repair.fragments"   /* rebuilt since the start */
 #define FIGURE_REPAIR_BYTES "repair.bytes"
-#define FIGURE_REPAIR_COMPARED "repair.compared" /* registers compared with other members since the start */
 /*
  * An object, with a member for each shard in which the host lacks something. "*" sums up the shards that did not fit:
  *   "0":{"is_catching_up":false,"missing":0,"missing_s":0,"damaged":2,"lost":1,"bad_records":0}
  */
 #define FIGURE_REPAIR_SHARDS "repair.shards"
-/* Some of these registers, worst first, and only for admins: [{"shard":0,"key":"k","state":"lost"}] */
+/* Some of the registers in the worst state, only for admins: [{"shard":0,"key":"k","state":"lost"}] */
 #define FIGURE_REPAIR_KEYS "repair.keys"
 
 /* Older releases report neither. Only a host in the state "none" votes (docs/fencing.md). */

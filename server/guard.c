@@ -46,6 +46,9 @@ static unsigned roles_of(enum message_kind kind)
     case MESSAGE_ADOPT:
     case MESSAGE_REGISTER:
         return HOSTS;
+    case MESSAGE_MARK:
+    case MESSAGE_MEND:
+    case MESSAGE_SCRUBBED:
     case MESSAGE_REGISTERED:
     case MESSAGE_TRANSFERRED:
         break;

@@ -33,7 +33,8 @@ struct membership {
     bool retires;
     bool is_emptied; /* retired, and its data is deleted */
     bool empties;
-    bool speaks; /* the host has registered: clear `is_silent` */
+    uint64_t missed_ns; /* when it last reported a missed write; 0: never */
+    bool speaks;        /* the host has registered: clear `is_silent` */
 };
 
 struct memberships {

@@ -83,6 +83,7 @@ void replica_destroy(struct replica *replica)
     if (!replica)
         return;
     sweep_fini(&replica->sweep);
+    suspects_fini(&replica->suspects);
     slice_unref(&replica->cluster_map);
     memberships_fini(&replica->memberships);
     free(replica->counters);
@@ -339,7 +340,10 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
                               const struct request *request, struct reply *reply, bool *has_reply)
 {
     begin_reply(request, reply);
-    *has_reply = request->kind != MESSAGE_CONFIRM && request->kind < MESSAGE_REGISTERED;
+    *has_reply = request->kind != MESSAGE_CONFIRM && !message_is_note(request->kind);
+    if (request->kind == MESSAGE_SCRUBBED)
+        return store_meta_put(txn, REPLICA_SCRUB_NAME, request->payload);
+    replica->worker_gets_news |= request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_REGISTERED;
     if (request->kind == MESSAGE_JOIN || request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_WRITE_HISTORY)
         return configurations_answer_host(replica, txn, request, reply);
     const struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
@@ -364,6 +368,10 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
     case MESSAGE_CONFIRM:
         confirm(replica, membership, now_ns, request);
         break;
+    case MESSAGE_MARK:
+    case MESSAGE_MEND:
+        error = mend_take_note(replica, membership, txn, now_ns, request);
+        break;
     default:
         error = configurations_answer_member(replica, &seat, request, reply);
     }
@@ -379,6 +387,7 @@ void replica_settle(struct replica *replica, bool is_committed)
 {
     sweep_settle(&replica->sweep, is_committed, replica->tick_ns + replica->grace_ns);
     memberships_settle(&replica->memberships, is_committed);
+    suspects_publish(&replica->suspects);
     if (is_committed) {
         count_committed(replica->counters);
         count_memberships(replica);
@@ -391,6 +400,11 @@ void replica_settle(struct replica *replica, bool is_committed)
 bool replica_has_news_for_worker(const struct replica *replica)
 {
     return replica->worker_has_news;
+}
+
+struct suspects *replica_suspects(struct replica *replica)
+{
+    return &replica->suspects;
 }
 
 /* ---------------------------------------------------------------- counters */

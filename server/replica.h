@@ -20,6 +20,7 @@
 
 #include "core/cluster.h"
 #include "core/message.h"
+#include "server/suspects.h"
 #include "store/store.h"
 
 struct replica;
@@ -49,8 +50,9 @@ enum areg_error replica_create(struct replica **replica, const struct replica_op
 void replica_destroy(struct replica *replica);
 
 /**
- * Answer a read-only message, except STATUS and ALLOW, which the driver answers. An invalid request gets REPLY_INVALID.
- * The caller releases the counted `reply->payload`; the slices of `reply->next` are lent until the transaction ends.
+ * Answer a read-only message, except STATUS, ALLOW and SCRUB, which the driver answers. An invalid request gets
+ * REPLY_INVALID. The caller releases the counted `reply->payload`; the slices of `reply->next` are lent until the
+ * transaction ends.
  *
  * Fails only with errors of the store, and then there is no reply. AREG_EIO and AREG_ENOMEM affect the whole host.
  */
@@ -64,7 +66,7 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
  * errors as replica_read(). May be repeated in a new transaction after an abort.
  * The reply's slices are lent until the transaction is used again.
  *
- * MESSAGE_TRANSFERRED, from the host's own worker, is also handled here; it has no reply.
+ * The host's own notes (message_is_note) are also handled here; they have no reply.
  */
 enum areg_error replica_write(struct replica *replica, struct store_txn *txn, uint64_t now_ns,
                               const struct request *request, struct reply *reply, bool *has_reply) MUST_USE;
@@ -83,10 +85,19 @@ uint64_t replica_wake_ns(const struct replica *replica);
  */
 void replica_settle(struct replica *replica, bool is_committed);
 /**
- * Whether the worker should reload its jobs (store_transfer_next(), in its own read transaction): the last transaction
+ * Whether the worker and the mender should reload their jobs, in a read transaction of their own: the last transaction
  * changed them, or the host has just started.
  */
 bool replica_has_news_for_worker(const struct replica *replica);
+
+/** If a reply shows a damaged fragment, make the note that the driver hands to the writer. Its key is the request's. */
+bool replica_damage_note(const struct request *request, const struct reply *reply, struct request *note);
+/** What the mender should look at. Lent for the life of the replica. After a commit, wake the mender if there is any.
+ */
+struct suspects *replica_suspects(struct replica *replica);
+
+/** The name under which the store keeps the payload of MESSAGE_SCRUBBED. */
+#define REPLICA_SCRUB_NAME "scrub"
 
 /** Counters for status, of committed transactions; any thread may read them while the replica works. */
 struct replica_counters {

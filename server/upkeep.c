@@ -12,6 +12,7 @@
 enum { SWEEP_PER_TICK = 256 };
 /* Registers of a retired configuration to delete in one tick; each may have ENTRY_COUNT_MAX fragments. */
 enum { DELETE_PER_TICK = 256 };
+#define MISSED_REPEAT_NS UINT64_C(1000000000)
 
 /* ---------------------------------------------------------------- planning */
 
@@ -45,13 +46,22 @@ void upkeep_count_trims(struct replica *replica, const struct answer_effect *eff
 
 /* ---------------------------------------------------------------- sweeping */
 
+/* One report starts a survey of all registers, so further ones can wait. */
+static void report_missed(struct replica *replica, struct membership *membership, uint64_t now_ns)
+{
+    if (membership->missed_ns != 0 && now_ns < membership->missed_ns + MISSED_REPEAT_NS)
+        return;
+    membership->missed_ns = now_ns;
+    suspects_add(&replica->suspects, membership->slot, (struct slice){0});
+}
+
 static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn, uint64_t now_ns)
 {
     for (unsigned taken = 0; taken < SWEEP_PER_TICK; taken++) {
         const struct sweep_item *item = sweep_take(&replica->sweep, now_ns);
         if (!item)
             break;
-        const struct membership *membership = memberships_at(&replica->memberships, item->membership_index);
+        struct membership *membership = memberships_at(&replica->memberships, item->membership_index);
         if (membership->is_retired)
             continue;
         struct seat seat = seat_of(membership, txn);
@@ -63,6 +73,8 @@ static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn,
             return error;
         if (error == AREG_OK)
             upkeep_count_trims(replica, &effect);
+        if (effect.is_missed)
+            report_missed(replica, membership, now_ns);
     }
     return AREG_OK;
 }

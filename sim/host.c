@@ -4,6 +4,8 @@
  */
 #include "sim/inside.h"
 
+#include "server/note.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -116,11 +118,7 @@ static void enqueue(struct sim *sim, const struct caller *from, struct slice hea
 void host_note(struct sim *sim, uint32_t host_index, const struct request *note)
 {
     struct host_job *job = job_create(note, 1);
-    struct request *kept = &job->items[0].request;
-    struct slice *lent = note->kind == MESSAGE_FINALIZE ? &kept->descriptor : &kept->transferred.after;
-    job->header = slice_copy(*lent);
-    CHECK(lent->bytes == 0 || job->header.owner != NULL);
-    *lent = job->header;
+    CHECK(note_copy(&job->items[0].request, &job->header, note) == AREG_OK);
     append(&sim->hosts[host_index], job);
     host_wake(sim, host_index);
 }

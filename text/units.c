@@ -99,6 +99,18 @@ enum areg_error units_parse_bytes(const char *text, uint64_t *bytes)
     return parse_with_unit(text, byte_units, sizeof byte_units / sizeof byte_units[0], bytes);
 }
 
+enum areg_error units_parse_rate(const char *text, uint64_t *bytes_per_s)
+{
+    char bytes[UNITS_TEXT_BYTES];
+    const size_t text_bytes = strlen(text);
+    const bool has_unit = text_bytes > 2 && strcmp(text + text_bytes - 2, "/s") == 0;
+    const size_t number_bytes = text_bytes - (has_unit ? 2 : 0);
+    if (number_bytes >= sizeof bytes)
+        return AREG_EINVAL;
+    snprintf(bytes, sizeof bytes, "%.*s", (int)number_bytes, text);
+    return units_parse_bytes(bytes, bytes_per_s);
+}
+
 enum areg_error units_parse_duration(const char *text, uint64_t *duration_ns)
 {
     uint64_t zero;

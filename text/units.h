@@ -9,6 +9,8 @@
 
 /** "4096", "64KiB", "10 GiB", "2 MB": B, KiB..TiB are powers of 1024, kB..TB of 1000; AREG_EINVAL for all else. */
 enum areg_error units_parse_bytes(const char *text, uint64_t *bytes) MUST_USE;
+/** A size, with or without "/s" after it. */
+enum areg_error units_parse_rate(const char *text, uint64_t *bytes_per_s) MUST_USE;
 /** "500 ms", "30s": ns, us, ms, s, m, h, d. A unit is required, except after 0; AREG_EINVAL for all else. */
 enum areg_error units_parse_duration(const char *text, uint64_t *duration_ns) MUST_USE;
 /** A whole decimal number and nothing else. */

@@ -69,9 +69,9 @@ struct areg_client {
     uint32_t last_kept;
     struct kept_outcome *kept; /* by ticket; NULL: areg_next() is not used */
 
-    /* Takes the outcomes of operations that were submitted to the engine directly, by a host's worker. */
-    outcome_fn *direct; /* NULL: there are none */
-    void *direct_context;
+    /* Takes all outcomes of a host's own handle, whose operations are submitted to the engine directly. */
+    outcome_fn *direct; /* NULL: an application's handle */
+    void *direct_arg;
 
     bool is_in_turn;     /* handle_turn() runs: a callback may be on the stack */
     bool is_closing;     /* areg_close() runs: nothing new is admitted */

@@ -139,8 +139,8 @@ static void tell_outcome(struct areg_client *client, struct ticket *ticket, stru
 
 void ticket_end(struct areg_client *client, struct client_done *done)
 {
-    if (client->direct && done->context == client->direct_context)
-        client->direct(client, done, client->direct_context);
+    if (client->direct)
+        client->direct(client, done, client->direct_arg);
     else
         tell_outcome(client, done->context, done);
     outcome_drop(done);

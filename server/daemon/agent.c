@@ -29,6 +29,7 @@ struct agent {
     struct errands *errands;
     struct areg_client *client;
     struct worker *worker;
+    struct repairs *repairs;
     pthread_t thread;
     int wake_fd;
     atomic_bool is_stopping;
@@ -75,9 +76,10 @@ bool agent_print_heard(struct agent *agent, char *to, size_t room_bytes)
 
 static void worker_ended(struct areg_client *client, struct client_done *done, void *arg)
 {
-    struct worker *worker = arg;
+    struct agent *agent = arg;
     hub_lock(client);
-    worker_done(worker, client->engine, handle_now_ns(), done);
+    if (!mender_done(repairs_mender(agent->repairs), done))
+        worker_done(agent->worker, client->engine, handle_now_ns(), done);
     hub_unlock(client);
 }
 
@@ -90,6 +92,8 @@ static void load(struct agent *agent)
     enum areg_error error = store_begin(agent->host->store, STORE_READ, &txn);
     if (error == AREG_OK)
         error = worker_load(agent->worker, txn);
+    if (error == AREG_OK)
+        error = mender_load(repairs_mender(agent->repairs), txn);
     store_abort(txn);
     if (error == AREG_OK)
         return;
@@ -200,6 +204,7 @@ static void *run(void *arg)
         if (atomic_exchange(&agent->is_curious, false) || handle_now_ns() >= agent->greet_ns)
             greet(agent);
         errands_begin(agent->errands, agent->worker, handle_now_ns());
+        repairs_turn(agent->repairs);
         hub_lock(agent->client);
         worker_step(agent->worker, agent->client->engine, handle_now_ns());
         hub_unlock(agent->client);
@@ -209,6 +214,8 @@ static void *run(void *arg)
         tell_stuck(agent);
         host_watch_descriptors(agent->host);
         uint64_t wake_ns = worker_wake_ns(agent->worker);
+        const uint64_t mend_ns = mender_wake_ns(repairs_mender(agent->repairs));
+        wake_ns = mend_ns < wake_ns ? mend_ns : wake_ns;
         wake_ns = agent->load_ns < wake_ns ? agent->load_ns : wake_ns;
         wake_ns = agent->greet_ns < wake_ns ? agent->greet_ns : wake_ns;
         if (!send_notes(agent) || atomic_load(&agent->has_news)) {
@@ -225,12 +232,18 @@ static void *run(void *arg)
 static void agent_free(struct agent *agent)
 {
     areg_close(agent->client);
+    repairs_destroy(agent->repairs);
     worker_destroy(agent->worker);
     if (agent->unsent)
         job_destroy(agent->unsent);
     if (agent->wake_fd >= 0)
         close(agent->wake_fd);
     free(agent);
+}
+
+static void nudge(void *arg)
+{
+    agent_nudge(arg);
 }
 
 /* The host is its own seed for the cluster map. */
@@ -241,8 +254,10 @@ static enum areg_error open_client(struct agent *agent, const char *address)
     if (error != AREG_OK)
         return error;
     agent->client->direct = worker_ended;
-    agent->client->direct_context = worker_context(agent->worker);
-    return AREG_OK;
+    agent->client->direct_arg = agent;
+    const struct repairs_options options = {
+        .host = agent->host, .jobs = agent->jobs, .client = agent->client, .wake = nudge, .arg = agent};
+    return repairs_create(&agent->repairs, &options);
 }
 
 enum areg_error agent_start(struct agent **agent, struct host *host, struct work_queue *jobs, struct errands *errands,
@@ -270,6 +285,11 @@ enum areg_error agent_start(struct agent **agent, struct host *host, struct work
     pthread_setname_np(made->thread, "aregd agent"); /* for top -H and profilers */
     *agent = made;
     return AREG_OK;
+}
+
+struct repairs *agent_repairs(struct agent *agent)
+{
+    return agent->repairs;
 }
 
 void agent_stop(struct agent *agent)

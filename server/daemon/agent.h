@@ -1,13 +1,14 @@
 /*
  * The agent thread: the host as a client of other hosts. It drives the worker (worker/worker.h), which moves registers
  * with the ordinary client library, and passes the worker's progress to the writer like any other request.
- * The worker also serves SETTLE (errands.h).
+ * The worker also serves SETTLE (errands.h). The thread drives the mender, too (repairs.h).
  */
 #ifndef SERVER_DAEMON_AGENT_H
 #define SERVER_DAEMON_AGENT_H
 
 #include "server/daemon/errands.h"
 #include "server/daemon/host.h"
+#include "server/daemon/repairs.h"
 #include "server/daemon/work.h"
 
 struct agent;
@@ -24,6 +25,8 @@ void agent_nudge(struct agent *agent);
  * since each last answered a HELLO. Also triggers a new HELLO to each. False: the text does not fit.
  */
 bool agent_print_heard(struct agent *agent, char *to, size_t room_bytes);
+/** Lent until agent_stop(). */
+struct repairs *agent_repairs(struct agent *agent);
 /** End the thread, and free; NULL is allowed. */
 void agent_stop(struct agent *agent);
 

@@ -390,6 +390,7 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
     *host = (struct host){
         .started_ns = clock_now_ns(), .sync = settings->sync, .log = log, .cluster = cluster, .seeds = settings->join};
     host->troubles.log = log;
+    host->first_pace = settings->scrub;
     why[0] = 0;
     CHECK(host_id_parse(settings->id, &host->id));
     if (!settings->join && cluster_host_index(cluster, &host->id) < 0) {

@@ -21,8 +21,9 @@ struct host {
     uint64_t incarnation;
     uint64_t started_ns;
     bool sync;
-    const struct log *log;   /* borrowed */
-    struct cluster *cluster; /* borrowed */
+    struct scrub_pace first_pace; /* as at the start */
+    const struct log *log;        /* borrowed */
+    struct cluster *cluster;      /* borrowed */
     struct store *store;
     struct replica *replica;
     const char *seeds;       /* borrowed; NULL: the host has started from genesis */

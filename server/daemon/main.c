@@ -276,6 +276,7 @@ static void reload(struct host_program *program)
                   setting_name(changed));
     store_set_quota(program->host.store, after.quota_bytes, after.reserve_bytes);
     service_set_inflight(program->service, after.limits.inflight_max);
+    service_set_scrub(program->service, after.scrub);
     log_write(&program->log, LOG_INFO, "settings reloaded: quota %s, reserve %s, inflight %s",
               after.texts[SETTING_STORAGE_QUOTA].text, after.texts[SETTING_STORAGE_RESERVE].text,
               after.texts[SETTING_LIMITS_INFLIGHT].text);

@@ -52,6 +52,7 @@ struct service {
     struct store_txn *txn; /* a snapshot for all reads of this turn, opened by the first */
     size_t read_bytes;     /* of fragments, in this turn */
     struct packet packet;  /* the packet being handled */
+    bool sender_is_admin;  /* of that packet; others may be limited to some keys */
     unsigned mutating_count;
     struct request mutating[PACKET_MESSAGE_COUNT_MAX]; /* of that packet */
 };
@@ -112,7 +113,7 @@ static void complain(struct service *service, const char *what, enum areg_error 
 }
 
 /** The status as a counted slice; empty without memory. */
-static struct slice print_status(struct service *service, struct store_txn *txn)
+static struct slice print_status(struct service *service, struct store_txn *txn, bool shows_keys)
 {
     struct store_stats store = {0};
     struct work_figures queue;
@@ -121,6 +122,10 @@ static struct slice print_status(struct service *service, struct store_txn *txn)
         complain(service, "cannot read the figures of the store", AREG_EIO);
     work_queue_figures(service->jobs, &queue);
     writer_figures(service->writer, &writer);
+    struct repair_figures repair;
+    repairs_figures(agent_repairs(service->agent), &repair);
+    if (!shows_keys)
+        repair.examples = (struct examples){0};
     struct security_figures security;
     if (service->gate) {
         keeper_figures(service->keeper, &security.keeper);
@@ -138,6 +143,7 @@ static struct slice print_status(struct service *service, struct store_txn *txn)
         .queue = &queue,
         .writer = &writer,
         .service = &service->figures,
+        .repair = &repair,
         .net = router_counters(service->router),
         .security = service->gate ? &security : NULL,
     };
@@ -154,7 +160,7 @@ static enum areg_error answer_status(struct service *service, struct store_txn *
     reply->phase = request->phase;
     reply->status = REPLY_OK;
     reply->next = (struct link){0};
-    reply->payload = print_status(service, txn);
+    reply->payload = print_status(service, txn, service->sender_is_admin);
     return reply->payload.owner ? AREG_OK : AREG_ENOMEM;
 }
 
@@ -165,9 +171,11 @@ static void note_troubles(struct service *service, const struct request *request
         return;
     if (request->kind == MESSAGE_GET_TAG && reply->tag.is_full && request->get_tag.fragment_bytes > 0)
         troubles_note_no_room(troubles, service->now_ns, service->host->store, request->get_tag.fragment_bytes);
-    for (unsigned i = 0; request->kind == MESSAGE_GET_DATA && i < reply->data.entry_count; i++)
-        if (reply->data.entries[i].flags & ENTRY_DAMAGED)
-            troubles_note_damage(troubles, service->now_ns, request);
+    struct request note;
+    if (!replica_damage_note(request, reply, &note))
+        return;
+    troubles_note_damage(troubles, service->now_ns, request);
+    work_queue_offer_note(service->jobs, &note); /* or else the next read or scrub does */
 }
 
 static void answer_read(struct service *service, struct peer *from, const struct request *request)
@@ -299,6 +307,13 @@ static void take_settle(struct service *service, struct peer *from, const struct
         answer_busy(service, from, request);
 }
 
+static void take_scrub(struct service *service, struct peer *from, const struct request *request)
+{
+    const struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase};
+    repairs_ask(agent_repairs(service->agent), request->scrub.reads_fragments);
+    add_reply(service, from, &reply);
+}
+
 static void take_request(struct service *service, const struct sender *from, const struct request *request)
 {
     const enum denial denial = guard_judge(from->grant, request);
@@ -310,6 +325,8 @@ static void take_request(struct service *service, const struct sender *from, con
         answer_allow(service, from, request);
     else if (request->kind == MESSAGE_SETTLE)
         take_settle(service, from->peer, request);
+    else if (request->kind == MESSAGE_SCRUB)
+        take_scrub(service, from->peer, request);
     else if (message_is_read_only(request->kind))
         take_read(service, from->peer, request);
     else
@@ -349,6 +366,7 @@ static void answer_packet(struct service *service, struct peer *from)
     struct sender sender = {.peer = from, .grant = &OPEN};
     if (service->gate)
         sender.caller = gate_caller(service->gate, &sender.grant);
+    service->sender_is_admin = !role_is_limited(sender.grant->role);
     struct packet_reader reader;
     uint32_t version;
     enum areg_error error = packet_open(&reader, &service->packet, &version);
@@ -419,7 +437,7 @@ static void dump_status(struct service *service)
     struct store_txn *txn = NULL;
     if (store_begin(service->host->store, STORE_READ, &txn) != AREG_OK)
         return;
-    struct slice status = print_status(service, txn);
+    struct slice status = print_status(service, txn, true);
     store_abort(txn);
     char *text = status.owner ? strndup((const char *)status.at, status.bytes) : NULL;
     if (text)
@@ -572,6 +590,11 @@ void service_stop(struct service *service)
 void service_set_inflight(struct service *service, unsigned inflight_max)
 {
     work_queue_set_limit(service->jobs, inflight_max);
+}
+
+void service_set_scrub(struct service *service, struct scrub_pace pace)
+{
+    repairs_set_pace(agent_repairs(service->agent), pace);
 }
 
 void service_set_credentials(struct service *service, const struct credentials *credentials)

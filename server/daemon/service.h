@@ -22,6 +22,8 @@ void service_stop(struct service *service);
 
 /** Any thread: change the limit of requests that wait for the writer. */
 void service_set_inflight(struct service *service, unsigned inflight_max);
+/** Any thread. */
+void service_set_scrub(struct service *service, struct scrub_pace pace);
 /** Any thread, for a host with a key: use this key pair from now on, and merge the file into the allow-list. */
 void service_set_credentials(struct service *service, const struct credentials *credentials);
 /** Any thread: log the status, soon. */

@@ -128,8 +128,20 @@ static const struct setting_line LINES[SETTING_COUNT] = {
                                 .flag = "metrics",
                                 .value_name = "ADDRESS",
                                 .help = "not supported by this version"},
-    [SETTING_SCRUB_EVERY] = {.name = "scrub.every", .kind = KIND_TEXT, .refusal = NOT_SUPPORTED},
-    [SETTING_SCRUB_RATE] = {.name = "scrub.rate", .kind = KIND_TEXT, .refusal = NOT_SUPPORTED},
+    [SETTING_SCRUB_EVERY] = {.name = "scrub.every",
+                             .kind = KIND_TEXT,
+                             .fallback = "7d",
+                             .reloads = true,
+                             .flag = "scrub-every",
+                             .value_name = "TIME",
+                             .help = "read and check all fragments this often, or never (default: 7d)"},
+    [SETTING_SCRUB_RATE] = {.name = "scrub.rate",
+                            .kind = KIND_TEXT,
+                            .fallback = "20 MiB/s",
+                            .reloads = true,
+                            .flag = "scrub-rate",
+                            .value_name = "RATE",
+                            .help = "read at most RATE for that (default: 20 MiB/s)"},
 };
 
 const char *setting_name(enum setting_id id)
@@ -495,6 +507,19 @@ static uint64_t size_of(const struct settings *settings, enum setting_id id)
     return bytes;
 }
 
+static enum areg_error understand_scrub(struct settings *settings, char why[CONF_WHY_BYTES])
+{
+    const char *every = settings->texts[SETTING_SCRUB_EVERY].text;
+    uint64_t every_ns = 0;
+    if (strcasecmp(every, "never") != 0 && (units_parse_duration(every, &every_ns) != AREG_OK || every_ns < 1000000000))
+        return blame(settings, SETTING_SCRUB_EVERY, why, "must be \"never\", or a time of 1s or more, like \"7d\"");
+    settings->scrub.every_s = every_ns / 1000000000;
+    if (units_parse_rate(settings->texts[SETTING_SCRUB_RATE].text, &settings->scrub.bytes_per_s) != AREG_OK ||
+        settings->scrub.bytes_per_s < 1000)
+        return blame(settings, SETTING_SCRUB_RATE, why, "must be a rate of 1 kB/s or more, like \"20 MiB/s\"");
+    return AREG_OK;
+}
+
 /** Parse the validated texts into values. */
 static enum areg_error understand(struct settings *settings, char why[CONF_WHY_BYTES])
 {
@@ -521,7 +546,7 @@ static enum areg_error understand(struct settings *settings, char why[CONF_WHY_B
     settings->reserve_bytes = size_of(settings, SETTING_STORAGE_RESERVE);
     settings->log_level = (enum log_level)choice_index(settings, SETTING_LOG_LEVEL);
     settings->log_format = (enum log_format)choice_index(settings, SETTING_LOG_FORMAT);
-    return AREG_OK;
+    return understand_scrub(settings, why);
 }
 
 static enum areg_error load(struct settings *settings, const struct settings_sources *sources, char why[CONF_WHY_BYTES])

@@ -10,6 +10,7 @@
 #include "cli/conf.h"
 #include "core/access.h"
 #include "server/daemon/log.h"
+#include "worker/scrubber.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -31,11 +32,11 @@ enum setting_id {
     SETTING_SECURITY_SECRET,
     SETTING_SECURITY_ALLOW,
     SETTING_SECURITY_CURVE,
+    SETTING_SCRUB_EVERY,
+    SETTING_SCRUB_RATE,
     /* Known names that this version refuses. */
     SETTING_LIMITS_BACKGROUND,
     SETTING_METRICS_LISTEN,
-    SETTING_SCRUB_EVERY,
-    SETTING_SCRUB_RATE,
     SETTING_COUNT,
 };
 
@@ -74,6 +75,7 @@ struct settings {
     uint64_t quota_bytes;   /* 0: none */
     uint64_t reserve_bytes; /* 0: none */
     struct limits limits;
+    struct scrub_pace scrub;
     enum log_level log_level;
     enum log_format log_format;
 };

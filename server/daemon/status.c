@@ -4,6 +4,7 @@
 #include "secure/cipher.h"
 #include "server/daemon/clock.h"
 #include "server/figures.h"
+#include "text/json.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -157,6 +158,71 @@ static void add_service(struct status_text *text, const struct service_figures *
     add_number(text, "net.bytes_out", net->bytes_sent);
 }
 
+static void add_scrub(struct status_text *text, const struct scrub_state *scrub)
+{
+    const uint64_t wall_s = (uint64_t)time(NULL);
+    add_bool(text, FIGURE_SCRUB_IS_RUNNING, scrub->figures.is_running);
+    add_number(text, FIGURE_SCRUB_REGISTERS, scrub->figures.register_count);
+    add_number(text, FIGURE_SCRUB_BYTES, scrub->figures.bytes);
+    add_number(text, FIGURE_SCRUB_DAMAGED, scrub->figures.damaged_count);
+    if (scrub->figures.ended_s == 0)
+        add_figure(text, FIGURE_SCRUB_AGE_S, "null");
+    else
+        add_number(text, FIGURE_SCRUB_AGE_S, wall_s > scrub->figures.ended_s ? wall_s - scrub->figures.ended_s : 0);
+    add_number(text, FIGURE_SCRUB_EVERY_S, scrub->pace.every_s);
+    add_number(text, FIGURE_SCRUB_BYTES_PER_S, scrub->pace.bytes_per_s);
+}
+
+static void add_lacks(struct status_text *text, const struct reported_lacks *lacks)
+{
+    const uint64_t missing_ns = lacks->missing_since_ns ? clock_now_ns() - lacks->missing_since_ns : 0;
+    add(text,
+        ":{\"is_catching_up\":%s,\"missing\":%" PRIu64 ",\"missing_s\":%" PRIu64 ",\"damaged\":%" PRIu64
+        ",\"lost\":%" PRIu64 ",\"bad_records\":%" PRIu64 "}",
+        lacks->is_catching_up ? "true" : "false", lacks->counts[LACK_MISSING], missing_ns / UINT64_C(1000000000),
+        lacks->counts[LACK_DAMAGED], lacks->counts[LACK_LOST], lacks->counts[LACK_BAD_RECORD]);
+}
+
+/* Escapes can make a key six times as long. Keys that do not fit are left out. */
+static void add_examples(struct status_text *text, uint32_t shard, const struct examples *examples)
+{
+    static const char *const STATES[] = {
+        [LACK_MISSING] = "missing", [LACK_DAMAGED] = "damaged", [LACK_BAD_RECORD] = "bad_record", [LACK_LOST] = "lost"};
+    char list[2 * AREG_KEY_BYTES_MAX];
+    long list_bytes = 0;
+    struct slice key;
+    FILE *to = examples->count > 0 ? fmemopen(list, sizeof list, "w") : NULL;
+    for (size_t cursor = 0; to && examples_next(examples, &cursor, &key);) {
+        fprintf(to, "%s{\"shard\":%" PRIu32 ",", list_bytes ? "," : "", shard);
+        json_print_member(to, "key", key.at, key.bytes);
+        fprintf(to, ",\"state\":\"%s\"}", STATES[examples->lack]);
+        if (fflush(to) != 0 || ftell(to) >= (long)sizeof list - 1)
+            break;
+        list_bytes = ftell(to);
+    }
+    if (to)
+        fclose(to);
+    add_figure(text, FIGURE_REPAIR_KEYS, "[%.*s]", (int)list_bytes, list_bytes ? list : "");
+}
+
+static void add_repair(struct status_text *text, const struct repair_figures *repair)
+{
+    add_bool(text, FIGURE_REPAIR_IS_RUNNING, repair->is_asked);
+    add_number(text, FIGURE_REPAIR_COMPARED, repair->counters.compared_count);
+    add_number(text, FIGURE_REPAIR_FRAGMENTS, repair->counters.fragment_count);
+    add_number(text, FIGURE_REPAIR_BYTES, repair->counters.fragment_bytes);
+    add_figure(text, FIGURE_REPAIR_SHARDS, "{");
+    for (unsigned i = 0; i < repair->shard_count; i++) {
+        if (i < repair->named_count)
+            add(text, "%s\"%" PRIu32 "\"", i ? "," : "", repair->shards[i].shard);
+        else
+            add(text, "%s\"*\"", i ? "," : "");
+        add_lacks(text, &repair->shards[i]);
+    }
+    add(text, "}");
+    add_examples(text, repair->example_shard, &repair->examples);
+}
+
 static void add_open_callers(struct status_text *text, const struct gate_figures *gate)
 {
     add_figure(text, FIGURE_OPEN_CALLERS, "[");
@@ -231,6 +297,8 @@ size_t status_print(const struct status_sources *sources, char *to, size_t room_
     add_replica(&text, sources->host->replica);
     add_writer(&text, sources->writer, sources->queue);
     add_service(&text, sources->service, sources->net);
+    add_scrub(&text, &sources->repair->scrub);
+    add_repair(&text, sources->repair);
     add_security(&text, sources->security);
     if (sources->transfers)
         add_figure(&text, FIGURE_TRANSFERS, "{%s}", sources->transfers);

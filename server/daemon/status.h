@@ -24,6 +24,7 @@ struct status_sources {
     const struct work_figures *queue;
     const struct writer_figures *writer;
     const struct service_figures *service;
+    const struct repair_figures *repair;
     const struct net_counters *net;
     const struct security_figures *security; /* NULL: the host has no key */
 };

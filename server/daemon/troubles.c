@@ -3,6 +3,7 @@
 #include "text/units.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 /* A host on the edge of its quota runs out of room again and again. */
@@ -69,8 +70,64 @@ void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const stru
     if (mentions_take(&troubles->damaged, now_ns, request->key, suffix))
         log_write(troubles->log, LOG_ERROR,
                   "the fragment of register \"%s\" in shard %" PRIu32
-                  " is damaged: reads depend on the other hosts. Check the disk, and write the register anew%s",
+                  " is damaged: this host tries to rebuild it from the others. Check the disk%s",
                   key_print(request->key, key), request->shard, suffix);
+}
+
+enum { EXAMPLES_TEXT_BYTES = EXAMPLE_COUNT_MAX * (KEY_TEXT_BYTES + 16) };
+
+/* ', such as "a", "b"', or nothing. */
+static const char *print_examples(const struct lacks *lacks, enum lack lack, char to[EXAMPLES_TEXT_BYTES])
+{
+    struct slice key;
+    char text[KEY_TEXT_BYTES];
+    size_t used_bytes = 0;
+    to[0] = 0;
+    for (size_t cursor = 0; lacks->examples.lack == lack && examples_next(&lacks->examples, &cursor, &key);)
+        used_bytes += (size_t)snprintf(to + used_bytes, EXAMPLES_TEXT_BYTES - used_bytes, "%s\"%s\"",
+                                       used_bytes ? ", " : ", such as ", key_print(key, text));
+    return to;
+}
+
+static void tell_lacks(const struct troubles *troubles, const struct host_id *self, const struct mender_news *news)
+{
+    const uint64_t *counts = news->lacks.counts;
+    char keys[EXAMPLES_TEXT_BYTES];
+    if (counts[LACK_LOST] > 0)
+        log_write(troubles->log, LOG_ERROR,
+                  "shard %" PRIu32 ": registers that cannot be read, because too few fragments are intact: %" PRIu64
+                  "%s. Start the members that are down. If all are up, write these registers anew, or delete them",
+                  news->shard, counts[LACK_LOST], print_examples(&news->lacks, LACK_LOST, keys));
+    if (counts[LACK_BAD_RECORD] > 0)
+        log_write(troubles->log, LOG_ERROR,
+                  "shard %" PRIu32 ": registers with a corrupt record, for which this host does not answer: %" PRIu64
+                  "%s. Check the disk, then run: areg-reconfig apply replace %s %s",
+                  news->shard, counts[LACK_BAD_RECORD], print_examples(&news->lacks, LACK_BAD_RECORD, keys), self->text,
+                  self->text);
+    if (counts[LACK_MISSING] + counts[LACK_DAMAGED] > 0)
+        log_write(troubles->log, LOG_WARN,
+                  "shard %" PRIu32 ": fragments that could not be rebuilt yet: %" PRIu64
+                  ". This host has no room, or too few members answer; it keeps trying",
+                  news->shard, counts[LACK_MISSING] + counts[LACK_DAMAGED]);
+}
+
+void troubles_note_repairs(struct troubles *troubles, uint64_t now_ns, const struct host_id *self,
+                           const struct mender_news *news)
+{
+    char suffix[MENTION_SUFFIX_BYTES];
+    uint64_t hidden_count;
+    const uint64_t *counts = news->lacks.counts;
+    /* A full host lacks more with every write, which is no news. */
+    const uint64_t subject[] = {news->shard, counts[LACK_LOST], counts[LACK_BAD_RECORD],
+                                counts[LACK_MISSING] + counts[LACK_DAMAGED] > 0};
+    const bool lacks_any = subject[1] || subject[2] || subject[3];
+    if (lacks_any && news->has_changed &&
+        mentions_take(&troubles->lacks, now_ns, slice_borrow(subject, sizeof subject), suffix))
+        tell_lacks(troubles, self, news);
+    if ((news->rebuilt_count > 0 || !lacks_any) && log_limit_take(&troubles->repairs, now_ns, &hidden_count))
+        log_write(troubles->log, LOG_INFO, "shard %" PRIu32 ": %" PRIu64 " fragment%s rebuilt%s", news->shard,
+                  news->rebuilt_count, news->rebuilt_count == 1 ? "" : "s",
+                  lacks_any ? "" : "; no other is known to be missing or damaged");
 }
 
 void troubles_note_other_cluster(struct troubles *troubles, uint64_t now_ns, const struct other_cluster *peer)

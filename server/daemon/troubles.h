@@ -7,6 +7,7 @@
 
 #include "server/daemon/mentions.h"
 #include "store/store.h"
+#include "worker/mender.h"
 
 #include <stdatomic.h>
 
@@ -16,6 +17,8 @@ struct troubles {
     atomic_uint_least64_t refused_bytes; /* the fragment that was logged as too large; 0: there is room again */
     atomic_uint_least64_t no_room_ns;    /* when that was; 0: never */
     struct mentions damaged;
+    struct mentions lacks;
+    struct log_limit repairs;
     struct mentions other_clusters;
     struct mentions other_incarnations;
 };
@@ -26,6 +29,9 @@ void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct st
 void troubles_watch_room(struct troubles *troubles, struct store *store);
 
 void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const struct request *request);
+/** Log what the host `self` has rebuilt, and what it could not. */
+void troubles_note_repairs(struct troubles *troubles, uint64_t now_ns, const struct host_id *self,
+                           const struct mender_news *news);
 
 /** A peer whose cluster file has another digest than this host's. */
 struct other_cluster {

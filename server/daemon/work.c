@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "server/daemon/clock.h"
+#include "server/note.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -30,16 +31,12 @@ struct job *job_create(struct peer *from, const struct packet *packet, const str
 
 struct job *job_of_note(const struct request *note)
 {
-    const bool is_finalize = note->kind == MESSAGE_FINALIZE;
-    const struct slice lent = is_finalize ? note->descriptor : note->transferred.after;
-    struct slice copy = slice_copy(lent);
-    if (lent.bytes > 0 && !copy.owner)
+    struct request kept;
+    struct packet packet;
+    if (note_copy(&kept, &packet.header, note) != AREG_OK)
         return NULL;
-    const struct packet packet = {.header = copy};
-    struct request kept = *note;
-    *(is_finalize ? &kept.descriptor : &kept.transferred.after) = copy;
     struct job *job = job_create(NULL, &packet, &kept, 1, clock_now_ns());
-    slice_unref(&copy);
+    slice_unref(&packet.header);
     return job;
 }
 
@@ -203,6 +200,15 @@ static struct job *cut_batch(struct work_queue *queue)
     queue->message_count -= message_count;
     queue->bytes -= bytes;
     return batch;
+}
+
+bool work_queue_offer_note(struct work_queue *queue, const struct request *note)
+{
+    struct job *job = job_of_note(note);
+    if (!job || work_queue_offer(queue, job))
+        return job != NULL;
+    job_destroy(job);
+    return false;
 }
 
 bool work_queue_take(struct work_queue *queue, uint64_t wake_ns, uint64_t patience_ns, struct job **jobs)

@@ -60,6 +60,8 @@ static bool is_value(const struct request *request)
 {
     if (request->kind == MESSAGE_ADOPT)
         return !(request->adopt.entry.flags & ENTRY_TOMBSTONE);
+    if (request->kind == MESSAGE_MEND)
+        return !(request->mend.entry.flags & ENTRY_TOMBSTONE);
     return request->kind == MESSAGE_PUT_DATA && !(request->put_data.entry.flags & ENTRY_TOMBSTONE);
 }
 
@@ -95,8 +97,8 @@ static void answer(struct writer *writer, const struct job *job, const struct re
 
 static void refuse(struct writer *writer, struct attempt *attempt, const struct job *job, const struct request *request)
 {
-    if (request->kind == MESSAGE_CONFIRM || request->kind >= MESSAGE_REGISTERED)
-        return; /* Confirmations and the worker's notes have no reply. */
+    if (request->kind == MESSAGE_CONFIRM || message_is_note(request->kind))
+        return; /* Confirmations and notes have no reply. */
     const struct reply reply = {
         .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_FULL};
     count_full(attempt, request);
@@ -283,6 +285,8 @@ static void run_batch(struct writer *writer, struct job *jobs)
     hand_back(writer, jobs);
     if (writer->with.agent && replica_has_news_for_worker(writer->with.host->replica))
         agent_wake(writer->with.agent);
+    else if (writer->with.agent && suspects_are_waiting(replica_suspects(writer->with.host->replica)))
+        agent_nudge(writer->with.agent);
     note_fullness(writer, &attempt);
 }
 

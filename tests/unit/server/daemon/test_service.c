@@ -54,6 +54,7 @@ static void world_start(void **state, struct world *world, const char *quota, un
     sources.flags[SETTING_GENESIS] = scratch_path(*state, "genesis.conf", genesis);
     sources.flags[SETTING_STORAGE_QUOTA] = quota;
     sources.flags[SETTING_STORAGE_RESERVE] = "0";
+    sources.flags[SETTING_SCRUB_EVERY] = "never";
     world->cluster = calloc(1, sizeof *world->cluster);
     assert_int_equal(settings_load(&world->settings, &sources, why), AREG_OK);
     assert_int_equal(genesis_load(world->settings.genesis, world->cluster, why), AREG_OK);

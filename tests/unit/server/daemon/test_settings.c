@@ -37,6 +37,8 @@ static void defaults_fill_what_is_not_given(void **state)
     assert_int_equal(settings.quota_bytes, 0);
     assert_int_equal(settings.reserve_bytes, 256 << 20);
     assert_int_equal(settings.limits.inflight_max, 4096);
+    assert_int_equal(settings.scrub.every_s, 7 * 24 * 3600);
+    assert_int_equal(settings.scrub.bytes_per_s, 20 << 20);
     assert_int_equal(settings.log_level, LOG_INFO);
     assert_int_equal(settings.log_format, LOG_TEXT);
     assert_string_equal(settings.texts[SETTING_STORAGE_SYNC].origin, "default");
@@ -50,7 +52,7 @@ static void every_setting_of_the_file_takes_effect(void **state)
     static const char ALL[] = "id = \"host-7.b\"; listen = \"tcp://0.0.0.0:7601\"; data = \"/var/lib/areg\";\n"
                               "genesis = \"sub/genesis.conf\";\n"
                               "storage: { sync = \"none\"; quota = \"200 GiB\"; reserve = \"2 GB\"; };\n"
-                              "limits: { inflight = 17; };\n"
+                              "limits: { inflight = 17; }; scrub: { every = \"Never\"; rate = \"1.5 MB/s\"; };\n"
                               "security: { curve = false; };\n"
                               "log: { level = \"debug\"; format = \"json\"; };\n";
     char genesis[SCRATCH_PATH_BYTES];
@@ -63,6 +65,8 @@ static void every_setting_of_the_file_takes_effect(void **state)
     assert_int_equal(settings.quota_bytes, UINT64_C(200) << 30);
     assert_int_equal(settings.reserve_bytes, 2000000000);
     assert_int_equal(settings.limits.inflight_max, 17);
+    assert_int_equal(settings.scrub.every_s, 0);
+    assert_int_equal(settings.scrub.bytes_per_s, 1500000);
     assert_int_equal(settings.log_level, LOG_DEBUG);
     assert_int_equal(settings.log_format, LOG_JSON);
     assert_contains(settings.texts[SETTING_STORAGE_QUOTA].origin, "aregd.conf:3");
@@ -121,6 +125,9 @@ static void values_of_a_wrong_type_are_refused(void **state)
 
 static void values_that_mean_nothing_are_refused(void **state)
 {
+    assert_refused(state, "scrub: { every = \"7\"; };", "scrub.every must be \"never\", or a time of 1s or more");
+    assert_refused(state, "scrub: { every = \"0\"; };", "scrub.every must be \"never\", or a time of 1s or more");
+    assert_refused(state, "scrub: { rate = \"20\"; };", "scrub.rate must be a rate of 1 kB/s or more");
     assert_refused(state, "listen = \"127.0.0.1:7601\";",
                    "listen must have the form tcp://HOST:PORT, not \"127.0.0.1:7601\"");
     assert_refused(state, "listen = \"tcp://h:0\";", "listen must have the form");
@@ -160,8 +167,6 @@ static void settings_of_later_versions_are_refused_not_ignored(void **state)
 {
     assert_refused(state, "limits: { background = \"1 MiB/s\"; };", "limits.background is not supported");
     assert_refused(state, "metrics: { listen = \"127.0.0.1:1\"; };", "metrics.listen is not supported");
-    assert_refused(state, "scrub: { every = \"7d\"; };", "scrub.every is not supported");
-    assert_refused(state, "scrub: { rate = \"1 MiB/s\"; };", "scrub.rate is not supported");
 }
 
 static void security_settings_must_not_contradict_each_other(void **state)

@@ -165,6 +165,18 @@ void agent_wake(struct agent *agent)
     (void)agent;
 }
 
+struct suspects *replica_suspects(struct replica *replica)
+{
+    static struct suspects none;
+    (void)replica;
+    return &none;
+}
+
+void agent_nudge(struct agent *agent)
+{
+    (void)agent;
+}
+
 uint64_t replica_uncommitted_damage(const struct replica *replica)
 {
     (void)replica;
