@@ -131,9 +131,16 @@ static void on_fault(int number, siginfo_t *cause, void *context)
     (void)context;
     const bool was_sent = cause->si_code <= 0;
     const struct guard *const guard = was_sent ? NULL : guard_of_fault((uintptr_t)cause->si_addr);
-    if (guard)
+    if (guard) {
+        /* A program that `stop` executes would inherit the blocked signals. */
+        sigset_t faults;
+        sigemptyset(&faults);
+        sigaddset(&faults, SIGSEGV);
+        sigaddset(&faults, SIGBUS);
+        pthread_sigmask(SIG_UNBLOCK, &faults, NULL);
         guard_report(guard, number == SIGBUS ? "a page is missing or cannot be read (SIGBUS)"
                                              : "a page led to an invalid address (SIGSEGV)");
+    }
     /* After the return, the instruction faults again, and the earlier handler sees the original context. */
     sigaction(number, number == SIGBUS ? &bus_before : &segv_before, NULL);
     if (was_sent)
@@ -144,8 +151,7 @@ void store_on_damage(store_stop_fn *stop)
 {
     if (atomic_exchange(&stop_process, stop))
         return;
-    /* SA_NODEFER: a program that `stop` executes would inherit the blocked signal. */
-    const struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER};
+    const struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_ONSTACK};
     sigaction(SIGSEGV, &action, &segv_before);
     sigaction(SIGBUS, &action, &bus_before);
 }
