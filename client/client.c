@@ -345,6 +345,8 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
 {
     CHECK(peer_index < client->peer_count);
     client->counters.bytes_received += reply->payload.bytes;
+    if (reply->kind != MESSAGE_HINT) /* which a waiting host answers, too */
+        client->peers[peer_index].fence = reply->fence;
     if (reply->status == REPLY_UNKNOWN_CONFIG)
         client->peers[peer_index].is_doubted = client->has_doubts = true;
     if (reply->op == 0) {
@@ -469,6 +471,7 @@ void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_inde
 {
     CHECK(peer_index < client->peer_count);
     client->peers[peer_index].is_up = client->peers[peer_index].name.has_cluster = false;
+    client->peers[peer_index].fence = FENCE_NONE;
     peer_update_role(client);
     /* Its replies count as late from now on, so other members may be asked instead. */
     for (uint32_t i = 0; i < client->slot_count; i++) {

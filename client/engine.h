@@ -43,6 +43,7 @@ struct client_peer {
     uint64_t hello_ns;         /* seeds: when to send the next HELLO */
     uint64_t greeted_ns;       /* time of the last HELLO for client_greet(); 0: none on this connection */
     bool is_doubted;           /* it may belong to another cluster: ask for its map, once on this connection */
+    enum fence_state fence;    /* as its last reply on this connection has shown it */
     struct client_peer_name name;
     struct host_id proved; /* by the handshake of the last connection; empty: that was an open one */
     enum role role;        /* of this client on that connection */

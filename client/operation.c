@@ -198,6 +198,11 @@ static const char *silence_at(const struct client *client, const struct client_p
         return "has no trusted key";
     if (peer_is_of_other_cluster(client, peer))
         return "has another cluster file";
+    if (peer->fence == FENCE_WAITING)
+        return "is starting, and waits for other members";
+    if (peer->fence != FENCE_NONE)
+        return peer->fence == FENCE_DAMAGED ? "is fenced (its store is damaged)"
+                                            : "is fenced (its data went back in time)";
     return silence_of(peer->denial == DENIAL_NONE ? status : REPLY_DENIED);
 }
 

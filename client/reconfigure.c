@@ -571,6 +571,25 @@ static bool look_again_if_retired(struct client *client, struct operation *opera
     return is_late;
 }
 
+/* A fenced host joins nothing, and waiting does not change that. Returns whether the operation has ended. */
+static bool end_if_fenced(struct client *client, struct operation *operation)
+{
+    const struct view *target = operation->view;
+    for (unsigned i = 0; i < target->config.member_count; i++) {
+        const enum fence_state fence = client->peers[target->peers[i]].fence;
+        const char *id = target->config.members[i].id.text;
+        if ((fence != FENCE_WENT_BACK && fence != FENCE_DAMAGED) || peer_is_other(client, target, i))
+            continue;
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "%s is fenced, and cannot be a member with its present data. Stop it, move its data directory away, "
+                 "start it again, and then run: areg-reconfig apply replace %s %s",
+                 id, id, id);
+        end(client, operation, AREG_EINVAL);
+        return true;
+    }
+    return false;
+}
+
 void reconfigure_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -585,6 +604,8 @@ void reconfigure_proceed(struct client *client, struct operation *operation, uin
     }
     if (look_again_if_retired(client, operation, now_ns) ||
         (ask->next.bytes > 0 && follow_next(client, operation, now_ns)))
+        return;
+    if ((reconfiguration->step == STEP_GREET || reconfiguration->step == STEP_JOIN) && end_if_fenced(client, operation))
         return;
     if (ask->state == ASK_WAITING) {
         if (reconfiguration->step == STEP_TRANSFER)

@@ -128,6 +128,11 @@ enum {
     /* Memberships of one host, counting retired ones until it restarts; at the limit, it refuses to join. */
     MEMBERSHIP_COUNT_MAX = 4 * SHARD_COUNT_MAX,
 
+    /* Earlier runs whose last commit a host remembers. A number of a still older run is believed to be its own. */
+    PAST_RUN_COUNT_MAX = 64,
+    /* Data directories of other hosts whose commit numbers a host keeps: four for each host of a cluster. */
+    HEARD_COUNT_MAX = 4 * HOST_COUNT_MAX,
+
     /* A client. */
     INFLIGHT_DEFAULT = 1024,
     INFLIGHT_MAX = 4096,

@@ -219,6 +219,7 @@ struct request {
     union {
         struct {
             bool wants_cluster;
+            struct slice numbers; /* from a host: the commit numbers that it knows (server/numbers.h); else empty */
         } hello;
         struct get_tag get_tag;
         struct get_data get_data;
@@ -255,11 +256,20 @@ enum reply_status {
     REPLY_OVERTAKEN = 8, /* PUT_DATA: a larger tag is promised, or the decided configuration has a successor */
 };
 
+/** Whether a host may vote (server/fence.h). The numbers are those on the wire. */
+enum fence_state {
+    FENCE_NONE = 0,
+    FENCE_WAITING = 1,   /* it starts, and waits for the other members */
+    FENCE_WENT_BACK = 2, /* its data directory lacks commits that other members know of */
+    FENCE_DAMAGED = 3,   /* the index of its store is damaged */
+};
+
 struct hello_reply {
     struct host_id host;
     uint64_t incarnation;
     uint32_t version_min;
     uint32_t version_max;
+    struct slice numbers; /* the same as in the request, if that has some; empty from older releases */
     /* The payload is the cluster map (core/cluster.h), if it was wanted. */
 };
 
@@ -319,6 +329,7 @@ struct reply {
     uint64_t op;
     uint32_t phase;
     enum reply_status status;
+    enum fence_state fence; /* of the host: in a HELLO, and as the cause of a BUSY or an UNKNOWN_CONFIG */
     struct link next;
     union {
         struct hello_reply hello;

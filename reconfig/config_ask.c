@@ -99,6 +99,7 @@ static enum areg_error question_request(struct ask *ask, unsigned member_index, 
         break;
     case ASK_GREET:
         request->hello.wants_cluster = true;
+        request->hello.numbers = (struct slice){0};
         break;
     case ASK_REGISTER:
         request->registration = question->registration;

@@ -112,6 +112,7 @@ static void begin_reply(const struct request *request, struct reply *reply)
     reply->op = request->op;
     reply->phase = request->phase;
     reply->status = REPLY_OK;
+    reply->fence = FENCE_NONE;
     reply->next = (struct link){0};
     reply->payload = (struct slice){0};
 }
@@ -140,6 +141,7 @@ static enum areg_error answer_hello(const struct replica *replica, const struct 
     reply->hello.incarnation = replica->incarnation;
     reply->hello.version_min = PROTOCOL_VERSION;
     reply->hello.version_max = PROTOCOL_VERSION;
+    reply->hello.numbers = (struct slice){0};
     if (request->hello.wants_cluster)
         reply->payload = slice_ref(replica->cluster_map);
     return AREG_OK;

@@ -311,12 +311,40 @@ static const char *reply_problem(const struct reply *reply)
     return kind->problem ? kind->problem(reply) : NULL;
 }
 
+/* These replies may end with the state of the fence, and a HELLO then with numbers. Older releases skip both. */
+static bool may_show_fence(const struct reply *reply)
+{
+    return reply->status == REPLY_OK ? reply->kind == MESSAGE_HELLO
+                                     : reply->status == REPLY_BUSY || reply->status == REPLY_UNKNOWN_CONFIG;
+}
+
+static unsigned fence_field_count(const struct reply *reply)
+{
+    if (!may_show_fence(reply))
+        return 0;
+    return reply->status == REPLY_OK && reply->hello.numbers.bytes > 0 ? 2 : reply->fence != FENCE_NONE;
+}
+
+static void get_fence(struct field_reader *reader, struct reply *reply)
+{
+    if (!may_show_fence(reply) || !field_has_more(reader))
+        return;
+    /* A state of a later release is one in which the host does not vote. */
+    const uint64_t state = field_get_number(reader, UINT64_MAX, "the state of the fence is not a number");
+    reply->fence = state <= FENCE_DAMAGED ? (enum fence_state)state : FENCE_WAITING;
+    if (reply->status == REPLY_OK && field_has_more(reader))
+        reply->hello.numbers =
+            field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");
+}
+
 void reply_put(struct bytes_writer *writer, const struct reply *reply)
 {
     CHECK(reply_problem(reply) == NULL);
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
     const bool has_promise = kind->put_body == put_data && !tag_is_zero(reply->data.promised);
-    field_put_array(writer, REPLY_HEAD_FIELD_COUNT + kind->body_field_count + has_promise + kind->has_payload_seal);
+    const unsigned fence_count = fence_field_count(reply);
+    field_put_array(writer, REPLY_HEAD_FIELD_COUNT + kind->body_field_count + has_promise + kind->has_payload_seal +
+                                fence_count);
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
@@ -328,6 +356,10 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         kind->put_body(writer, reply);
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
+    if (fence_count > 0)
+        field_put_number(writer, reply->fence);
+    if (fence_count > 1)
+        field_put_bin(writer, reply->hello.numbers);
 }
 
 void reply_get(struct field_reader *reader, struct reply *reply, struct payload_seal *payload_seal)
@@ -355,6 +387,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     payload_seal->is_there = kind->has_payload_seal;
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
+    get_fence(reader, reply);
     field_close_array(reader);
     const char *problem = reader->why ? NULL : reply_problem(reply);
     if (problem)

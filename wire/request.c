@@ -11,14 +11,25 @@ enum { REQUEST_HEAD_FIELD_COUNT = 8 };
 
 /* ---------------------------------------------------------------- the bodies: validate, encode, decode */
 
+/* A trailing field, which older releases skip. */
+static bool has_numbers(const struct request *request)
+{
+    return request->kind == MESSAGE_HELLO && request->hello.numbers.bytes > 0;
+}
+
 static void put_hello(struct bytes_writer *writer, const struct request *request)
 {
     field_put_bool(writer, request->hello.wants_cluster);
+    if (has_numbers(request))
+        field_put_bin(writer, request->hello.numbers);
 }
 
 static void get_hello(struct field_reader *reader, struct request *request)
 {
     request->hello.wants_cluster = field_get_bool(reader, "`wants cluster` is not a boolean");
+    if (field_has_more(reader))
+        request->hello.numbers =
+            field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");
 }
 
 static const char *get_tag_problem(const struct request *request)
@@ -410,7 +421,8 @@ void request_put(struct bytes_writer *writer, const struct request *request)
 {
     CHECK(request_problem(request) == NULL);
     const struct request_kind *kind = kind_of(request->kind);
-    field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + kind->body_field_count + has_dead_min(request));
+    field_put_array(writer,
+                    REQUEST_HEAD_FIELD_COUNT + kind->body_field_count + has_dead_min(request) + has_numbers(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);

@@ -204,17 +204,21 @@ static void *run(void *arg)
         if (atomic_exchange(&agent->is_curious, false) || handle_now_ns() >= agent->greet_ns)
             greet(agent);
         errands_begin(agent->errands, agent->worker, handle_now_ns());
-        repairs_turn(agent->repairs);
+        const bool may_repair = host_may_serve(agent->host);
+        const bool may_work = !host_is_fenced(agent->host); /* it may find out that the host waits in vain */
+        if (may_repair)
+            repairs_turn(agent->repairs);
         hub_lock(agent->client);
-        worker_step(agent->worker, agent->client->engine, handle_now_ns());
+        if (may_work)
+            worker_step(agent->worker, agent->client->engine, handle_now_ns());
         hub_unlock(agent->client);
         areg_run(agent->client, AREG_NO_WAIT);
         errands_end(agent->errands, agent->worker);
         tell_refusals(agent);
         tell_stuck(agent);
         host_watch_descriptors(agent->host);
-        uint64_t wake_ns = worker_wake_ns(agent->worker);
-        const uint64_t mend_ns = mender_wake_ns(repairs_mender(agent->repairs));
+        uint64_t wake_ns = may_work ? worker_wake_ns(agent->worker) : UINT64_MAX;
+        const uint64_t mend_ns = may_repair ? mender_wake_ns(repairs_mender(agent->repairs)) : UINT64_MAX;
         wake_ns = mend_ns < wake_ns ? mend_ns : wake_ns;
         wake_ns = agent->load_ns < wake_ns ? agent->load_ns : wake_ns;
         wake_ns = agent->greet_ns < wake_ns ? agent->greet_ns : wake_ns;

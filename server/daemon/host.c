@@ -5,6 +5,8 @@
 #include "server/daemon/amendment.h"
 #include "server/daemon/clock.h"
 #include "server/daemon/credentials.h"
+#include "server/daemon/relaunch.h"
+#include "server/daemon/warden.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -39,19 +41,19 @@ static const char *store_error_sentence(enum areg_error error)
 
 /* ---------------------------------------------------------------- identity */
 
-static enum areg_error draw_incarnation(uint64_t *incarnation)
+/** An incarnation or a run. Neither may be 0. */
+static enum areg_error draw_id(uint64_t *id)
 {
-    /* 0 means "whichever comes first" in a configuration. */
     do
-        if (getrandom(incarnation, sizeof *incarnation, 0) != sizeof *incarnation)
+        if (getrandom(id, sizeof *id, 0) != sizeof *id)
             return AREG_EIO;
-    while (*incarnation == 0);
+    while (*id == 0);
     return AREG_OK;
 }
 
 static enum areg_error record_identity(struct host *host, struct store_txn *txn)
 {
-    enum areg_error error = draw_incarnation(&host->incarnation);
+    enum areg_error error = draw_id(&host->incarnation);
     if (error == AREG_OK)
         error = store_meta_put(txn, "host", slice_borrow(host->id.text, strlen(host->id.text)));
     if (error == AREG_OK)
@@ -108,11 +110,12 @@ static enum areg_error begin_identity(struct host *host, struct store_txn *txn, 
 }
 
 static enum areg_error settle_identity(struct host *host, struct store_txn *txn, const struct settings *settings,
-                                       char why[HOST_WHY_BYTES])
+                                       bool *is_new, char why[HOST_WHY_BYTES])
 {
     struct slice owner;
     const enum areg_error error = store_meta_get(txn, "host", &owner);
-    if (error == AREG_ENOTFOUND)
+    *is_new = error == AREG_ENOTFOUND;
+    if (*is_new)
         return begin_identity(host, txn, settings, why);
     return error == AREG_OK ? check_identity(host, txn, owner, settings->data, why) : error;
 }
@@ -161,12 +164,12 @@ static enum areg_error open_store(struct host *host, const struct settings *sett
 
 static const char LIST_NAME[] = "allow";
 
-/** An empty list if the store has none. */
+/** An empty list if the store has none, or is damaged. Until others confirm a list, only hosts and admins get in. */
 static enum areg_error load_list(const struct host *host, struct allow_list **list)
 {
     struct store_txn *txn = NULL;
     struct slice encoded;
-    enum areg_error error = store_begin(host->store, STORE_READ, &txn);
+    enum areg_error error = host->store ? store_begin(host->store, STORE_READ, &txn) : AREG_ENOTFOUND;
     if (error == AREG_OK)
         error = store_meta_get(txn, LIST_NAME, &encoded);
     if (error == AREG_OK)
@@ -357,25 +360,44 @@ static enum areg_error record_cluster(const struct host *host, struct store_txn 
     return error;
 }
 
-/** Set up identity and replica in one transaction, so that a directory is never half initialized. */
+/* ---------------------------------------------------------------- the whole host */
+
+static enum areg_error create_replica(struct host *host, struct store_txn *txn)
+{
+    const struct replica_options options = {
+        .host = host->id, .incarnation = host->incarnation, .must_register = true, .cluster = host->cluster};
+    return replica_create(&host->replica, &options, txn);
+}
+
+static enum areg_error create_warden(struct host *host, struct store_txn *txn, bool is_new)
+{
+    struct fence_options options = {.self = {.host = host->id, .incarnation = host->incarnation},
+                                    .cluster = host->cluster->digest,
+                                    .is_new = is_new};
+    const enum areg_error error = draw_id(&options.run);
+    return error ? error : warden_create(&host->warden, host, &options, txn);
+}
+
+/**
+ * Set up identity and replica in one transaction, so that a directory is never half initialized. A host that is not
+ * judged yet writes nothing: the replica only drops records that are of no more use, and tidy() does that later.
+ */
 static enum areg_error open_replica(struct host *host, const struct settings *settings, char why[HOST_WHY_BYTES])
 {
     struct store_txn *txn = NULL;
+    struct slice known;
+    bool is_new = false;
     enum areg_error error = store_begin(host->store, STORE_WRITE, &txn);
     if (error == AREG_OK)
-        error = settle_identity(host, txn, settings, why);
-    if (error == AREG_OK && settings->join)
+        error = settle_identity(host, txn, settings, &is_new, why);
+    const bool lacks_cluster = error == AREG_OK && settings->join && store_meta_get(txn, "cluster", &known) != AREG_OK;
+    if (lacks_cluster)
         error = record_cluster(host, txn);
-    if (error == AREG_OK) {
-        const struct replica_options options = {
-            .host = host->id,
-            .incarnation = host->incarnation,
-            .must_register = true,
-            .cluster = host->cluster,
-        };
-        error = replica_create(&host->replica, &options, txn);
-    }
     if (error == AREG_OK)
+        error = create_replica(host, txn);
+    if (error == AREG_OK)
+        error = create_warden(host, txn, is_new);
+    if (error == AREG_OK && (host_may_serve(host) || lacks_cluster))
         error = store_commit(txn);
     else
         store_abort(txn);
@@ -384,11 +406,75 @@ static enum areg_error open_replica(struct host *host, const struct settings *se
     return error;
 }
 
+/** Drop the records of retired configurations, as loading a replica does. After an error, they just stay. */
+static void tidy(struct host *host)
+{
+    struct store_txn *txn = NULL;
+    replica_destroy(host->replica);
+    host->replica = NULL;
+    if (store_begin(host->store, STORE_WRITE, &txn) == AREG_OK && create_replica(host, txn) == AREG_OK)
+        (void)!store_commit(txn);
+    else
+        store_abort(txn);
+}
+
+static void close_parts(struct host *host)
+{
+    warden_destroy(host->warden);
+    replica_destroy(host->replica);
+    if (host->store)
+        store_close(host->store);
+    keyring_unref(host->keyring);
+    allow_unref(host->first_stored);
+    allow_unref(host->first_list);
+    host->keyring = NULL;
+    host->first_stored = host->first_list = NULL;
+    host->warden = NULL;
+    host->replica = NULL;
+    host->store = NULL;
+}
+
+static enum areg_error open_parts(struct host *host, const struct settings *settings,
+                                  const struct credentials *credentials, char why[HOST_WHY_BYTES])
+{
+    if (relaunch_cause()) {
+        snprintf(why, HOST_WHY_BYTES, "%s", relaunch_cause());
+        return AREG_ECORRUPT;
+    }
+    enum areg_error error = open_store(host, settings, why);
+    if (error == AREG_OK)
+        error = open_list(host, settings, credentials, why);
+    if (error == AREG_OK && settings->join)
+        error = learn_cluster(host, why);
+    return error ? error : open_replica(host, settings, why);
+}
+
+/** Go on without the store. The host never begins a new one: if all hosts did, they would pass for a new cluster. */
+static enum areg_error open_damaged(struct host *host, const struct settings *settings,
+                                    const struct credentials *credentials, char why[HOST_WHY_BYTES])
+{
+    close_parts(host);
+    if (why[0])
+        snprintf(host->damage, sizeof host->damage, "%s", why);
+    else
+        snprintf(host->damage, sizeof host->damage, "%s: %s", settings->data, store_error_sentence(AREG_ECORRUPT));
+    if (settings->join)
+        memset(host->cluster, 0, sizeof *host->cluster);
+    host->incarnation = 0;
+    atomic_store(&host->fence_state, FENCE_DAMAGED);
+    host_tell_fenced(host, host->damage);
+    return open_list(host, settings, credentials, why);
+}
+
 enum areg_error host_open(struct host *host, const struct settings *settings, struct cluster *cluster,
                           const struct log *log, char why[HOST_WHY_BYTES])
 {
-    *host = (struct host){
-        .started_ns = clock_now_ns(), .sync = settings->sync, .log = log, .cluster = cluster, .seeds = settings->join};
+    *host = (struct host){.started_ns = clock_now_ns(),
+                          .sync = settings->sync,
+                          .log = log,
+                          .cluster = cluster,
+                          .data = settings->data,
+                          .seeds = settings->join};
     host->troubles.log = log;
     host->first_pace = settings->scrub;
     why[0] = 0;
@@ -402,32 +488,78 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
     if (error != AREG_OK)
         return error;
     why[0] = 0;
-    error = open_store(host, settings, why);
-    if (error == AREG_OK)
-        error = open_list(host, settings, &credentials, why);
+    error = open_parts(host, settings, &credentials, why);
+    if (error == AREG_ECORRUPT)
+        error = open_damaged(host, settings, &credentials, why);
     credentials_fini(&credentials);
-    if (error == AREG_OK && settings->join)
-        error = learn_cluster(host, why);
-    if (error == AREG_OK)
-        error = open_replica(host, settings, why);
     if (error != AREG_OK)
-        host_close(host);
+        close_parts(host);
     return error;
 }
 
 void host_close(struct host *host)
 {
-    replica_destroy(host->replica);
-    if (host->store)
-        store_close(host->store);
-    keyring_unref(host->keyring);
-    allow_unref(host->first_stored);
-    allow_unref(host->first_list);
-    host->keyring = NULL;
-    host->first_stored = host->first_list = NULL;
-    host->replica = NULL;
-    host->store = NULL;
+    if (host->replica && host_may_serve(host))
+        tidy(host);
+    close_parts(host);
 }
+
+/* ---------------------------------------------------------------- the fence */
+
+void host_tell_fenced(const struct host *host, const char *why)
+{
+    const char *id = host->id.text;
+    char accept[PATH_MAX + 128] = "";
+    if (host_fence_state(host) == FENCE_WENT_BACK)
+        snprintf(accept, sizeof accept,
+                 ". If the whole cluster was restored on purpose, stop it instead, run: aregd --accept-data %s, and "
+                 "start it again",
+                 host->data);
+    log_write(host->log, LOG_ERROR,
+              "this host is fenced, and serves nothing: %s. To rebuild its data from the other hosts, stop it, move %s "
+              "away, start it again, and run: areg-reconfig apply replace %s %s%s",
+              why, host->data, id, id, accept);
+}
+
+static enum areg_error accept_store(struct store *store, bool *was_fenced)
+{
+    struct store_txn *txn = NULL;
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    const uint64_t wall_us = (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+    enum areg_error error = store_begin(store, STORE_WRITE, &txn);
+    if (error == AREG_OK)
+        error = fence_accept(txn, wall_us, was_fenced);
+    if (error == AREG_OK)
+        return store_commit(txn);
+    store_abort(txn);
+    return error;
+}
+
+enum areg_error host_accept_data(const char *path, bool *was_fenced, char why[HOST_WHY_BYTES])
+{
+    char index[PATH_MAX + sizeof "/data.mdb"];
+    snprintf(index, sizeof index, "%s/data.mdb", path);
+    if (access(index, F_OK) != 0) { /* opening would make a new store */
+        snprintf(why, HOST_WHY_BYTES, "%.300s is not the data directory of a host: data.mdb: %s", path,
+                 strerror(errno));
+        return AREG_EINVAL;
+    }
+    struct store *store;
+    char store_why[STORE_WHY_BYTES] = "";
+    enum areg_error error = store_lmdb_open(&store, &(struct store_options){.path = path, .sync = true}, store_why);
+    if (error == AREG_OK) {
+        error = accept_store(store, was_fenced);
+        store_close(store);
+    }
+    snprintf(why, HOST_WHY_BYTES, "%s. Nothing was accepted%s", store_why[0] ? store_why : store_error_sentence(error),
+             error == AREG_EBUSY      ? ": stop the host first"
+             : error == AREG_ECORRUPT ? ": a damaged directory must be rebuilt from the other hosts"
+                                      : "");
+    return error;
+}
+
+/* ---------------------------------------------------------------- troubles */
 
 /** Whether REPEAT_NS has passed since `*logged_ns`. If so, sets it to now. */
 static bool may_repeat(uint64_t *logged_ns, uint64_t now_ns)
@@ -463,6 +595,12 @@ void host_watch_descriptors(struct host *host)
 
 void host_fail(const struct host *host, const char *doing, enum areg_error error)
 {
+    if (error == AREG_ECORRUPT) {
+        char why[STORE_WHY_BYTES];
+        snprintf(why, sizeof why, "%s: %s failed: %s", host->data, doing, store_error_sentence(error));
+        log_flush(host->log);
+        relaunch_damaged(why);
+    }
     log_write(
         host->log, LOG_ERROR,
         "%s failed: %s. The host stops, since its answers might not match the disk. Check the disk, then start the "

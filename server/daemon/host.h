@@ -16,6 +16,10 @@
 
 #include <stdatomic.h>
 
+struct warden;
+
+enum { HOST_WHY_BYTES = 512 };
+
 struct host {
     struct host_id id;
     uint64_t incarnation;
@@ -24,10 +28,15 @@ struct host {
     struct scrub_pace first_pace; /* as at the start */
     const struct log *log;        /* borrowed */
     struct cluster *cluster;      /* borrowed */
+    const char *data;             /* borrowed: the path of the directory */
+    /* These three are NULL in FENCE_DAMAGED. A joined host then does not know `cluster` either. */
     struct store *store;
     struct replica *replica;
-    const char *seeds;       /* borrowed; NULL: the host has started from genesis */
-    struct keyring *keyring; /* NULL: the host has no key */
+    struct warden *warden;
+    _Atomic enum fence_state fence_state;
+    char damage[HOST_WHY_BYTES]; /* the cause of FENCE_DAMAGED */
+    const char *seeds;           /* borrowed; NULL: the host has started from genesis */
+    struct keyring *keyring;     /* NULL: the host has no key */
     bool has_keyed_seed;
     /* As at the start. The keeper has the present ones. */
     struct public_key first_key;
@@ -42,16 +51,37 @@ struct host {
     } descriptors;          /* host_watch_descriptors() */
 };
 
-enum { HOST_WHY_BYTES = 512 };
-
 /**
  * Open the data directory, creating it if needed. A host that joins fills in `cluster`: from its seeds at the first
  * start, later from the directory. The other arguments must outlive the host. On an error `why` is the message, and
- * host_close() is not needed.
+ * host_close() is not needed. A damaged store is no error: the host is then in FENCE_DAMAGED.
  */
 enum areg_error host_open(struct host *host, const struct settings *settings, struct cluster *cluster,
                           const struct log *log, char why[HOST_WHY_BYTES]) MUST_USE;
 void host_close(struct host *host);
+/** For `aregd --accept-data`: fence_accept() on a directory that no host has open. On an error `why` is the message. */
+enum areg_error host_accept_data(const char *path, bool *was_fenced, char why[HOST_WHY_BYTES]) MUST_USE;
+
+/** Any thread. */
+static inline enum fence_state host_fence_state(const struct host *host)
+{
+    return atomic_load(&host->fence_state);
+}
+
+/** Any thread: whether the host has been judged, and is not fenced. Until then, nothing may change its store. */
+static inline bool host_may_serve(const struct host *host)
+{
+    return host_fence_state(host) == FENCE_NONE;
+}
+
+static inline bool host_is_fenced(const struct host *host)
+{
+    const enum fence_state state = host_fence_state(host);
+    return state == FENCE_WENT_BACK || state == FENCE_DAMAGED;
+}
+
+/** Log that the host is fenced, with the cause and the remedies. */
+void host_tell_fenced(const struct host *host, const char *why);
 
 /** Let the keyring reach hosts without a key, if this allow-list permits it. */
 void host_allow_open(const struct host *host, const struct allow_list *list);
@@ -68,7 +98,7 @@ void host_watch_descriptors(struct host *host);
 
 /**
  * Log a failure of the store and exit at once, so that no reply is sent from a state that may be lost. Committed data
- * is safe, and is served again after a restart.
+ * is safe, and is served again after a restart. After AREG_ECORRUPT the host comes up again at once, fenced.
  */
 _Noreturn void host_fail(const struct host *host, const char *doing, enum areg_error error);
 

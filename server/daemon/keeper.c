@@ -220,7 +220,8 @@ static void publish(struct keeper *keeper)
 
 static void store(struct keeper *keeper, uint64_t now_ns)
 {
-    if (slice_equal(keeper->stored->encoded, keeper->list->encoded) || now_ns < keeper->store_ns)
+    if (slice_equal(keeper->stored->encoded, keeper->list->encoded) || now_ns < keeper->store_ns ||
+        !host_may_serve(keeper->host))
         return;
     const enum areg_error error = host_store_list(keeper->host, keeper->list);
     if (error == AREG_OK)
@@ -261,7 +262,7 @@ static void add_all_hosts(struct keeper *keeper, struct store_txn *txn)
     struct slice descriptor;
     struct config config;
     struct seed seed;
-    for (uint32_t slot = 1; store_config_next(txn, &slot, &descriptor) == AREG_OK; slot++) {
+    for (uint32_t slot = 1; txn && store_config_next(txn, &slot, &descriptor) == AREG_OK; slot++) {
         const unsigned member_count = config_decode(descriptor, &config) == AREG_OK ? config.member_count : 0;
         for (unsigned i = 0; i < member_count; i++)
             roll_add_host(&keeper->roll, &config.members[i].id, config.members[i].address);
@@ -277,11 +278,11 @@ static void call_roll(struct keeper *keeper, uint64_t now_ns)
 {
     const bool is_searching = !is_fresh(keeper->compared_ns, now_ns) && now_ns - keeper->started_ns >= PULL_NS;
     struct store_txn *txn = NULL;
-    enum areg_error error = store_begin(keeper->host->store, STORE_READ, &txn);
+    enum areg_error error = keeper->host->store ? store_begin(keeper->host->store, STORE_READ, &txn) : AREG_OK;
     if (error == AREG_ENOMEM)
         return;
     roll_begin(&keeper->roll);
-    if (error == AREG_OK)
+    if (error == AREG_OK && txn)
         error = add_configs(keeper, txn);
     if (error != AREG_OK)
         host_fail(keeper->host, "reading from the store", error);
@@ -465,7 +466,8 @@ enum areg_error keeper_start(struct keeper **keeper, struct host *host, struct g
         .host = host, .roll = &made->roll, .jobs = jobs, .merge = merge_pulled, .arg = made};
     enum areg_error error = puller_create(&made->puller, &options);
     if (error == AREG_OK) {
-        tell_closing(made);
+        if (host->store) /* without its store, it learns that from the others */
+            tell_closing(made);
         take_turn(made); /* the gate admits the agent from now on, and a sole host is confirmed before it is ready */
         error = pthread_create(&made->thread, NULL, run, made) == 0 ? AREG_OK : AREG_ENOMEM;
     }

@@ -6,12 +6,16 @@
 #include "cli/standard_fds.h"
 #include "core/check.h"
 #include "secure/cipher.h"
+#include "server/daemon/clock.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
+#include "server/daemon/relaunch.h"
 #include "server/daemon/service.h"
+#include "server/daemon/warden.h"
 #include "text/escape.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <poll.h>
@@ -32,6 +36,7 @@ struct options {
     bool is_quiet;
     bool is_verbose;
     uint64_t ready_fd;
+    const char *accepted; /* a data directory */
     struct settings_sources sources;
 };
 
@@ -41,6 +46,7 @@ static const char USAGE[] = "aregd: run one host of an areg cluster\n"
                             "       aregd --join SEEDS --id ID --data DIR --listen ADDRESS [flags]\n"
                             "       aregd -c FILE [flags]\n"
                             "       aregd --check -c FILE\n"
+                            "       aregd --accept-data DIR\n"
                             "\n"
                             "flags:\n";
 
@@ -78,7 +84,7 @@ __attribute__((format(printf, 1, 2))) static void complain(const char *format, .
 
 /* ---------------------------------------------------------------- command line */
 
-enum { OWN_FLAG_COUNT = 7 };
+enum { OWN_FLAG_COUNT = 8 };
 
 /** The flags of the program, then those of the settings, then a terminating entry. */
 static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT + SETTING_COUNT + 1])
@@ -93,12 +99,17 @@ static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT
         {.name = "check",
          .to = &options->wants_check,
          .help = "check and show the settings and the files that they name, then exit"},
+        {.name = "accept-data",
+         .kind = FLAG_TEXT,
+         .to = &options->accepted,
+         .value_name = "DIR",
+         .help = "accept a stopped host's directory that was restored on purpose, then exit"},
         {.name = "ready-fd",
          .kind = FLAG_COUNT,
          .to = &options->ready_fd,
          .value_name = "N",
          .max = NO_FD - 1,
-         .help = "write \"ready\" to file descriptor N once the host serves requests"},
+         .help = "write \"ready\" to file descriptor N once the host serves, is fenced, or lacks a quorum"},
         {.name = "quiet", .letter = 'q', .to = &options->is_quiet, .help = "log warnings and errors only"},
         {.name = "verbose", .letter = 'v', .to = &options->is_verbose, .help = "log everything"},
         {.name = "version", .to = &options->wants_version, .help = "show the version and exit"},
@@ -224,7 +235,7 @@ static void block_signals(sigset_t *awaited)
     sigaddset(awaited, SIGINT);
     sigaddset(awaited, SIGHUP);
     sigaddset(awaited, SIGUSR1);
-    CHECK(pthread_sigmask(SIG_BLOCK, awaited, NULL) == 0);
+    CHECK(pthread_sigmask(SIG_SETMASK, awaited, NULL) == 0); /* a relaunch inherits the mask of a signal handler */
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a write past the file size limit then fails, and counts as a full disk */
 }
@@ -232,7 +243,10 @@ static void block_signals(sigset_t *awaited)
 static void say_ready(const struct host_program *program)
 {
     static const char READY[] = "ready\n";
-    log_write(&program->log, LOG_INFO, "ready on %s", service_address(program->service));
+    log_write(&program->log, LOG_INFO, "ready on %s%s", service_address(program->service),
+              host_may_serve(&program->host)   ? ""
+              : host_is_fenced(&program->host) ? " (fenced)"
+                                               : " (waiting for other members)");
     if (program->options.ready_fd == NO_FD)
         return;
     const int fd = (int)program->options.ready_fd;
@@ -241,8 +255,14 @@ static void say_ready(const struct host_program *program)
         log_write(&program->log, LOG_WARN, "cannot write to descriptor %d: nobody reads it", fd);
     else if (write(fd, READY, strlen(READY)) < 0)
         log_write(&program->log, LOG_WARN, "cannot write to descriptor %d: %s", fd, strerror(errno));
-    if (fd > STDERR_FILENO)
+    if (fd <= STDERR_FILENO)
+        return;
+    /* Keep the number taken, because the host writes to it again after a relaunch. */
+    const int nothing = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (nothing < 0 || dup2(nothing, fd) < 0)
         close(fd);
+    if (nothing >= 0 && nothing != fd)
+        close(nothing);
 }
 
 /** On an error nothing changes. */
@@ -274,7 +294,8 @@ static void reload(struct host_program *program)
     if (changed != SETTING_COUNT)
         log_write(&program->log, LOG_WARN, "%s has changed: this takes effect at the next start",
                   setting_name(changed));
-    store_set_quota(program->host.store, after.quota_bytes, after.reserve_bytes);
+    if (program->host.store)
+        store_set_quota(program->host.store, after.quota_bytes, after.reserve_bytes);
     service_set_inflight(program->service, after.limits.inflight_max);
     service_set_scrub(program->service, after.scrub);
     log_write(&program->log, LOG_INFO, "settings reloaded: quota %s, reserve %s, inflight %s",
@@ -283,12 +304,29 @@ static void reload(struct host_program *program)
     settings_fini(&after);
 }
 
-/** Handle signals until one stops the host. */
+/* How long a starting host gives a quorum to answer, before it takes them for down. */
+#define QUORUM_NS UINT64_C(200000000)
+
+/** A host without a quorum is as ready as it can be: the others may be started only after it. */
+static bool is_ready(const struct host *host, uint64_t listening_ns)
+{
+    return host_fence_state(host) != FENCE_WAITING ||
+           (clock_now_ns() >= listening_ns + QUORUM_NS && warden_lacks_quorum(host->warden));
+}
+
+/** Say when the host is ready, and handle signals until one stops it. */
 static void await_signals(struct host_program *program, const sigset_t *awaited)
 {
+    const struct timespec poll_time = {.tv_nsec = 2000000};
+    const uint64_t listening_ns = clock_now_ns();
+    bool has_said = false;
     for (;;) {
-        int number;
-        if (sigwait(awaited, &number) != 0)
+        if (!has_said && is_ready(&program->host, listening_ns)) {
+            say_ready(program);
+            has_said = true;
+        }
+        const int number = sigtimedwait(awaited, NULL, has_said ? NULL : &poll_time);
+        if (number < 0)
             continue;
         if (number == SIGHUP) {
             reload(program);
@@ -340,7 +378,6 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
         host_close(&program->host);
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
-    say_ready(program);
     await_signals(program, awaited);
     service_stop(program->service);
     host_close(&program->host);
@@ -362,6 +399,30 @@ static enum exit_code serve(struct host_program *program)
     const enum exit_code code = serve_until_told(program, &awaited);
     log_stop(&program->log);
     return code;
+}
+
+static void stop_accepting(const char *why)
+{
+    static const char END[] = ". Nothing was accepted: a damaged directory must be rebuilt from the other hosts\n";
+    (void)!write(STDERR_FILENO, why, strlen(why));
+    (void)!write(STDERR_FILENO, END, strlen(END));
+    _exit(EXIT_CODE_ERROR);
+}
+
+static enum exit_code accept_data(const char *path)
+{
+    char why[HOST_WHY_BYTES];
+    bool was_fenced;
+    store_on_damage(stop_accepting);
+    const enum areg_error error = host_accept_data(path, &was_fenced, why);
+    if (error != AREG_OK) {
+        complain("%s", why);
+        return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
+    }
+    printf("The directory is accepted as it is%s. The host serves it from its next start on, without what it has "
+           "acknowledged since this copy was made.\n",
+           was_fenced ? ", and is no longer fenced" : "");
+    return EXIT_CODE_OK;
 }
 
 /** Run the host; the settings are loaded. */
@@ -414,6 +475,14 @@ int main(int argc, char **argv)
         printf("aregd %d.%d.%d\n", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
     if (program.options.wants_version || program.options.wants_help)
         return EXIT_CODE_OK;
+    if (program.options.accepted && argc > 3) {
+        complain("--accept-data goes with no other flag; see aregd --help");
+        return EXIT_CODE_USAGE;
+    }
+    if (program.options.accepted)
+        return (int)accept_data(program.options.accepted);
+    relaunch_prepare(argv, program.options.ready_fd == NO_FD ? -1 : (int)program.options.ready_fd);
+    store_on_damage(relaunch_damaged);
     if (settings_load(&program.settings, &program.options.sources, why) != AREG_OK) {
         complain("%s", why);
         return EXIT_CODE_USAGE;

@@ -56,7 +56,9 @@ static uint64_t step(struct scrub_thread *scrub)
     struct host *host = scrub->with.host;
     struct store_txn *txn;
     struct request note;
-    if (store_begin(host->store, STORE_READ, &txn) != AREG_OK)
+    if (host_is_fenced(host))
+        return UINT64_MAX;
+    if (!host_may_serve(host) || store_begin(host->store, STORE_READ, &txn) != AREG_OK)
         return clock_now_ns() + AGAIN_NS;
     const bool has_ended = scrubber_step(scrub->scrubber, txn, clock_now_ns(), (uint64_t)time(NULL));
     store_abort(txn);

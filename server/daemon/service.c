@@ -6,6 +6,7 @@
 #include "server/daemon/cores.h"
 #include "server/daemon/peers.h"
 #include "server/daemon/status.h"
+#include "server/daemon/warden.h"
 #include "server/guard.h"
 
 #include <inttypes.h>
@@ -112,18 +113,19 @@ static void complain(struct service *service, const char *what, enum areg_error 
                   error_name(error), hidden_count);
 }
 
-/** The status as a counted slice; empty without memory. */
+/** The status as a counted slice; empty without memory. A damaged host has no `txn`. */
 static struct slice print_status(struct service *service, struct store_txn *txn, bool shows_keys)
 {
     struct store_stats store = {0};
     struct work_figures queue;
     struct writer_figures writer;
-    if (store_stats_get(txn, &store) != AREG_OK)
+    if (txn && store_stats_get(txn, &store) != AREG_OK)
         complain(service, "cannot read the figures of the store", AREG_EIO);
     work_queue_figures(service->jobs, &queue);
     writer_figures(service->writer, &writer);
     struct repair_figures repair;
-    repairs_figures(agent_repairs(service->agent), &repair);
+    if (service->agent)
+        repairs_figures(agent_repairs(service->agent), &repair);
     if (!shows_keys)
         repair.examples = (struct examples){0};
     struct security_figures security;
@@ -132,14 +134,18 @@ static struct slice print_status(struct service *service, struct store_txn *txn,
         gate_figures(service->gate, &security.gate);
         refusals_figures(service->refusals, &security.refusals);
     }
+    char fence_why[FENCE_WHY_BYTES];
+    if (service->host->warden)
+        warden_print_why(service->host->warden, fence_why);
     char heard[STATUS_BYTES_MAX / 2];
     char transfers[STATUS_BYTES_MAX / 4];
     const struct status_sources sources = {
         .host = service->host,
         .address = router_address(service->router),
-        .heard = agent_print_heard(service->agent, heard, sizeof heard) ? heard : NULL,
-        .transfers = status_print_transfers(txn, transfers, sizeof transfers) ? transfers : NULL,
-        .store = &store,
+        .fence_why = service->host->warden ? fence_why : service->host->damage,
+        .heard = service->agent && agent_print_heard(service->agent, heard, sizeof heard) ? heard : NULL,
+        .transfers = txn && status_print_transfers(txn, transfers, sizeof transfers) ? transfers : NULL,
+        .store = txn ? &store : NULL,
         .queue = &queue,
         .writer = &writer,
         .service = &service->figures,
@@ -159,6 +165,7 @@ static enum areg_error answer_status(struct service *service, struct store_txn *
     reply->op = request->op;
     reply->phase = request->phase;
     reply->status = REPLY_OK;
+    reply->fence = FENCE_NONE;
     reply->next = (struct link){0};
     reply->payload = print_status(service, txn, service->sender_is_admin);
     return reply->payload.owner ? AREG_OK : AREG_ENOMEM;
@@ -314,11 +321,63 @@ static void take_scrub(struct service *service, struct peer *from, const struct 
     add_reply(service, from, &reply);
 }
 
+/* ---------------------------------------------------------------- the fence */
+
+static struct hello_reply hello_of(const struct host *host)
+{
+    return (struct hello_reply){.host = host->id,
+                                .incarnation = host->incarnation,
+                                .version_min = PROTOCOL_VERSION,
+                                .version_max = PROTOCOL_VERSION};
+}
+
+static void answer_fenced(struct service *service, struct peer *from, const struct request *request)
+{
+    const struct reply reply = fence_refusal(host_fence_state(service->host), request);
+    if (request->kind != MESSAGE_CONFIRM)
+        add_reply(service, from, &reply);
+}
+
+/** The replica needs no transaction for a HELLO. */
+static void answer_hello(struct service *service, const struct sender *from, const struct request *request)
+{
+    struct reply reply;
+    CHECK(replica_read(service->host->replica, NULL, request, &reply) == AREG_OK);
+    if (warden_answer(service->host->warden, from->grant->role, request, &reply))
+        add_reply(service, from->peer, &reply);
+    service->figures.read_count += request->hello.numbers.bytes == 0;
+    slice_unref(&reply.hello.numbers);
+    slice_unref(&reply.payload);
+}
+
+/** A damaged host does not know whether its cluster is closed, so it does not even give away the cluster map. */
+static void answer_damaged(struct service *service, struct peer *from, const struct request *request)
+{
+    struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase, .fence = FENCE_DAMAGED};
+    if (request->kind == MESSAGE_HELLO) {
+        reply.hello = hello_of(service->host);
+        add_reply(service, from, &reply);
+    } else if (request->kind != MESSAGE_STATUS) {
+        answer_fenced(service, from, request);
+    } else if (answer_status(service, NULL, request, &reply) == AREG_OK) {
+        add_reply(service, from, &reply);
+        slice_unref(&reply.payload);
+    }
+}
+
+/* ---------------------------------------------------------------- requests */
+
 static void take_request(struct service *service, const struct sender *from, const struct request *request)
 {
     const enum denial denial = guard_judge(from->grant, request);
     if (denial != DENIAL_NONE)
         deny(service, from, request, denial);
+    else if (!service->host->store)
+        answer_damaged(service, from->peer, request);
+    else if (request->kind == MESSAGE_HELLO)
+        answer_hello(service, from, request);
+    else if (!warden_admits(service->host->warden, request))
+        answer_fenced(service, from->peer, request);
     else if (!service->is_confirmed && !needs_no_confirmation(request->kind))
         answer_busy(service, from->peer, request);
     else if (request->kind == MESSAGE_ALLOW)
@@ -347,14 +406,7 @@ static void note_malformed(struct service *service, const char *why)
 /** Tell a peer of another version which ones we speak. */
 static void answer_version(struct service *service, struct peer *from)
 {
-    struct reply reply = {
-        .kind = MESSAGE_HELLO,
-        .status = REPLY_VERSION,
-        .hello = {.host = service->host->id,
-                  .incarnation = service->host->incarnation,
-                  .version_min = PROTOCOL_VERSION,
-                  .version_max = PROTOCOL_VERSION},
-    };
+    const struct reply reply = {.kind = MESSAGE_HELLO, .status = REPLY_VERSION, .hello = hello_of(service->host)};
     service->figures.version_count++;
     add_reply(service, from, &reply);
 }
@@ -435,7 +487,7 @@ static bool take_turn(struct service *service)
 static void dump_status(struct service *service)
 {
     struct store_txn *txn = NULL;
-    if (store_begin(service->host->store, STORE_READ, &txn) != AREG_OK)
+    if (service->host->store && store_begin(service->host->store, STORE_READ, &txn) != AREG_OK)
         return;
     struct slice status = print_status(service, txn, true);
     store_abort(txn);
@@ -489,6 +541,7 @@ static void *run(void *arg)
 
 static void free_parts(struct service *service, uint32_t linger_ms)
 {
+    warden_stop(service->host->warden);
     agent_stop(service->agent);
     keeper_stop(service->keeper);
     router_destroy(service->router, linger_ms);
@@ -517,6 +570,14 @@ static enum areg_error open_gate(struct service *service, const char *address, c
     return keeper_start(&service->keeper, host, service->gate, service->jobs);
 }
 
+/** The threads that make the host a client of other hosts. A damaged host has none. */
+static enum areg_error start_clients(struct service *service)
+{
+    const enum areg_error error =
+        agent_start(&service->agent, service->host, service->jobs, service->errands, router_address(service->router));
+    return error ? error : warden_start(service->host->warden, service->jobs, service->agent);
+}
+
 static enum areg_error start(struct service *service, const char *address, const struct limits *limits,
                              char why[NET_WHY_BYTES])
 {
@@ -534,8 +595,7 @@ static enum areg_error start(struct service *service, const char *address, const
     service->peers = peers_create(service->router, limits->memory_bytes, service->host->incarnation ^ clock_now_ns());
     service->errands = errands_create(service->router);
     if (!service->done || !service->peers || !service->errands ||
-        agent_start(&service->agent, service->host, service->jobs, service->errands, router_address(service->router)) !=
-            AREG_OK)
+        (service->host->store && start_clients(service) != AREG_OK))
         return AREG_ENOMEM;
     const struct writer_options options = {
         .host = service->host,
@@ -580,10 +640,18 @@ const char *service_address(const struct service *service)
 
 void service_stop(struct service *service)
 {
+    struct warden *warden = service->host->warden;
+    /* Hosts that are stopped together still hear each other now, and store it with their last commit. */
+    if (warden) {
+        warden_tell(warden);
+        work_queue_wake(service->jobs);
+    }
     atomic_store(&service->is_stopping, true);
     router_wake(service->router);
     CHECK(pthread_join(service->thread, NULL) == 0);
     writer_join(service->writer);
+    if (warden)
+        warden_tell_rest(warden);
     free_parts(service, LINGER_MS);
 }
 
@@ -594,7 +662,8 @@ void service_set_inflight(struct service *service, unsigned inflight_max)
 
 void service_set_scrub(struct service *service, struct scrub_pace pace)
 {
-    repairs_set_pace(agent_repairs(service->agent), pace);
+    if (service->agent)
+        repairs_set_pace(agent_repairs(service->agent), pace);
 }
 
 void service_set_credentials(struct service *service, const struct credentials *credentials)

@@ -73,8 +73,10 @@ static void add_host(struct status_text *text, const struct host *host, const ch
     char name[6 * CLUSTER_NAME_BYTES_MAX + 16];
     add_number(text, "v", 1);
     add_figure(text, "host", "\"%s\"", host->id.text);
-    add_figure(text, "cluster", "%s", log_quote(host->cluster->name, name, sizeof name));
-    add_figure(text, FIGURE_GENESIS, "\"%s\"", config_id_print(host->cluster->digest, digest));
+    if (host->cluster->host_count > 0) { /* A joined host whose store is damaged does not know them. */
+        add_figure(text, "cluster", "%s", log_quote(host->cluster->name, name, sizeof name));
+        add_figure(text, FIGURE_GENESIS, "\"%s\"", config_id_print(host->cluster->digest, digest));
+    }
     /* As text: a JSON number may lose the lower bits of 64. */
     add_figure(text, "incarnation", "\"%016" PRIx64 "\"", host->incarnation);
     add_figure(text, "version", "\"%d.%d.%d\"", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
@@ -84,7 +86,18 @@ static void add_host(struct status_text *text, const struct host *host, const ch
     add_figure(text, "address", "\"%s\"", address);
     add_number(text, FIGURE_UPTIME_S, (clock_now_ns() - host->started_ns) / UINT64_C(1000000000));
     add_figure(text, FIGURE_SYNC, "\"%s\"", host->sync ? "batch" : "none");
-    add_bool(text, FIGURE_HAS_LOST_DATA, atomic_load(&host->has_lost_data));
+    add_bool(text, FIGURE_HAS_LOST_DATA, atomic_load(&host->has_lost_data) || host_is_fenced(host));
+}
+
+static void add_fence(struct status_text *text, enum fence_state state, const char *why)
+{
+    static const char *const STATES[] = {[FENCE_NONE] = "none",
+                                         [FENCE_WAITING] = "waiting",
+                                         [FENCE_WENT_BACK] = "went_back",
+                                         [FENCE_DAMAGED] = "damaged"};
+    char quoted[2 * HOST_WHY_BYTES];
+    add_figure(text, FIGURE_FENCE, "\"%s\"", STATES[state]);
+    add_figure(text, FIGURE_FENCE_WHY, "%s", log_quote(state == FENCE_NONE ? "" : why, quoted, sizeof quoted));
 }
 
 static void add_store(struct status_text *text, const struct store_stats *store)
@@ -293,12 +306,17 @@ size_t status_print(const struct status_sources *sources, char *to, size_t room_
     struct status_text text = {.at = to, .room_bytes = room_bytes, .path = ""};
     add(&text, "{");
     add_host(&text, sources->host, sources->address);
-    add_store(&text, sources->store);
-    add_replica(&text, sources->host->replica);
+    add_fence(&text, host_fence_state(sources->host), sources->fence_why);
+    if (sources->store) {
+        add_store(&text, sources->store);
+        add_replica(&text, sources->host->replica);
+    }
     add_writer(&text, sources->writer, sources->queue);
     add_service(&text, sources->service, sources->net);
-    add_scrub(&text, &sources->repair->scrub);
-    add_repair(&text, sources->repair);
+    if (!host_is_fenced(sources->host)) {
+        add_scrub(&text, &sources->repair->scrub);
+        add_repair(&text, sources->repair);
+    }
     add_security(&text, sources->security);
     if (sources->transfers)
         add_figure(&text, FIGURE_TRANSFERS, "{%s}", sources->transfers);

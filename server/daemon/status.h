@@ -18,9 +18,10 @@ struct security_figures {
 struct status_sources {
     const struct host *host;
     const char *address;
+    const char *fence_why;
     const char *heard; /* JSON members: hosts that it reaches, and how many ms ago each has answered; NULL: not known */
-    const char *transfers; /* of status_print_transfers(); NULL: not known */
-    const struct store_stats *store;
+    const char *transfers;           /* of status_print_transfers(); NULL: not known */
+    const struct store_stats *store; /* NULL: it is damaged */
     const struct work_figures *queue;
     const struct writer_figures *writer;
     const struct service_figures *service;

@@ -75,6 +75,7 @@ struct work_queue {
     uint64_t bytes_max;      /* limit for jobs without `is_admitted` */
     uint64_t admitted_bytes; /* bytes of jobs with `is_admitted` */
     bool is_asleep;          /* the writer sleeps: the first job must wake it, even a patient one */
+    bool is_woken;           /* by work_queue_wake() */
     bool is_closed;
 };
 
@@ -161,7 +162,7 @@ static void sleep_until(struct work_queue *queue, uint64_t until_ns)
 static void wait_for_reason(struct work_queue *queue, uint64_t wake_ns, uint64_t patience_ns)
 {
     const uint64_t doze_end_ns = clock_now_ns() + patience_ns;
-    while (!queue->is_closed && queue->urgent_count == 0) {
+    while (!queue->is_closed && !queue->is_woken && queue->urgent_count == 0) {
         uint64_t until_ns = wake_ns;
         if (queue->first)
             until_ns = earlier(until_ns, queue->first->arrived_ns + patience_ns);
@@ -216,9 +217,18 @@ bool work_queue_take(struct work_queue *queue, uint64_t wake_ns, uint64_t patien
     pthread_mutex_lock(&queue->lock);
     wait_for_reason(queue, wake_ns, patience_ns);
     *jobs = queue->first ? cut_batch(queue) : NULL;
-    const bool goes_on = *jobs || !queue->is_closed;
+    const bool goes_on = *jobs || queue->is_woken || !queue->is_closed;
+    queue->is_woken = false;
     pthread_mutex_unlock(&queue->lock);
     return goes_on;
+}
+
+void work_queue_wake(struct work_queue *queue)
+{
+    pthread_mutex_lock(&queue->lock);
+    queue->is_woken = true;
+    pthread_mutex_unlock(&queue->lock);
+    pthread_cond_signal(&queue->changed);
 }
 
 void work_queue_close(struct work_queue *queue)

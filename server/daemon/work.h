@@ -70,6 +70,8 @@ bool work_queue_offer_note(struct work_queue *queue, const struct request *note)
  * queue is closed and empty.
  */
 bool work_queue_take(struct work_queue *queue, uint64_t wake_ns, uint64_t patience_ns, struct job **jobs);
+/** Let the present or the next work_queue_take() return at once, also without a job. */
+void work_queue_wake(struct work_queue *queue);
 /** Refuse further jobs, and wake the waiting thread. */
 void work_queue_close(struct work_queue *queue);
 

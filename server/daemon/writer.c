@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "server/daemon/clock.h"
 #include "server/daemon/cores.h"
+#include "server/daemon/warden.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>
@@ -95,10 +96,16 @@ static void answer(struct writer *writer, const struct job *job, const struct re
         complain(writer, "a reply was dropped: out of memory", 1);
 }
 
+/** Confirmations and notes have no reply. */
+static bool awaits_reply(const struct request *request)
+{
+    return request->kind != MESSAGE_CONFIRM && !message_is_note(request->kind);
+}
+
 static void refuse(struct writer *writer, struct attempt *attempt, const struct job *job, const struct request *request)
 {
-    if (request->kind == MESSAGE_CONFIRM || message_is_note(request->kind))
-        return; /* Confirmations and notes have no reply. */
+    if (!awaits_reply(request))
+        return;
     const struct reply reply = {
         .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_FULL};
     count_full(attempt, request);
@@ -118,12 +125,20 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
     struct reply reply;
     bool has_reply = false;
     struct host *host = writer->with.host;
+    if (!warden_admits(host->warden, request)) {
+        reply = fence_refusal(host_fence_state(host), request);
+        if (awaits_reply(request))
+            answer(writer, job, &reply);
+        return AREG_OK;
+    }
     const uint64_t damaged_count = replica_uncommitted_damage(host->replica);
     const enum areg_error error = replica_write(host->replica, txn, attempt->now_ns, request, &reply, &has_reply);
     if (replica_uncommitted_damage(host->replica) > damaged_count)
         troubles_note_damage(&host->troubles, attempt->now_ns, request);
     if (error == AREG_ECORRUPT)
         attempt->damaged = item;
+    if (error == AREG_OK)
+        warden_note_write(host->warden, request, &reply);
     if (error != AREG_OK || !has_reply)
         return error;
     if (reply.status == REPLY_FULL)
@@ -145,7 +160,8 @@ static enum areg_error handle_jobs(struct writer *writer, struct attempt *attemp
         }
     }
     const struct replica *replica = writer->with.host->replica;
-    if (replica_wake_ns(replica) > attempt->now_ns || writer->sweep_not_before_ns > attempt->now_ns)
+    if (!host_may_serve(writer->with.host) || replica_wake_ns(replica) > attempt->now_ns ||
+        writer->sweep_not_before_ns > attempt->now_ns)
         return AREG_OK;
     return replica_tick(writer->with.host->replica, txn, attempt->now_ns);
 }
@@ -172,10 +188,13 @@ static enum areg_error try_batch(struct writer *writer, struct attempt *attempt)
         return error;
     error = handle_jobs(writer, attempt, txn);
     if (error == AREG_OK)
+        error = warden_record(writer->with.host->warden, txn, attempt->effort == EFFORT_ALL);
+    if (error == AREG_OK)
         error = commit(writer, attempt, txn);
     else
         store_abort(txn);
     replica_settle(writer->with.host->replica, error == AREG_OK);
+    warden_settle(writer->with.host->warden, error == AREG_OK);
     if (error != AREG_OK)
         outbox_clear(writer->outbox);
     return error;
@@ -295,7 +314,8 @@ static void run_batch(struct writer *writer, struct job *jobs)
 /** When to sweep if no job comes first. The delay lets one commit cover items that are due soon after. */
 static uint64_t sweep_ns(const struct writer *writer)
 {
-    const uint64_t due_ns = replica_wake_ns(writer->with.host->replica);
+    const struct host *host = writer->with.host;
+    const uint64_t due_ns = host_may_serve(host) ? replica_wake_ns(host->replica) : UINT64_MAX;
     if (due_ns >= UINT64_MAX - PATIENCE_NS)
         return UINT64_MAX;
     const uint64_t patient_ns = due_ns + PATIENCE_NS;

@@ -2,6 +2,7 @@
  * The writer against a scripted replica and store, both defined in this file. No reply may precede its commit, and a
  * failure may affect only the requests that it has to.
  */
+#include "server/daemon/warden.h"
 #include "server/daemon/writer.h"
 
 #include "server/daemon/clock.h"
@@ -201,6 +202,33 @@ void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const stru
 void troubles_note_other_incarnation(struct troubles *troubles, uint64_t now_ns, const struct registration *peer)
 {
     (void)troubles, (void)now_ns, (void)peer;
+}
+
+bool warden_admits(struct warden *warden, const struct request *request)
+{
+    (void)warden, (void)request;
+    return true;
+}
+
+struct reply fence_refusal(enum fence_state state, const struct request *request)
+{
+    return (struct reply){.kind = request->kind, .status = REPLY_BUSY, .fence = state};
+}
+
+void warden_note_write(struct warden *warden, const struct request *request, struct reply *reply)
+{
+    (void)warden, (void)request, (void)reply;
+}
+
+enum areg_error warden_record(struct warden *warden, struct store_txn *txn, bool has_room)
+{
+    (void)warden, (void)txn, (void)has_room;
+    return AREG_OK;
+}
+
+void warden_settle(struct warden *warden, bool is_committed)
+{
+    (void)warden, (void)is_committed;
 }
 
 /** The process would end here; the thread does. */
