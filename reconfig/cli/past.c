@@ -128,13 +128,12 @@ struct inquiry {
     struct holdings *holdings;                        /* for each shard */
 };
 
-/* An older release would drop the packet, and a fenced host would not answer it. */
+/* An older release would drop the packet, and a fenced or waiting host would refuse it. */
 static bool keeps_history(const struct host_asked *host, struct config_id cluster)
 {
     uint64_t count_max;
     return host_number(host, FIGURE_HISTORY_MAX, &count_max) && host_id_equal(&host->hello.host, &host->id) &&
-           !host_is_foreign(host, cluster) && !host_says(host, FIGURE_FENCE, "went_back") &&
-           !host_says(host, FIGURE_FENCE, "damaged");
+           !host_is_foreign(host, cluster) && !host->facts.is_fenced && !host->facts.is_waiting;
 }
 
 /* Connect to the hosts that keep history. Call inquiry_close() in any case. */

@@ -287,6 +287,11 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
                      "%s was started from another cluster file: check its address, %s. If no other cluster uses it, "
                      "start it with an empty directory and this cluster's file, or --join",
                      member->id.text, member->address);
+    } else if (host->facts.is_fenced) {
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s is fenced, and cannot be a member: put another host in its place, or start it with an empty "
+                     "directory and add to this change: replace %s %s",
+                     member->id.text, member->id.text, member->id.text);
     } else if (before >= 0 && member_state(&plan->base, (unsigned)before, host) == MEMBER_SILENT) {
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s is not serving c%u: its data is gone (then add to this change: replace %s %s), or it is still "
