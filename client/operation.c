@@ -326,7 +326,7 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     if (operation->ask.config)
         operation_close_ask(client, operation);
     change_state(operation, OP_ENDED);
-    outcome->is_decided = operation->decision.view != NULL;
+    outcome->is_decided = operation->decision.view || (operation->source && operation->source->config.is_decided);
     release_means(operation);
     timers_remove(&client->timers, operation);
     outcome->error = error;

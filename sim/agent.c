@@ -35,6 +35,7 @@ void agent_start(struct sim *sim, uint32_t host_index)
                                       .incarnation = sim->hosts[host_index].incarnation};
     sim->clients[client_index].worker = worker_create(&self);
     CHECK(sim->clients[client_index].worker != NULL);
+    repairs_start(sim, host_index);
     process_open(sim, client_index, &seed, 1);
     agent_load(sim, host_index);
 }
@@ -60,6 +61,7 @@ void agent_load(struct sim *sim, uint32_t host_index)
         return;
     CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
     CHECK(worker_load(sim->clients[client_index].worker, txn) == AREG_OK);
+    repairs_load(sim, host_index, txn);
     store_abort(txn);
     process_drain(sim, client_index);
 }
@@ -67,9 +69,18 @@ void agent_load(struct sim *sim, uint32_t host_index)
 void agent_done(struct sim *sim, uint32_t client_index, struct client_done *done)
 {
     struct sim_client *agent = &sim->clients[client_index];
-    CHECK(done->context == worker_context(agent->worker));
     access_watch_read(sim, done);
+    if (repairs_done(sim, agent_host(sim, client_index), done))
+        return;
+    CHECK(done->context == worker_context(agent->worker));
     worker_done(agent->worker, agent->engine, process_now(sim, client_index), done);
+}
+
+uint64_t agent_wake_ns(const struct sim *sim, uint32_t client_index)
+{
+    const uint64_t work_ns = worker_wake_ns(sim->clients[client_index].worker);
+    const uint64_t repair_ns = repairs_wake_ns(sim, agent_host(sim, client_index));
+    return work_ns < repair_ns ? work_ns : repair_ns;
 }
 
 void agent_step(struct sim *sim, uint32_t client_index)
@@ -80,6 +91,7 @@ void agent_step(struct sim *sim, uint32_t client_index)
     unsigned step_count = 0;
     do {
         worker_step(agent->worker, agent->engine, now_ns);
+        repairs_step(sim, agent_host(sim, client_index));
         access_send_settled(sim, client_index);
         while (worker_next_note(agent->worker, &note))
             host_note(sim, agent_host(sim, client_index), &note);
@@ -88,5 +100,5 @@ void agent_step(struct sim *sim, uint32_t client_index)
                    sim->hosts[agent_host(sim, client_index)].id.text);
             return;
         }
-    } while (worker_wake_ns(agent->worker) <= now_ns);
+    } while (agent_wake_ns(sim, client_index) <= now_ns);
 }

@@ -110,7 +110,11 @@ static struct promise_state state_in(struct store_txn *txn, const struct request
     CHECK(store_link_get(txn, slot, &link) == AREG_OK);
     const enum areg_error error = store_register_get(txn, slot, request->key, &found);
     CHECK(error == AREG_OK || error == AREG_ENOTFOUND);
-    return (struct promise_state){.is_watched = link.status != LINK_FINALIZED, /* I10 covers retired ones. */
+    bool lists_mended = false;
+    for (uint32_t i = 0; i < found.entry_count && request->kind == MESSAGE_MEND; i++)
+        lists_mended |= tag_equal(found.entries[i].entry.tag, request->mend.entry.tag);
+    return (struct promise_state){.lists_mended = lists_mended,
+                                  .is_watched = link.status != LINK_FINALIZED, /* I10 covers retired ones. */
                                   .is_closed = link.status != LINK_NONE,
                                   .promised = decisions_promise(&found)};
 }
@@ -122,6 +126,19 @@ struct promise_state decisions_state(struct sim *sim, uint32_t host_index, const
     return state_in(sim->hosts[host_index].txn, request);
 }
 
+/* A repair ignores promises and successors, so it may only add a tag that a quorum has accepted. */
+static void watch_mend(struct sim *sim, const struct sim_host *host, const struct request *note,
+                       struct promise_state before)
+{
+    const uint32_t key_index = host_key_index(sim, note->key);
+    if (key_index == UINT32_MAX || before.lists_mended || !state_in(host->txn, note).lists_mended)
+        return;
+    const struct tag_facts *facts = facts_of(sim, key_index, note->mend.entry.tag);
+    if (!facts || !facts->is_chosen)
+        broken(sim, "D1", "a repair on host %s stored tag " TAG_FORMAT ", which is not complete", host->id.text,
+               TAG_ARGUMENTS(note->mend.entry.tag));
+}
+
 void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_job_item *item,
                        struct promise_state before)
 {
@@ -129,6 +146,10 @@ void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_j
         return;
     const struct request *request = &item->request;
     const struct sim_host *host = &sim->hosts[host_index];
+    if (request->kind == MESSAGE_MEND) {
+        watch_mend(sim, host, request, before);
+        return;
+    }
     const bool is_stored = request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK;
     if (before.is_closed && (is_stored || !tag_equal(state_in(host->txn, request).promised, before.promised)))
         broken(sim, "D4", "host %s accepted a %s in a configuration whose successor it stores", host->id.text,

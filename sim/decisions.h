@@ -48,6 +48,7 @@ struct version_chain {
 struct promise_state {
     bool is_watched;
     bool is_closed;
+    bool lists_mended; /* the tag of a MESSAGE_MEND */
     struct tag promised;
 };
 

@@ -115,11 +115,16 @@ static void enqueue(struct sim *sim, const struct caller *from, struct slice hea
     append(&sim->hosts[from->host_index], job);
 }
 
-void host_note(struct sim *sim, uint32_t host_index, const struct request *note)
+static void queue_note(struct sim *sim, uint32_t host_index, const struct request *note)
 {
     struct host_job *job = job_create(note, 1);
     CHECK(note_copy(&job->items[0].request, &job->header, note) == AREG_OK);
     append(&sim->hosts[host_index], job);
+}
+
+void host_note(struct sim *sim, uint32_t host_index, const struct request *note)
+{
+    queue_note(sim, host_index, note);
     host_wake(sim, host_index);
 }
 
@@ -167,6 +172,9 @@ static void answer_read(struct sim *sim, const struct request *request, const st
         sim->report->payload_bytes_answered += reply.payload.bytes;
     slice_unref(&reply.payload);
     store_abort(txn);
+    struct request note;
+    if (host->repairer.mender && replica_damage_note(request, &reply, &note))
+        queue_note(sim, host_index, &note);
 }
 
 /* A job's replies are kept until its commit. */
@@ -371,6 +379,8 @@ void host_commit(struct sim *sim, uint32_t host_index)
     jobs_free(batch);
     if (has_news && host_is_up(sim, host_index))
         agent_load(sim, host_index);
+    else if (repairs_wake_ns(sim, host_index) == 0)
+        process_drain(sim, agent_of_host(sim, host_index));
     host_wake(sim, host_index);
 }
 
@@ -468,6 +478,7 @@ static void end_process(struct sim *sim, struct sim_host *host)
         return;
     replica_counters(host->replica, &counters);
     sim->report->trims_forced += counters.trims_forced;
+    repairs_stop(sim, (uint32_t)(host - sim->hosts));
     replica_destroy(host->replica);
     host->replica = NULL;
     connection_drop_host(sim, (uint32_t)(host - sim->hosts));

@@ -9,6 +9,7 @@
  *   host.c          a host: its disk, its writer, its process
  *   process.c       a process with a client engine: a client, a reconfigurer or an agent
  *   agent.c         the client engine that runs a host's worker
+ *   repairs.c       a host's scrub and repair, and the check that they restore every fragment
  *   access.c        roles, forged requests, misled and refused connections
  *   reconfigurer.c  changes of configuration and their outcomes
  *   workload.c      client operations and their outcomes
@@ -37,6 +38,7 @@
 #include "sim/access.h"
 #include "sim/decisions.h"
 #include "sim/logs.h"
+#include "sim/repairs.h"
 #include "sim/sim.h"
 #include "store/store_memory.h"
 #include "wire/packet.h"
@@ -311,6 +313,7 @@ struct sim_host {
     uint32_t finalizer_life;
     uint64_t touched[SIM_KEY_MAX / 64]; /* bitmap of registers that requests may have changed since the last check */
     uint32_t final;                     /* the last configuration that it has recorded as finalized, or CONFIG_NONE */
+    struct sim_repairer repairer;
 };
 
 /** The incarnation of a host's first disk. */
@@ -463,6 +466,7 @@ void agent_load(struct sim *sim, uint32_t host_index);
 void agent_done(struct sim *sim, uint32_t client_index, struct client_done *done);
 /** Run the worker until it has to wait. */
 void agent_step(struct sim *sim, uint32_t client_index);
+uint64_t agent_wake_ns(const struct sim *sim, uint32_t client_index);
 
 /* ---------------------------------------------------------------- reconfigurers */
 

@@ -103,8 +103,8 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
     uint64_t local_ns = client_wake_ns(client->engine);
-    if (client->worker && worker_wake_ns(client->worker) < local_ns)
-        local_ns = worker_wake_ns(client->worker);
+    if (client->worker && agent_wake_ns(sim, client_index) < local_ns)
+        local_ns = agent_wake_ns(sim, client_index);
     for (unsigned i = 0; i < client->peers_told; i++) {
         const struct peer_link *link = link_to(sim, client_index, i);
         if (link && link_wake_ns(link) < local_ns)

@@ -209,6 +209,7 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
     check_liveness(sim, "started during the faults");
     finish_configurations(sim);
+    repairs_await(sim);
     if (!sim->is_broken)
         read_all(sim);
     if (!sim->is_broken)

@@ -69,11 +69,18 @@ enum sim_roles {
     SIM_ROLES_ANY, /* the seed chooses */
 };
 
+enum sim_repairs {
+    SIM_REPAIRS_OFF,
+    SIM_REPAIRS_ON,  /* hosts scrub and repair their fragments */
+    SIM_REPAIRS_ANY, /* the seed chooses */
+};
+
 /** Numbers that are zero are chosen from the seed. */
 struct sim_options {
     uint64_t seed;
     enum sim_pool pool;
     enum sim_roles roles;
+    enum sim_repairs repairs;
     bool has_logs; /* clients also use logs, in some runs whose pool is not plain */
     struct code code;
     unsigned host_count;  /* hosts in genesis; at least code.n */
@@ -171,6 +178,7 @@ struct sim_report {
     uint64_t payload_bytes_answered;
     uint64_t write_back_count;
     uint64_t commit_count;
+    uint64_t rebuilt_count; /* fragments, by repairs */
     struct sim_reconfigurations reconfigurations;
     struct sim_decided decided;
     struct sim_role_counts roles;

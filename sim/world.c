@@ -88,7 +88,8 @@ static uint64_t paused_until(const struct sim *sim, const struct event *event)
  * keep such timers, because recorded seeds and studies depend on their events. */
 static bool is_replaced(const struct sim *sim, const struct event *timer)
 {
-    const bool is_plain = sim->options.pool == SIM_POOL_PLAIN && sim->options.roles == SIM_ROLES_OFF;
+    const bool is_plain = sim->options.pool == SIM_POOL_PLAIN && sim->options.roles == SIM_ROLES_OFF &&
+                          sim->options.repairs == SIM_REPAIRS_OFF;
     return !is_plain && timer->c != 0 && timer->c != sim->clients[timer->a].timer_count;
 }
 
@@ -215,11 +216,20 @@ static enum sim_roles draw_roles(const struct sim_options *options)
     return random_below(&random, 4) == 0 ? SIM_ROLES_ON : SIM_ROLES_OFF;
 }
 
+static enum sim_repairs draw_repairs(const struct sim_options *options)
+{
+    struct random_source random = {.state = options->seed ^ UINT64_C(0x726570616972)};
+    if (options->repairs != SIM_REPAIRS_ANY)
+        return options->repairs;
+    return random_below(&random, 3) == 0 ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
+}
+
 static void draw_options(struct sim *sim)
 {
     struct sim_options *options = &sim->options;
     options->pool = draw_pool(options);
     options->roles = draw_roles(options);
+    options->repairs = draw_repairs(options);
     while (options->code.n == 0 || (options->pool == SIM_POOL_DECIDED && !code_can_decide(options->code)))
         options->code = draw_code(sim);
     if (options->host_count == 0)
@@ -301,7 +311,8 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     sim->host_count = sim->options.host_count + sim->options.spare_count;
     sim->process_count = sim->options.client_count;
     report->roles.runs = sim->options.roles == SIM_ROLES_ON;
-    if (sim->options.reconfigurer_count > 0 || sim->options.roles == SIM_ROLES_ON)
+    if (sim->options.reconfigurer_count > 0 || sim->options.roles == SIM_ROLES_ON ||
+        sim->options.repairs == SIM_REPAIRS_ON)
         sim->process_count += sim->options.reconfigurer_count + sim->host_count;
     sim->links = calloc(sim->process_count * (size_t)sim->host_count, sizeof *sim->links);
     CHECK(sim->links != NULL);

@@ -49,6 +49,7 @@ struct campaign_result {
     struct sim_reconfigurations reconfigurations;
     struct sim_decided decided;
     struct sim_role_counts roles;
+    uint64_t rebuilt_count;
 };
 
 /** Returns AREG_EIO if a process cannot be started or the state file cannot be accessed, and AREG_ECANCELED after a

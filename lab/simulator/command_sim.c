@@ -40,6 +40,7 @@ struct sim_flags {
     uint64_t jobs; /* 0: as many as there are cores */
     bool is_decided;
     bool has_roles;
+    bool has_repairs;
     bool lists_plants;
     bool logs;
 };
@@ -137,6 +138,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->pool = flags->is_decided ? SIM_POOL_NOT_PLAIN : flags->code ? SIM_POOL_PLAIN : SIM_POOL_ANY;
     const bool is_narrowed = flags->is_decided || flags->code || flags->plant;
     options->roles = flags->has_roles ? SIM_ROLES_ON : is_narrowed ? SIM_ROLES_OFF : SIM_ROLES_ANY;
+    options->repairs = flags->has_repairs ? SIM_REPAIRS_ON : is_narrowed ? SIM_REPAIRS_OFF : SIM_REPAIRS_ANY;
     options->has_logs = true;
     return true;
 }
@@ -167,7 +169,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             fprintf(to, " --%s %" PRIu64, counts[i].name, counts[i].value);
     if (flags->delta != UINT64_MAX)
         fprintf(to, " --delta %" PRIu64, flags->delta);
-    fprintf(to, "%s%s\n", flags->is_decided ? " --decided" : "", flags->has_roles ? " --roles" : "");
+    fprintf(to, "%s%s%s\n", flags->is_decided ? " --decided" : "", flags->has_roles ? " --roles" : "",
+            flags->has_repairs ? " --repairs" : "");
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -305,6 +308,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.seed_count = flags->seed_count ? flags->seed_count : PLANT_SEED_COUNT;
     campaign.sim.pool = pool_for(plant);
     campaign.sim.roles = plant_needs_roles(plant) || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
+    campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
     campaign.jobs = 1;
     campaign.broken_max = 1;
     campaign.shows_progress = false;
@@ -418,7 +422,7 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count || flags->depth ||
            flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
-           flags->is_decided || flags->has_roles;
+           flags->is_decided || flags->has_roles || flags->has_repairs;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -458,6 +462,7 @@ static enum exit_code run_sim(struct call *call)
         {"decided", 0, FLAG_SWITCH, &flags.is_decided, NULL, "use a decided pool, from the start or after a switch", 0,
          0},
         {"roles", 0, FLAG_SWITCH, &flags.has_roles, NULL, "give clients limited roles and prefixes", 0, 0},
+        {"repairs", 0, FLAG_SWITCH, &flags.has_repairs, NULL, "let hosts scrub and repair their fragments", 0, 0},
         {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",
          "number of hosts; requires --code (default: as many as the code needs)", 1, SIM_HOST_MAX},
         {"delta", 0, FLAG_COUNT, &flags.delta, "N", "number of superseded values that a host keeps for each register",

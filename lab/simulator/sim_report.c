@@ -27,6 +27,8 @@ void sim_report_setting(const struct sim_options *drawn, FILE *to)
         fprintf(to, "; %s", drawn->pool == SIM_POOL_DECIDED ? "decided" : "switches to decided");
     if (drawn->roles == SIM_ROLES_ON)
         fprintf(to, "; roles");
+    if (drawn->repairs == SIM_REPAIRS_ON)
+        fprintf(to, "; repairs");
     fputc('\n', to);
 }
 
@@ -90,6 +92,12 @@ static void print_roles(const struct sim_role_counts *counts, FILE *to)
             counts->settled[SETTLED_NOTHING]);
 }
 
+static void print_repairs(uint64_t rebuilt_count, FILE *to)
+{
+    if (rebuilt_count > 0)
+        fprintf(to, "repairs   fragments rebuilt %" PRIu64 "\n", rebuilt_count);
+}
+
 static void print_speed(uint64_t event_count, double seconds, uint64_t virtual_ns, FILE *to)
 {
     char virtual[UNITS_TEXT_BYTES];
@@ -109,6 +117,7 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     print_reconfigurations(&report->reconfigurations, to);
     print_decided(&report->decided, to);
     print_roles(&report->roles, to);
+    print_repairs(report->rebuilt_count, to);
     fprintf(to,
             "costs     per write: %.2f rounds, %.2f values sent; per read: %.2f rounds, %.2f values received; %" PRIu64
             " write-backs, %" PRIu64 " entries trimmed by force\n",
@@ -133,6 +142,7 @@ void campaign_report_text(const struct campaign_result *result, FILE *to)
     print_reconfigurations(&result->reconfigurations, to);
     print_decided(&result->decided, to);
     print_roles(&result->roles, to);
+    print_repairs(result->rebuilt_count, to);
     for (unsigned i = 0; i < result->broken_kept; i++)
         fprintf(to, "BROKEN    seed %" PRIu64 ": %s: %s\n", result->broken[i].seed, result->broken[i].name,
                 result->broken[i].why);
