@@ -458,6 +458,8 @@ static inline int operation_member_of_peer(const struct client *client, const st
             return (int)i;
     return -1;
 }
+/** The members of operation->view that are not worth waiting for. */
+struct voters operation_absent(struct client *client, const struct operation *operation, uint64_t now_ns);
 /** Start a new phase, and return the options for its ask in operation->view. */
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns);
 /** Enter `state`, after its ask has begun. */

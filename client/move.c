@@ -231,6 +231,8 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
     } else if (operation->state == OP_DECIDING) {
         decide_proceed(client, operation, now_ns);
     } else if (ask->state == ASK_WAITING) {
+        if (operation->kind == CLIENT_REBUILD)
+            ask->absent = operation_absent(client, operation, now_ns);
         operation_settle(client, operation);
     } else if (operation->kind == CLIENT_REBUILD) {
         rebuild_end(client, operation);

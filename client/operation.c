@@ -56,6 +56,21 @@ bool operation_is_of_reader(const struct client *client, const struct operation 
     return client->role == ROLE_READ && !operation_is_write(operation) && !PLANTED(PLANT_READER_WRITES_BACK);
 }
 
+static bool leads_elsewhere(const struct client *client, const struct view *view, unsigned member_index)
+{
+    return client->peers[view->peers[member_index]].is_up && peer_is_other(client, view, member_index);
+}
+
+struct voters operation_absent(struct client *client, const struct operation *operation, uint64_t now_ns)
+{
+    const struct view *view = operation->view;
+    struct voters absent = {0};
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        if (leads_elsewhere(client, view, i) || peer_is_absent(client, view->peers[i], now_ns))
+            voters_add(&absent, i);
+    return absent;
+}
+
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct view *view = operation->view;
@@ -70,19 +85,16 @@ struct ask_options operation_ask_options(struct client *client, struct operation
         .hedge_ns_max = (operation->deadline_ns - now_ns) / 4,
         .near = near_members(operation),
         .slow = view->slow,
+        .absent = operation_absent(client, operation, now_ns),
         /* A reader that writes is for the hosts to deny. */
         .role = client->role == ROLE_READ && !operation_is_of_reader(client, operation) ? ROLE_WRITE : client->role,
         /* While configurations change, ask all members at once: operations must be faster than the changes. */
         .asks_all = operation->source || view != client->current[operation->shard] ||
                     view->question_count++ % ALL_ASKED_INTERVAL == 0,
     };
-    for (unsigned i = 0; i < view->config.member_count; i++) {
-        const bool is_other = client->peers[view->peers[i]].is_up && peer_is_other(client, view, i);
-        if (is_other || peer_is_slow(client, view->peers[i], now_ns))
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        if (leads_elsewhere(client, view, i) || peer_is_slow(client, view->peers[i], now_ns))
             voters_add(&options.slow, i);
-        if (is_other || peer_is_absent(client, view->peers[i], now_ns))
-            voters_add(&options.absent, i);
-    }
     return options;
 }
 

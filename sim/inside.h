@@ -742,7 +742,8 @@ struct sim {
     struct nemesis nemesis;
     struct cluster cluster;
     struct sequence sequence;
-    uint32_t host_count; /* hosts of genesis plus spare hosts */
+    uint32_t host_count;          /* hosts of genesis plus spare hosts */
+    struct scrub_pace scrub_pace; /* of hosts that start; zero: drawn for each */
     unsigned queue_max;
     bool is_submitting; /* clients begin new operations */
     struct sim_host hosts[SIM_HOST_MAX];

@@ -17,10 +17,10 @@ void repairs_start(struct sim *sim, uint32_t host_index)
     if (sim->options.repairs != SIM_REPAIRS_ON)
         return;
     const struct registration self = {.host = host->id, .incarnation = host->incarnation};
-    const struct scrub_pace pace = {.every_s = draw_between(sim, 1, SCRUB_EVERY_S_MAX),
-                                    .bytes_per_s = draw_scale(sim, 1 << 20, 64 << 20)};
+    const struct scrub_pace drawn = {.every_s = draw_between(sim, 1, SCRUB_EVERY_S_MAX),
+                                     .bytes_per_s = draw_scale(sim, 1 << 20, 64 << 20)};
     host->repairer.mender = mender_create(&self, replica_suspects(host->replica));
-    host->repairer.scrubber = scrubber_create(pace);
+    host->repairer.scrubber = scrubber_create(sim->scrub_pace.bytes_per_s ? sim->scrub_pace : drawn);
     CHECK(host->repairer.mender && host->repairer.scrubber);
 }
 

@@ -43,6 +43,7 @@ struct ward {
     uint64_t repair_counts[LACK_COUNT]; /* under way */
     struct lacks left;                  /* by the last survey, and by repairs since */
     struct lacks failed;                /* so far in the running survey */
+    struct lacks stray; /* by repairs of suspects meanwhile; the survey may or may not come to the same registers */
     uint64_t missing_since_ns;
     uint64_t rebuilt_count; /* since the last news */
     uint64_t news_ns;       /* the next news wait until then, in case more follows */
@@ -52,6 +53,7 @@ struct ward {
 struct task {
     struct repair repair;
     struct ward *ward;
+    bool is_of_survey;
     enum lack first_lack; /* where the ward counts it */
 };
 
@@ -264,7 +266,7 @@ static void begin_survey(struct mender *mender, struct ward *ward)
 {
     survey_begin(&ward->survey);
     mender->survey_count++;
-    ward->failed = (struct lacks){0};
+    ward->failed = ward->stray = (struct lacks){0};
     ward->due_ns = UINT64_MAX;
     ward->rest_ns = 0;
     ward->is_serving_ask = ward->is_asked;
@@ -277,7 +279,7 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     const bool is_whole = ward->survey.state == SURVEY_ENDED;
     uint64_t pause_ns = larger(ROUTINE_NS, key_count * (SECOND_NS / ROUTINE_KEYS_PER_S));
     if (is_whole) {
-        ward->left = ward->failed;
+        ward->left = ward->failed.examples.lack >= ward->stray.examples.lack ? ward->failed : ward->stray;
         ward->is_catching_up = false;
     }
     if (!is_whole || total_of(ward->left.counts) > 0)
@@ -308,17 +310,22 @@ static void add_lack(struct lacks *lacks, enum lack lack, struct slice key)
     examples->count++;
 }
 
-static struct lacks *tally_of(struct ward *ward)
+static void note_failure(struct ward *ward, bool is_of_survey, enum lack lack, struct slice key)
 {
-    return ward->survey.state == SURVEY_OFF ? &ward->left : &ward->failed;
+    if (is_of_survey) {
+        add_lack(&ward->failed, lack, key);
+        return;
+    }
+    add_lack(&ward->stray, lack, key);
+    add_lack(&ward->left, lack, key);
 }
 
 /* There must be a free task. */
-static void begin_repair(struct mender *mender, struct ward *ward, struct slice key, enum lack lack)
+static void begin_repair(struct mender *mender, struct ward *ward, struct slice key, enum lack lack, bool is_of_survey)
 {
     const struct slice copy = lack == LACK_BAD_RECORD ? (struct slice){0} : slice_copy(key);
     if (!copy.owner) {
-        add_lack(tally_of(ward), lack, key);
+        note_failure(ward, is_of_survey, lack, key);
         return;
     }
     struct task *task = mender->tasks;
@@ -326,6 +333,7 @@ static void begin_repair(struct mender *mender, struct ward *ward, struct slice 
         task++;
     repair_init(&task->repair, &ward->post, copy, lack);
     task->ward = ward;
+    task->is_of_survey = is_of_survey;
     task->first_lack = lack;
     ward->repair_counts[lack]++;
     mender->task_count++;
@@ -344,7 +352,7 @@ static void end_repair(struct mender *mender, struct task *task, uint64_t now_ns
         ward->rest_ns += SECOND_NS / REST_FAILURES_PER_S + repair_busy_bytes(repair) * SECOND_NS / REST_BYTES_PER_S;
     }
     if (repair->lack != LACK_NOTHING) {
-        add_lack(tally_of(ward), repair->lack, repair->key);
+        note_failure(ward, task->is_of_survey, repair->lack, repair->key);
         survey_soon(mender, ward, now_ns + AGAIN_NS);
     }
     ward->repair_counts[task->first_lack]--;
@@ -362,7 +370,7 @@ static void take_suspects(struct mender *mender, uint64_t now_ns)
         else if (ward && suspect.key.bytes == 0)
             survey_soon(mender, ward, now_ns + MISSED_NS);
         else if (ward && ward->is_stored)
-            begin_repair(mender, ward, suspect.key, LACK_DAMAGED);
+            begin_repair(mender, ward, suspect.key, LACK_DAMAGED, false);
         slice_unref(&suspect.key);
     }
 }
@@ -409,7 +417,7 @@ static void count_lacks(const struct ward *ward, struct lacks *lacks)
 static void note_missing(struct ward *ward, uint64_t now_ns)
 {
     const uint64_t count = ward->left.counts[LACK_MISSING] + ward->survey.ahead_counts[LACK_MISSING] +
-                           ward->repair_counts[LACK_MISSING] + tally_of(ward)->counts[LACK_MISSING];
+                           ward->repair_counts[LACK_MISSING] + ward->failed.counts[LACK_MISSING];
     if (count == 0)
         ward->missing_since_ns = 0;
     else if (ward->missing_since_ns == 0)
@@ -433,7 +441,7 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
         const enum lack lack = survey_read(survey, &ward->post, txn, &key);
         mender->counters.compared_count += survey->key_count - key_count;
         if (lack != LACK_NOTHING)
-            begin_repair(mender, ward, key, lack);
+            begin_repair(mender, ward, key, lack, true);
     }
     if ((survey->state == SURVEY_ENDED || survey->state == SURVEY_FAILED) && total_of(ward->repair_counts) == 0)
         end_survey(mender, ward, now_ns);

@@ -68,6 +68,10 @@ static uint64_t step(struct scrub_thread *scrub)
         hand_over(scrub, &note);
     }
     if (has_ended) {
+        /* Damage stops the host (store_on_damage). */
+        const enum areg_error error = store_index_verify(host->store);
+        if (error != AREG_OK)
+            log_write(host->log, LOG_WARN, "the scrub could not check the store's index: %s", error_sentence(error));
         tell_end(scrub);
         scrub->with.ended(scrub->with.arg);
     }

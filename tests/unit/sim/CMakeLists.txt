@@ -1,10 +1,10 @@
 # Tests of the simulator, and tests of the protocol that use it.
 foreach(name events world sequence invariants nemesis reconfigurer run plant plant_reconfig costs latency
-        latency_reconfig ldr operations outages quorums study decisions roles)
+        latency_reconfig ldr operations outages quorums study decisions roles repair)
     areg_unit_test(sim ${name} LIBRARIES areg_sim)
 endforeach()
 foreach(name world sequence invariants nemesis costs latency latency_reconfig ldr operations outages quorums
-        decisions)
+        decisions repair)
     target_sources(test_sim_${name} PRIVATE calm.c)
 endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)

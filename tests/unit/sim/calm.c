@@ -30,6 +30,7 @@ void calm_init(struct calm *calm, const struct calm_options *options)
     struct sim_options sim_options = {
         .seed = options->seed,
         .pool = options->pool,
+        .repairs = options->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF,
         .has_delta = true,
         .delta = options->has_delta ? options->delta : 8,
         .host_count = options->host_count,

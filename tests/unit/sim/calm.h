@@ -39,6 +39,7 @@ struct calm_options {
     unsigned key_count;    /* default: 1 */
     unsigned host_count;   /* default: as many as the code needs; extra hosts can become members later */
     unsigned reconfigurer_count;
+    bool has_repairs;
     uint64_t delay_min_ns; /* message delay; default: 100 us */
     uint64_t delay_max_ns; /* 0: constant */
     uint64_t quota_bytes;  /* of each host's disk; 0: none */
