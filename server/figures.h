@@ -43,7 +43,7 @@ enum { GREETING_INTERVAL_MS = 2000 };
 #define FIGURE_SCRUB_AGE_S "scrub.age_s"     /* since the last whole scrub ended; null: there was none yet */
 #define FIGURE_SCRUB_EVERY_S "scrub.every_s" /* 0: only on request */
 #define FIGURE_SCRUB_BYTES_PER_S "scrub.bytes_per_s"
-#define FIGURE_REPAIR_IS_RUNNING "repair.is_running" /* from the reply to a SCRUB until its work is done */
+#define FIGURE_REPAIR_IS_RUNNING "repair.is_running" /* the survey that a SCRUB or the end of a scrub asks for */
 #define FIGURE_REPAIR_COMPARED "repair.compared"     /* registers since the start; shows that a survey proceeds */
 #define FIGURE_REPAIR_FRAGMENTS "repair.fragments"   /* rebuilt since the start */
 #define FIGURE_REPAIR_BYTES "repair.bytes"

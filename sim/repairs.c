@@ -20,7 +20,10 @@ void repairs_start(struct sim *sim, uint32_t host_index)
     const struct scrub_pace drawn = {.every_s = draw_between(sim, 1, SCRUB_EVERY_S_MAX),
                                      .bytes_per_s = draw_scale(sim, 1 << 20, 64 << 20)};
     host->repairer.mender = mender_create(&self, replica_suspects(host->replica));
-    host->repairer.scrubber = scrubber_create(sim->scrub_pace.bytes_per_s ? sim->scrub_pace : drawn);
+    struct store_txn *txn;
+    CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
+    host->repairer.scrubber = scrubber_create(sim->scrub_pace.bytes_per_s ? sim->scrub_pace : drawn, txn);
+    store_abort(txn);
     CHECK(host->repairer.mender && host->repairer.scrubber);
 }
 

@@ -29,7 +29,6 @@ struct pending_mark {
 
 struct scrubber {
     struct scrub_pace pace;
-    bool has_loaded;
     bool is_asked;
     bool is_ending; /* all is read, and the store does not show that yet */
     struct scrub_figures figures;
@@ -44,14 +43,6 @@ struct scrubber {
     unsigned told_count;
     struct pending_mark marks[MARK_COUNT_MAX + ENTRY_COUNT_MAX];
 };
-
-struct scrubber *scrubber_create(struct scrub_pace pace)
-{
-    struct scrubber *scrubber = calloc(1, sizeof *scrubber);
-    if (scrubber)
-        scrubber->pace = pace;
-    return scrubber;
-}
 
 static void drop_marks(struct scrubber *scrubber)
 {
@@ -104,12 +95,10 @@ static void save(struct scrubber *scrubber, uint64_t now_ns)
 }
 
 /* Without a progress that can be read, there has never been a scrub. */
-static void load(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns)
+static void load(struct scrubber *scrubber, struct store_txn *txn)
 {
     struct slice stored;
     struct scrub_figures figures;
-    scrubber->has_loaded = true;
-    scrubber->save_ns = now_ns + SAVE_NS;
     if (store_meta_get(txn, REPLICA_SCRUB_NAME, &stored) != AREG_OK)
         return;
     struct bytes_reader reader = bytes_reader_on(stored.at, stored.bytes);
@@ -129,6 +118,16 @@ static void load(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_
     scrubber->after_bytes = after.bytes;
     if (after.bytes > 0)
         memcpy(scrubber->after, after.at, after.bytes);
+}
+
+struct scrubber *scrubber_create(struct scrub_pace pace, struct store_txn *txn)
+{
+    struct scrubber *scrubber = calloc(1, sizeof *scrubber);
+    if (!scrubber)
+        return NULL;
+    scrubber->pace = pace;
+    load(scrubber, txn);
+    return scrubber;
 }
 
 /* ---------------------------------------------------------------- reading */
@@ -259,8 +258,6 @@ static bool await_end(struct scrubber *scrubber, struct store_txn *txn, uint64_t
 bool scrubber_step(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns, uint64_t wall_s)
 {
     drop_marks(scrubber);
-    if (!scrubber->has_loaded)
-        load(scrubber, txn, now_ns);
     const uint64_t wait_s = wait_s_of(scrubber, wall_s);
     if (scrubber->is_asked || (!scrubber->figures.is_running && wait_s == 0))
         begin(scrubber, wall_s);

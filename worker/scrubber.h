@@ -28,8 +28,8 @@ struct scrub_figures {
     uint64_t damaged_count; /* fragments and records */
 };
 
-/** NULL if out of memory. */
-struct scrubber *scrubber_create(struct scrub_pace pace);
+/** Reads its progress (a read transaction). NULL if out of memory. */
+struct scrubber *scrubber_create(struct scrub_pace pace, struct store_txn *txn);
 /** NULL is allowed. */
 void scrubber_destroy(struct scrubber *scrubber);
 void scrubber_set_pace(struct scrubber *scrubber, struct scrub_pace pace);

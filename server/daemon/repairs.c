@@ -100,7 +100,7 @@ void repairs_figures(struct repairs *repairs, struct repair_figures *figures)
     const struct scrub_state scrub = scrub_state(repairs->scrub);
     pthread_mutex_lock(&repairs->lock);
     *figures = repairs->figures;
-    figures->is_asked = scrub.is_asked || repairs->served_count != atomic_load(&repairs->asked_count);
+    figures->is_asked = repairs->served_count != atomic_load(&repairs->asked_count);
     pthread_mutex_unlock(&repairs->lock);
     figures->scrub = scrub;
 }

@@ -97,7 +97,6 @@ static void *run(void *arg)
         pthread_mutex_lock(&scrub->lock);
         if (!scrub->has_new_ask)
             scrub->state.figures = scrubber_figures(scrub->scrubber);
-        scrub->state.is_asked &= scrub->state.figures.is_running;
     }
     pthread_mutex_unlock(&scrub->lock);
     return NULL;
@@ -118,7 +117,13 @@ enum areg_error scrub_start(struct scrub_thread **scrub, const struct scrub_opti
         return AREG_ENOMEM;
     made->with = *options;
     made->state.pace = options->host->first_pace;
-    made->scrubber = scrubber_create(made->state.pace);
+    struct store_txn *txn;
+    if (store_begin(options->host->store, STORE_READ, &txn) == AREG_OK) {
+        made->scrubber = scrubber_create(made->state.pace, txn);
+        store_abort(txn);
+    }
+    if (made->scrubber)
+        made->state.figures = scrubber_figures(made->scrubber);
     pthread_mutex_init(&made->lock, NULL);
     pthread_cond_init(&made->changed, NULL);
     if (!made->scrubber || pthread_create(&made->thread, NULL, run, made) != 0) {
@@ -155,7 +160,7 @@ void scrub_ask(struct scrub_thread *scrub)
 {
     pthread_mutex_lock(&scrub->lock);
     scrub->state.figures = (struct scrub_figures){.is_running = true, .ended_s = scrub->state.figures.ended_s};
-    scrub->has_new_ask = scrub->state.is_asked = true;
+    scrub->has_new_ask = true;
     pthread_cond_signal(&scrub->changed);
     pthread_mutex_unlock(&scrub->lock);
 }

@@ -31,7 +31,6 @@ void scrub_ask(struct scrub_thread *scrub);
 struct scrub_state {
     struct scrub_pace pace;
     struct scrub_figures figures;
-    bool is_asked; /* the scrub that scrub_ask() has begun is still running */
 };
 struct scrub_state scrub_state(struct scrub_thread *scrub);
 
