@@ -62,6 +62,8 @@ struct backend {
     /** The checksum of the fragment as the disk has it; errors as for fragment_get. */
     enum areg_error (*fragment_checksum)(struct store_txn *txn, uint64_t number, size_t fragment_bytes,
                                          uint32_t *checksum);
+    /** Set `is_intact` where it can. NULL: that would be no cheaper than fragment_checksum. */
+    void (*fragments_probe)(struct store_txn *txn, struct fragment_probe *probes, unsigned count);
     /** AREG_OK also if there is none. */
     enum areg_error (*fragment_del)(struct store_txn *txn, uint64_t number);
     enum areg_error (*usage)(struct store_txn *txn, struct usage *usage);

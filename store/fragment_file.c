@@ -44,6 +44,7 @@ void fragment_file_allow_direct(struct fragment_file *file, int directory)
 
 void fragment_file_close(struct fragment_file *file)
 {
+    disk_batch_fini(&file->batch);
     if (file->direct_descriptor >= 0)
         close(file->direct_descriptor);
     if (file->descriptor >= 0)
@@ -280,4 +281,34 @@ enum areg_error fragment_file_checksum(const struct fragment_file *file, const s
     if (code == ENOMEM)
         return AREG_ENOMEM;
     return code ? AREG_ECORRUPT : AREG_OK;
+}
+
+_Static_assert((int)FRAGMENT_PROBE_COUNT_MAX <= DISK_BATCH_COUNT_MAX, "each probe is one read");
+
+void fragment_file_probe(struct fragment_file *file, const struct extent *extents, struct fragment_probe *probes,
+                         unsigned count)
+{
+    struct disk_part parts[FRAGMENT_PROBE_COUNT_MAX];
+    struct fragment_probe *probe_of[FRAGMENT_PROBE_COUNT_MAX];
+    unsigned part_count = 0;
+    size_t all_bytes = 0;
+    for (unsigned i = 0; i < count && file->direct_descriptor >= 0; i++) {
+        const size_t bytes = (size_t)extents[i].count * BLOCK_BYTES;
+        if (bytes == 0 || bytes < probes[i].fragment_bytes || bytes - probes[i].fragment_bytes >= BLOCK_BYTES)
+            continue;
+        probe_of[part_count] = &probes[i];
+        parts[part_count++] = (struct disk_part){.offset = extents[i].block * BLOCK_BYTES, .bytes = bytes};
+        all_bytes += bytes;
+    }
+    uint8_t *const copy = part_count > 1 ? aligned_alloc(BLOCK_BYTES, all_bytes) : NULL;
+    if (!copy)
+        return;
+    for (unsigned i = 0; i < part_count; i++)
+        parts[i].to = i == 0 ? copy : parts[i - 1].to + parts[i - 1].bytes;
+    disk_batch_read(&file->batch, file->direct_descriptor, parts, part_count);
+    for (unsigned i = 0; i < part_count; i++)
+        probe_of[i]->is_intact =
+            parts[i].is_read &&
+            checksum_fragment(slice_borrow(parts[i].to, probe_of[i]->fragment_bytes)) == probe_of[i]->checksum;
+    free(copy);
 }

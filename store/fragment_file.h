@@ -6,13 +6,15 @@
  * when the file is opened. Blocks of deleted fragments may still be read by transactions that began before: they are
  * given out again only when the last of those has ended.
  *
- * Only the writer thread calls these functions, except for fragment_file_read() and fragment_file_checksum().
+ * Only the writer thread calls these functions, except for those that read.
  */
 #ifndef STORE_FRAGMENT_FILE_H
 #define STORE_FRAGMENT_FILE_H
 
 #include "core/buffer.h"
 #include "store/blocks.h"
+#include "store/disk_batch.h"
+#include "store/store.h"
 
 #include <stdatomic.h>
 
@@ -29,6 +31,7 @@ struct fragment_file {
     int direct_descriptor;             /* the same file with O_DIRECT; -1: all writes use the page cache */
     atomic_uint_fast64_t unread_bytes; /* of large fragments, written since the last read of one */
     struct blocks blocks;
+    struct disk_batch batch;
 
     /* Of the open transaction: to be freed if it does not commit. */
     struct extent *written;
@@ -80,5 +83,8 @@ enum areg_error fragment_file_read(struct fragment_file *file, const struct exte
 /** Likewise, but only the checksum, and past the page cache if that is allowed. It ends no stream. AREG_ENOMEM. */
 enum areg_error fragment_file_checksum(const struct fragment_file *file, const struct extent *extents,
                                        uint32_t extent_count, size_t bytes, uint32_t *checksum) MUST_USE;
+/** store_fragments_probe() for fragments that have one extent each. An empty extent stands for any other fragment. */
+void fragment_file_probe(struct fragment_file *file, const struct extent *extents, struct fragment_probe *probes,
+                         unsigned count);
 
 #endif

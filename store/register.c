@@ -171,6 +171,15 @@ enum areg_error store_fragment_verify(struct store_txn *txn, uint32_t slot, stru
     return checksum == entry->entry.fragment_checksum ? AREG_OK : AREG_ECORRUPT;
 }
 
+void store_fragments_probe(struct store_txn *txn, struct fragment_probe *probes, unsigned count)
+{
+    CHECK(count <= FRAGMENT_PROBE_COUNT_MAX);
+    for (unsigned i = 0; i < count; i++)
+        probes[i].is_intact = false;
+    if (txn->store->backend->fragments_probe)
+        txn->store->backend->fragments_probe(txn, probes, count);
+}
+
 /* ---------------------------------------------------------------- put */
 
 /** The plan of a store_register_put(), made before the first change. */

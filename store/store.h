@@ -195,6 +195,17 @@ enum areg_error store_fragment_get(struct store_txn *txn, uint32_t slot, struct 
 enum areg_error store_fragment_verify(struct store_txn *txn, uint32_t slot, struct slice key,
                                       const struct stored_entry *entry) MUST_USE;
 
+/** Fields of a struct stored_entry of this transaction. */
+struct fragment_probe {
+    uint64_t place;
+    uint32_t fragment_bytes;
+    uint32_t checksum;
+    bool is_intact; /* the result; false: not known, so ask store_fragment_verify() */
+};
+enum { FRAGMENT_PROBE_COUNT_MAX = 128 };
+/** Verify fragments together, which is cheaper. It needs memory for all of them. For one thread at a time. */
+void store_fragments_probe(struct store_txn *txn, struct fragment_probe *probes, unsigned count);
+
 /**
  * Called for each register in the order of core/key.h; returning false stops the scan. `found` is NULL for a corrupt
  * record. In a write transaction the callback may change or delete this register. The arguments are lent until it does

@@ -276,6 +276,22 @@ static enum areg_error lmdb_fragment_checksum(struct store_txn *txn, uint64_t nu
     return fragment_file_checksum(&lmdb_store_of(txn)->fragments, extents, extent_count, fragment_bytes, checksum);
 }
 
+/* Fragments in several extents are rare, or so large that they cost few calls. */
+static void lmdb_fragments_probe(struct store_txn *txn, struct fragment_probe *probes, unsigned count)
+{
+    struct extent places[FRAGMENT_PROBE_COUNT_MAX] = {0};
+    for (unsigned i = 0; i < count; i++) {
+        struct extent extents[EXTENT_COUNT_MAX];
+        uint32_t extent_count;
+        uint8_t key[FRAGMENT_KEY_BYTES];
+        if (probes[i].place != PLACE_INLINE &&
+            extents_find(txn, fragment_key(probes[i].place, key), extents, &extent_count) == AREG_OK &&
+            extent_count == 1)
+            places[i] = extents[0];
+    }
+    fragment_file_probe(&lmdb_store_of(txn)->fragments, places, probes, count);
+}
+
 static enum areg_error lmdb_fragment_del(struct store_txn *txn, uint64_t number)
 {
     struct extent extents[EXTENT_COUNT_MAX];
@@ -604,6 +620,7 @@ static const struct backend LMDB_BACKEND = {
     .fragment_put = lmdb_fragment_put,
     .fragment_get = lmdb_fragment_get,
     .fragment_checksum = lmdb_fragment_checksum,
+    .fragments_probe = lmdb_fragments_probe,
     .fragment_del = lmdb_fragment_del,
     .usage = lmdb_usage,
     .index_verify = lmdb_index_verify,

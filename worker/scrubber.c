@@ -9,7 +9,7 @@
 #define SECOND_NS UINT64_C(1000000000)
 /* One step reads what the rate allows in this time. Longer steps cost less CPU, but hold their snapshot longer. */
 #define STEP_NS UINT64_C(50000000)
-enum { STEP_BYTES_MAX = 4 << 20, MARK_COUNT_MAX = 64 };
+enum { STEP_BYTES_MAX = 4 << 20 };
 /* How often the position is stored, and how often the end is, until the store shows it. */
 #define SAVE_NS (30 * SECOND_NS)
 #define END_AGAIN_NS SECOND_NS
@@ -41,7 +41,7 @@ struct scrubber {
     bool has_progress_note;
     unsigned mark_count;
     unsigned told_count;
-    struct pending_mark marks[MARK_COUNT_MAX + ENTRY_COUNT_MAX];
+    struct pending_mark marks[FRAGMENT_PROBE_COUNT_MAX];
 };
 
 static void drop_marks(struct scrubber *scrubber)
@@ -132,6 +132,7 @@ struct scrubber *scrubber_create(struct scrub_pace pace, struct store_txn *txn)
 
 /* ---------------------------------------------------------------- reading */
 
+/* One step. In each configuration, a first scan chooses the registers, and a second takes the results. */
 struct visit {
     struct scrubber *scrubber;
     struct store_txn *txn;
@@ -139,7 +140,12 @@ struct visit {
     uint64_t register_count;
     uint64_t bytes;
     bool has_stopped;
+    unsigned chosen_count; /* registers that the second scan has yet to visit */
+    unsigned probe_count;
+    unsigned probe_index; /* of the second scan */
+    struct fragment_probe probes[FRAGMENT_PROBE_COUNT_MAX];
 };
+_Static_assert((int)ENTRY_COUNT_MAX <= FRAGMENT_PROBE_COUNT_MAX, "every register must fit a step");
 
 /* The time that the step's reads take at the rate limits. */
 static uint64_t paced_ns(const struct visit *visit)
@@ -149,12 +155,36 @@ static uint64_t paced_ns(const struct visit *visit)
     return bytes_ns > registers_ns ? bytes_ns : registers_ns;
 }
 
+static bool choose_register(struct slice key, const struct stored_register *found, void *arg)
+{
+    (void)key;
+    struct visit *visit = arg;
+    const unsigned entry_count = found ? found->entry_count : 0;
+    visit->has_stopped = paced_ns(visit) >= STEP_NS || visit->bytes >= STEP_BYTES_MAX ||
+                         visit->probe_count + entry_count > FRAGMENT_PROBE_COUNT_MAX;
+    if (visit->has_stopped)
+        return false;
+    for (unsigned i = 0; i < entry_count; i++) {
+        const struct stored_entry *stored = &found->entries[i];
+        const bool fits = visit->bytes + stored->fragment_bytes <= STEP_BYTES_MAX; /* the others are read one by one */
+        visit->probes[visit->probe_count++] =
+            (struct fragment_probe){.place = stored->place,
+                                    .fragment_bytes = fits ? stored->fragment_bytes : 0,
+                                    .checksum = stored->entry.fragment_checksum};
+        visit->bytes += stored->fragment_bytes;
+    }
+    visit->register_count++;
+    visit->chosen_count++;
+    return true;
+}
+
 /* False if memory has run out. */
 static bool check_entry(struct visit *visit, struct slice key, const struct stored_entry *stored)
 {
     struct scrubber *scrubber = visit->scrubber;
+    if (visit->probes[visit->probe_index++].is_intact)
+        return true;
     const enum areg_error error = store_fragment_verify(visit->txn, scrubber->slot, key, stored);
-    visit->bytes += stored->fragment_bytes;
     if (error != AREG_ECORRUPT)
         return error != AREG_ENOMEM;
     const struct slice copy = slice_copy(key);
@@ -170,34 +200,32 @@ static bool check_register(struct slice key, const struct stored_register *found
 {
     struct visit *visit = arg;
     struct scrubber *scrubber = visit->scrubber;
-    visit->has_stopped =
-        paced_ns(visit) >= STEP_NS || visit->bytes >= STEP_BYTES_MAX || scrubber->mark_count >= MARK_COUNT_MAX;
-    for (unsigned i = 0; found && i < found->entry_count && !visit->has_stopped; i++)
-        visit->has_stopped = !check_entry(visit, key, &found->entries[i]);
-    if (visit->has_stopped)
-        return false;
+    for (unsigned i = 0; found && i < found->entry_count; i++)
+        if (!check_entry(visit, key, &found->entries[i]))
+            return false;
     scrubber->figures.damaged_count += !found; /* The survey after the scrub reports it. */
-    visit->register_count++;
     memcpy(scrubber->after, key.at, key.bytes);
     scrubber->after_bytes = key.bytes;
-    return true;
+    return --visit->chosen_count > 0;
 }
 
 /* Read on in the present configuration, unless it is retired. Returns whether it has more registers. */
 static bool read_config(struct visit *visit, struct slice descriptor)
 {
     struct scrubber *scrubber = visit->scrubber;
-    uint8_t after[AREG_KEY_BYTES_MAX];
+    uint8_t copy[AREG_KEY_BYTES_MAX];
     struct link link;
     if (store_link_get(visit->txn, scrubber->slot, &link) != AREG_OK || link.status == LINK_FINALIZED ||
         config_decode(descriptor, &visit->config) != AREG_OK)
         return false;
-    memcpy(after, scrubber->after, scrubber->after_bytes);
-    const enum areg_error error =
-        store_register_scan(visit->txn, scrubber->slot, (struct slice){0}, slice_borrow(after, scrubber->after_bytes),
-                            check_register, visit);
+    const struct slice after = slice_borrow(memcpy(copy, scrubber->after, sizeof copy), scrubber->after_bytes);
+    enum areg_error error =
+        store_register_scan(visit->txn, scrubber->slot, (struct slice){0}, after, choose_register, visit);
     scrubber->figures.damaged_count += error == AREG_ECORRUPT;
-    return visit->has_stopped || error == AREG_ENOMEM;
+    store_fragments_probe(visit->txn, visit->probes + visit->probe_index, visit->probe_count - visit->probe_index);
+    if (error != AREG_ENOMEM && visit->chosen_count > 0)
+        error = store_register_scan(visit->txn, scrubber->slot, (struct slice){0}, after, check_register, visit);
+    return visit->has_stopped || visit->chosen_count > 0 || error == AREG_ENOMEM;
 }
 
 /* Returns whether there is more to read. */

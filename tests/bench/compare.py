@@ -15,6 +15,7 @@ cases:
   python     small puts of the Python package with asyncio, beside the C library's
   decided    compare-and-set by 1 to 32 writers of one register, beside etcd; a decided pool beside a plain one
   sealed     sealed connections with each cipher library, beside open ones; only with the first mode of --sync
+  scrub      puts while all hosts scrub, beside puts while none does; only with the first mode of --sync
 """
 
 import argparse
@@ -27,12 +28,13 @@ import sys
 
 import decided
 import revision
+import scrub
 import sealed
 import side_by_side
 import slow_links
 from sides import Areg, Bare, Load, bytes_of, run_json
 
-CASES = ("matrix", "threads", "processes", "large", "beside", "slow", "python", "decided", "sealed")
+CASES = ("matrix", "threads", "processes", "large", "beside", "slow", "python", "decided", "sealed", "scrub")
 CROWD = 64  # clients of the cases with many
 FIGURES = ("ops_per_s", "p50_us", "p99_us", "client_cpu_us", "hosts_cpu_us")
 
@@ -233,6 +235,8 @@ def main():
             results.writelines(json.dumps(row) + "\n" for row in decided.measure(options))
         if "sealed" in options.cases:
             results.writelines(json.dumps(row) + "\n" for row in sealed.measure(options))
+        if "scrub" in options.cases:
+            results.writelines(json.dumps(row) + "\n" for row in scrub.measure(options))
     shutil.rmtree(os.path.join(options.dir, "bare"), ignore_errors=True)
 
 

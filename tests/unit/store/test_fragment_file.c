@@ -2,6 +2,7 @@
 #include "store/fragment_file.h"
 
 #include "bench.h"
+#include "codec/checksum.h"
 #include "core/limits.h"
 #include "tests/unit/seed.h"
 
@@ -100,6 +101,30 @@ static void errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the
     assert_reads_back(LARGE_BYTES);
 }
 
+static void probes_vouch_only_for_fragments_that_the_disk_has_intact(void **state)
+{
+    (void)state;
+    enum { COUNT = FRAGMENT_PROBE_COUNT_MAX, ROTTEN = 7, UNPLACED = 8, CUT_OFF = COUNT - 1 };
+    struct extent extents[COUNT];
+    struct fragment_probe probes[COUNT] = {0};
+    for (unsigned i = 0; i < COUNT; i++) {
+        const struct slice one = slice_borrow(fragment, 1 + random_below(&disk.random, 5 * BLOCK_BYTES));
+        fragment[0] = (uint8_t)i;
+        assert_int_equal(fragment_file_write(&disk.file, one, disk.extents, &disk.extent_count), AREG_OK);
+        extents[i] = disk.extents[0];
+        probes[i] = (struct fragment_probe){.fragment_bytes = (uint32_t)one.bytes, .checksum = checksum_fragment(one)};
+    }
+    assert_int_equal(pwrite(disk.file.descriptor, "x", 1, (off_t)(extents[ROTTEN].block * BLOCK_BYTES)), 1);
+    assert_int_equal(ftruncate(disk.file.descriptor, (off_t)(extents[CUT_OFF].block * BLOCK_BYTES)), 0);
+    extents[UNPLACED] = (struct extent){0};
+    fragment_file_probe(&disk.file, extents, probes, COUNT);
+    const bool may_batch = disk.file.batch.context != 0;
+    for (unsigned i = 0; i < COUNT; i++)
+        assert_int_equal(probes[i].is_intact, may_batch && i != ROTTEN && i != UNPLACED && i != CUT_OFF);
+    if (!may_batch)
+        skip();
+}
+
 static int set_up(void **state)
 {
     (void)state;
@@ -131,6 +156,7 @@ int main(void)
         WITH_FILE(a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read),
         WITH_FILE(a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced),
         WITH_FILE(errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache),
+        WITH_FILE(probes_vouch_only_for_fragments_that_the_disk_has_intact),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
