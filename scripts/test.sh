@@ -18,8 +18,9 @@ thread sanitizers. The release preset is built, too, because its optimisation re
   --quick        only the dev preset, without the tests of real clusters
   --secure       only the tests of real clusters, with keys and sealed connections (default preset: dev)
   --full         also run the long tests: the slowest ones, those of --secure, the whole model of decided
-                 pools, 100 rounds of the coordination tests, and, each for AREG_TEST_SECONDS (default: 3600), the
-                 simulator with new seeds, real clusters with network faults, and random handshakes
+                 pools, 100 rounds of the coordination tests, the night watch (eight faults of a loaded cluster), and,
+                 each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds, real clusters with network
+                 faults, and random handshakes
 EOT
 }
 
@@ -124,6 +125,8 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long model tests/model/check.sh
     run_long coordination env -u AREG_TEST_SECONDS AREG_TEST_ROUNDS=100 AREG_BIN_DIR="$PWD/build/release/bin" \
         AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_coordination.py
+    run_long night_watch env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
+        python3 tests/cluster/test_night_watch.py
     export AREG_TEST_SECONDS=${AREG_TEST_SECONDS:-3600}
     run_long campaign tests/sim/campaign.sh build/release/bin/areg-lab "$AREG_TEST_SECONDS"
     run_long torture env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
