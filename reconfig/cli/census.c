@@ -208,7 +208,7 @@ static void print_keys(FILE *to, const struct census *census, bool is_verbose)
     if (unnamed_count > 0 && unnamed_count == census->lost.count)
         fputs("  hosts name the lost registers only to admins, and in their logs\n", to);
     else if (unnamed_count > 0)
-        fprintf(to, "  and %" PRIu64 " more lost: see --verbose, and the hosts' logs\n", unnamed_count);
+        fprintf(to, "  and %" PRIu64 " more lost; hosts name only a few at a time\n", unnamed_count);
 }
 
 static void print_tally(FILE *to, struct tally tally, const char *singular, const char *plural)

@@ -20,6 +20,7 @@ struct scrubbing {
     struct scrub request;
     bool is_detached; /* --no-wait */
     bool was_interrupted;
+    uint64_t timeout_ns; /* for a host's progress */
     unsigned run_count;
     struct scrub_run *runs;
     struct host_asked *queries; /* room for one for each run */
@@ -51,8 +52,7 @@ static enum areg_error take_turn(struct scrubbing *scrubbing)
     hosts_take_facts(scrubbing->queries, count);
     for (unsigned i = 0, next = 0; i < scrubbing->run_count && !error; i++)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))
-            scrub_run_hear(&scrubbing->runs[i], &scrubbing->queries[next++], handle_now_ns(),
-                           admin->call->flags.timeout_ms * UINT64_C(1000000));
+            scrub_run_hear(&scrubbing->runs[i], &scrubbing->queries[next++], handle_now_ns(), scrubbing->timeout_ns);
     hosts_fini(scrubbing->queries, count);
     return error;
 }
@@ -106,9 +106,10 @@ static enum areg_error await_runs(struct scrubbing *scrubbing)
 /* ---------------------------------------------------------------- results */
 
 /* Say why a host has not finished, if it has not. */
-static enum exit_code explain_run(const struct admin *admin, const struct cluster_view *view,
+static enum exit_code explain_run(const struct scrubbing *scrubbing, const struct cluster_view *view,
                                   const struct scrub_run *run)
 {
+    const struct admin *admin = scrubbing->admin;
     const char *id = run->host->id.text;
     const struct host_asked *host = hosts_find(view->hosts, view->host_count, &run->host->id);
     const enum member_state state = host ? findings_of_host(view, host).state : MEMBER_UP;
@@ -120,8 +121,7 @@ static enum exit_code explain_run(const struct admin *admin, const struct cluste
         break;
     case SCRUB_STALLED:
         call_warn(admin->call, "%s has %s for %s; it continues by itself when it can: see areg-reconfig status", id,
-                  run->is_away ? "not served" : "made no progress",
-                  units_print_duration(admin->call->flags.timeout_ms * UINT64_C(1000000), text));
+                  run->is_away ? "not served" : "made no progress", units_print_duration(scrubbing->timeout_ns, text));
         return EXIT_CODE_UNAVAILABLE;
     case SCRUB_NOT_SERVING:
         call_warn(admin->call, "%s was not checked: %s", id,
@@ -225,7 +225,7 @@ static enum exit_code explain_runs(const struct scrubbing *scrubbing, const stru
     enum exit_code code = EXIT_CODE_OK;
     fflush(stdout);
     for (unsigned i = 0; i < scrubbing->run_count; i++) {
-        const enum exit_code run_code = explain_run(scrubbing->admin, view, &scrubbing->runs[i]);
+        const enum exit_code run_code = explain_run(scrubbing, view, &scrubbing->runs[i]);
         code = code ? code : run_code;
     }
     return code;
@@ -343,7 +343,12 @@ static enum exit_code run_either(struct call *call, struct scrub request)
     struct host_id ids[ADMIN_WORD_COUNT_MAX];
     struct cluster_view view;
     enum exit_code code;
-    if (!call_parse(call, flags, &code) || !admin_parse_hosts(admin, ids, &code) || !admin_open(admin, &code))
+    if (!call_parse(call, flags, &code) || !admin_parse_hosts(admin, ids, &code))
+        return code;
+    scrubbing.timeout_ns = call->flags.timeout_ms * UINT64_C(1000000);
+    if (!call->flags.is_timeout_given)
+        call->flags.timeout_ms = TIMEOUT_MS_QUICK; /* Wait for quorums only as long as status does. */
+    if (!admin_open(admin, &code))
         return code;
     if (view_take(admin, VIEW_MEMBERS, &view, &code)) {
         scrubbing.runs = calloc(view.host_count + 1, sizeof *scrubbing.runs);

@@ -273,8 +273,7 @@ static void print_shard_json(const struct cluster_view *view, const struct shard
     printf(",\"can_read\":%s,\"can_write\":%s,\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"",
            health.read_spare_count >= 0 ? "true" : "false", health.write_spare_count >= 0 ? "true" : "false",
            health.read_spare_count, health.write_spare_count, changes[health.change]);
-    printf(",\"has_lost_values\":%s,\"lacking\":",
-           health.current.losing.bits || health.pending.losing.bits ? "true" : "false");
+    printf(",\"has_lost_values\":%s,\"lacking\":", health.has_lost_values ? "true" : "false");
     print_members_json(stdout, &shard->current, health.current.lacking);
     putchar('}');
 }

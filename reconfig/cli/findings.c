@@ -47,7 +47,7 @@ void findings_print_shard(FILE *to, const struct shard *shard, const struct shar
         fprintf(to, " for reads, and of %d for writes", health->write_spare_count);
     else if (health->write_spare_count < health->read_spare_count)
         fputs(" for reads, but cannot write values of every size", to);
-    if (health->current.losing.bits || health->pending.losing.bits)
+    if (health->has_lost_values)
         fputs("; some values are lost", to);
     print_full(to, shard, health);
     print_lacking(to, shard, health);
@@ -272,15 +272,42 @@ static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack la
                 id, lack.bad_record_count, lack.bad_record_count == 1 ? "" : "s", id, id);
 }
 
-static void warn_of_fence(FILE *to, const struct host_asked *host, enum member_state state)
+/* Whether the host's shards have a quorum without it, and need none of its fragments. */
+static bool can_be_rebuilt(const struct cluster_view *view, const struct host_asked *host)
 {
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
+        const bool is_member = !shard->has_current || config_member_index(&shard->current, &host->id) >= 0 ||
+                               (shard->has_pending && config_member_index(&shard->pending, &host->id) >= 0);
+        if (is_member && (health.read_spare_count < 0 || health.has_lost_values))
+            return false;
+    }
+    return true;
+}
+
+static void warn_of_fence(FILE *to, const struct cluster_view *view, const struct host_asked *host)
+{
+    const char *id = host->id.text;
     struct json_field figure;
     char why[FENCE_WHY_BYTES_MAX];
-    if (!host->text || !json_find(host->text, FIGURE_FENCE_WHY, &figure) || !json_get_string(&figure, why, sizeof why))
-        snprintf(why, sizeof why, "see its log");
-    fprintf(to, "warning: %s is %s: ", host->id.text, state == MEMBER_FENCED ? "fenced" : "starting");
+    if (!host->text || !json_find(host->text, FIGURE_FENCE_WHY, &figure) ||
+        !json_get_string(&figure, why, sizeof why) || !why[0])
+        snprintf(why, sizeof why, "%s",
+                 host->facts.is_fenced ? "see its log" : "in some shards, too few members have answered it");
+    fprintf(to, "warning: %s is %s: ", id, host->facts.is_fenced ? "fenced" : "starting");
     escape_print_message(to, why);
     fputc('\n', to);
+    if (!host->facts.is_fenced)
+        return;
+    if (can_be_rebuilt(view, host)) {
+        fprintf(to, "  stop %s, move its data directory aside, start it, and run: areg-reconfig apply replace %s %s\n",
+                id, id, id);
+        return;
+    }
+    fputs("  keep its data directory: the members that serve cannot rebuild all of it; first start the others\n", to);
+    if (host_says(host, FIGURE_FENCE, "went_back"))
+        fputs("  if the whole cluster was restored on purpose: stop it, run aregd --accept-data DIR, and start it\n",
+              to);
 }
 
 /* Whether more hosts have our cluster file than have this other one. */
@@ -329,7 +356,7 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
             continue;
         }
         if (findings.state == MEMBER_FENCED || findings.state == MEMBER_WAITING) {
-            warn_of_fence(to, host, findings.state);
+            warn_of_fence(to, view, host);
             continue;
         }
         if (findings.is_full)

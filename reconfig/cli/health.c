@@ -196,8 +196,8 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
     }
     if (shard->error)
         health.read_spare_count = health.write_spare_count = -1;
-    const bool has_lost_values = health.current.losing.bits || health.pending.losing.bits;
-    if (health.write_spare_count < 0 || health.change == CHANGE_STUCK || has_lost_values)
+    health.has_lost_values = health.current.losing.bits || health.pending.losing.bits;
+    if (health.write_spare_count < 0 || health.change == CHANGE_STUCK || health.has_lost_values)
         health.health = HEALTH_STOPPED;
     else if (health.write_spare_count == 0 || health.read_spare_count == 0)
         health.health = HEALTH_AT_RISK;

@@ -44,6 +44,7 @@ struct shard_health {
     int read_spare_count;  /* cuts and lacking fragments lower it, but never below 0 */
     int write_spare_count; /* so do cuts; full members may take it below 0 */
     bool is_split;         /* no quorum of members all reach each other, though clients may reach one */
+    bool has_lost_values;
     enum change_state change;
 };
 

@@ -167,20 +167,21 @@ static void hear_list(struct asking *asking, unsigned index, struct slice payloa
         asking->lines[index].again_ns = handle_now_ns() + STORING_NS;
 }
 
+/* A host that has just started gets some time to begin serving. */
 static void hear_probe(struct asking *asking, unsigned index, struct host_probe *probe, enum reply_status status)
 {
     const struct host_asked *host = &asking->hosts[index];
     const bool is_final = host_says(host, FIGURE_HAS_LOST_DATA, "true") || host_is_foreign(host, probe->cluster);
     const bool is_new = is_newly_heard(&asking->lines[index]);
     probe->status = status;
-    probe->has_answered = status != REPLY_UNKNOWN_CONFIG || !is_new || is_final; /* otherwise retried */
+    probe->has_answered = (status != REPLY_UNKNOWN_CONFIG && status != REPLY_BUSY) || !is_new || is_final;
 }
 
-/* A BUSY reply is ignored, so the request is retried. */
+/* A BUSY reply is ignored, so the request is retried, unless it shows that the host waits for other members. */
 static void hear_reply(struct asking *asking, unsigned index, const struct reply *reply)
 {
     struct host_asked *host = &asking->hosts[index];
-    if (reply->status == REPLY_BUSY)
+    if (reply->status == REPLY_BUSY && (reply->fence != FENCE_WAITING || reply->op < OP_PROBE))
         return;
     if (reply->op == OP_HELLO && reply->kind == MESSAGE_HELLO && reply->status == REPLY_OK && !host->is_up) {
         const uint64_t round_trip_us = (handle_now_ns() - asking->lines[index].asked_ns) / 1000;
@@ -435,12 +436,12 @@ bool host_is_foreign(const struct host_asked *host, struct config_id cluster)
     return host_genesis(host, &digest) && !config_id_equal(digest, cluster);
 }
 
-static bool is_unknown_to(const struct config *config, const struct host_asked *host)
+static enum reply_status probed_status(const struct config *config, const struct host_asked *host)
 {
     for (unsigned i = 0; i < host->probe_count; i++)
         if (config_id_equal(host->probes[i].config, config->id))
-            return host->probes[i].status == REPLY_UNKNOWN_CONFIG;
-    return false;
+            return host->probes[i].status;
+    return REPLY_OK;
 }
 
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host)
@@ -452,9 +453,10 @@ enum member_state member_state(const struct config *config, unsigned member_inde
         return MEMBER_STRANGER;
     if (host->facts.is_fenced)
         return MEMBER_FENCED;
-    if (host->facts.is_waiting)
+    const enum reply_status status = probed_status(config, host);
+    if (status == REPLY_BUSY || host->facts.is_waiting)
         return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
-    if ((member->incarnation == 0 || member->incarnation == host->hello.incarnation) && !is_unknown_to(config, host))
+    if ((member->incarnation == 0 || member->incarnation == host->hello.incarnation) && status != REPLY_UNKNOWN_CONFIG)
         return MEMBER_UP;
     return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_SILENT;
 }

@@ -17,7 +17,7 @@ struct host_probe {
     struct config_id config;
     struct config_id cluster;
     bool has_answered;
-    enum reply_status status;
+    enum reply_status status; /* REPLY_BUSY: the host waits for other members of this configuration */
 };
 
 /**

@@ -59,9 +59,11 @@ static bool take_figures(struct scrub_run *run, const struct host_asked *host)
     const bool has_restarted = run->uptime_s < uptime_s || run->repaired_count < repaired_count;
     run->rebuilt_count += run->repaired_count - (has_restarted ? 0 : repaired_count);
     run->has_restarted |= has_restarted || run->is_away;
-    has_moved |= update(host, FIGURE_REPAIR_COMPARED, &run->compared_count);
+    const bool has_compared = update(host, FIGURE_REPAIR_COMPARED, &run->compared_count);
     if (!run->reads_fragments)
-        return has_moved;
+        return has_moved || has_compared;
+    /* Periodic surveys go on while a scrub hangs. */
+    has_moved |= has_compared && !host_says(host, FIGURE_SCRUB_IS_RUNNING, "true");
     has_moved |= update(host, FIGURE_SCRUB_REGISTERS, &run->register_count);
     has_moved |= update(host, FIGURE_SCRUB_BYTES, &run->bytes);
     update(host, FIGURE_SCRUB_DAMAGED, &run->damaged_count);

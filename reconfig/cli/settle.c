@@ -7,13 +7,13 @@
 /* A host reconnects within a second, and has compared a small store with its peers by then. */
 #define SETTLE_NS UINT64_C(3000000000)
 #define LOOK_NS_FIRST UINT64_C(5000000)
-#define LOOK_NS_MAX UINT64_C(200000000)
+#define LOOK_NS_MAX UINT64_C(50000000)
 
 /* A status query makes a host greet its peers, so a cut counts only if it outlasts several queries. */
 static bool may_pass(const struct cluster_view *view)
 {
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        if (!host->facts.is_settled && findings_lack(view, host).is_catching_up)
+        if (findings_lack(view, host).is_catching_up)
             return true;
         for (unsigned i = 0; i < view->host_count; i++)
             if (findings_is_cut(view, host, &view->hosts[i]))

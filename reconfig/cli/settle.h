@@ -4,7 +4,7 @@
 
 #include "reconfig/cli/view.h"
 
-/** Call hosts_take_facts(). While hosts are cut off from each other, or have only just started, renew their status. */
+/** Call hosts_take_facts(). While hosts are cut off from each other, or are catching up, renew their status. */
 void settle_view(const struct admin *admin, struct cluster_view *view);
 
 #endif

@@ -89,20 +89,19 @@ class Health(unittest.TestCase):
         harness.must(self.cluster.areg("put", "other", "v"))
         self.only_line("s1", "there is room again")
 
-    def test_a_damaged_fragment_is_a_warning_once_it_was_met_and_a_lost_value_holds_up_a_change(self) -> None:
+    def test_a_read_that_meets_a_lost_value_makes_status_say_so_and_the_value_holds_up_a_change(self) -> None:
         self.start(3, "repl:3")
-        self.hosts["s3"].kill()  # so that exactly the other two have the value
         harness.must(self.cluster.areg("put", "a\nb", "-", stdin=bytes(20000)))
-        self.hosts["s3"].start()
-        for host in ("s1", "s2"):
+        self.admin(0, "scrub")  # so that every host has the value, and no scrub is running
+        for host in self.hosts:
             with open(self.cluster.dir / host / "fragments", "r+b") as file:
                 file.write(b"rot" * 4096)
-        self.assertIn("data: not checked", self.admin(0, "status"))
+        self.admin(0, "status")
         for _ in range(2):
             self.assertRegex(self.cluster.areg("get", "a\nb").stderr.decode(), r"s1 \S+: its fragment is damaged")
         self.assertIn(r'register "a\x0ab"', self.only_line("s1", "is damaged"))
-        self.assertIn("warning: s1 has met a damaged fragment", self.admin(0, "status"))
-        self.assertIn("s2 has met damaged fragments", self.admin(0, "ok-to-stop", "s1"))
+        harness.wait_until(lambda: self.cluster.shard()["has_lost_values"], 20, "the value is known to be lost")
+        self.assertIn(r'lost: "a\x0ab"', self.admin(12, "status"))
 
         self.cluster.reconfig_begin("apply", "delta", 2)
         harness.wait_until(lambda: self.cluster.shard()["change"] == "stuck", 20, "the change is stuck")

@@ -54,7 +54,7 @@ def without_chance(lines):
             (r"\b\d+\.[0-9a-f]{7,16}\b", "TAG"),
             (r"\d+(\.\d+)? ([kKMGT]i?)?B\b", "SIZE"), (r"\d{4}-\d\d-\d\dT[\d:]+(\.\d+)?Z", "TIME"),
             (r"; by \S+@[^\s:]+", "; by SOMEBODY"), (r"\d+ of (its )?\d+ slices, \d+ registers", "SLICES"),
-            (r"shard \d+ knows", "shard N knows"), (r" {2,}", " "),
+            (r"shard \d+ knows", "shard N knows"), (r"^scrub: .*", "SCRUB"), (r" {2,}", " "),
         ):  # fmt: skip
             line = re.sub(pattern, name, line)
         kept.append(line.rstrip())

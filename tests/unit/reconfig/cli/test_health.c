@@ -126,6 +126,8 @@ static void a_host_that_does_not_know_the_configuration_takes_no_part(void **sta
     assert_int_equal(member_state(&shard.current, 1, &hosts[1]), MEMBER_UP);
     hosts[1].probes[3].status = REPLY_RETIRED;
     assert_int_equal(member_state(&shard.current, 1, &hosts[1]), MEMBER_UP);
+    hosts[1].probes[3].status = REPLY_BUSY;
+    assert_int_equal(member_state(&shard.current, 1, &hosts[1]), MEMBER_WAITING);
     hosts[1].probes[3].status = REPLY_UNKNOWN_CONFIG;
     assert_int_equal(member_state(&shard.current, 1, &hosts[1]), MEMBER_SILENT);
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).health, HEALTH_AT_RISK);
