@@ -21,7 +21,7 @@
  *   peers.c        the hosts and their latency; fetches the cluster map
  *   timers.c       which operation is due next
  *
- * Comments name invariants (I1 to I12) and schedules (S1 to S18): docs/protocol.md, "What is cited".
+ * Comments name invariants (I1 to I12) and schedules (S1 to S19): docs/protocol.md, "What is cited".
  */
 #ifndef CLIENT_ENGINE_H
 #define CLIENT_ENGINE_H

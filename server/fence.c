@@ -1,6 +1,7 @@
 #include "server/fence.h"
 
 #include "core/check.h"
+#include "core/plant.h"
 #include "server/numbers.h"
 
 #include <inttypes.h>
@@ -180,7 +181,7 @@ bool fence_admits(const struct fence *fence, const struct request *request)
     if (fence->state == FENCE_WENT_BACK)
         return false;
     /* Hosts need these to find each other, and to trust each other's keys. */
-    if (kind == MESSAGE_HINT || kind == MESSAGE_ALLOW)
+    if (kind == MESSAGE_HINT || kind == MESSAGE_ALLOW || PLANTED(PLANT_SERVES_UNJUDGED))
         return true;
     /* The members that it waits for may have left for good. These two are no votes, and let it get out of that. */
     if (kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE)
@@ -374,7 +375,8 @@ static struct slice make_report(struct fence *fence, const struct host_id *recei
 /* Call it only when another host has just had its say about what was told so far: see check_own(). */
 static void tell_last(struct fence *fence)
 {
-    fence->told = fence->past.last;
+    if (!PLANTED(PLANT_NUMBERS_AT_START))
+        fence->told = fence->past.last;
 }
 
 bool fence_has_untold(const struct fence *fence)
@@ -508,7 +510,7 @@ void fence_hear(struct fence *fence, uint64_t now_ns, unsigned contact_index, co
     contact->is_silent = false;
     if (contact->awaited_op == reply->op)
         contact->awaited_op = 0;
-    if (contact->told_count < fence->vote_count)
+    if (contact->told_count < fence->vote_count && !PLANTED(PLANT_NUMBERS_AT_START))
         fence_greet(fence, contact_index);
 }
 
@@ -559,7 +561,7 @@ static bool note_vote(struct fence *fence, const struct request *request)
     if (last->count == 0 || last->kind != request->kind || last->ballot.round != ballot.round ||
         last->ballot.proposer != ballot.proposer)
         group->vote = (struct vote){.kind = request->kind, .ballot = ballot, .count = fence->past.last.count + 1};
-    return is_vote_known(fence, group);
+    return is_vote_known(fence, group) || PLANTED(PLANT_VOTES_UNTOLD);
 }
 
 /*
@@ -590,6 +592,8 @@ enum areg_error fence_record(struct fence *fence, struct store_txn *txn, bool ha
     fence->txn.has_verdict = fence->has_news && fence->state == FENCE_WENT_BACK;
     fence->txn.has_hearsay = fence->has_news && fence->state == FENCE_NONE && has_room;
     enum areg_error error = fence->txn.is_numbered ? past_put_next(&fence->past, txn, fence->with.run) : AREG_OK;
+    if (fence->txn.is_numbered && PLANTED(PLANT_NUMBER_BEFORE_COMMIT))
+        past_advance(&fence->past, fence->with.run);
     if (!fence->txn.has_verdict && !fence->txn.has_hearsay)
         return error;
     fence->has_news = false;
@@ -619,7 +623,7 @@ void fence_settle(struct fence *fence, uint64_t now_ns, bool is_committed)
 {
     if (fence->txn.has_vote)
         settle_votes(fence, is_committed);
-    if (is_committed && fence->txn.is_numbered)
+    if (is_committed && fence->txn.is_numbered && !PLANTED(PLANT_NUMBER_BEFORE_COMMIT))
         past_advance(&fence->past, fence->with.run);
     if (is_committed && fence->txn.has_hearsay) {
         hearsay_note_stored(&fence->hearsay);

@@ -284,6 +284,20 @@ static bool expect_up(struct stage *stage, const struct step *step, unsigned hos
            stage_fail(stage, "%s is %s", host_name(stage, host), is_up ? "up" : "down");
 }
 
+static bool expect_fence(struct stage *stage, const struct step *step, unsigned host)
+{
+    static const char *const names[] = {
+        [FENCE_NONE] = "serving", [FENCE_WAITING] = "waiting", [FENCE_WENT_BACK] = "fenced"};
+    const struct fence *fence = stage->sim->hosts[host].warden.fence;
+    if (!fence)
+        return stage_fail(stage, "%s is down, or the scenario copies no disk", host_name(stage, host));
+    const enum fence_state expected = step->kind == STEP_EXPECT_SERVING   ? FENCE_NONE
+                                      : step->kind == STEP_EXPECT_WAITING ? FENCE_WAITING
+                                                                          : FENCE_WENT_BACK;
+    return fence_state(fence) == expected ||
+           stage_fail(stage, "%s is %s", host_name(stage, host), names[fence_state(fence)]);
+}
+
 static bool expect_of_hosts(struct stage *stage, const struct step *step,
                             bool (*expect)(struct stage *stage, const struct step *step, unsigned host))
 {
@@ -340,6 +354,10 @@ bool stage_expect(struct stage *stage, const struct step *step)
     case STEP_EXPECT_UP:
     case STEP_EXPECT_DOWN:
         return expect_of_hosts(stage, step, expect_up);
+    case STEP_EXPECT_SERVING:
+    case STEP_EXPECT_WAITING:
+    case STEP_EXPECT_FENCED:
+        return expect_of_hosts(stage, step, expect_fence);
     case STEP_EXPECT_MESSAGES:
     case STEP_EXPECT_SILENCE:
         return expect_messages(stage, step);

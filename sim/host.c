@@ -261,11 +261,17 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
     for (unsigned i = 0; i < job->item_count; i++) {
         struct reply reply;
         bool has_reply;
+        if (job->caller.client_index == PROCESS_NONE && !warden_admits_note(sim, host_index, &job->items[i].request)) {
+            job->items[i].status = REPLY_BUSY;
+            job->items[i].told = CONFIG_NONE;
+            continue;
+        }
         const struct promise_state before = decisions_state(sim, host_index, &job->items[i].request);
         const enum areg_error error =
             replica_write(host->replica, host->txn, local_now(sim, host), &job->items[i].request, &reply, &has_reply);
         if (error != AREG_OK)
             return error;
+        warden_note_write(sim, host_index, &job->items[i].request, &reply);
         note_reply(sim, host_index, &job->items[i], &reply);
         decisions_handled(sim, host_index, &job->items[i], before);
         if (job->items[i].request.kind == MESSAGE_FINALIZE) {
@@ -288,14 +294,19 @@ static uint64_t batch_payload_bytes(const struct host_job *job)
     return bytes;
 }
 
+static uint64_t sweep_ns(const struct sim *sim, uint32_t host_index)
+{
+    return warden_serves(sim, host_index) ? replica_wake_ns(sim->hosts[host_index].replica) : UINT64_MAX;
+}
+
 /* Handle the batch in a fresh transaction, which stays open until the disk is done. */
 static void begin_batch(struct sim *sim, uint32_t host_index)
 {
     struct sim_host *host = &sim->hosts[host_index];
     if (host->txn)
         return;
-    const bool sweeps = replica_wake_ns(host->replica) <= local_now(sim, host);
-    if (!host->first_job && !sweeps)
+    const bool sweeps = sweep_ns(sim, host_index) <= local_now(sim, host);
+    if (!host->first_job && !sweeps && !host->warden.wants_commit)
         return;
     host->batch = take_batch(host);
     host->txn = begin(host, STORE_WRITE);
@@ -303,6 +314,7 @@ static void begin_batch(struct sim *sim, uint32_t host_index)
         CHECK(handle_job(sim, host_index, job) == AREG_OK);
     if (sweeps)
         CHECK(replica_tick(host->replica, host->txn, local_now(sim, host)) == AREG_OK);
+    warden_record(sim, host_index);
     if (PLANTED(PLANT_REPLY_BEFORE_COMMIT))
         release_replies(sim, host_index, host->batch);
     uint64_t delay_ns = draw_between(sim, host->disk_min_ns, host->disk_max_ns);
@@ -366,6 +378,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     }
     if (error == AREG_OK)
         watch_commit(sim, host_index);
+    warden_settle(sim, host_index, error == AREG_OK);
     if (sim->listener)
         sim->listener->on_commit(host_index, sim->listener->arg);
     if (error == AREG_EIO) {
@@ -394,8 +407,8 @@ void host_wake(struct sim *sim, uint32_t host_index)
     connection_grant(sim, host_index);
     begin_batch(sim, host_index);
     uint64_t local_ns = room_wake_ns(host->room);
-    if (!host->txn && replica_wake_ns(host->replica) < local_ns)
-        local_ns = replica_wake_ns(host->replica);
+    if (!host->txn && sweep_ns(sim, host_index) < local_ns)
+        local_ns = sweep_ns(sim, host_index);
     if (local_ns == UINT64_MAX)
         return;
     const uint64_t wake_ns = clock_global(&host->clock, local_ns);
@@ -429,7 +442,7 @@ void host_receive(struct sim *sim, const struct caller *from, struct packet *pac
     if (error == AREG_EVERSION)
         answer_version(sim, from);
     while (error == AREG_OK && (error = packet_next_request(&reader, &request)) == AREG_OK) {
-        if (access_intercept(sim, from, &request))
+        if (access_intercept(sim, from, &request) || warden_intercept(sim, from, &request))
             continue;
         const struct reply busy = refusal_of(&request, REPLY_BUSY);
         if (message_is_read_only(request.kind))
@@ -449,6 +462,7 @@ void host_start(struct sim *sim, uint32_t host_index)
 {
     struct sim_host *host = &sim->hosts[host_index];
     CHECK(!host->replica);
+    warden_end_copy(sim, host_index);
     const struct replica_options options = {.host = host->id,
                                             .incarnation = host->incarnation,
                                             .must_register = agent_of_host(sim, host_index) != PROCESS_NONE,
@@ -463,6 +477,7 @@ void host_start(struct sim *sim, uint32_t host_index)
     host->wake_ns = UINT64_MAX;
     trace(sim, TRACE_HOST_UP, host_index, host->life, 0, 0);
     watch_disk(sim, host_index);
+    warden_start(sim, host_index);
     for (uint32_t i = 0; i < sim->process_count; i++)
         sim_push(sim, sim->now_ns + draw_between(sim, 10 * US, 5 * MS),
                  (struct event){.kind = EVENT_CONNECTION, .a = i, .b = host_index, .c = 1});
@@ -503,6 +518,7 @@ void host_crash(struct sim *sim, uint32_t host_index)
     host->batch = host->first_job = host->last_job = NULL;
     host->waiting_count = 0;
     end_process(sim, host);
+    warden_stop(sim, host_index);
     agent_stop(sim, host_index);
     host->paused_until_ns = 0;
     store_memory_crash(host->store);
@@ -534,6 +550,7 @@ void host_renew(struct sim *sim, uint32_t host_index)
 {
     struct sim_host *host = &sim->hosts[host_index];
     CHECK(host->is_lost && !host_is_up(sim, host_index));
+    warden_drop_disk(sim, host_index);
     close_disk(host);
     open_disk(host);
     host->is_lost = false;
@@ -563,5 +580,6 @@ void host_fini(struct sim *sim, uint32_t host_index)
     jobs_free(host->batch);
     jobs_free(host->first_job);
     end_process(sim, host);
+    warden_drop_disk(sim, host_index);
     close_disk(host);
 }

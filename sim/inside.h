@@ -10,6 +10,7 @@
  *   process.c       a process with a client engine: a client, a reconfigurer or an agent
  *   agent.c         the client engine that runs a host's worker
  *   repairs.c       a host's scrub and repair, and the check that they restore every fragment
+ *   wardens.c       a host's fence, and old copies of its disk (numbers.c has their checks)
  *   access.c        roles, forged requests, misled and refused connections
  *   reconfigurer.c  changes of configuration and their outcomes
  *   workload.c      client operations and their outcomes
@@ -40,6 +41,8 @@
 #include "sim/logs.h"
 #include "sim/repairs.h"
 #include "sim/sim.h"
+#include "sim/trace.h"
+#include "sim/wardens.h"
 #include "store/store_memory.h"
 #include "wire/packet.h"
 #include "worker/worker.h"
@@ -67,6 +70,7 @@ enum event_kind {
     EVENT_FAULT,       /* a: class of the fault to inject */
     EVENT_REPAIR,      /* a: class of the fault to end, b: target, c: depends on the class */
     EVENT_LOG_WAKE,    /* a: client, b: its life; a pause of its operation on the log ends */
+    EVENT_FENCE_WAKE,  /* a: host, b: the number of its timer */
     EVENT_STUDY,       /* a: enum study_step, b: its argument */
 };
 
@@ -119,6 +123,8 @@ struct transit {
     uint32_t host_index;
     uint32_t connection; /* sequence number of the connection between this process and this host */
     bool to_host;
+    bool is_of_fence;       /* `client_life` and `connection` are the lives of two wardens */
+    bool exposes;           /* see numbers_expose() */
     enum message_kind kind; /* kind of the first message; 0 if the packet has no messages */
     enum transit_stage stage;
     uint64_t sent_ns;
@@ -277,6 +283,7 @@ struct config_shadow {
     uint32_t next; /* the configuration that the link names, or CONFIG_NONE */
     struct ballot promised;
     struct ballot accepted;
+    uint64_t vote_count; /* of the commit that has last changed these two */
     struct transfer_progress transfer;
     bool is_empty;            /* without registers */
     struct shadow *registers; /* by key */
@@ -314,6 +321,7 @@ struct sim_host {
     uint64_t touched[SIM_KEY_MAX / 64]; /* bitmap of registers that requests may have changed since the last check */
     uint32_t final;                     /* the last configuration that it has recorded as finalized, or CONFIG_NONE */
     struct sim_repairer repairer;
+    struct sim_warden warden;
 };
 
 /** The incarnation of a host's first disk. */
@@ -695,35 +703,6 @@ void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t w
 void nemesis_heal(struct sim *sim);
 bool fault_is_on(const struct sim *sim, enum fault fault);
 
-/* ---------------------------------------------------------------- trace */
-
-enum trace_kind {
-    TRACE_SUBMIT,    /* client, operation */
-    TRACE_DONE,      /* client, operation, outcome */
-    TRACE_SEND,      /* packet leaves */
-    TRACE_DROP,      /* packet is lost, or its receiver is gone */
-    TRACE_ARRIVE,    /* packet arrives */
-    TRACE_COMMIT,    /* host, outcome */
-    TRACE_FAULT,     /* class, target */
-    TRACE_REPAIR,    /* class, target */
-    TRACE_HOST_UP,   /* host */
-    TRACE_HOST_DOWN, /* host */
-    TRACE_CLIENT_UP, /* client, life */
-    TRACE_BROKEN,
-    TRACE_DECIDED,   /* index, number */
-    TRACE_FINALIZED, /* index, number, the first host that recorded it, the process that finalized it */
-    TRACE_CHANGE,    /* process, change, goal */
-    TRACE_CHANGED,   /* process, change, outcome */
-    TRACE_MOVED,     /* host, number, parts */
-    TRACE_LOG_BEGIN, /* client, kind, position */
-    TRACE_LOG_DONE,  /* client, kind, position, outcome */
-};
-
-/** Record an event. The meaning of a, b, c and d depends on `kind`. */
-void trace(struct sim *sim, enum trace_kind kind, uint64_t a, uint64_t b, uint64_t c, uint64_t d);
-/** The name of a message kind in the log, such as "get-tag". */
-const char *trace_message_name(uint64_t kind);
-
 /* ---------------------------------------------------------------- the world */
 
 struct sim {
@@ -761,6 +740,7 @@ struct sim {
     struct sim_logs *logs;                       /* NULL: this run has none */
     struct packet_writer *writers[SIM_HOST_MAX]; /* scratch, one for each host */
     struct packet_writer *reply_writer;
+    struct packet_writer *fence_writer;
     uint64_t digest;
     bool is_broken;
     /* Set when a scenario or a test controls delivery. Each message then gets its own packet. */

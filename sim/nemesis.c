@@ -10,7 +10,7 @@ static const char *const names[FAULT_COUNT] = {
     [FAULT_CLOG] = "clog",       [FAULT_CRASH] = "crash",       [FAULT_RESTART] = "restart",
     [FAULT_PAUSE] = "pause",     [FAULT_CLIENT] = "client",     [FAULT_CLOCK] = "clock",
     [FAULT_DISK] = "disk",       [FAULT_FULL] = "full",         [FAULT_ROT] = "rot",
-    [FAULT_LOST] = "lost",       [FAULT_RECONFIG] = "reconfig",
+    [FAULT_LOST] = "lost",       [FAULT_RECONFIG] = "reconfig", [FAULT_RESTORE] = "restore",
 };
 
 const char *fault_name(enum fault fault)
@@ -127,6 +127,10 @@ void nemesis_init(struct sim *sim)
         nemesis->keeps_retired = random_below(&sim->random, 2);
         nemesis->pace_ns[FAULT_RECONFIG] = draw_scale(sim, 20 * MS, 500 * MS);
         schedule(sim, FAULT_RECONFIG);
+    }
+    if (fault_is_on(sim, FAULT_RESTORE)) {
+        nemesis->pace_ns[FAULT_RESTORE] = draw_scale(sim, 20 * MS, SECOND);
+        schedule(sim, FAULT_RESTORE);
     }
 }
 
@@ -288,6 +292,24 @@ static void strike_lost(struct sim *sim)
     host->is_lost = true;
     if (is_replaced && random_below(&sim->random, 2))
         repair_after(sim, FAULT_LOST, whom, 0, draw_duration(sim, FAULT_LOST));
+}
+
+/* Copy a host's disk, or start its copy in place of it for a while, or start that again. */
+static void strike_restore(struct sim *sim)
+{
+    const uint32_t whom = (uint32_t)random_below(&sim->random, sim->host_count);
+    const struct sim_warden *warden = &sim->hosts[whom].warden;
+    if (warden->copy_life) {
+        if (random_below(&sim->random, 4) == 0)
+            warden_start_copy(sim, whom);
+    } else if (!warden->copy || random_below(&sim->random, 4) == 0) {
+        warden_copy_disk(sim, whom);
+    } else if (host_is_up(sim, whom) && may_go_down(sim, whom)) {
+        count(sim, FAULT_RESTORE, whom);
+        host_crash(sim, whom);
+        warden_start_copy(sim, whom);
+        repair_after(sim, FAULT_RESTORE, whom, 0, draw_scale(sim, 10 * MS, 8 * SECOND));
+    }
 }
 
 /* ---------------------------------------------------------------- pauses, clocks, client crashes */
@@ -567,6 +589,9 @@ void nemesis_strike(struct sim *sim, enum fault fault)
     case FAULT_RECONFIG:
         reconfigurer_strike(sim);
         break;
+    case FAULT_RESTORE:
+        strike_restore(sim);
+        break;
     default:
         CHECK(!"per-message faults are not scheduled");
     }
@@ -588,6 +613,7 @@ void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t w
     case FAULT_CRASH:
     case FAULT_RESTART:
     case FAULT_DISK:
+    case FAULT_RESTORE:
         revive(sim, whom);
         break;
     case FAULT_FULL:
@@ -660,6 +686,7 @@ void nemesis_heal(struct sim *sim)
         struct sim_host *host = &sim->hosts[i];
         store_memory_fail_commit(host->store, (struct store_fault){.error = AREG_EIO, .commits_before = UINT32_MAX});
         store_set_quota(host->store, 0, 0);
+        warden_end_copy(sim, i);
         host->paused_until_ns = 0;
         host->disk_min_ns = 50 * US;
         host->disk_max_ns = 300 * US;

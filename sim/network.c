@@ -241,7 +241,7 @@ static bool is_held_up(struct sim *sim, struct transit *transit)
 static void launch(struct sim *sim, struct transit *transit)
 {
     struct sim_link *link = link_of(sim, transit->client_index, transit->host_index);
-    if (sim->holds && sim->holds(transit, sim->holds_arg)) {
+    if (sim->holds && !transit->is_of_fence && sim->holds(transit, sim->holds_arg)) {
         network_hold(sim, transit);
         return;
     }
@@ -323,6 +323,10 @@ void network_deliver(struct sim *sim, struct transit *transit)
 {
     struct sim_link *link = link_of(sim, transit->client_index, transit->host_index);
     const struct sim_client *client = &sim->clients[transit->client_index];
+    if (transit->is_of_fence && link->cut[transit->to_host] == 0) {
+        warden_deliver(sim, transit);
+        return;
+    }
     const bool is_gone = transit->to_host
                              ? !host_is_up(sim, transit->host_index)
                              : client->life != transit->client_life || link->connection != transit->connection;

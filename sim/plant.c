@@ -12,6 +12,7 @@ static const struct {
     const char *scenario;       /* the scenario that finds the bug if random seeds rarely do; otherwise NULL */
     bool needs_decided;
     bool needs_roles;
+    bool needs_restores;
 } plants[] = {
     [PLANT_NONE] = {"none", "nothing is planted"},
     [PLANT_QUORUM_SHORT] = {"quorum-short", "a quorum is one member short"},
@@ -79,6 +80,14 @@ static const struct {
                                .needs_roles = true},
     [PLANT_PROOF_IGNORED] = {"proof-ignored", "a host counts as the member whose address has led to it",
                              .needs_roles = true},
+    [PLANT_NUMBERS_AT_START] = {"numbers-at-start", "a host tells only the commit number that it has started with",
+                                .needs_restores = true},
+    [PLANT_SERVES_UNJUDGED] = {"serves-unjudged", "a starting host writes and votes before it is judged",
+                               .needs_restores = true},
+    [PLANT_VOTES_UNTOLD] = {"votes-untold", "a vote on a configuration is answered before others know its number",
+                            .needs_restores = true},
+    [PLANT_NUMBER_BEFORE_COMMIT] = {"number-before-commit", "a host tells the number of a commit that is not done",
+                                    .needs_restores = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");
@@ -108,6 +117,11 @@ bool plant_needs_decided(enum plant plant)
 bool plant_needs_roles(enum plant plant)
 {
     return plants[plant].needs_roles;
+}
+
+bool plant_needs_restores(enum plant plant)
+{
+    return plants[plant].needs_restores;
 }
 
 const char *plant_scenario(enum plant plant)

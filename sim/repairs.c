@@ -49,7 +49,7 @@ void repairs_step(struct sim *sim, uint32_t host_index)
     struct sim_repairer *repairer = repairer_of(sim, host_index);
     struct store_txn *txn;
     struct request note;
-    if (!repairer->mender)
+    if (!repairer->mender || !warden_serves(sim, host_index))
         return;
     const uint32_t agent = agent_of_host(sim, host_index);
     const uint64_t now_ns = process_now(sim, agent);
@@ -68,7 +68,7 @@ void repairs_step(struct sim *sim, uint32_t host_index)
 uint64_t repairs_wake_ns(const struct sim *sim, uint32_t host_index)
 {
     const struct sim_repairer *repairer = &sim->hosts[host_index].repairer;
-    if (!repairer->mender)
+    if (!repairer->mender || !warden_serves(sim, host_index))
         return UINT64_MAX;
     const uint64_t mend_ns = mender_wake_ns(repairer->mender);
     return mend_ns < scrubber_wake_ns(repairer->scrubber) ? mend_ns : scrubber_wake_ns(repairer->scrubber);

@@ -76,6 +76,8 @@ enum step_kind {
     STEP_CRASH,           /* processes, hosts */
     STEP_RESTART,         /* hosts */
     STEP_LOSE_DISK,       /* hosts */
+    STEP_COPY_DISK,       /* hosts */
+    STEP_START_COPY,      /* hosts */
     STEP_PAUSE,           /* processes, hosts, time_ns */
     STEP_ADVANCE,         /* time_ns */
     STEP_HOLD_COMMITS,    /* hosts */
@@ -97,6 +99,9 @@ enum step_kind {
     STEP_EXPECT_FINAL,    /* hosts, config: the last one recorded as finalized */
     STEP_EXPECT_UP,       /* hosts */
     STEP_EXPECT_DOWN,     /* hosts */
+    STEP_EXPECT_SERVING,  /* hosts: the state of their fences, or of those of their copies */
+    STEP_EXPECT_WAITING,
+    STEP_EXPECT_FENCED,
     STEP_EXPECT_MESSAGES, /* messages: in flight for exactly these hosts */
     STEP_EXPECT_SILENCE,  /* messages: none in flight; the pattern has no hosts */
     STEP_EXPECT_ATOMIC,
@@ -158,6 +163,7 @@ struct script {
     bool is_decided;
     bool has_decided_change;
     bool has_roles;
+    bool has_copies; /* of disks: hosts then run the fence */
     unsigned delta;
     unsigned host_count; /* members of c0 plus spare hosts */
     uint64_t caught_by;  /* bits of enum plant: the bugs that must make the scenario fail */
@@ -195,7 +201,7 @@ static inline unsigned script_named_count(const struct script *script)
 
 static inline bool script_has_workers(const struct script *script)
 {
-    return script->reconfigurer_count > 0 || script->has_roles;
+    return script->reconfigurer_count > 0 || script->has_roles || script->has_copies;
 }
 
 /** For example "get-tag"; NULL for kinds that scenarios do not support. */

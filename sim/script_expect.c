@@ -121,12 +121,13 @@ static bool parse_expect_accepted(struct script_reader *reader, struct step *ste
 /* s1 s2 list k "a" "b"; s1 trimmed k "a"; s1 confirmed k nothing; s1 down; s1 shows pending c1 after c0; s1 knows c1 */
 static bool parse_expect_hosts(struct script_reader *reader, struct step *step)
 {
-    static const char *const verbs[] = {"lists", "list", "trimmed",  "confirmed", "up",   "down",
-                                        "shows", "show", "accepted", "knows",     "know", NULL};
-    static const enum step_kind kinds[] = {STEP_EXPECT_LIST,      STEP_EXPECT_LIST, STEP_EXPECT_TRIMMED,
-                                           STEP_EXPECT_CONFIRMED, STEP_EXPECT_UP,   STEP_EXPECT_DOWN,
-                                           STEP_EXPECT_LINK,      STEP_EXPECT_LINK, STEP_EXPECT_ACCEPTED,
-                                           STEP_EXPECT_FINAL,     STEP_EXPECT_FINAL};
+    static const char *const verbs[] = {"lists", "list",    "trimmed", "confirmed", "up",
+                                        "down",  "shows",   "show",    "accepted",  "knows",
+                                        "know",  "serving", "waiting", "fenced",    NULL};
+    static const enum step_kind kinds[] = {
+        STEP_EXPECT_LIST,  STEP_EXPECT_LIST,    STEP_EXPECT_TRIMMED, STEP_EXPECT_CONFIRMED, STEP_EXPECT_UP,
+        STEP_EXPECT_DOWN,  STEP_EXPECT_LINK,    STEP_EXPECT_LINK,    STEP_EXPECT_ACCEPTED,  STEP_EXPECT_FINAL,
+        STEP_EXPECT_FINAL, STEP_EXPECT_SERVING, STEP_EXPECT_WAITING, STEP_EXPECT_FENCED};
     unsigned which;
     if (!words_hosts(reader, false, &step->hosts) || !words_one_of(reader, "expectation", verbs, &which))
         return false;
@@ -134,6 +135,9 @@ static bool parse_expect_hosts(struct script_reader *reader, struct step *step)
     switch (step->kind) {
     case STEP_EXPECT_UP:
     case STEP_EXPECT_DOWN:
+    case STEP_EXPECT_SERVING:
+    case STEP_EXPECT_WAITING:
+    case STEP_EXPECT_FENCED:
         return words_end(reader);
     case STEP_EXPECT_LINK:
         return parse_expect_link(reader, step);

@@ -321,6 +321,21 @@ static bool parse_lose(struct script_reader *reader, struct step *step)
            words_end(reader);
 }
 
+static bool parse_copy(struct script_reader *reader, struct step *step)
+{
+    step->kind = STEP_COPY_DISK;
+    reader->script->has_copies = true;
+    return words_require(reader, "disk") && words_require(reader, "of") && words_hosts(reader, false, &step->hosts) &&
+           words_end(reader);
+}
+
+static bool parse_start(struct script_reader *reader, struct step *step)
+{
+    step->kind = STEP_START_COPY;
+    return words_require(reader, "copy") && words_require(reader, "of") && words_hosts(reader, false, &step->hosts) &&
+           words_end(reader);
+}
+
 static bool parse_advance(struct script_reader *reader, struct step *step)
 {
     step->kind = STEP_ADVANCE;
@@ -421,23 +436,11 @@ static const struct {
     const char *word;
     bool (*parse)(struct script_reader *reader, struct step *step);
 } sentences[] = {
-    {"deliver", parse_deliver},
-    {"drop", parse_drop},
-    {"duplicate", parse_duplicate},
-    {"cancel", parse_cancel},
-    {"crash", parse_crash},
-    {"restart", parse_restart},
-    {"pause", parse_pause},
-    {"advance", parse_advance},
-    {"hold", parse_hold},
-    {"commit", parse_commit},
-    {"release", parse_release},
-    {"fail", parse_fail},
-    {"lose", parse_lose},
-    {"run", parse_run},
-    {"forge", parse_forge},
-    {"mislead", parse_mislead},
-    {"expect", script_parse_expect},
+    {"deliver", parse_deliver}, {"drop", parse_drop},       {"duplicate", parse_duplicate},  {"cancel", parse_cancel},
+    {"crash", parse_crash},     {"restart", parse_restart}, {"pause", parse_pause},          {"advance", parse_advance},
+    {"hold", parse_hold},       {"commit", parse_commit},   {"release", parse_release},      {"fail", parse_fail},
+    {"lose", parse_lose},       {"copy", parse_copy},       {"start", parse_start},          {"run", parse_run},
+    {"forge", parse_forge},     {"mislead", parse_mislead}, {"expect", script_parse_expect},
 };
 enum { SENTENCE_COUNT = sizeof sentences / sizeof sentences[0] };
 

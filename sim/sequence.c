@@ -260,6 +260,8 @@ static void watch_acceptor(struct sim *sim, uint32_t host_index, uint32_t number
                (unsigned long long)shadow->promised.round);
     if (ballot_order(now.accepted, shadow->accepted) > 0)
         vote(sim, host_index, number, now.accepted, sequence_number(sim, now.descriptor));
+    if (ballot_order(now.promised, shadow->promised) != 0 || ballot_order(now.accepted, shadow->accepted) != 0)
+        shadow->vote_count = numbers_own_count(txn);
     shadow->promised = now.promised;
     shadow->accepted = now.accepted;
 }

@@ -36,6 +36,7 @@ enum fault {
     FAULT_ROT,       /* bits of stored fragments flip */
     FAULT_LOST,      /* a host loses its disk and goes down */
     FAULT_RECONFIG,  /* the members or the code change; scheduled like a fault */
+    FAULT_RESTORE,   /* hosts start from old copies of their disks; only then do they run the fence */
     FAULT_COUNT,
 };
 #define FAULTS_ALL ((UINT32_C(1) << FAULT_COUNT) - 1)
@@ -75,12 +76,19 @@ enum sim_repairs {
     SIM_REPAIRS_ANY, /* the seed chooses */
 };
 
+enum sim_restores {
+    SIM_RESTORES_OFF,
+    SIM_RESTORES_ON,  /* a random choice of faults includes FAULT_RESTORE */
+    SIM_RESTORES_ANY, /* the seed chooses */
+};
+
 /** Numbers that are zero are chosen from the seed. */
 struct sim_options {
     uint64_t seed;
     enum sim_pool pool;
     enum sim_roles roles;
     enum sim_repairs repairs;
+    enum sim_restores restores;
     bool has_logs; /* clients also use logs, in some runs whose pool is not plain */
     struct code code;
     unsigned host_count;  /* hosts in genesis; at least code.n */
@@ -149,6 +157,12 @@ struct sim_role_counts {
     uint64_t refused;                     /* connections */
 };
 
+/** What became of the old copies of disks that were started. The others were still waiting when they were stopped. */
+struct sim_copies {
+    uint64_t fenced;
+    uint64_t unnoticed; /* no host that answered knew a later commit */
+};
+
 struct sim_report {
     /* The failed check as named in docs/simulator.md, such as "I5" or "liveness"; "" if all passed. */
     char broken[SIM_NAME_BYTES];
@@ -182,6 +196,7 @@ struct sim_report {
     struct sim_reconfigurations reconfigurations;
     struct sim_decided decided;
     struct sim_role_counts roles;
+    struct sim_copies copies;
     uint64_t trims_forced;   /* entries that hosts dropped though nothing newer was known to be complete */
     uint64_t latency_max_ns; /* over completed operations */
     uint64_t latency_min_ns;
@@ -202,6 +217,8 @@ bool plant_needs_reconfiguration(enum plant plant);
 bool plant_needs_decided(enum plant plant);
 /** Whether the bug shows only in a run with roles. */
 bool plant_needs_roles(enum plant plant);
+/** Whether the bug shows only in a run with FAULT_RESTORE. */
+bool plant_needs_restores(enum plant plant);
 /** For a bug that random seeds rarely find, the scenario that finds it; otherwise NULL. */
 const char *plant_scenario(enum plant plant);
 /** Enable one bug, or PLANT_NONE, for all simulations in this process. */

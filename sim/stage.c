@@ -590,7 +590,8 @@ void stage_open(struct stage *stage, const struct script *script, FILE *log, FIL
         .op_count = SCRIPT_OP_MAX,
         .value_bytes_max = SCRIPT_VALUE_BYTES,
         .has_faults = true,
-        .faults = script->reconfigurer_count > 0 ? UINT32_C(1) << FAULT_RECONFIG : 0,
+        .faults = (uint32_t)(script->reconfigurer_count > 0) << FAULT_RECONFIG | (uint32_t)script->has_copies
+                                                                                     << FAULT_RESTORE,
         .has_no_links = true,
         .log = log,
         .timeline = timeline,

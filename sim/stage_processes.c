@@ -161,6 +161,20 @@ static bool play_lose_disk(struct stage *stage, const struct step *step)
     return stage_is_well(stage);
 }
 
+static bool play_copy(struct stage *stage, const struct step *step)
+{
+    for (unsigned i = 0; i < step->hosts.count; i++) {
+        const uint32_t host_index = step->hosts.hosts[i];
+        if (step->kind == STEP_COPY_DISK)
+            warden_copy_disk(stage->sim, host_index);
+        else if (host_is_up(stage->sim, host_index) || !stage->sim->hosts[host_index].warden.copy)
+            return stage_fail(stage, "%s must be down, and its disk copied", host_name(stage, host_index));
+        else
+            warden_start_copy(stage->sim, host_index);
+    }
+    return stage_is_well(stage);
+}
+
 static bool play_pause(struct stage *stage, const struct step *step)
 {
     const uint64_t until_ns = stage->sim->now_ns + step->time_ns;
@@ -236,6 +250,9 @@ bool stage_play_process(struct stage *stage, const struct step *step)
         return play_restart(stage, step);
     case STEP_LOSE_DISK:
         return play_lose_disk(stage, step);
+    case STEP_COPY_DISK:
+    case STEP_START_COPY:
+        return play_copy(stage, step);
     case STEP_PAUSE:
         return play_pause(stage, step);
     case STEP_FORGE:

@@ -71,6 +71,7 @@ static uint64_t paused_until(const struct sim *sim, const struct event *event)
         return event->packet->to_host ? sim->hosts[event->packet->host_index].paused_until_ns
                                       : process_paused_until(sim, event->packet->client_index);
     case EVENT_HOST_WAKE:
+    case EVENT_FENCE_WAKE:
     case EVENT_COMMIT:
         return sim->hosts[event->a].paused_until_ns;
     case EVENT_CLIENT_WAKE:
@@ -89,7 +90,7 @@ static uint64_t paused_until(const struct sim *sim, const struct event *event)
 static bool is_replaced(const struct sim *sim, const struct event *timer)
 {
     const bool is_plain = sim->options.pool == SIM_POOL_PLAIN && sim->options.roles == SIM_ROLES_OFF &&
-                          sim->options.repairs == SIM_REPAIRS_OFF;
+                          sim->options.repairs == SIM_REPAIRS_OFF && !fault_is_on(sim, FAULT_RESTORE);
     return !is_plain && timer->c != 0 && timer->c != sim->clients[timer->a].timer_count;
 }
 
@@ -131,6 +132,9 @@ static void handle(struct sim *sim, const struct event *event)
     case EVENT_LOG_WAKE:
         if (sim->clients[event->a].life == event->b)
             logs_wake(sim, event->a);
+        break;
+    case EVENT_FENCE_WAKE:
+        warden_wake(sim, event->a, event->b);
         break;
     case EVENT_STUDY:
         sim->listener->on_event(event->a, event->b, sim->listener->arg);
@@ -224,6 +228,16 @@ static enum sim_repairs draw_repairs(const struct sim_options *options)
     return random_below(&random, 3) == 0 ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
 }
 
+/* Half of the runs with copies leave out the faults that delay numbers, so that their time can be checked. */
+static uint32_t draw_restores(const struct sim_options *options, uint32_t faults)
+{
+    struct random_source random = {.state = options->seed ^ UINT64_C(0x636f70696573)};
+    faults &= ~(UINT32_C(1) << FAULT_RESTORE);
+    if (options->restores == SIM_RESTORES_OFF || (options->restores == SIM_RESTORES_ANY && random_below(&random, 4)))
+        return faults;
+    return (random_below(&random, 2) ? numbers_calm_faults(faults) : faults) | UINT32_C(1) << FAULT_RESTORE;
+}
+
 static void draw_options(struct sim *sim)
 {
     struct sim_options *options = &sim->options;
@@ -248,7 +262,7 @@ static void draw_options(struct sim *sim)
         options->value_bytes_max = (uint32_t)draw_scale(sim, 16, 64 << 10);
     if (!options->has_faults)
         options->faults =
-            ((uint32_t)random_next(&sim->random) & FAULTS_ALL) |
+            draw_restores(options, (uint32_t)random_next(&sim->random) & FAULTS_ALL) |
             (options->reconfigurer_count || options->pool == SIM_POOL_SWITCHED ? UINT32_C(1) << FAULT_RECONFIG : 0);
     if (!(options->faults >> FAULT_RECONFIG & 1)) {
         options->reconfigurer_count = 0;
@@ -287,10 +301,10 @@ static void found_cluster(struct sim *sim)
     CHECK(cluster_settle(cluster, why) == AREG_OK);
 }
 
-/* With reconfigurers, clients pause longer, because changes take longer than reads and writes. */
+/* With reconfigurers, clients pause longer, because changes take longer than reads and writes. So do fences. */
 static uint64_t draw_think(struct sim *sim)
 {
-    if (sim->options.reconfigurer_count > 0)
+    if (sim->options.reconfigurer_count > 0 || fault_is_on(sim, FAULT_RESTORE))
         return draw_scale(sim, 100 * US, 100 * MS);
     return random_below(&sim->random, 2) ? draw_scale(sim, 10 * US, 20 * MS) : 0;
 }
@@ -312,7 +326,7 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     sim->process_count = sim->options.client_count;
     report->roles.runs = sim->options.roles == SIM_ROLES_ON;
     if (sim->options.reconfigurer_count > 0 || sim->options.roles == SIM_ROLES_ON ||
-        sim->options.repairs == SIM_REPAIRS_ON)
+        sim->options.repairs == SIM_REPAIRS_ON || sim->options.faults >> FAULT_RESTORE & 1)
         sim->process_count += sim->options.reconfigurer_count + sim->host_count;
     sim->links = calloc(sim->process_count * (size_t)sim->host_count, sizeof *sim->links);
     CHECK(sim->links != NULL);
@@ -324,7 +338,8 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
         key->written_ns = UINT64_MAX;
     }
     sim->reply_writer = packet_writer_create();
-    CHECK(sim->reply_writer != NULL);
+    sim->fence_writer = packet_writer_create();
+    CHECK(sim->reply_writer != NULL && sim->fence_writer != NULL);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         sim->writers[i] = packet_writer_create();
         CHECK(sim->writers[i] != NULL);
@@ -364,6 +379,7 @@ void sim_destroy(struct sim *sim)
         packet_writer_destroy(sim->writers[i]);
     }
     packet_writer_destroy(sim->reply_writer);
+    packet_writer_destroy(sim->fence_writer);
     for (uint32_t i = 0; i < sim->options.key_count; i++)
         free(sim->keys[i].chain.versions);
     names_fini(&sim->names);

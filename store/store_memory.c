@@ -277,6 +277,16 @@ void store_memory_sync(struct store *store)
     snapshot_replace(&memory->durable, &memory->committed);
 }
 
+enum areg_error store_memory_copy(struct store **copy, struct store *from)
+{
+    const enum areg_error error = store_memory_open(copy, &(struct store_options){.sync = true});
+    if (error)
+        return error;
+    snapshot_replace(&memory_of(*copy)->committed, &memory_of(from)->committed);
+    store_memory_sync(*copy);
+    return AREG_OK;
+}
+
 void store_memory_fail_commit(struct store *store, struct store_fault fault)
 {
     struct memory_store *const memory = memory_of(store);

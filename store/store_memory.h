@@ -15,6 +15,9 @@ void store_memory_crash(struct store *store);
 /** Without the option `sync`: make what was committed survive a crash. */
 void store_memory_sync(struct store *store);
 
+/** Open a new store with what has been committed to `from`, like a snapshot of its disk. AREG_ENOMEM only. */
+enum areg_error store_memory_copy(struct store **copy, struct store *from) MUST_USE;
+
 struct store_fault {
     uint32_t commits_before;  /* that many commits succeed first */
     enum areg_error error;    /* AREG_EFULL: nothing changed. AREG_EIO: the store fails until the next crash */

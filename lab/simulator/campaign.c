@@ -276,6 +276,8 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     add_reconfigurations(&result->reconfigurations, &report->reconfigurations);
     add_decided(&result->decided, &report->decided);
     add_roles(&result->roles, &report->roles);
+    result->copies.fenced += report->copies.fenced;
+    result->copies.unnoticed += report->copies.unnoticed;
     result->rebuilt_count += report->rebuilt_count;
     for (unsigned i = 0; i < FAULT_COUNT; i++)
         result->fault_counts[i] += report->fault_counts[i];

@@ -49,6 +49,7 @@ struct campaign_result {
     struct sim_reconfigurations reconfigurations;
     struct sim_decided decided;
     struct sim_role_counts roles;
+    struct sim_copies copies;
     uint64_t rebuilt_count;
 };
 

@@ -40,6 +40,7 @@ struct sim_flags {
     uint64_t jobs; /* 0: as many as there are cores */
     bool is_decided;
     bool has_roles;
+    bool has_restores;
     bool has_repairs;
     bool lists_plants;
     bool logs;
@@ -138,6 +139,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->pool = flags->is_decided ? SIM_POOL_NOT_PLAIN : flags->code ? SIM_POOL_PLAIN : SIM_POOL_ANY;
     const bool is_narrowed = flags->is_decided || flags->code || flags->plant;
     options->roles = flags->has_roles ? SIM_ROLES_ON : is_narrowed ? SIM_ROLES_OFF : SIM_ROLES_ANY;
+    options->restores = flags->has_restores ? SIM_RESTORES_ON : is_narrowed ? SIM_RESTORES_OFF : SIM_RESTORES_ANY;
     options->repairs = flags->has_repairs ? SIM_REPAIRS_ON : is_narrowed ? SIM_REPAIRS_OFF : SIM_REPAIRS_ANY;
     options->has_logs = true;
     return true;
@@ -169,8 +171,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             fprintf(to, " --%s %" PRIu64, counts[i].name, counts[i].value);
     if (flags->delta != UINT64_MAX)
         fprintf(to, " --delta %" PRIu64, flags->delta);
-    fprintf(to, "%s%s%s\n", flags->is_decided ? " --decided" : "", flags->has_roles ? " --roles" : "",
-            flags->has_repairs ? " --repairs" : "");
+    fprintf(to, "%s%s%s%s\n", flags->is_decided ? " --decided" : "", flags->has_roles ? " --roles" : "",
+            flags->has_repairs ? " --repairs" : "", flags->has_restores ? " --restores" : "");
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -309,6 +311,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.pool = pool_for(plant);
     campaign.sim.roles = plant_needs_roles(plant) || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
+    campaign.sim.restores = plant_needs_restores(plant) || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
     campaign.jobs = 1;
     campaign.broken_max = 1;
     campaign.shows_progress = false;
@@ -422,7 +425,7 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count || flags->depth ||
            flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
-           flags->is_decided || flags->has_roles || flags->has_repairs;
+           flags->is_decided || flags->has_restores || flags->has_roles || flags->has_repairs;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -435,6 +438,8 @@ static int settle_and_run(struct sim_flags *flags)
         options.pool = pool_for(plant);
     if (plant_needs_roles(plant))
         options.roles = SIM_ROLES_ON;
+    if (plant_needs_restores(plant))
+        options.restores = SIM_RESTORES_ON;
     const bool is_many = flags->seed_count || flags->run_ns || flags->state;
     if ((is_many || flags->lists_plants) && (flags->logs || flags->diff || flags->history))
         return program_fail_usage("--log, --diff and --history are for a single run");
@@ -461,6 +466,8 @@ static enum exit_code run_sim(struct call *call)
         {"code", 0, FLAG_TEXT, &flags.code, "CODE", CODE_FORMS, 0, 0},
         {"decided", 0, FLAG_SWITCH, &flags.is_decided, NULL, "use a decided pool, from the start or after a switch", 0,
          0},
+        {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL,
+         "add the class restore to the faults that the seed chooses", 0, 0},
         {"roles", 0, FLAG_SWITCH, &flags.has_roles, NULL, "give clients limited roles and prefixes", 0, 0},
         {"repairs", 0, FLAG_SWITCH, &flags.has_repairs, NULL, "let hosts scrub and repair their fragments", 0, 0},
         {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",
@@ -506,7 +513,8 @@ const struct command command_sim = {
             "Runs one seed, or many with --seeds or --run. The exit code is 1 if an invariant was violated, an\n"
             "operation did not end, or the history is not linearizable.\n\n"
             "Classes of faults: delay loss dup reorder corrupt partition clog crash restart pause client clock disk\n"
-            "full rot lost reconfig. The class reconfig changes the configuration during the run.",
+            "full rot lost reconfig restore. The class reconfig changes the configuration during the run, and\n"
+            "restore starts hosts from old copies of their disks.",
     .examples = "  areg-lab sim --seed 7 --ops 100000 --code rs:5,3 --nemesis all\n"
                 "  areg-lab sim --seeds 1000\n"
                 "  areg-lab sim --seed 7 --log > before; areg-lab sim --seed 7 --diff before\n"

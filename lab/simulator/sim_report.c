@@ -98,6 +98,12 @@ static void print_repairs(uint64_t rebuilt_count, FILE *to)
         fprintf(to, "repairs   fragments rebuilt %" PRIu64 "\n", rebuilt_count);
 }
 
+static void print_copies(const struct sim_copies *copies, FILE *to)
+{
+    if (copies->fenced + copies->unnoticed > 0)
+        fprintf(to, "copies    fenced %" PRIu64 ", unnoticed %" PRIu64 "\n", copies->fenced, copies->unnoticed);
+}
+
 static void print_speed(uint64_t event_count, double seconds, uint64_t virtual_ns, FILE *to)
 {
     char virtual[UNITS_TEXT_BYTES];
@@ -118,6 +124,7 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     print_decided(&report->decided, to);
     print_roles(&report->roles, to);
     print_repairs(report->rebuilt_count, to);
+    print_copies(&report->copies, to);
     fprintf(to,
             "costs     per write: %.2f rounds, %.2f values sent; per read: %.2f rounds, %.2f values received; %" PRIu64
             " write-backs, %" PRIu64 " entries trimmed by force\n",
@@ -143,6 +150,7 @@ void campaign_report_text(const struct campaign_result *result, FILE *to)
     print_decided(&result->decided, to);
     print_roles(&result->roles, to);
     print_repairs(result->rebuilt_count, to);
+    print_copies(&result->copies, to);
     for (unsigned i = 0; i < result->broken_kept; i++)
         fprintf(to, "BROKEN    seed %" PRIu64 ": %s: %s\n", result->broken[i].seed, result->broken[i].name,
                 result->broken[i].why);
@@ -187,6 +195,11 @@ static void print_roles_json(const struct sim_role_counts *counts, FILE *to)
             counts->settled[SETTLED_SAME] + counts->settled[SETTLED_OTHER] + counts->settled[SETTLED_ABSENT]);
 }
 
+static void print_copies_json(const struct sim_copies *copies, FILE *to)
+{
+    fprintf(to, ",\"copies\":{\"fenced\":%" PRIu64 ",\"unnoticed\":%" PRIu64 "}", copies->fenced, copies->unnoticed);
+}
+
 static void print_faults_json(const uint64_t counts[FAULT_COUNT], FILE *to)
 {
     fprintf(to, ",\"faults\":{");
@@ -219,6 +232,7 @@ void sim_report_json(const struct sim_report *report, double seconds, FILE *to)
     print_reconfigurations_json(&report->reconfigurations, to);
     print_decided_json(&report->decided, to);
     print_roles_json(&report->roles, to);
+    print_copies_json(&report->copies, to);
     fprintf(to,
             ",\"read_rounds\":%" PRIu64 ",\"write_rounds\":%" PRIu64 ",\"write_backs\":%" PRIu64
             ",\"trims_forced\":%" PRIu64 ",\"read_bytes\":%" PRIu64 ",\"write_bytes\":%" PRIu64
@@ -249,6 +263,7 @@ void campaign_report_json(const struct campaign_result *result, FILE *to)
     print_reconfigurations_json(&result->reconfigurations, to);
     print_decided_json(&result->decided, to);
     print_roles_json(&result->roles, to);
+    print_copies_json(&result->copies, to);
     fprintf(to, ",\"broken_count\":%" PRIu64 ",\"broken\":[", result->broken_count);
     for (unsigned i = 0; i < result->broken_kept; i++) {
         fprintf(to, "%s{\"seed\":%" PRIu64, i ? "," : "", result->broken[i].seed);

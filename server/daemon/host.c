@@ -196,7 +196,8 @@ void host_allow_open(const struct host *host, const struct allow_list *list)
 {
     /* Until a keyed seed has sent its list, the cluster may be closed, and an open reply may be an impostor's. */
     const bool awaits_list = host->has_keyed_seed && list->record_count == 0;
-    keyring_allow_open(host->keyring, !list->closing.is_closed && !awaits_list);
+    /* A damaged host has lost its list, so only a host with a key may tell it that the cluster is open. */
+    keyring_allow_open(host->keyring, !list->closing.is_closed && !awaits_list && host->store);
 }
 
 /** The keyring trusts the keys of the seeds, the host's own key, and the hosts in the list. */

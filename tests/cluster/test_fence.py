@@ -105,7 +105,7 @@ class WentBack(unittest.TestCase):
             cluster.start_hosts("s1", "s3")
             result = cluster.reconfig("apply", "replace", "s2", "s2")
             self.assertNotEqual(result.returncode, 0)
-            self.assertIn("away", (result.stdout + result.stderr).decode())
+            self.assertRegex((result.stdout + result.stderr).decode(), "s2 is fenced.*directory.*replace s2 s2")
             rebuild(cluster, "s2")
             cluster.stop("s1")
             self.assertEqual(get(cluster), "new")
@@ -118,7 +118,7 @@ class WentBack(unittest.TestCase):
             cluster.pause("s2")
             copy(cluster, "s2")
             cluster.resume("s2")
-            end = time.monotonic() + min(harness.load_seconds(1.2), 10)
+            end = time.monotonic() + harness.load_seconds(1.2)
             while time.monotonic() < end:
                 harness.wait_for_progress(history, kinds=("write",))
             cluster.kill("s2")

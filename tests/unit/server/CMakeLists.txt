@@ -1,4 +1,4 @@
-foreach(test history reconfiguration retirement)
+foreach(test fence history reconfiguration retirement)
     areg_unit_test(server ${test} LIBRARIES areg_server)
     target_sources(test_server_${test} PRIVATE changing_host.c)
 endforeach()

@@ -1,6 +1,6 @@
 # Tests of the simulator, and tests of the protocol that use it.
 foreach(name events world sequence invariants nemesis reconfigurer run plant plant_reconfig costs latency
-        latency_reconfig ldr operations outages quorums study decisions roles repair)
+        latency_reconfig ldr operations outages quorums study decisions restores roles repair)
     areg_unit_test(sim ${name} LIBRARIES areg_sim)
 endforeach()
 foreach(name world sequence invariants nemesis costs latency latency_reconfig ldr operations outages quorums
@@ -9,11 +9,11 @@ foreach(name world sequence invariants nemesis costs latency latency_reconfig ld
 endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)
 target_link_options(test_sim_decisions PRIVATE LINKER:--wrap=log_op_step)
-foreach(name plant plant_reconfig decisions roles)
+foreach(name plant plant_reconfig decisions restores roles)
     target_sources(test_sim_${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/history/search.c plant_find.c)
 endforeach()
 # Sanitizers make these much slower and add nothing, because the other tests cover the same code.
-foreach(name plant plant_reconfig costs latency latency_reconfig nemesis reconfigurer)
+foreach(name plant plant_reconfig costs latency latency_reconfig nemesis reconfigurer restores)
     set_property(TEST unit.sim.${name} APPEND PROPERTY LABELS repeats)
 endforeach()
 

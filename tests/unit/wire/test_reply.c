@@ -129,6 +129,8 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[1 0 0 0 0 - - \"s1\" 0 0 0 0]",
         "[1 1 2 0 1 #1 262144 \"0123456789012345678901234567890-\" 0xffffffffffffffff 0xffffffff 0xffffffff 9]",
         "[1 1 2 0 1 #8192 1 \"s1\" 0 0 0 0xffffffffffffffff 0 - -7 ~ ! \"new\" [[]] {}]",
+        "[1 1 2 0 0 - - \"s1\" 0 0 0 9 2 #40]", /* the state of the fence, and commit numbers */
+        "[3 1 2 1 0 - - 3]",
         "[2 1 2 0 0 - - [0 0] t]",
         "[2 1 2 0 0 - - [0 0 1] f 7]",
         "[3 1 2 0 0 - - [0 0] [0 0] [] -]",

@@ -1,0 +1,365 @@
+#include "sim/wardens.h"
+
+#include "sim/inside.h"
+
+#include <string.h>
+
+static struct sim_warden *warden_of(struct sim *sim, uint32_t host_index)
+{
+    return &sim->hosts[host_index].warden;
+}
+
+static uint64_t local_now(const struct sim *sim, uint32_t host_index)
+{
+    return clock_local(&sim->hosts[host_index].clock, sim->now_ns);
+}
+
+/* The disk that the host's fence works on. */
+static struct store_txn *begin(struct sim *sim, uint32_t host_index, enum store_mode mode)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    struct store_txn *txn;
+    CHECK(store_begin(host->warden.copy_life ? host->warden.copy : host->store, mode, &txn) == AREG_OK);
+    return txn;
+}
+
+/* ---------------------------------------------------------------- messages */
+
+/* They take the path of the agent's packets, but no link. A restart of either end drops them, like a connection. */
+static void send_packet(struct sim *sim, uint32_t asker_index, uint32_t answerer_index, bool is_request)
+{
+    const struct transit like = {
+        .client_index = agent_of_host(sim, asker_index),
+        .client_life = warden_of(sim, asker_index)->life,
+        .host_index = answerer_index,
+        .connection = warden_of(sim, answerer_index)->life,
+        .to_host = is_request,
+        .is_of_fence = true,
+        .exposes = is_request ? numbers_expose(sim, asker_index, answerer_index)
+                              : numbers_expose(sim, answerer_index, asker_index),
+    };
+    network_flush(sim, sim->fence_writer, &like);
+}
+
+static bool is_listening(struct sim *sim, uint32_t host_index)
+{
+    return host_is_up(sim, host_index) || warden_of(sim, host_index)->fence;
+}
+
+static uint32_t host_of_contact(const struct sim *sim, const struct fence *fence, unsigned contact_index)
+{
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (strcmp(sim->hosts[i].address, fence_contact_address(fence, contact_index)) == 0)
+            return i;
+    return PROCESS_NONE;
+}
+
+static void send_greetings(struct sim *sim, uint32_t host_index)
+{
+    struct fence *fence = warden_of(sim, host_index)->fence;
+    struct request request;
+    unsigned contact_index;
+    while (fence_next_greeting(fence, &contact_index, &request)) {
+        const uint32_t to_index = host_of_contact(sim, fence, contact_index);
+        if (!is_listening(sim, to_index))
+            continue;
+        CHECK(packet_add_request(sim->fence_writer, &request) == AREG_OK);
+        send_packet(sim, host_index, to_index, true);
+    }
+}
+
+/* ---------------------------------------------------------------- turns */
+
+/* A copy stores no numbers of others, since the host's real disk would lack them later. */
+static void commit_copy(struct sim *sim, uint32_t host_index, bool is_numbered)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    struct store_txn *txn = begin(sim, host_index, STORE_WRITE);
+    if (is_numbered)
+        fence_note_write(warden->fence, &(struct request){.kind = MESSAGE_PUT_DATA}, &(struct reply){0});
+    CHECK(fence_record(warden->fence, txn, false) == AREG_OK);
+    CHECK(store_commit(txn) == AREG_OK);
+    fence_settle(warden->fence, local_now(sim, host_index), true);
+    warden->has_forked |= is_numbered;
+    warden->has_stored_verdict = fence_state(warden->fence) == FENCE_WENT_BACK;
+}
+
+static void schedule(struct sim *sim, uint32_t host_index)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    const uint64_t wake_ns = clock_global(&sim->hosts[host_index].clock, fence_wake_ns(warden->fence));
+    if (wake_ns >= warden->wake_ns)
+        return;
+    warden->wake_ns = wake_ns > sim->now_ns ? wake_ns : sim->now_ns;
+    sim_push(sim, wake_ns, (struct event){.kind = EVENT_FENCE_WAKE, .a = host_index, .b = ++warden->timer_count});
+}
+
+/* What aregd's warden thread does after every event. */
+static void take_turn(struct sim *sim, uint32_t host_index)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    const uint64_t now_ns = local_now(sim, host_index);
+    fence_tick(warden->fence, now_ns);
+    send_greetings(sim, host_index);
+    numbers_watch_fence(sim, host_index);
+    const bool stores = fence_take_commit(warden->fence, now_ns);
+    const bool begins_serving = warden->serving_ns == 0 && fence_state(warden->fence) == FENCE_NONE;
+    if (begins_serving)
+        warden->serving_ns = sim->now_ns;
+    if (stores && warden->copy_life)
+        commit_copy(sim, host_index, false);
+    schedule(sim, host_index);
+    if (warden->copy_life)
+        return;
+    warden->wants_commit |= stores;
+    if (begins_serving || warden->has_lost_note) {
+        warden->has_lost_note = false;
+        agent_load(sim, host_index);
+    }
+    host_wake(sim, host_index);
+}
+
+void warden_wake(struct sim *sim, uint32_t host_index, uint32_t timer)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    if (!warden->fence || warden->timer_count != timer)
+        return;
+    warden->wake_ns = UINT64_MAX;
+    if (!warden->copy_life)
+        numbers_watch_telling(sim, host_index, false);
+    else if (fence_state(warden->fence) == FENCE_NONE)
+        for (uint64_t count = draw_scale(sim, 1, 64); count > 0; count--) /* to overtake what it has lost */
+            commit_copy(sim, host_index, true);
+    take_turn(sim, host_index);
+}
+
+static void answer(struct sim *sim, uint32_t asker_index, uint32_t host_index, const struct request *request)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    struct reply reply = {.kind = MESSAGE_HELLO, .op = request->op, .hello = {host->id, host->incarnation}};
+    if (host->warden.fence)
+        fence_answer(host->warden.fence, local_now(sim, host_index), ROLE_HOST, request, &reply);
+    CHECK(packet_add_reply(sim->fence_writer, &reply) == AREG_OK);
+    send_packet(sim, asker_index, host_index, false);
+}
+
+static void hear(struct sim *sim, uint32_t host_index, uint32_t from_index, const struct reply *reply)
+{
+    struct fence *fence = warden_of(sim, host_index)->fence;
+    for (unsigned i = 0; i < fence_contact_count(fence); i++)
+        if (host_of_contact(sim, fence, i) == from_index)
+            fence_hear(fence, local_now(sim, host_index), i, reply);
+}
+
+/* Returns whether the message was intact. */
+static bool take_message(struct sim *sim, const struct transit *transit, uint32_t asker_index)
+{
+    static struct reply reply;
+    const struct packet packet = {.header = transit->header};
+    struct packet_reader reader;
+    struct request request;
+    uint32_t version;
+    if (packet_open(&reader, &packet, &version) != AREG_OK)
+        return false;
+    if (transit->to_host) {
+        CHECK(packet_next_request(&reader, &request) == AREG_OK);
+        answer(sim, asker_index, transit->host_index, &request);
+    } else {
+        CHECK(packet_next_reply(&reader, &reply) == AREG_OK);
+        hear(sim, asker_index, transit->host_index, &reply);
+    }
+    return true;
+}
+
+static bool is_contact(const struct sim *sim, const struct fence *fence, uint32_t host_index)
+{
+    for (unsigned i = 0; i < fence_contact_count(fence); i++)
+        if (host_of_contact(sim, fence, i) == host_index)
+            return true;
+    return false;
+}
+
+void warden_deliver(struct sim *sim, struct transit *transit)
+{
+    const uint32_t asker_index = agent_host(sim, transit->client_index);
+    const uint32_t to_index = transit->to_host ? transit->host_index : asker_index;
+    const uint32_t from_index = transit->to_host ? asker_index : transit->host_index;
+    struct sim_warden *warden = warden_of(sim, to_index);
+    const bool is_connected = warden_of(sim, asker_index)->life == transit->client_life &&
+                              warden_of(sim, transit->host_index)->life == transit->connection &&
+                              is_listening(sim, to_index);
+    const bool exposes = transit->exposes;
+    const bool is_request = transit->to_host;
+    const bool is_taken = is_connected && take_message(sim, transit, asker_index);
+    transit_free(transit);
+    if (!is_taken || !warden->fence || (!is_request && !is_contact(sim, warden->fence, from_index)))
+        return;
+    warden->answered |= UINT64_C(1) << from_index;
+    if (exposes && fence_state(warden->fence) != FENCE_WENT_BACK)
+        broken(sim, "fence", "the old copy of %s has heard from %s, which knows a later commit, and is not fenced",
+               sim->hosts[to_index].id.text, sim->hosts[from_index].id.text);
+    take_turn(sim, to_index);
+}
+
+/* ---------------------------------------------------------------- requests and commits */
+
+bool warden_serves(const struct sim *sim, uint32_t host_index)
+{
+    const struct fence *fence = sim->hosts[host_index].warden.fence;
+    return !fence || fence_state(fence) == FENCE_NONE;
+}
+
+bool warden_intercept(struct sim *sim, const struct caller *from, const struct request *request)
+{
+    const struct fence *fence = warden_of(sim, from->host_index)->fence;
+    if (!fence || fence_admits(fence, request))
+        return false;
+    const struct reply reply = fence_refusal(fence_state(fence), request);
+    if (request->kind != MESSAGE_CONFIRM)
+        connection_answer(sim, from, &reply);
+    return true;
+}
+
+bool warden_admits_note(struct sim *sim, uint32_t host_index, const struct request *note)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    const bool admits = !warden->fence || fence_admits(warden->fence, note);
+    warden->has_lost_note |= !admits;
+    return admits;
+}
+
+void warden_note_write(struct sim *sim, uint32_t host_index, const struct request *request, struct reply *reply)
+{
+    struct fence *fence = warden_of(sim, host_index)->fence;
+    if (!fence)
+        return;
+    fence_note_write(fence, request, reply);
+    const bool is_vote = request->kind == MESSAGE_PREPARE || request->kind == MESSAGE_ACCEPT;
+    if (is_vote && reply->status == REPLY_OK && reply->consensus.is_granted)
+        numbers_watch_vote(sim, host_index, request);
+}
+
+void warden_record(struct sim *sim, uint32_t host_index)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    warden->wants_commit = false;
+    if (warden->fence)
+        CHECK(fence_record(warden->fence, sim->hosts[host_index].txn, true) == AREG_OK);
+}
+
+void warden_settle(struct sim *sim, uint32_t host_index, bool is_committed)
+{
+    struct fence *fence = warden_of(sim, host_index)->fence;
+    if (!fence)
+        return;
+    fence_settle(fence, local_now(sim, host_index), is_committed);
+    if (is_committed && fence_needs_load(fence)) {
+        struct store_txn *txn = begin(sim, host_index, STORE_READ);
+        CHECK(fence_load(fence, txn) == AREG_OK);
+        store_abort(txn);
+    }
+    if (is_committed)
+        numbers_watch_telling(sim, host_index, true);
+    schedule(sim, host_index);
+}
+
+/* ---------------------------------------------------------------- starting and stopping */
+
+static void start_fence(struct sim *sim, uint32_t host_index, bool is_new)
+{
+    struct sim_host *host = &sim->hosts[host_index];
+    struct sim_warden *warden = &host->warden;
+    const struct fence_options options = {
+        .self = {host->id, host->incarnation}, .cluster = sim->cluster.digest, .run = warden->life, .is_new = is_new};
+    struct store_txn *txn = begin(sim, host_index, STORE_READ);
+    CHECK(fence_create(&warden->fence, &options, txn, local_now(sim, host_index)) == AREG_OK);
+    numbers_watch_start(sim, host_index, txn, is_new);
+    store_abort(txn);
+    numbers_watch_fence(sim, host_index);
+    warden->wake_ns = UINT64_MAX;
+    schedule(sim, host_index);
+}
+
+void warden_start(struct sim *sim, uint32_t host_index)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    if (!fault_is_on(sim, FAULT_RESTORE))
+        return;
+    warden->life++;
+    /* A scenario has no links, and no older releases. */
+    if (sim->hosts[host_index].has_links || sim->options.has_no_links)
+        start_fence(sim, host_index, !warden->has_run);
+    else
+        warden->was_old = true;
+    warden->has_run = true;
+}
+
+void warden_stop(struct sim *sim, uint32_t host_index)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    fence_destroy(warden->fence);
+    warden->fence = NULL;
+    warden->serving_ns = warden->probe_count = 0;
+    warden->wants_commit = false;
+}
+
+/* ---------------------------------------------------------------- copies */
+
+static void drop_copy(struct sim_warden *warden)
+{
+    if (warden->copy)
+        store_close(warden->copy);
+    warden->copy = NULL;
+    warden->copy_life = 0;
+    warden->has_forked = warden->has_stored_verdict = false;
+}
+
+void warden_drop_disk(struct sim *sim, uint32_t host_index)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    warden_stop(sim, host_index);
+    drop_copy(warden);
+    warden->has_run = false;
+}
+
+void warden_copy_disk(struct sim *sim, uint32_t host_index)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    struct store_txn *txn;
+    if (warden->copy_life)
+        return;
+    drop_copy(warden);
+    CHECK(store_memory_copy(&warden->copy, sim->hosts[host_index].store) == AREG_OK);
+    CHECK(store_begin(warden->copy, STORE_READ, &txn) == AREG_OK);
+    warden->copy_count = numbers_own_count(txn);
+    store_abort(txn);
+}
+
+void warden_start_copy(struct sim *sim, uint32_t host_index)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    CHECK(warden->copy && !host_is_up(sim, host_index));
+    warden_stop(sim, host_index);
+    warden->life++;
+    warden->copy_life = warden->copy_life ? warden->copy_life : warden->life;
+    start_fence(sim, host_index, false);
+}
+
+/* After commits of the copy, it is the real disk that lacks some. The admin accepts it. */
+void warden_end_copy(struct sim *sim, uint32_t host_index)
+{
+    struct sim_warden *warden = warden_of(sim, host_index);
+    const bool has_forked = warden->has_forked;
+    bool was_fenced;
+    if (!warden->copy_life)
+        return;
+    sim->report->copies.fenced += fence_state(warden->fence) == FENCE_WENT_BACK;
+    sim->report->copies.unnoticed += fence_state(warden->fence) == FENCE_NONE;
+    warden_stop(sim, host_index);
+    drop_copy(warden);
+    if (!has_forked)
+        return;
+    struct store_txn *txn = begin(sim, host_index, STORE_WRITE);
+    CHECK(fence_accept(txn, sim->now_ns / US, &was_fenced) == AREG_OK && !was_fenced);
+    CHECK(store_commit(txn) == AREG_OK);
+}

@@ -1,0 +1,89 @@
+/*
+ * The fence of each simulated host (server/fence.h), in runs with FAULT_RESTORE: its driver, the checks of its rules,
+ * and old copies of disks.
+ *
+ * A copy runs in place of its host, which is down meanwhile. It exchanges numbers with the other hosts, and commits
+ * once it may. Clients do not reach it: a check asks its fence whether it would vote. So the run can go on after a copy
+ * that the rules cannot notice, and the host gets its real disk back.
+ */
+#ifndef SIM_WARDENS_H
+#define SIM_WARDENS_H
+
+#include "server/fence.h"
+
+struct caller;
+struct sim;
+struct transit;
+
+struct sim_warden {
+    struct fence *fence;  /* NULL: the host is down, or acts as an older release */
+    uint32_t life;        /* also counts the starts of copies; it is the fence's run */
+    uint32_t timer_count; /* only the last timer counts */
+    uint64_t wake_ns;
+    bool has_run;       /* on this disk */
+    bool was_old;       /* it has acted as an older release */
+    bool wants_commit;  /* for the numbers of others */
+    bool has_lost_note; /* of its worker, since the last reload */
+
+    /* For the checks. */
+    uint64_t started_ns;   /* by its own clock */
+    uint64_t serving_ns;   /* since when it serves; 0: it does not */
+    uint64_t answered;     /* bitmap of hosts, since the start */
+    uint64_t unjudged[2];  /* bitmap of the configurations that it has started with, until it may vote there */
+    uint64_t probe_count;  /* a count that the other members must store soon; 0: none */
+    uint64_t probe_ns;     /* when that was committed */
+    uint32_t probe_config; /* the last finalized one at that time */
+
+    struct store *copy;      /* of the disk; NULL: none */
+    uint64_t copy_count;     /* its commit count when it was made */
+    uint32_t copy_life;      /* in which it was first started; 0: it does not run */
+    bool has_stored_verdict; /* in the copy */
+    bool has_forked;         /* the copy has made commits */
+};
+
+/* The following functions do nothing in a run without fences. */
+
+/** Call it after the host's replica is created. */
+void warden_start(struct sim *sim, uint32_t host_index);
+void warden_stop(struct sim *sim, uint32_t host_index);
+/** The host's disk is lost, or the run ends. */
+void warden_drop_disk(struct sim *sim, uint32_t host_index);
+void warden_wake(struct sim *sim, uint32_t host_index, uint32_t timer);
+/** A HELLO of a fence, or its reply, has arrived. Takes the transit. */
+void warden_deliver(struct sim *sim, struct transit *transit);
+
+/** Whether the host may change its store. */
+bool warden_serves(const struct sim *sim, uint32_t host_index);
+/** Refuse a request that the fence does not admit. Returns whether it was refused. */
+bool warden_intercept(struct sim *sim, const struct caller *from, const struct request *request);
+bool warden_admits_note(struct sim *sim, uint32_t host_index, const struct request *note);
+/** The host's writer calls these three as the fence's functions of the same names. */
+void warden_note_write(struct sim *sim, uint32_t host_index, const struct request *request, struct reply *reply);
+void warden_record(struct sim *sim, uint32_t host_index);
+void warden_settle(struct sim *sim, uint32_t host_index, bool is_committed);
+
+/** Copy the host's committed data, also while it runs. Replaces an earlier copy, unless that one runs. */
+void warden_copy_disk(struct sim *sim, uint32_t host_index);
+/** Start the copy of a host that is down, or start it again. It runs until the host itself starts. */
+void warden_start_copy(struct sim *sim, uint32_t host_index);
+void warden_end_copy(struct sim *sim, uint32_t host_index);
+
+/* numbers.c: the checks. They read commit numbers from the disks. */
+
+/** These faults, without those under which numbers may take any time. */
+uint32_t numbers_calm_faults(uint32_t faults);
+uint64_t numbers_own_count(struct store_txn *txn);
+/** Whether the sender's disk proves that the copy which runs in place of the receiver has gone back. */
+bool numbers_expose(struct sim *sim, uint32_t from_index, uint32_t to_index);
+/** The fence of a host or copy has begun with this disk. */
+void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn *txn, bool is_new);
+/** After each event of a fence: it is right about being fenced, and admits votes only as the rules allow. */
+void numbers_watch_fence(struct sim *sim, uint32_t host_index);
+/** Before a granted PREPARE or ACCEPT is committed and answered: others have stored its number. */
+void numbers_watch_vote(struct sim *sim, uint32_t host_index, const struct request *request);
+/** After each commit, and from time to time: without faults, the other members store a number within a second. */
+void numbers_watch_telling(struct sim *sim, uint32_t host_index, bool has_committed);
+/** Let time pass for that check, at the end of a run. */
+void numbers_await(struct sim *sim);
+
+#endif

@@ -1,0 +1,50 @@
+/* Runs with old copies of disks: the planted bugs are found, and copies are fenced. */
+#include "plant_find.h"
+#include "tests/unit/history/search.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+/* The average number of seeds needed to find each bug, measured on seeds 1 to 60. */
+static const unsigned seeds_needed[PLANT_COUNT] = {
+    [PLANT_NUMBERS_AT_START] = 2,
+    [PLANT_SERVES_UNJUDGED] = 2,
+    [PLANT_VOTES_UNTOLD] = 3,
+    [PLANT_NUMBER_BEFORE_COMMIT] = 10,
+};
+
+static void every_planted_bug_is_found(void **state)
+{
+    (void)state;
+    for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
+        assert_int_equal(seeds_needed[plant] > 0, plant_needs_restores(plant) && !plant_scenario(plant));
+    const struct sim_options options = {.seed = search_seed(), .restores = SIM_RESTORES_ON, .op_count = 400};
+    assert_int_equal(plant_find_all(&options, seeds_needed), 0);
+}
+
+static void copies_are_fenced_and_nothing_breaks(void **state)
+{
+    (void)state;
+    uint64_t fenced_count = 0;
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        const struct sim_options options = {
+            .seed = seed, .restores = SIM_RESTORES_ON, .client_count = 1, .op_count = 300};
+        struct sim_report report;
+        sim_run(&options, &report);
+        assert_string_equal(report.why, "");
+        fenced_count += report.copies.fenced;
+    }
+    assert_true(fenced_count > 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_planted_bug_is_found),
+        cmocka_unit_test(copies_are_fenced_and_nothing_breaks),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
