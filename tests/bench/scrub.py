@@ -44,7 +44,8 @@ def measure(options: argparse.Namespace) -> Iterator[Row]:
             side.warm_up(LOAD.size)
             runs: dict[str, list[Figures]] = {"idle": [], "busy": []}
             for name in in_turns(list(runs), options.repeat):
-                runs[name].append(measure_busy(side, options.run) if name == "busy" else side.measure(LOAD, options.run))
+                is_busy = name == "busy"
+                runs[name].append(measure_busy(side, options.run) if is_busy else side.measure(LOAD, options.run))
         idle, busy = (statistics.median(map(cpu_us, its)) for its in runs.values())
         ratios = sorted(cpu_us(one) / cpu_us(other) for one, other in zip(runs["busy"], runs["idle"]))
         print(f"{size:>7} |{idle:>9.1f}{busy:>9.1f}{statistics.median(ratios):>7.3f}"

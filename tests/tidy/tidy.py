@@ -52,7 +52,7 @@ LIBRARY_HEADERS = [
     (r"codec/.*", r"isa-l(/\w+)?\.h|xxhash\.h"),
     (r"wire/seal\.c", r"xxhash\.h"),
     (r"wire/.*", r"msgpack(/\w+)?\.h"),
-    (r"store/(store_lmdb\w*|fragment_file)\.c", r".*"),  # the one place that meets the disk: LMDB and POSIX
+    (r"store/(store_lmdb\w*|fragment_file|disk_batch)\.c", r".*"),  # the one place that meets the disk: LMDB and POSIX
 ]
 # What a pure file must not call: clocks, randomness, threads, I/O, the process.
 IMPURE_CALLS = re.compile(r"""(?<![\w.>])(
@@ -66,7 +66,7 @@ IMPURE_CALLS = re.compile(r"""(?<![\w.>])(
     )\s*\(""", re.VERBOSE)
 IMPURE_FILES = [
     SECURE_IMPURE_FILES,
-    r"store/(store_lmdb\w*|fragment_file)\.c",
+    r"store/(store_lmdb\w*|fragment_file|disk_batch)\.c",
     r"core/check\.c",  # says which claim failed before it aborts
     r"text/(escape|json)\.c|history/(history|timeline)\.c",  # print to the stream that they are given
 ]
