@@ -313,6 +313,11 @@ static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_
     client->peers[peer_index].awaited_since_ns = 0;
     if (reply->status == REPLY_OK)
         peer_note_hello(&client->peers[peer_index], reply, now_ns);
+    /* A seed with a wrong cluster file would mislead the client for good. Give the others until the next HELLO. */
+    if (reply->fence == FENCE_OUTVOTED && client->seed_count > 1 && !client->peers[peer_index].was_passed_over) {
+        client->peers[peer_index].was_passed_over = true;
+        return;
+    }
     if (client->cluster || reply->status != REPLY_OK || !peer_learn_cluster(client, reply->payload)) {
         client->counters.dropped += !client->cluster;
         return;
@@ -346,7 +351,7 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
     CHECK(peer_index < client->peer_count);
     client->counters.bytes_received += reply->payload.bytes;
     if (reply->kind != MESSAGE_HINT) /* which a waiting host answers, too */
-        client->peers[peer_index].fence = reply->fence;
+        client->peers[peer_index].fence = reply->fence == FENCE_OUTVOTED ? FENCE_NONE : reply->fence;
     if (reply->status == REPLY_UNKNOWN_CONFIG)
         client->peers[peer_index].is_doubted = client->has_doubts = true;
     if (reply->op == 0) {

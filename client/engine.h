@@ -42,6 +42,7 @@ struct client_peer {
     uint64_t absent_since_ns;  /* when an operation first needed it while it was down; 0: not yet */
     uint64_t hello_ns;         /* seeds: when to send the next HELLO */
     uint64_t greeted_ns;       /* time of the last HELLO for client_greet(); 0: none on this connection */
+    bool was_passed_over;      /* seeds: its cluster map was not taken at its first reply */
     bool is_doubted;           /* it may belong to another cluster: ask for its map, once on this connection */
     enum fence_state fence;    /* as its last reply on this connection has shown it */
     struct client_peer_name name;

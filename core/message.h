@@ -262,6 +262,7 @@ enum fence_state {
     FENCE_WAITING = 1,   /* it starts, and waits for the other members */
     FENCE_WENT_BACK = 2, /* its data directory lacks commits that other members know of */
     FENCE_DAMAGED = 3,   /* the index of its store is damaged */
+    FENCE_OUTVOTED = 4,  /* only beside the cluster map in a HELLO: most of its peers have another one */
 };
 
 struct hello_reply {

@@ -345,6 +345,12 @@ const char *fence_contact_address(const struct fence *fence, unsigned contact_in
     return fence->contacts[contact_index].address;
 }
 
+const struct host_id *fence_contact_id(const struct fence *fence, unsigned contact_index)
+{
+    CHECK(contact_index < fence->contact_count);
+    return &fence->contacts[contact_index].id;
+}
+
 void fence_greet(struct fence *fence, unsigned contact_index)
 {
     CHECK(contact_index < fence->contact_count);

@@ -75,6 +75,7 @@ void fence_print_why(const struct fence *fence, char why[FENCE_WHY_BYTES]);
 unsigned fence_contact_count(const struct fence *fence);
 /** Empty: this place is free. */
 const char *fence_contact_address(const struct fence *fence, unsigned contact_index);
+const struct host_id *fence_contact_id(const struct fence *fence, unsigned contact_index);
 /** Greet this contact at once. Call it when a connection has come up. */
 void fence_greet(struct fence *fence, unsigned contact_index);
 /** Whether the last greeting to this contact has no reply yet, or the next one is due. */

@@ -331,7 +331,7 @@ static void get_fence(struct field_reader *reader, struct reply *reply)
         return;
     /* A state of a later release is one in which the host does not vote. */
     const uint64_t state = field_get_number(reader, UINT64_MAX, "the state of the fence is not a number");
-    reply->fence = state <= FENCE_DAMAGED ? (enum fence_state)state : FENCE_WAITING;
+    reply->fence = state <= FENCE_OUTVOTED ? (enum fence_state)state : FENCE_WAITING;
     if (reply->status == REPLY_OK && field_has_more(reader))
         reply->hello.numbers =
             field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");

@@ -104,13 +104,18 @@ static void load(struct agent *agent)
                   error_name(error), hidden_count);
 }
 
-/* The hub is locked. */
 static void tell_other_clusters(struct agent *agent)
 {
     const struct client *engine = agent->client->engine;
+    int lead_count = 0; /* of other clusters over this one, which has the host itself */
+    hub_lock(agent->client);
     for (unsigned i = 0; i < client_peer_count(engine); i++) {
         const struct client_peer_name name = client_peer_name(engine, i);
-        if (!name.has_cluster || config_id_equal(name.cluster, agent->host->cluster->digest))
+        if (!name.has_cluster)
+            continue;
+        const bool is_other = !config_id_equal(name.cluster, agent->host->cluster->digest);
+        lead_count += is_other ? 1 : -1;
+        if (!is_other)
             continue;
         const struct other_cluster peer = {.host = name.host,
                                            .address = client_peer_address(engine, i),
@@ -118,6 +123,8 @@ static void tell_other_clusters(struct agent *agent)
                                            .own_digest = agent->host->cluster->digest};
         troubles_note_other_cluster(&agent->host->troubles, clock_now_ns(), &peer);
     }
+    hub_unlock(agent->client);
+    atomic_store(&agent->host->is_outvoted, lead_count > 0);
 }
 
 /* Send a HELLO to all hosts that this one must reach, including members of configurations that are not decided yet. */
@@ -132,7 +139,6 @@ static void greet(struct agent *agent)
     for (uint32_t slot = 1; !error && (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK; slot++)
         if (store_link_get(txn, slot, &link) == AREG_OK && link.status != LINK_FINALIZED)
             client_greet(agent->client->engine, descriptor, handle_now_ns());
-    tell_other_clusters(agent);
     hub_unlock(agent->client);
     store_abort(txn);
 }
@@ -213,6 +219,7 @@ static void *run(void *arg)
             worker_step(agent->worker, agent->client->engine, handle_now_ns());
         hub_unlock(agent->client);
         areg_run(agent->client, AREG_NO_WAIT);
+        tell_other_clusters(agent);
         errands_end(agent->errands, agent->worker);
         tell_refusals(agent);
         tell_stuck(agent);

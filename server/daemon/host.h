@@ -43,6 +43,7 @@ struct host {
     struct allow_list *first_stored; /* on the disk; empty if there is none */
     struct allow_list *first_list;   /* merged with the file */
     atomic_bool has_lost_data;       /* others know another incarnation of it; set by the agent */
+    atomic_bool is_outvoted;         /* most of its peers have another cluster file; set by the agent */
     struct troubles troubles;
     struct {
         uint64_t looked_ns;

@@ -343,7 +343,10 @@ static void answer_hello(struct service *service, const struct sender *from, con
 {
     struct reply reply;
     CHECK(replica_read(service->host->replica, NULL, request, &reply) == AREG_OK);
-    if (warden_answer(service->host->warden, from->grant->role, request, &reply))
+    const bool is_answered = warden_answer(service->host->warden, from->grant->role, request, &reply);
+    if (reply.fence == FENCE_NONE && request->hello.wants_cluster && atomic_load(&service->host->is_outvoted))
+        reply.fence = FENCE_OUTVOTED;
+    if (is_answered)
         add_reply(service, from->peer, &reply);
     service->figures.read_count += request->hello.numbers.bytes == 0;
     slice_unref(&reply.hello.numbers);

@@ -10,6 +10,9 @@
 /* A connection on which a greeting has had no reply for this long is made anew. */
 #define SILENCE_NS UINT64_C(2500000000)
 
+/* A member that has not answered for this long is named in the log. */
+enum { UNHEARD_S = 5 };
+
 /* How long warden_tell() waits. */
 #define FAREWELL_NS UINT64_C(200000000)
 
@@ -20,7 +23,9 @@
 struct warden_line {
     char address[ADDRESS_BYTES_MAX + 1]; /* "": unused */
     unsigned contact_index;
-    uint64_t asked_ns; /* of the first greeting since the last reply; 0: none */
+    uint64_t asked_ns;   /* of the first greeting since the last reply; 0: none */
+    uint64_t unheard_ns; /* the same, also of greetings that found no connection */
+    bool is_missed;      /* the log has named it */
 };
 
 struct warden {
@@ -166,7 +171,11 @@ static void take_packet(struct warden *warden, unsigned peer_index, struct packe
     uint32_t version;
     const bool is_readable = line->address[0] && packet_open(&reader, packet, &version) == AREG_OK;
     while (is_readable && packet_next_reply(&reader, &reply) == AREG_OK) {
-        line->asked_ns = 0;
+        if (line->is_missed)
+            log_write(warden->host->log, LOG_INFO, "%s answers again",
+                      fence_contact_id(warden->fence, line->contact_index)->text);
+        line->asked_ns = line->unheard_ns = 0;
+        line->is_missed = false;
         fence_hear(warden->fence, clock_now_ns(), line->contact_index, &reply);
     }
     packet_fini(packet);
@@ -195,6 +204,18 @@ static bool is_connected(const struct warden *warden, unsigned contact_index)
     return line && dealers_is_up(warden->dealers, peer_of(warden, line));
 }
 
+static void watch_silence(const struct warden *warden, struct warden_line *line, uint64_t now_ns)
+{
+    line->unheard_ns = line->unheard_ns ? line->unheard_ns : now_ns;
+    if (line->is_missed || now_ns - line->unheard_ns < UNHEARD_S * UINT64_C(1000000000))
+        return;
+    line->is_missed = true;
+    log_write(warden->host->log, LOG_WARN,
+              "%s at %s has not answered for %d s: it is down, or cannot be reached from here. For what that means, "
+              "run: areg-reconfig status",
+              fence_contact_id(warden->fence, line->contact_index)->text, line->address, UNHEARD_S);
+}
+
 static void send_greetings(struct warden *warden, uint64_t now_ns)
 {
     struct request request;
@@ -202,6 +223,8 @@ static void send_greetings(struct warden *warden, uint64_t now_ns)
     unsigned contact_index;
     while (fence_next_greeting(warden->fence, &contact_index, &request)) {
         struct warden_line *line = warden->line_of[contact_index];
+        if (line)
+            watch_silence(warden, line, now_ns);
         if (!is_connected(warden, contact_index))
             continue;
         if (line->asked_ns != 0 && now_ns - line->asked_ns > SILENCE_NS) {

@@ -122,6 +122,8 @@ class Health(unittest.TestCase):
         self.assertNotIn("replace", status)
         self.assertIn("s3 was started from another cluster file", self.admin(9, "plan", "delta", 2))
 
+        for _ in range(20):  # Any of the seeds may answer first.
+            self.cluster.reconfig_elsewhere(["s3", "s1"], "history", "--timeout", 2000).check_returncode()
         misled = self.cluster.reconfig_elsewhere(["s3"], "status", "--timeout", 500).stdout.decode()
         self.assertIn("the seed that answered may be the host with the wrong file", misled)
         self.assertNotIn("move its data directory", misled)

@@ -276,7 +276,8 @@ class NightWatch(unittest.TestCase):
         self.kill("s4")
         self.write_new_keys()
         status = self.await_status(11, "s4 .* down")
-        self.mend("s4", Row("host dead", status, "", "start it", 0), lambda: self.start("s4"))
+        log = self.await_log("s1", "s4 at .* has not answered")
+        self.mend("s4", Row("host dead", status, log, "start it", 0), lambda: self.start("s4"))
 
     def disk_replaced(self) -> None:
         self.start_empty("s5")
@@ -288,7 +289,6 @@ class NightWatch(unittest.TestCase):
 
     def wrong_cluster_file(self) -> None:
         (self.dir / "other.conf").write_text((self.dir / "genesis.conf").read_text().replace("delta = 8", "delta = 7"))
-        self.cluster.seeds = self.cluster.where("s1", "s2")  # A new client believes the first seed that answers.
         self.start_empty("s4", "other.conf")
         self.write_new_keys()
         status = self.await_status(11, "warning: s4 was started from another cluster file")
@@ -307,12 +307,13 @@ class NightWatch(unittest.TestCase):
         self.proxies["s2"].bar(self.hosts["s1"].process.pid)
         self.write_new_keys()
         status = self.await_status(11, "warning: s1 cannot reach s2 at .* check firewalls")
+        log = self.await_log("s1", "s2 at .* has not answered")
 
         def open_port() -> None:
             for gate in self.proxies.values():
                 gate.heal()
 
-        self.mend("s1", Row("firewall", status, "", "open the port", 0), open_port)
+        self.mend("s1", Row("firewall", status, log, "open the port", 0), open_port)
 
     def old_directory(self) -> None:
         copy = self.copy_directory("s3", "yesterday")
