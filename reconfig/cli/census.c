@@ -48,6 +48,11 @@ static bool is_catching_up(const struct cluster_view *view, const struct host_as
     return findings_lack(view, host).is_catching_up;
 }
 
+static bool is_behind(const struct cluster_view *view, const struct host_asked *host)
+{
+    return findings_lack(view, host).is_behind;
+}
+
 static bool is_scrubbing(const struct cluster_view *view, const struct host_asked *host)
 {
     return host_says(host, FIGURE_SCRUB_IS_RUNNING, "true") && is_checked(view, host);
@@ -226,9 +231,12 @@ void census_print(FILE *to, const struct cluster_view *view, const struct census
     if (census->lacking.count > 0) {
         fputs(is_lost ? "; " : "", to);
         print_tally(to, census->lacking, "register lacks fragments", "registers lack fragments");
+    } else if (!is_lost && has_any(view, is_behind)) {
+        fputs("no fragment is known to be damaged", to);
     } else if (!is_lost) {
         fputs(has_any(view, is_checked) ? "no fragment is known to be damaged or missing" : "not checked", to);
     }
+    print_hosts(to, view, is_behind, "; missing some for under a minute: ", "");
     print_hosts(to, view, is_catching_up, "; still catching up: ", "");
     fputc('\n', to);
     print_keys(to, census, is_verbose);

@@ -21,6 +21,7 @@ bool lack_is_open(struct lack lack)
 void lack_add(struct lack *sum, struct lack more)
 {
     sum->is_catching_up |= more.is_catching_up;
+    sum->is_behind |= more.is_behind;
     sum->missing_count += more.missing_count;
     sum->missing_s = more.missing_s > sum->missing_s ? more.missing_s : sum->missing_s;
     sum->damaged_count += more.damaged_count;
@@ -85,8 +86,10 @@ static struct lack read_lack(const struct host_asked *host, const struct json_fi
         read_count(&field, "bad_records", &lack.bad_record_count);
         read_count(&field, "lost", &lack.lost_count);
     }
-    if (lack.missing_s < MISSING_S_MIN && !lack.is_catching_up && !host->facts.has_repaired)
+    if (lack.missing_s < MISSING_S_MIN && !lack.is_catching_up && !host->facts.has_repaired) {
+        lack.is_behind = lack.missing_count > 0;
         lack.missing_count = 0;
+    }
     return lack;
 }
 

@@ -15,6 +15,7 @@ enum { MISSING_S_MIN = 60 };
 /** Registers of one host. The counts are disjoint. */
 struct lack {
     bool is_catching_up;       /* the host may lack anything */
+    bool is_behind;            /* some are missing that do not count yet */
     uint64_t missing_count;    /* 0 until they count: see MISSING_S_MIN */
     uint64_t missing_s;        /* for how long the host has known of missing ones */
     uint64_t damaged_count;    /* not rebuilt yet */

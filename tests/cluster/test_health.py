@@ -106,6 +106,9 @@ class Health(unittest.TestCase):
         self.cluster.reconfig_begin("apply", "delta", 2)
         harness.wait_until(lambda: self.cluster.shard()["change"] == "stuck", 20, "the change is stuck")
         self.assertIn("stuck: some registers are lost", self.admin(12, "status"))
+        self.admin(0, "ok-to-stop", "s1")
+        self.admin(0, "pause")
+        self.assertEqual(self.cluster.shard()["change"], "paused")
 
     def test_a_host_with_another_cluster_file_is_named_with_both_digests(self) -> None:
         self.start(3, "repl:3")

@@ -36,7 +36,10 @@ static void a_count_is_exact_until_two_hosts_may_count_the_same_registers(void *
     (void)state;
     reported_init(&cluster, "rs:5,3");
     assert_string_equal(printed(FORM_TEXT), "data: no fragment is known to be damaged or missing\n");
-    reported_set(&cluster, 0, "\"0\":{\"damaged\":3,\"bad_records\":1,\"missing\":50,\"missing_s\":1}", "", "");
+    reported_set(&cluster, 0, "\"0\":{\"missing\":50,\"missing_s\":1}", "", "");
+    assert_string_equal(printed(FORM_TEXT),
+                        "data: no fragment is known to be damaged; missing some for under a minute: s0\n");
+    reported_set(&cluster, 0, "\"0\":{\"damaged\":3,\"bad_records\":1}", "", "");
     assert_string_equal(printed(FORM_TEXT), "data: 4 registers lack fragments\n");
     reported_set(&cluster, 1, "\"1\":{\"damaged\":2}", "", "");
     assert_string_equal(printed(FORM_TEXT), "data: 6 registers lack fragments\n");
