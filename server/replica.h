@@ -10,7 +10,7 @@
  * FULL.
  *
  * Memberships change at run time: JOIN adds one, and FINALIZE retires the older ones, whose data replica_tick() then
- * deletes. The record of a retired configuration is deleted at the first start after its data is gone.
+ * deletes. The record of a retired configuration is deleted by the first replica_create() after its data is gone.
  *
  * replica_read() may run on one thread while the writer thread changes the replica (see memberships.h).
  * replica_create() and replica_destroy() must run alone.

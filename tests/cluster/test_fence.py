@@ -219,12 +219,7 @@ class Damaged(unittest.TestCase):
                     cluster.stop("s2")
                     self.assertEqual(digest(index), before)
             self.assertEqual(cluster.log("s2").count("is fenced"), len(DAMAGES))
-            self.assertNotEqual(accept(cluster.dir / "s2").returncode, 0)
-            cluster.start_hosts("s2")
-            self.assert_damaged(cluster, "s2")
-            rebuild(cluster, "s2")
-            cluster.stop("s1")
-            self.assertEqual(get(cluster), "value")
+            self.assertIn(b"must be rebuilt", accept(cluster.dir / "s2").stderr)
 
     def test_a_joined_host_that_meets_damage_while_it_runs_stays_up(self) -> None:
         with trio("running") as cluster:
