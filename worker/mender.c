@@ -323,6 +323,12 @@ static void note_failure(struct ward *ward, bool is_of_survey, enum lack lack, s
 /* There must be a free task. */
 static void begin_repair(struct mender *mender, struct ward *ward, struct slice key, enum lack lack, bool is_of_survey)
 {
+    for (struct task *task = mender->tasks; task < mender->tasks + REPAIR_COUNT_MAX; task++) {
+        if (task->repair.state == REPAIR_FREE || task->ward != ward || !slice_equal(task->repair.key, key))
+            continue;
+        task->is_of_survey |= is_of_survey; /* It is being repaired already. */
+        return;
+    }
     const struct slice copy = lack == LACK_BAD_RECORD ? (struct slice){0} : slice_copy(key);
     if (!copy.owner) {
         note_failure(ward, is_of_survey, lack, key);
