@@ -353,13 +353,25 @@ static void answer_hello(struct service *service, const struct sender *from, con
     slice_unref(&reply.payload);
 }
 
-/** A damaged host does not know whether its cluster is closed, so it does not even give away the cluster map. */
+/** Counted; empty for a joined host, which had it in its store, and without memory. */
+static struct slice encode_known_cluster(const struct cluster *cluster)
+{
+    struct buffer *room = cluster->host_count > 0 ? buffer_create(CLUSTER_ENCODED_BYTES_MAX) : NULL;
+    if (!room)
+        return (struct slice){0};
+    return slice_of(room, 0, cluster_encode(cluster, buffer_at(room), CLUSTER_ENCODED_BYTES_MAX));
+}
+
+/** With the cluster map, admins see the damage even if all hosts have it. */
 static void answer_damaged(struct service *service, struct peer *from, const struct request *request)
 {
     struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase, .fence = FENCE_DAMAGED};
     if (request->kind == MESSAGE_HELLO) {
         reply.hello = hello_of(service->host);
+        if (request->hello.wants_cluster)
+            reply.payload = encode_known_cluster(service->host->cluster);
         add_reply(service, from, &reply);
+        slice_unref(&reply.payload);
     } else if (request->kind != MESSAGE_STATUS) {
         answer_fenced(service, from, request);
     } else if (answer_status(service, NULL, request, &reply) == AREG_OK) {

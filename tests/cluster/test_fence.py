@@ -221,6 +221,15 @@ class Damaged(unittest.TestCase):
             self.assertEqual(cluster.log("s2").count("is fenced"), len(DAMAGES))
             self.assertIn(b"must be rebuilt", accept(cluster.dir / "s2").stderr)
 
+    def test_hosts_that_are_all_damaged_are_no_new_cluster(self) -> None:
+        with trio("all") as cluster:
+            cluster.stop()
+            for host in cluster.ids:
+                DAMAGES["heads"](cluster.dir / host / "data.mdb")
+            cluster.start_hosts()
+            result = cluster.areg("put", "k", "value", "--timeout", 500)
+            self.assertEqual(result.stderr.count(b"is fenced (its store is damaged)"), 3)
+
     def test_a_joined_host_that_meets_damage_while_it_runs_stays_up(self) -> None:
         with trio("running") as cluster:
             must(cluster.reconfig("apply", "replace", "s3", *cluster.add_hosts("s4")))
