@@ -52,7 +52,8 @@ static enum areg_error submit_rebuild(struct operation *operation, const struct 
 {
     operation->move.needs_value = op->wants_fragment;
     operation->move.worker = op->registration;
-    return config_member_index(&operation->source->config, &op->registration.host) < 0 ? AREG_EINVAL : AREG_OK;
+    const bool is_member = config_member_index(&operation->source->config, &op->registration.host) >= 0;
+    return is_member || !op->wants_fragment ? AREG_OK : AREG_EINVAL;
 }
 
 enum areg_error move_submit(struct client *client, struct operation *operation, const struct client_op *op)
@@ -91,8 +92,9 @@ static void ask_members(struct client *client, struct operation *operation, enum
     if (operation->target && !is_in_target)
         options.link = operation->target->descriptor;
     options.is_for_repair = operation->kind == CLIENT_REBUILD;
-    if (options.is_for_repair) /* Do not count on its fragment. */
-        voters_add(&options.slow, (unsigned)config_member_index(options.config, &operation->move.worker.host));
+    const int own = options.is_for_repair ? config_member_index(options.config, &operation->move.worker.host) : -1;
+    if (own >= 0) /* Do not count on its fragment. */
+        voters_add(&options.slow, (unsigned)own);
     enum areg_error error;
     if (state == OP_REGISTERING)
         error = config_ask_begin(&operation->ask, &options, ASK_REGISTER, operation->question, now_ns);

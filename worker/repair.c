@@ -48,12 +48,14 @@ void repair_fini(struct repair *repair)
 {
     drop_result(repair);
     slice_unref(&repair->key);
+    slice_unref(&repair->successor);
     repair->state = REPAIR_FREE;
 }
 
 uint32_t repair_busy_bytes(const struct repair *repair)
 {
-    const bool is_fetching = repair->step == REPAIR_FETCH && repair->state != REPAIR_DUE;
+    const bool is_fetching =
+        (repair->step == REPAIR_FETCH && repair->state != REPAIR_DUE) || repair->step == REPAIR_SUCCESSOR;
     const bool is_storing = repair->step == REPAIR_STORE && !repair->is_unmarking;
     return repair->state != REPAIR_FREE && (is_fetching || is_storing) ? repair->mend.entry.value_bytes : 0;
 }
@@ -78,7 +80,7 @@ bool repair_submit(struct repair *repair, struct client *client, uint64_t now_ns
     struct client_op op = {.kind = CLIENT_STAT, .key = repair->key, .deadline_ns = now_ns + PATIENCE_NS + transit_ns};
     if (repair->step != REPAIR_COMPLETE) {
         op.kind = CLIENT_REBUILD;
-        op.source = repair->post->descriptor;
+        op.source = repair->step == REPAIR_SUCCESSOR ? repair->successor : repair->post->descriptor;
         op.registration = *repair->post->self;
         op.wants_fragment = repair->step == REPAIR_FETCH;
     }
@@ -95,8 +97,19 @@ void repair_done(struct repair *repair, struct client_done *done)
         go_on(repair, REPAIR_LOOK);
         return;
     }
+    if (repair->step == REPAIR_SUCCESSOR) {
+        const bool is_there = done->error == AREG_OK && done->is_complete && !tag_is_zero(done->entry.tag) &&
+                              tag_compare(done->entry.tag, repair->mend.entry.tag) >= 0;
+        end(repair, is_there ? LACK_NOTHING : LACK_LOST);
+        return;
+    }
+    if (done->error == AREG_ECORRUPT) {
+        repair->lack = LACK_LOST;
+        repair->state = REPAIR_ANSWERED;
+        return;
+    }
     if (done->error != AREG_OK) {
-        end(repair, done->error == AREG_ECORRUPT ? LACK_LOST : repair->lack);
+        end(repair, repair->lack);
         return;
     }
     drop_result(repair);
@@ -151,11 +164,26 @@ static void choose_step(struct repair *repair, struct store_txn *txn, const stru
         go_on(repair, repair->step == REPAIR_LOOK ? REPAIR_FETCH : REPAIR_STORE);
 }
 
+static void look_in_successor(struct repair *repair, struct store_txn *txn)
+{
+    struct link link;
+    if (store_link_get(txn, repair->post->slot, &link) == AREG_OK && link.status == LINK_PENDING)
+        repair->successor = slice_copy(link.descriptor);
+    if (repair->successor.owner)
+        go_on(repair, REPAIR_SUCCESSOR);
+    else
+        end(repair, LACK_LOST);
+}
+
 void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_ns)
 {
     const bool is_storing = repair->step == REPAIR_STORE && repair->state == REPAIR_RUNNING;
     if (repair->state != REPAIR_ANSWERED && !is_storing)
         return;
+    if (repair->lack == LACK_LOST) {
+        look_in_successor(repair, txn);
+        return;
+    }
     struct stored_register held;
     const enum areg_error error = store_register_get(txn, repair->post->slot, repair->key, &held);
     if (error != AREG_OK && error != AREG_ENOTFOUND) {

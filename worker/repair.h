@@ -6,6 +6,7 @@
  *    v |
  *   COMPLETE                                  a stat, once: a decided configuration takes only complete values
  *
+ * If the value is lost and a change is pending, SUCCESSOR looks there: clients' new values go to the successor only.
  * Each step is DUE, then RUNNING, then ANSWERED. STORE runs until the store shows the result.
  */
 #ifndef WORKER_REPAIR_H
@@ -41,7 +42,7 @@ bool post_covers(const struct post *post, const struct stored_register *held, st
 /** The newest entry that is marked as damaged; NULL: none. */
 const struct stored_entry *register_marked(const struct stored_register *held);
 
-enum repair_step { REPAIR_LOOK, REPAIR_COMPLETE, REPAIR_FETCH, REPAIR_STORE };
+enum repair_step { REPAIR_LOOK, REPAIR_COMPLETE, REPAIR_FETCH, REPAIR_SUCCESSOR, REPAIR_STORE };
 enum repair_state { REPAIR_FREE, REPAIR_DUE, REPAIR_RUNNING, REPAIR_ANSWERED, REPAIR_ENDED };
 
 struct repair {
@@ -49,6 +50,7 @@ struct repair {
     enum repair_step step;
     const struct post *post; /* borrowed */
     struct slice key;        /* counted */
+    struct slice successor;  /* counted; SUCCESSOR: its descriptor */
     enum lack lack;          /* as far as is known; at the end: what remains */
     bool has_completed;      /* the step COMPLETE is over */
     bool is_unmarking;       /* STORE removes the mark of `entry` */

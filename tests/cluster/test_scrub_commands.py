@@ -55,6 +55,19 @@ class Scrubs(unittest.TestCase):
         self.admin(0, "repair")
         self.admin(0, "status")
 
+    def test_a_lost_value_that_is_replaced_during_a_change_is_no_longer_named(self) -> None:
+        self.start(3, "repl:3", "a", "b", "c")
+        for host in "s1", "s2", "s3":
+            with open(self.cluster.dir / host / "fragments", "r+b") as file:
+                file.write(b"rot" * len(VALUE))
+        self.assertIn("data: 3 values are lost", self.admin(12, "scrub"))
+        change = self.cluster.reconfig_begin("apply", "replace", "s1", *self.cluster.add_hosts("s4"))
+        harness.wait_until(lambda: "pending" in self.admin(12, "status"), 20, "the change is pending")
+        harness.must(self.cluster.areg("put", "a", "anew"))
+        harness.must(self.cluster.areg("del", "b"))
+        self.assertIn('data: 1 value is lost\n  lost: "c"\n', self.admin(12, "repair", "s1", "s2", "s3"))
+        change.kill()
+
     def test_a_host_that_returns_has_caught_up_when_status_is_healthy(self) -> None:
         self.start(3, "repl:3")
         self.cluster.kill("s3")
