@@ -7,10 +7,10 @@
 #include <string.h>
 
 #define SECOND_NS UINT64_C(1000000000)
-/* Without a cause, a configuration is surveyed this often, or less often if it has more keys than the rate allows. */
+/* Without a cause, a configuration is surveyed this often, or less often if the host has too many keys for the rate. */
 #define ROUTINE_NS (30 * SECOND_NS)
 enum { ROUTINE_KEYS_PER_S = 500 };
-/* Even with a cause, a rest follows each survey, so that surveys stay below these rates on average. */
+/* Even with a cause, a rest follows each survey, so that the host's surveys stay below these rates on average. */
 enum { REST_KEYS_PER_S = 10000, REST_FAILURES_PER_S = 500, REST_BYTES_PER_S = 4 << 20 };
 /* A survey that leaves something lacking is repeated after this time. */
 #define AGAIN_NS (3 * SECOND_NS)
@@ -38,7 +38,8 @@ struct ward {
     struct survey survey;
     uint64_t due_ns;    /* of the next survey */
     uint64_t rested_ns; /* no cause but mender_ask() makes it earlier than this */
-    uint64_t rest_ns;   /* for the failed repairs of the running survey */
+    uint64_t rest_ns;   /* what the running or the last survey costs, with its failed repairs */
+    uint64_t key_count; /* of the last survey */
     unsigned listing_failure_count;
     uint64_t repair_counts[LACK_COUNT]; /* under way */
     struct lacks left;                  /* by the last survey, and by repairs since */
@@ -273,11 +274,30 @@ static void begin_survey(struct mender *mender, struct ward *ward)
     ward->is_asked = false;
 }
 
+static uint64_t routine_pause_ns(const struct mender *mender)
+{
+    uint64_t key_count = 0;
+    for (unsigned i = 0; i < mender->ward_count; i++)
+        key_count += mender->wards[i]->key_count;
+    return larger(ROUTINE_NS, key_count * (SECOND_NS / ROUTINE_KEYS_PER_S));
+}
+
+/* Configurations share the rates, so a rest includes those of the others that rest now. */
+static uint64_t shared_rest_ns(const struct mender *mender, const struct ward *ward, uint64_t now_ns)
+{
+    uint64_t rest_ns = 0;
+    for (unsigned i = 0; i < mender->ward_count; i++)
+        if (mender->wards[i] == ward || mender->wards[i]->rested_ns > now_ns)
+            rest_ns += mender->wards[i]->rest_ns;
+    return rest_ns;
+}
+
 static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns)
 {
-    const uint64_t key_count = ward->survey.key_count;
     const bool is_whole = ward->survey.state == SURVEY_ENDED;
-    uint64_t pause_ns = larger(ROUTINE_NS, key_count * (SECOND_NS / ROUTINE_KEYS_PER_S));
+    ward->key_count = ward->survey.key_count;
+    ward->rest_ns += ward->key_count * (SECOND_NS / REST_KEYS_PER_S);
+    uint64_t pause_ns = routine_pause_ns(mender);
     if (is_whole) {
         ward->left = ward->failed.examples.lack >= ward->stray.examples.lack ? ward->failed : ward->stray;
         ward->is_catching_up = false;
@@ -285,7 +305,7 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     if (!is_whole || total_of(ward->left.counts) > 0)
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;
-    ward->rested_ns = now_ns + key_count * (SECOND_NS / REST_KEYS_PER_S) + ward->rest_ns;
+    ward->rested_ns = now_ns + shared_rest_ns(mender, ward, now_ns);
     ward->due_ns = ward->is_asked ? now_ns : larger(smaller(ward->due_ns, now_ns + pause_ns), ward->rested_ns);
     ward->is_asked |= ward->is_serving_ask && !is_whole;
     ward->is_serving_ask = false;
