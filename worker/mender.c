@@ -46,8 +46,9 @@ struct ward {
     struct lacks failed;                /* so far in the running survey */
     struct lacks stray; /* by repairs of suspects meanwhile; the survey may or may not come to the same registers */
     uint64_t missing_since_ns;
-    uint64_t rebuilt_count; /* since the last news */
-    uint64_t news_ns;       /* the next news wait until then, in case more follows */
+    bool has_fetched_missing; /* since the last note_missing() */
+    uint64_t rebuilt_count;   /* since the last news */
+    uint64_t news_ns;         /* the next news wait until then, in case more follows */
     uint64_t told_counts[LACK_COUNT];
 };
 
@@ -370,6 +371,7 @@ static void end_repair(struct mender *mender, struct task *task, uint64_t now_ns
     const struct repair *repair = &task->repair;
     struct ward *ward = task->ward;
     if (repair->has_stored) {
+        ward->has_fetched_missing |= task->first_lack == LACK_MISSING;
         ward->rebuilt_count++;
         ward->news_ns = now_ns + SECOND_NS;
         mender->counters.fragment_count++;
@@ -440,14 +442,15 @@ static void count_lacks(const struct ward *ward, struct lacks *lacks)
         lacks->examples = ward->left.examples;
 }
 
+/* Only a repair starts the clock: a survey also counts abandoned writes, and writes that are on their way. */
 static void note_missing(struct ward *ward, uint64_t now_ns)
 {
-    const uint64_t count = ward->left.counts[LACK_MISSING] + ward->survey.ahead_counts[LACK_MISSING] +
-                           ward->repair_counts[LACK_MISSING] + ward->failed.counts[LACK_MISSING];
-    if (count == 0)
+    const uint64_t sure_count = ward->left.counts[LACK_MISSING] + ward->failed.counts[LACK_MISSING];
+    if (sure_count + ward->survey.ahead_counts[LACK_MISSING] + ward->repair_counts[LACK_MISSING] == 0)
         ward->missing_since_ns = 0;
-    else if (ward->missing_since_ns == 0)
+    else if (ward->missing_since_ns == 0 && (sure_count > 0 || ward->has_fetched_missing))
         ward->missing_since_ns = now_ns;
+    ward->has_fetched_missing = false;
 }
 
 static bool may_read(const struct mender *mender, const struct survey *survey)

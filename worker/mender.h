@@ -62,7 +62,7 @@ struct lacks {
 struct shard_lacks {
     uint32_t shard;
     bool is_catching_up;       /* the first survey since the host's start has not ended */
-    uint64_t missing_since_ns; /* 0: nothing is missing */
+    uint64_t missing_since_ns; /* 0: no repair has found anything missing */
     struct lacks lacks;
 };
 /** The next configuration with something to report. `*cursor` begins at 0. A shard with a pending change may repeat. */

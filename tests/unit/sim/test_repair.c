@@ -123,6 +123,7 @@ static void a_survey_counts_all_that_is_missing_before_it_repairs_more_than_one_
     while (rebuilt_by(&calm, 2) == 0)
         assert_true(sim_step(calm.sim, UINT64_MAX));
     assert_int_equal(lacks_of(&calm, 2).lacks.counts[LACK_MISSING] + rebuilt_by(&calm, 2), SIM_KEY_MAX);
+    assert_true(lacks_of(&calm, 2).missing_since_ns != 0);
     calm_idle(&calm, SECOND);
     assert_int_equal(count_intact(&calm, 2), SIM_KEY_MAX);
     calm_fini(&calm);
@@ -290,11 +291,13 @@ static void an_abandoned_write_neither_hides_a_missing_value_nor_is_completed(vo
         put_all(&calm);
         calm_pass(&calm);
         const struct tag abandoned = calm_abandon_put(&calm, 0, 0, VALUE_BYTES, holder_count);
-        calm_idle(&calm, 70 * SECOND);
+        calm_idle(&calm, 35 * SECOND);
+        /* A survey of many keys takes longer than the minute after which status counts missing fragments. */
+        for (uint64_t until_ns = calm.sim->now_ns + 35 * SECOND; sim_step(calm.sim, until_ns);)
+            assert_int_equal(lacks_of(&calm, 4).missing_since_ns, 0);
         assert_true(host_register(calm.sim, 0, 0, 0, &found));
         assert_int_equal(found.entry_count, 2);
         assert_int_equal(voters_count(watch_holders(calm.sim, 0, 0, abandoned)), holder_count);
-        assert_int_equal(lacks_of(&calm, 4).missing_since_ns, 0);
         calm_fini(&calm);
     }
 }
