@@ -45,7 +45,8 @@ enum { CONTACT_SELF = DEALER_COUNT_MAX, CONTACT_NONE };
 struct group {
     struct config_id id;
     struct code code;
-    bool is_open; /* the host has been judged for it */
+    bool is_open;       /* the host has been judged for it */
+    bool has_successor; /* on the disk, at the last fence_load() */
     struct vote vote;
     uint16_t contacts[MEMBER_COUNT_MAX]; /* by member */
 };
@@ -183,12 +184,16 @@ bool fence_admits(const struct fence *fence, const struct request *request)
     /* Hosts need these to find each other, and to trust each other's keys. */
     if (kind == MESSAGE_HINT || kind == MESSAGE_ALLOW || PLANTED(PLANT_SERVES_UNJUDGED))
         return true;
-    /* The members that it waits for may have left for good. These two are no votes, and let it get out of that. */
-    if (kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE)
+    /*
+     * The members that it waits for may have left for good. These requests are no votes, and let it get out of that.
+     * A stored successor is decided, however old the directory is.
+     */
+    const struct group *group = find_group(fence, request->config);
+    const bool is_about_successor = kind == MESSAGE_READ_CONFIG || kind == MESSAGE_WRITE_CONFIG;
+    if (kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE || (is_about_successor && group && group->has_successor))
         return fence->state == FENCE_NONE || fence->patience_end_ns == UINT64_MAX;
     if (fence->state == FENCE_WAITING)
         return false;
-    const struct group *group = find_group(fence, request->config);
     return !group || group->is_open || message_is_note(kind);
 }
 
@@ -266,7 +271,7 @@ static uint16_t want_contact(struct fence *fence, const struct member *member)
 }
 
 /* The first configuration from `*slot` on that is not retired. */
-static enum areg_error next_config(struct store_txn *txn, uint32_t *slot, struct config *config)
+static enum areg_error next_config(struct store_txn *txn, uint32_t *slot, struct config *config, bool *has_successor)
 {
     for (;; ++*slot) {
         struct link link;
@@ -276,6 +281,7 @@ static enum areg_error next_config(struct store_txn *txn, uint32_t *slot, struct
             error = store_link_get(txn, *slot, &link);
         if (error != AREG_OK)
             return error;
+        *has_successor = link.status == LINK_PENDING;
         if (link.status != LINK_FINALIZED)
             return config_decode(descriptor, config) == AREG_OK ? AREG_OK : AREG_ECORRUPT;
     }
@@ -285,9 +291,10 @@ static enum areg_error next_config(struct store_txn *txn, uint32_t *slot, struct
 static enum areg_error load_groups(struct fence *fence, struct store_txn *txn, struct group **groups, unsigned *count)
 {
     struct config config;
+    bool has_successor;
     enum areg_error error;
     unsigned room_count = 0;
-    for (uint32_t slot = 1; (error = next_config(txn, &slot, &config)) == AREG_OK; slot++) {
+    for (uint32_t slot = 1; (error = next_config(txn, &slot, &config, &has_successor)) == AREG_OK; slot++) {
         if (*count == room_count) {
             room_count = 2 * room_count + 4;
             struct group *grown = realloc(*groups, room_count * sizeof *grown);
@@ -299,6 +306,7 @@ static enum areg_error load_groups(struct fence *fence, struct store_txn *txn, s
         struct group *group = &(*groups)[(*count)++];
         *group = known ? *known
                        : (struct group){.id = config.id, .code = config.code, .is_open = fence->state == FENCE_NONE};
+        group->has_successor = has_successor;
         for (unsigned i = 0; i < config.member_count; i++)
             group->contacts[i] = want_contact(fence, &config.members[i]);
     }

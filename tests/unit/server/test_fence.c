@@ -184,6 +184,20 @@ static void a_configuration_without_a_quorum_stays_closed_beside_the_others(void
     assert_false(admits(s1, MESSAGE_PUT_DATA, &elsewhere));
 }
 
+static void a_decided_change_can_be_finished_without_a_quorum_of_the_old_members(void **state)
+{
+    (void)state;
+    struct described next;
+    describe_next(&next, &genesis[0].config, "repl:3", (const unsigned[]){4, 5, 6}, 1);
+    assert_int_equal(write_one(&s1->host, request_with(MESSAGE_WRITE_CONFIG, &genesis[0], &next)), REPLY_OK);
+    restart(s1);
+    assert_false(admits(s1, MESSAGE_WRITE_CONFIG, &genesis[0]));
+    pass(s1, FENCE_PATIENCE_NS);
+    assert_true(admits(s1, MESSAGE_READ_CONFIG, &genesis[0]) && admits(s1, MESSAGE_WRITE_CONFIG, &genesis[0]));
+    assert_false(admits(s1, MESSAGE_GET_DATA, &genesis[0]) || admits(s1, MESSAGE_PREPARE, &genesis[0]));
+    assert_false(admits(s1, MESSAGE_READ_CONFIG, &genesis[1]) || admits(s1, MESSAGE_WRITE_CONFIG, &genesis[1]));
+}
+
 static void a_number_that_was_passed_on_fences_a_copy(void **state)
 {
     (void)state;
@@ -347,6 +361,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_SITES(a_starting_host_waits_for_all_members_or_later_for_a_quorum),
         WITH_SITES(a_configuration_without_a_quorum_stays_closed_beside_the_others),
+        WITH_SITES(a_decided_change_can_be_finished_without_a_quorum_of_the_old_members),
         WITH_SITES(a_number_that_was_passed_on_fences_a_copy),
         WITH_SITES(only_hosts_are_believed),
         WITH_SITES(a_witness_keeps_its_number_when_it_hears_a_larger_one_of_another_run),
