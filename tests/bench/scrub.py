@@ -2,6 +2,7 @@
 
 import argparse
 import os
+import pathlib
 import statistics
 from collections.abc import Iterator
 
@@ -22,10 +23,20 @@ def scrubbing_count(side: sides.Areg) -> int:
     return sum(host["status"]["scrub"]["is_running"] for host in admin(side, "status")["hosts"])
 
 
+def threads_cpu_ns(side: sides.Areg, name: str = "") -> int:
+    """Of the hosts' threads whose names begin so."""
+    threads = [thread for pid in side.pids.split(",") for thread in pathlib.Path("/proc", pid, "task").iterdir()]
+    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads
+               if (thread / "comm").read_text().startswith(name))
+
+
 def measure_busy(side: sides.Areg, seconds: float) -> Figures:
     """With all five hosts scrubbing throughout. Returns when they have finished."""
     admin(side, "scrub", "--no-wait")
+    scrub_ns, all_ns = threads_cpu_ns(side, "aregd scrub"), threads_cpu_ns(side)
     figures = side.measure(LOAD, seconds)
+    share = (threads_cpu_ns(side, "aregd scrub") - scrub_ns) / (threads_cpu_ns(side) - all_ns)
+    figures["scrub_share"] = share * figures["hosts_cpu_us"] / cpu_us(figures)
     if scrubbing_count(side) != 5:
         raise SystemExit("bench: a scrub ended before the run did")
     admin(side, "scrub")
@@ -36,7 +47,7 @@ def measure(options: argparse.Namespace) -> Iterator[Row]:
     """Print the table, and yield its rows."""
     sync = options.sync[0]
     print(f"\nCPU of the client and all hosts for each put of 256 B, 64 outstanding, in us; sync {sync}")
-    print(f"{'stored':>7} |{'no scrub':>9}{'scrub':>9}{'ratio':>7}{'span':>12}")
+    print(f"{'stored':>7} |{'no scrub':>9}{'scrub':>9}{'ratio':>7}{'span':>12}{'scrub threads':>15}")
     for size, per_second in STORED:
         with sides.Areg(options.bin, options.bin, os.path.join(options.dir, "scrub"), sync) as side:
             count = str(int(per_second * (options.run + SPARE_S)))
@@ -49,5 +60,6 @@ def measure(options: argparse.Namespace) -> Iterator[Row]:
         idle, busy = (statistics.median(map(cpu_us, its)) for its in runs.values())
         ratios = sorted(cpu_us(one) / cpu_us(other) for one, other in zip(runs["busy"], runs["idle"]))
         print(f"{size:>7} |{idle:>9.1f}{busy:>9.1f}{statistics.median(ratios):>7.3f}"
-              f"{f'{ratios[0]:.2f}-{ratios[-1]:.2f}':>12}", flush=True)
+              f"{f'{ratios[0]:.2f}-{ratios[-1]:.2f}':>12}"
+              f"{statistics.median(run['scrub_share'] for run in runs['busy']):>15.1%}", flush=True)
         yield {"case": "scrub", "sync": sync, "stored": size, **runs}
