@@ -26,6 +26,7 @@ struct contact {
     bool has_answered;                   /* since this host's start */
     bool is_due;                         /* for a greeting */
     bool is_urgent;                      /* its vote waits: greet it when its number is stored */
+    bool has_urgent_run;                 /* the same, once its reply has shown that number: see is_unproved() */
     bool is_silent;                      /* it has sent no reply since the last greeting */
     uint64_t awaited_op;                 /* of the last greeting; 0: that has its reply */
     uint64_t told_count;                 /* this host's, in that greeting */
@@ -461,15 +462,35 @@ static void take_item(struct fence *fence, uint64_t now_ns, const struct report_
         store_by(fence, now_ns + FENCE_STORE_NS);
 }
 
+/*
+ * A request may come from a copy of its sender that runs elsewhere, such as a backup that is tried out. Its numbers
+ * would fence the original. So a new run counts only when a reply from the member's own address has shown it.
+ */
+static bool is_unproved(struct fence *fence, const struct report_item *item, bool is_urgent)
+{
+    const struct heard *heard = hearsay_find(&fence->hearsay, &item->of);
+    if (heard && (heard->latest.run == item->number.run || heard->latest.count >= item->number.count))
+        return false;
+    for (struct contact *contact = fence->contacts; contact < fence->contacts + fence->contact_count; contact++) {
+        if (item->number.count == 0 || !host_id_equal(&contact->id, &item->of.host))
+            continue;
+        contact->is_due = true;
+        contact->has_urgent_run |= is_urgent;
+    }
+    return true;
+}
+
 /* Returns the count of this host that the sender has stored. */
-static uint64_t take_items(struct fence *fence, uint64_t now_ns, struct report *report)
+static uint64_t take_items(struct fence *fence, uint64_t now_ns, struct report *report, bool is_request)
 {
     const struct registration *self = &fence->with.self;
     struct report_item item;
     uint64_t stored_count = 0;
     while (report_next(report, &item)) {
         if (!host_id_equal(&item.of.host, &self->host)) {
-            take_item(fence, now_ns, &item);
+            const bool is_claim = is_request && host_id_equal(&item.of.host, &report->head.sender.host);
+            if (!is_claim || !is_unproved(fence, &item, report->head.is_urgent))
+                take_item(fence, now_ns, &item);
         } else if (item.of.incarnation == self->incarnation) {
             check_own(fence, &report->head.sender.host, item.number);
             stored_count = larger(stored_count, item.stored_count);
@@ -491,14 +512,19 @@ static void note_answer(struct fence *fence, const struct host_id *from, uint64_
     judge(fence);
 }
 
-/* False: it is malformed, or from another cluster. */
-static bool take_report(struct fence *fence, uint64_t now_ns, struct slice encoded, struct report_head *head)
+/* `asked` is the contact whose reply it is; NULL: it is a request. False: it is malformed, or from another cluster. */
+static bool take_report(struct fence *fence, uint64_t now_ns, struct slice encoded, struct contact *asked,
+                        struct report_head *head)
 {
     struct report report;
     if (!report_open(&report, encoded) || !config_id_equal(report.head.cluster, fence->with.cluster))
         return false;
     *head = report.head;
-    const uint64_t stored_count = take_items(fence, now_ns, &report);
+    if (asked) {
+        head->is_urgent = asked->has_urgent_run;
+        asked->has_urgent_run = false;
+    }
+    const uint64_t stored_count = take_items(fence, now_ns, &report, !asked);
     const struct heard *heard = hearsay_find(&fence->hearsay, &head->sender);
     const bool is_urgent = head->is_urgent && heard && heard->stored_count < heard->latest.count;
     if (is_urgent && fence->state != FENCE_WENT_BACK)
@@ -511,16 +537,16 @@ void fence_hear(struct fence *fence, uint64_t now_ns, unsigned contact_index, co
 {
     struct report_head head;
     CHECK(contact_index < fence->contact_count);
+    struct contact *contact = &fence->contacts[contact_index];
     if (reply->kind != MESSAGE_HELLO || reply->status != REPLY_OK)
         return;
     if (reply->hello.numbers.bytes == 0) {
         note_answer(fence, &reply->hello.host, reply->fence == FENCE_NONE ? UINT64_MAX : 0, false);
-    } else if (take_report(fence, now_ns, reply->hello.numbers, &head) && reply->fence != FENCE_WENT_BACK) {
+    } else if (take_report(fence, now_ns, reply->hello.numbers, contact, &head) && reply->fence != FENCE_WENT_BACK) {
         struct heard *heard = hearsay_find(&fence->hearsay, &head.sender);
         if (heard && heard->shown_op != 0 && heard->shown_op <= reply->op)
             heard->replaced = (struct commit_number){0};
     }
-    struct contact *contact = &fence->contacts[contact_index];
     contact->is_silent = false;
     if (contact->awaited_op == reply->op)
         contact->awaited_op = 0;
@@ -533,7 +559,7 @@ void fence_answer(struct fence *fence, uint64_t now_ns, enum role role, const st
 {
     struct report_head head = {0};
     if (request->hello.numbers.bytes > 0 && (role == ROLE_HOST || role == ROLE_OPEN)) {
-        if (take_report(fence, now_ns, request->hello.numbers, &head))
+        if (take_report(fence, now_ns, request->hello.numbers, NULL, &head))
             tell_last(fence);
         reply->hello.numbers = make_report(fence, &head.sender.host, false);
     }

@@ -420,9 +420,7 @@ static enum exit_code accept_data(const char *path)
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
     printf("The directory is accepted as it is%s. The host serves it from its next start on, without what it has "
-           "acknowledged since this copy was made.\n"
-           "If the original host still runs, start this copy only where it cannot reach that cluster: it would fence "
-           "the original.\n",
+           "acknowledged since this copy was made.\n",
            was_fenced ? ", and is no longer fenced" : "");
     return EXIT_CODE_OK;
 }

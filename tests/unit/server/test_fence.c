@@ -101,11 +101,13 @@ static void greet_as(struct site *from, struct site *to, enum role role)
         assert_int_equal(answer.hello.numbers.bytes, 0);
 }
 
-/* Twice, since a host tells nothing new after a greeting that was lost. */
+/* Twice, since a host tells nothing new after a greeting that was lost. The other believes a new run only when it asks.
+ */
 static void greet(struct site *from, struct site *to)
 {
     greet_as(from, to, ROLE_HOST);
     greet_as(from, to, ROLE_HOST);
+    greet_as(to, from, ROLE_HOST);
 }
 
 static void greet_older_release(struct site *from, const struct site *to)
@@ -306,6 +308,27 @@ static void an_accepted_directory_is_fenced_by_no_number_from_before(void **stat
 
 /* ---------------------------------------------------------------- commits */
 
+static void an_accepted_copy_at_another_address_does_not_fence_its_original(void **state)
+{
+    (void)state;
+    bool was_fenced;
+    unsigned contact_index;
+    commit(s1, MESSAGE_PUT_DATA);
+    greet(s1, s2);
+    struct site trial = {.host = {.number = s1->host.number, .store = copy_of(s1)}};
+    struct store_txn *txn = begin(trial.host.store, STORE_WRITE);
+    assert_int_equal(fence_accept(txn, 1, &was_fenced), AREG_OK);
+    assert_int_equal(store_commit(txn), AREG_OK);
+    restart(&trial);
+    const struct request request = greeting(&trial, s2, &contact_index);
+    struct reply answer = hello_of(s2, &request);
+    fence_answer(s2->fence, now_ns, ROLE_HOST, &request, &answer);
+    greet(s2, s1);
+    assert_int_equal(fence_state(s1->fence), FENCE_NONE);
+    fence_destroy(trial.fence);
+    store_close(trial.host.store);
+}
+
 static void hosts_that_store_numbers_come_to_rest(void **state)
 {
     (void)state;
@@ -368,6 +391,7 @@ int main(void)
         WITH_SITES(a_host_that_was_set_back_with_its_memory_is_fenced_after_more_commits),
         WITH_SITES(a_number_from_before_many_restarts_is_still_its_own),
         WITH_SITES(an_accepted_directory_is_fenced_by_no_number_from_before),
+        WITH_SITES(an_accepted_copy_at_another_address_does_not_fence_its_original),
         WITH_SITES(hosts_that_store_numbers_come_to_rest),
         WITH_SITES(a_vote_is_answered_when_another_member_has_stored_its_number),
     };
