@@ -37,6 +37,7 @@ enum { GREETING_INTERVAL_MS = 2000 };
 
 /* Older releases report none of these, and do not know MESSAGE_SCRUB. */
 #define FIGURE_SCRUB_IS_RUNNING "scrub.is_running"
+#define FIGURE_SCRUB_CHECKS_INDEX "scrub.checks_index"
 #define FIGURE_SCRUB_REGISTERS "scrub.registers" /* read by the running scrub, or else by the last one */
 #define FIGURE_SCRUB_BYTES "scrub.bytes"
 #define FIGURE_SCRUB_DAMAGED "scrub.damaged"

@@ -20,7 +20,7 @@ enum { REST_KEYS_PER_S = 10000, REST_FAILURES_PER_S = 500, REST_BYTES_PER_S = 4 
 #define SILENCE_NS (3 * SECOND_NS)
 /* The first timeout of a listing. It doubles with each failure. */
 #define LISTING_NS (4 * SECOND_NS)
-enum { LISTING_DOUBLINGS_MAX = 4 };
+enum { LISTING_DOUBLINGS_MAX = 2 };
 /* The interval at which repairs look whether their notes are committed, and the delay after the engine had no room. */
 #define POLL_NS UINT64_C(2000000)
 #define BUSY_NS UINT64_C(50000000)
@@ -607,6 +607,9 @@ bool mender_next_lacks(const struct mender *mender, unsigned *cursor, struct sha
 {
     while (*cursor < mender->ward_count) {
         const struct ward *ward = mender->wards[(*cursor)++];
+        if (!ward->is_catching_up && ward->survey.state == SURVEY_OFF && ward->left.examples.lack == LACK_NOTHING &&
+            total_of(ward->repair_counts) == 0)
+            continue;
         lacks->shard = ward->post.shard;
         lacks->is_catching_up = ward->is_final && ward->is_catching_up;
         lacks->missing_since_ns = ward->missing_since_ns;

@@ -64,6 +64,7 @@ static bool take_figures(struct scrub_run *run, const struct host_asked *host)
         return has_moved || has_compared;
     /* Periodic surveys go on while a scrub hangs. */
     has_moved |= has_compared && !host_says(host, FIGURE_SCRUB_IS_RUNNING, "true");
+    has_moved |= host_says(host, FIGURE_SCRUB_CHECKS_INDEX, "true");
     has_moved |= update(host, FIGURE_SCRUB_REGISTERS, &run->register_count);
     has_moved |= update(host, FIGURE_SCRUB_BYTES, &run->bytes);
     update(host, FIGURE_SCRUB_DAMAGED, &run->damaged_count);

@@ -37,6 +37,7 @@ struct agent {
     atomic_bool is_curious; /* send a HELLO to all peers, to see which are reachable */
     struct job *unsent;     /* a note that the writer's queue had no room for */
     uint64_t load_ns;       /* time of the next periodic reload */
+    uint64_t rested_ns;     /* no reload before this */
     uint64_t greet_ns;      /* time of the next periodic greeting */
     struct log_limit trouble;
 };
@@ -88,6 +89,7 @@ static void load(struct agent *agent)
 {
     struct store_txn *txn = NULL;
     uint64_t hidden_count;
+    const uint64_t began_ns = clock_thread_ns();
     agent->load_ns = handle_now_ns() + LOAD_NS;
     enum areg_error error = store_begin(agent->host->store, STORE_READ, &txn);
     if (error == AREG_OK)
@@ -95,6 +97,7 @@ static void load(struct agent *agent)
     if (error == AREG_OK)
         error = mender_load(repairs_mender(agent->repairs), txn);
     store_abort(txn);
+    agent->rested_ns = clock_rested_ns(began_ns);
     if (error == AREG_OK)
         return;
     atomic_store(&agent->has_news, true);
@@ -205,7 +208,8 @@ static void *run(void *arg)
 {
     struct agent *agent = arg;
     while (!atomic_load(&agent->is_stopping)) {
-        if (atomic_exchange(&agent->has_news, false) || handle_now_ns() >= agent->load_ns)
+        const bool is_rested = clock_now_ns() >= agent->rested_ns;
+        if ((is_rested && atomic_exchange(&agent->has_news, false)) || handle_now_ns() >= agent->load_ns)
             load(agent);
         if (atomic_exchange(&agent->is_curious, false) || handle_now_ns() >= agent->greet_ns)
             greet(agent);
@@ -229,6 +233,8 @@ static void *run(void *arg)
         wake_ns = mend_ns < wake_ns ? mend_ns : wake_ns;
         wake_ns = agent->load_ns < wake_ns ? agent->load_ns : wake_ns;
         wake_ns = agent->greet_ns < wake_ns ? agent->greet_ns : wake_ns;
+        if (!is_rested && atomic_load(&agent->has_news) && agent->rested_ns < wake_ns)
+            wake_ns = agent->rested_ns;
         if (!send_notes(agent) || atomic_load(&agent->has_news)) {
             const uint64_t again_ns = handle_now_ns() + AGAIN_NS;
             wake_ns = again_ns < wake_ns ? again_ns : wake_ns;

@@ -38,6 +38,24 @@ static void hand_over(struct scrub_thread *scrub, const struct request *note)
     pthread_mutex_unlock(&scrub->lock);
 }
 
+static void show_index_check(struct scrub_thread *scrub, bool checks_index)
+{
+    pthread_mutex_lock(&scrub->lock);
+    scrub->state.checks_index = checks_index;
+    pthread_mutex_unlock(&scrub->lock);
+}
+
+/* Damage stops the host (store_on_damage). */
+static void check_index(struct scrub_thread *scrub)
+{
+    const struct host *host = scrub->with.host;
+    show_index_check(scrub, true);
+    const enum areg_error error = store_index_verify(host->store);
+    show_index_check(scrub, false);
+    if (error != AREG_OK)
+        log_write(host->log, LOG_WARN, "the scrub could not check the store's index: %s", error_sentence(error));
+}
+
 static void tell_end(const struct scrub_thread *scrub)
 {
     const struct scrub_figures figures = scrubber_figures(scrub->scrubber);
@@ -68,10 +86,7 @@ static uint64_t step(struct scrub_thread *scrub)
         hand_over(scrub, &note);
     }
     if (has_ended) {
-        /* Damage stops the host (store_on_damage). */
-        const enum areg_error error = store_index_verify(host->store);
-        if (error != AREG_OK)
-            log_write(host->log, LOG_WARN, "the scrub could not check the store's index: %s", error_sentence(error));
+        check_index(scrub);
         tell_end(scrub);
         scrub->with.ended(scrub->with.arg);
     }

@@ -31,6 +31,7 @@ void scrub_ask(struct scrub_thread *scrub);
 struct scrub_state {
     struct scrub_pace pace;
     struct scrub_figures figures;
+    bool checks_index; /* the last step of a scrub, in which the figures do not move */
 };
 struct scrub_state scrub_state(struct scrub_thread *scrub);
 

@@ -175,6 +175,7 @@ static void add_scrub(struct status_text *text, const struct scrub_state *scrub)
 {
     const uint64_t wall_s = (uint64_t)time(NULL);
     add_bool(text, FIGURE_SCRUB_IS_RUNNING, scrub->figures.is_running);
+    add_bool(text, FIGURE_SCRUB_CHECKS_INDEX, scrub->checks_index);
     add_number(text, FIGURE_SCRUB_REGISTERS, scrub->figures.register_count);
     add_number(text, FIGURE_SCRUB_BYTES, scrub->figures.bytes);
     add_number(text, FIGURE_SCRUB_DAMAGED, scrub->figures.damaged_count);

@@ -48,6 +48,7 @@ struct warden {
     struct packet_writer *writer;
     enum fence_state logged_state;
     bool has_logged_wait;
+    uint64_t rested_ns;                            /* no fence_load() before this */
     struct warden_line *line_of[DEALER_COUNT_MAX]; /* by contact; NULL: none */
     struct warden_line lines[DEALER_COUNT_MAX];
 };
@@ -243,10 +244,12 @@ static void send_greetings(struct warden *warden, uint64_t now_ns)
 static void load(struct warden *warden)
 {
     struct store_txn *txn = NULL;
+    const uint64_t began_ns = clock_thread_ns();
     enum areg_error error = store_begin(warden->host->store, STORE_READ, &txn);
     if (error == AREG_OK)
         error = fence_load(warden->fence, txn);
     store_abort(txn);
+    warden->rested_ns = clock_rested_ns(began_ns);
     if (error != AREG_OK && error != AREG_ENOMEM)
         host_fail(warden->host, "reading the configurations", error);
 }
@@ -286,7 +289,7 @@ static uint64_t take_turn(struct warden *warden)
 {
     struct fence *fence = lock(warden);
     receive(warden);
-    if (fence_needs_load(fence))
+    if (fence_needs_load(fence) && clock_now_ns() >= warden->rested_ns)
         load(warden);
     follow_contacts(warden);
     const uint64_t now_ns = clock_now_ns();
