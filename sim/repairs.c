@@ -54,8 +54,10 @@ void repairs_step(struct sim *sim, uint32_t host_index)
     const uint32_t agent = agent_of_host(sim, host_index);
     const uint64_t now_ns = process_now(sim, agent);
     CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
+    struct replica_counters counters;
+    replica_counters(sim->hosts[host_index].replica, &counters);
     if (scrubber_wake_ns(repairer->scrubber) <= now_ns &&
-        scrubber_step(repairer->scrubber, txn, now_ns, 1 + now_ns / SECOND))
+        scrubber_step(repairer->scrubber, txn, now_ns, 1 + now_ns / SECOND, counters.puts))
         mender_ask(repairer->mender);
     if (mender_is_due(repairer->mender, now_ns))
         mender_inspect(repairer->mender, txn, now_ns);

@@ -2,6 +2,7 @@
 
 #include "core/bytes.h"
 #include "server/replica.h"
+#include "store/record.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,11 @@
 /* One step reads what the rate allows in this time. Longer steps cost less CPU, but hold their snapshot longer. */
 #define STEP_NS UINT64_C(50000000)
 enum { STEP_BYTES_MAX = 4 << 20 };
+/*
+ * While clients write, a read from the disk counts as at least this much. Smaller ones cost the disk and the CPU about
+ * the same, and 2,000 of them a second would make each put a tenth dearer.
+ */
+enum { BUSY_READ_BYTES_MIN = 64 << 10, BUSY_PUTS_PER_S = 50 };
 /* How often the position is stored, and how often the end is, until the store shows it. */
 #define SAVE_NS (30 * SECOND_NS)
 #define END_AGAIN_NS SECOND_NS
@@ -35,6 +41,9 @@ struct scrubber {
     uint32_t slot; /* the scrub goes on in the first configuration from this slot on, */
     size_t after_bytes;
     uint8_t after[AREG_KEY_BYTES_MAX]; /* after this key */
+    bool is_host_busy;
+    uint64_t put_count; /* of the host, at the last step */
+    uint64_t step_ns;
     uint64_t wake_ns;
     uint64_t save_ns;
     struct slice progress; /* counted; as it was last handed out */
@@ -139,6 +148,7 @@ struct visit {
     struct config config;
     uint64_t register_count;
     uint64_t bytes;
+    uint64_t padding_bytes; /* up to BUSY_READ_BYTES_MIN */
     bool has_stopped;
     unsigned chosen_count; /* registers that the second scan has yet to visit */
     unsigned probe_count;
@@ -150,7 +160,7 @@ _Static_assert((int)ENTRY_COUNT_MAX <= FRAGMENT_PROBE_COUNT_MAX, "every register
 /* The time that the step's reads take at the rate limits. */
 static uint64_t paced_ns(const struct visit *visit)
 {
-    const uint64_t bytes_ns = visit->bytes * SECOND_NS / visit->scrubber->pace.bytes_per_s;
+    const uint64_t bytes_ns = (visit->bytes + visit->padding_bytes) * SECOND_NS / visit->scrubber->pace.bytes_per_s;
     const uint64_t registers_ns = visit->register_count * (SECOND_NS / SCRUB_REGISTERS_PER_S);
     return bytes_ns > registers_ns ? bytes_ns : registers_ns;
 }
@@ -172,6 +182,9 @@ static bool choose_register(struct slice key, const struct stored_register *foun
                                     .fragment_bytes = fits ? stored->fragment_bytes : 0,
                                     .checksum = stored->entry.fragment_checksum};
         visit->bytes += stored->fragment_bytes;
+        if (visit->scrubber->is_host_busy && stored->fragment_bytes > FRAGMENT_INLINE_BYTES_MAX &&
+            stored->fragment_bytes < BUSY_READ_BYTES_MIN)
+            visit->padding_bytes += BUSY_READ_BYTES_MIN - stored->fragment_bytes;
     }
     visit->register_count++;
     visit->chosen_count++;
@@ -283,9 +296,14 @@ static bool await_end(struct scrubber *scrubber, struct store_txn *txn, uint64_t
     return !scrubber->is_ending;
 }
 
-bool scrubber_step(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns, uint64_t wall_s)
+bool scrubber_step(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns, uint64_t wall_s,
+                   uint64_t put_count)
 {
     drop_marks(scrubber);
+    scrubber->is_host_busy =
+        put_count - scrubber->put_count > (now_ns - scrubber->step_ns) / (SECOND_NS / BUSY_PUTS_PER_S);
+    scrubber->put_count = put_count;
+    scrubber->step_ns = now_ns;
     const uint64_t wait_s = wait_s_of(scrubber, wall_s);
     if (scrubber->is_asked || (!scrubber->figures.is_running && wait_s == 0))
         begin(scrubber, wall_s);

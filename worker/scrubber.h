@@ -37,10 +37,11 @@ void scrubber_set_pace(struct scrubber *scrubber, struct scrub_pace pace);
 void scrubber_ask(struct scrubber *scrubber);
 
 /**
- * Read a bounded amount (a read transaction). `wall_s` is the time since 1970. Returns true when a scrub has ended, and
- * its marks are stored.
+ * Read a bounded amount (a read transaction). `wall_s` is the time since 1970, and `put_count` the replica's counter.
+ * Returns true when a scrub has ended, and its marks are stored.
  */
-bool scrubber_step(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns, uint64_t wall_s);
+bool scrubber_step(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns, uint64_t wall_s,
+                   uint64_t put_count);
 /** The next MESSAGE_MARK or MESSAGE_SCRUBBED. Its slices are lent until the next step. */
 bool scrubber_next_note(struct scrubber *scrubber, struct request *note);
 uint64_t scrubber_wake_ns(const struct scrubber *scrubber);

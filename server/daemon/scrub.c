@@ -78,7 +78,9 @@ static uint64_t step(struct scrub_thread *scrub)
         return UINT64_MAX;
     if (!host_may_serve(host) || store_begin(host->store, STORE_READ, &txn) != AREG_OK)
         return clock_now_ns() + AGAIN_NS;
-    const bool has_ended = scrubber_step(scrub->scrubber, txn, clock_now_ns(), (uint64_t)time(NULL));
+    struct replica_counters counters;
+    replica_counters(host->replica, &counters);
+    const bool has_ended = scrubber_step(scrub->scrubber, txn, clock_now_ns(), (uint64_t)time(NULL), counters.puts);
     store_abort(txn);
     while (scrubber_next_note(scrub->scrubber, &note)) {
         if (note.kind == MESSAGE_MARK)

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 import sides
 from sealed import Figures, Row, cpu_us, in_turns
 
-# Values for the scrub to read, and how many it reads in a second. At 30 KiB it reaches both of its limits.
-STORED = (("256", 2000), ("30KiB", 2000), ("1MiB", 60))
+# Values for the scrub to read, and how many it reads in a second. At 192 KiB it reads the most from the disk.
+STORED = (("256", 2000), ("16KiB", 1000), ("192KiB", 320), ("1MiB", 60))
 LOAD = sides.Load("put", "256", 64)
 SPARE_S = 2
 

@@ -324,6 +324,25 @@ static void a_scrub_keeps_to_both_of_its_rates(void **state)
     calm_fini(&calm);
 }
 
+static void a_scrub_makes_fewer_small_reads_while_clients_write(void **state)
+{
+    (void)state;
+    struct calm calm;
+    begin(&calm, "repl:1", SIM_POOL_PLAIN, 400);
+    for (uint32_t i = 0; i < 400; i++)
+        assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, i, 3000)->error, AREG_OK);
+    calm_idle(&calm, 61 * SECOND);
+    ask_scrub(&calm, 0);
+    for (unsigned i = 0; i < 50; i++) {
+        assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 0, 1)->error, AREG_OK);
+        calm_idle(&calm, 10 * MS);
+    }
+    assert_in_range(scrub_of(&calm, 0).register_count, 160, 100 + 160 + 16); /* The first step sees no load. */
+    calm_idle(&calm, 200 * MS);
+    assert_false(scrub_of(&calm, 0).is_running);
+    calm_fini(&calm);
+}
+
 static void a_restart_neither_begins_a_scrub_again_nor_delays_the_next(void **state)
 {
     (void)state;
@@ -377,6 +396,7 @@ int main(void)
         cmocka_unit_test(a_write_of_which_a_host_hears_nothing_is_found_by_the_routine_survey),
         cmocka_unit_test(an_abandoned_write_neither_hides_a_missing_value_nor_is_completed),
         cmocka_unit_test(a_scrub_keeps_to_both_of_its_rates),
+        cmocka_unit_test(a_scrub_makes_fewer_small_reads_while_clients_write),
         cmocka_unit_test(a_restart_neither_begins_a_scrub_again_nor_delays_the_next),
         cmocka_unit_test(random_runs_with_repairs_restore_every_fragment),
     };
