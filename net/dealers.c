@@ -763,6 +763,7 @@ static bool end_streams(struct dealers *dealers)
         struct dealer *peer = &dealers->peers[i];
         if (peer->stream && (!peer->is_up || stream_end(peer->stream)))
             close_stream(dealers, i);
+        peer->is_up &= peer->stream != NULL; /* It may still be on the list of those with input. */
         has_more |= peer->stream != NULL;
     }
     return has_more;

@@ -297,6 +297,29 @@ static void what_is_queued_leaves_before_a_lingering_end(void **state)
     router_destroy(router, 0);
 }
 
+static void a_lingering_end_does_not_read_from_a_connection_that_it_has_closed(void **state)
+{
+    (void)state;
+    struct router *routers[] = {router_on_free_port(), router_on_free_port()};
+    struct dealers *dealers = dealers_to(routers[0]);
+    struct packet packet;
+    struct peer_id from;
+    assert_int_equal(dealers_add(dealers, router_address(routers[1])), AREG_OK);
+    await_change(dealers, 1, true);
+    make_packet(&packet, 100, 0, 0);
+    assert_true(dealers_send(dealers, 0, &packet));
+    await_at_router(routers[0], dealers, &from, &packet);
+    assert_true(answer(routers[0], &from, &packet));
+    dealers_wait(dealers, PATIENCE_MS); /* The reply is noticed, and stays unread. */
+    make_packet(&packet, 100, 1, 16 << 20);
+    assert_true(dealers_send(dealers, 1, &packet));
+    dealers_destroy(dealers, PATIENCE_MS);
+    await_at_router(routers[1], NULL, &from, &packet);
+    packet_fini(&packet);
+    router_destroy(routers[0], 0);
+    router_destroy(routers[1], 0);
+}
+
 static void a_host_is_found_by_its_name(void **state)
 {
     (void)state;
@@ -493,6 +516,7 @@ int main(void)
         cmocka_unit_test(sending_does_not_swallow_the_news_of_a_reply),
         cmocka_unit_test(no_packet_is_overlooked_in_bursts),
         cmocka_unit_test(what_is_queued_leaves_before_a_lingering_end),
+        cmocka_unit_test(a_lingering_end_does_not_read_from_a_connection_that_it_has_closed),
         cmocka_unit_test(a_host_is_found_by_its_name),
         cmocka_unit_test(an_unknown_name_is_looked_up_again),
         cmocka_unit_test(a_host_that_is_connected_lacks_no_descriptor),
