@@ -175,26 +175,6 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->moved_count = outcome->moved_bytes = 0;
 }
 
-void client_cut_init(struct client_cut *cut, struct codec *codec, struct code code, struct slice value)
-{
-    cut->code.n = 0;
-    cut->value_digest = checksum_value(value);
-    if (!codec || codec_encode(codec, value, voters_all(code.n), cut->fragments) != AREG_OK)
-        return;
-    cut->code = code;
-    for (unsigned i = 0; i < code.n; i++) {
-        const bool is_copy = i > 0 && cut->fragments[i].at == cut->fragments[i - 1].at;
-        cut->checksums[i] = is_copy ? cut->checksums[i - 1] : checksum_fragment(cut->fragments[i]);
-    }
-}
-
-void client_cut_fini(struct client_cut *cut)
-{
-    for (unsigned i = 0; i < cut->code.n; i++)
-        slice_unref(&cut->fragments[i]);
-    cut->code.n = 0;
-}
-
 struct code client_code(const struct client *client, struct slice key)
 {
     const int64_t shard = client->cluster ? cluster_shard_of_key(client->cluster, key) : -1;

@@ -20,6 +20,7 @@
  *   sequence.c     the configurations of a shard, as far as this client knows them
  *   peers.c        the hosts and their latency; fetches the cluster map
  *   timers.c       which operation is due next
+ *   cut.c          the fragments of a value
  *
  * Comments name invariants (I1 to I12) and schedules (S1 to S19): docs/protocol.md, "What is cited".
  */

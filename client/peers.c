@@ -6,7 +6,7 @@
 #include "core/check.h"
 #include "core/digest.h"
 #include "core/plant.h"
-#include "dap/dap.h"
+#include "dap/ask.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -124,7 +124,7 @@ void peer_note_reply(struct client *client, unsigned peer_index, const struct as
 static bool is_servable(const struct cluster *cluster)
 {
     for (unsigned i = 0; i < cluster->pool_count; i++)
-        if (!dap_of(cluster->pools[i].code))
+        if (!dap_ask_of(cluster->pools[i].code))
             return false;
     return true;
 }

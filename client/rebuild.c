@@ -5,7 +5,7 @@
 #include "client/engine.h"
 
 #include "codec/checksum.h"
-#include "dap/ldr.h"
+#include "dap/location.h"
 
 static enum areg_error make_fragment(const struct operation *operation, const struct coded_value *value,
                                      struct slice *fragment)

@@ -8,7 +8,7 @@
 #include "client/engine.h"
 
 #include "core/check.h"
-#include "dap/dap.h"
+#include "dap/ask.h"
 
 #include <stdlib.h>
 
@@ -54,7 +54,7 @@ static struct codec *codec_for(struct client *client, struct code code)
 static bool complete_view(struct client *client, struct view *view)
 {
     view->reference_count = 1;
-    view->codec = dap_of(view->config.code) ? codec_for(client, view->config.code) : NULL;
+    view->codec = dap_ask_of(view->config.code) ? codec_for(client, view->config.code) : NULL;
     if (!view->codec)
         return false;
     for (unsigned i = 0; i < view->config.member_count; i++) {

@@ -1,9 +1,7 @@
 /*
  * ABD, answering half: one (tag, value), replaced by a newer one [ARES, ABD].
  */
-#include "dap/abd.h"
-
-#include "dap/list.h"
+#include "dap/list_answer.h"
 
 static enum areg_error abd_put_data(const struct seat *seat, struct slice key, const struct entry *entry,
                                     struct slice fragment, struct answer_effect *effect)

@@ -47,4 +47,11 @@ struct dap_answer {
     enum areg_error (*sweep)(const struct seat *seat, struct slice key, struct tag tag, struct answer_effect *effect);
 };
 
+extern const struct dap_answer abd_answer;
+extern const struct dap_answer treas_answer;
+extern const struct dap_answer ldr_answer;
+
+/** NULL for a code that this build does not know. */
+const struct dap_answer *dap_answer_of(struct code code);
+
 #endif

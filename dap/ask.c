@@ -2,8 +2,7 @@
 
 #include "core/check.h"
 #include "core/plant.h"
-#include "dap/dap.h"
-#include "dap/list.h"
+#include "dap/list_ask.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -181,13 +180,25 @@ bool ask_awaits_someone(const struct ask *ask)
 
 /* ---------------------------------------------------------------- beginning */
 
+const struct dap_ask *dap_ask_of(struct code code)
+{
+    switch (code_speaks(code)) {
+    case DAP_ABD: /* TREAS with k = 1 */
+    case DAP_TREAS:
+        return &treas_ask;
+    case DAP_LDR:
+        return &ldr_ask;
+    default:
+        return NULL;
+    }
+}
+
 static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options *options)
 {
     CHECK(ask->candidate_count == 0 && ask->value.present.bits == 0 && ask->piece_count == 0);
     CHECK(ask->next.bytes == 0 && ask->later.bytes == 0 && ask->location.bytes == 0);
-    const struct dap *dap = dap_of(options->config->code);
-    CHECK(dap != NULL); /* A configuration that this build cannot serve is refused when it is learned. */
-    ask->dap = dap->ask;
+    ask->dap = dap_ask_of(options->config->code);
+    CHECK(ask->dap != NULL); /* A configuration that this build cannot serve is refused when it is learned. */
     ask->kind = kind;
     ask->state = ASK_WAITING;
     ask->error = AREG_OK;
@@ -520,7 +531,7 @@ static bool next_is_sound(const struct ask *ask, const struct reply *reply)
     if (known.bytes > 0 && slice_equal(reply->next.descriptor, known))
         return true;
     if (config_decode(reply->next.descriptor, &next) != AREG_OK || !config_same_shard(&next, ask->config) ||
-        !dap_of(next.code))
+        !dap_ask_of(next.code))
         return false;
     if (reply->next.status == LINK_FINALIZED)
         return reply->status == REPLY_UNKNOWN_CONFIG || is_news(ask, next.index);

@@ -329,4 +329,10 @@ void ask_want(struct ask *ask, unsigned member_index);
 /** Lower `wake_ns` to this time. */
 void ask_wake_at(struct ask *ask, uint64_t at_ns);
 
+extern const struct dap_ask treas_ask;
+extern const struct dap_ask ldr_ask;
+
+/** NULL for a code that this build does not know. Only the files of the DAPs depend on which one is in use. */
+const struct dap_ask *dap_ask_of(struct code code);
+
 #endif

@@ -18,12 +18,11 @@
  * Only directories store the configuration's successor. So the check for a successor uses the replies of the last phase
  * of put-data, and of the first phase of get-data (docs/protocol.md, "LDR").
  */
-#include "dap/ldr.h"
-
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/plant.h"
-#include "dap/list.h"
+#include "dap/list_ask.h"
+#include "dap/location.h"
 
 /* ---------------------------------------------------------------- directories and replicas */
 

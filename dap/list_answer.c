@@ -1,11 +1,11 @@
 /*
  * Answers requests about a register's list of entries, for all DAPs that keep one [ARES, TREAS].
  */
+#include "dap/list_answer.h"
 #include "codec/checksum.h"
 #include "codec/codec.h"
 #include "core/ablation.h"
 #include "dap/claim_answer.h"
-#include "dap/list.h"
 
 #include <string.h>
 

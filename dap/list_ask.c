@@ -1,10 +1,10 @@
 /*
  * Requests and replies about a register's list of entries, shared by the asking halves of all DAPs.
  */
+#include "dap/list_ask.h"
 #include "codec/checksum.h"
 #include "core/key.h"
 #include "core/key_page.h"
-#include "dap/list.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -7,12 +7,10 @@
  * above `confirmed` stay, whatever delta says: otherwise crashed writers block every reader (S3). Only past the hard
  * limits of entries and bytes does the paper's rule apply.
  */
-#include "dap/treas.h"
-
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/plant.h"
-#include "dap/list.h"
+#include "dap/list_answer.h"
 
 #include <string.h>
 

@@ -17,13 +17,11 @@
  * tags below its own as trimmed. For quorums that are not defined by a count, the rule is stated with sets: a tag may
  * have completed if maybe(t) and the members that have not replied together form a write quorum.
  */
-#include "dap/treas.h"
-
 #include "codec/checksum.h"
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/plant.h"
-#include "dap/list.h"
+#include "dap/list_ask.h"
 
 /* ---------------------------------------------------------------- beginning and requests */
 

@@ -2,7 +2,6 @@
 
 #include "core/check.h"
 #include "core/plant.h"
-#include "dap/dap.h"
 #include "reconfig/config_ask.h"
 
 #include <inttypes.h>
@@ -234,7 +233,8 @@ enum areg_error config_validate_join(struct store_txn *txn, const struct joiner 
         return config_final_get(txn, joined->shard, &reply->next);
     }
     const int member_index = config_member_index(joined, &joiner->host);
-    if (member_index < 0 || joined->members[member_index].incarnation != joiner->incarnation || !dap_of(joined->code))
+    if (member_index < 0 || joined->members[member_index].incarnation != joiner->incarnation ||
+        !dap_answer_of(joined->code))
         reply->status = REPLY_INVALID;
     else
         effect->is_news = true;

@@ -2,7 +2,6 @@
 
 #include "core/check.h"
 #include "core/plant.h"
-#include "dap/dap.h"
 
 _Static_assert(TRANSFER_PART_COUNT == 32, "a bit for each part");
 
@@ -100,7 +99,7 @@ static enum areg_error look(const struct seat *seat, struct slice key, struct ta
     struct get_data asked = {.want = WANT_TAG, .tag = tag};
     if (PLANTED(PLANT_ADOPT_OTHER_TAG))
         asked.want = WANT_NEWEST;
-    const enum areg_error error = dap_of(seat->config->code)->answer->get_data(seat, key, &asked, data, fragment);
+    const enum areg_error error = dap_answer_of(seat->config->code)->get_data(seat, key, &asked, data, fragment);
     for (unsigned i = 0; error == AREG_OK && i < data->entry_count; i++)
         effect->damaged_count += (data->entries[i].flags & ENTRY_DAMAGED) != 0;
     return error;
@@ -145,7 +144,7 @@ static enum areg_error find_in_parent(const struct seat *parent, const struct re
 static enum areg_error adopt_from(const struct seat *seat, const struct seat *parent, const struct request *request,
                                   struct reply *reply, struct adopt_effect *effect)
 {
-    const struct dap_answer *answer = dap_of(seat->config->code)->answer;
+    const struct dap_answer *answer = dap_answer_of(seat->config->code);
     struct data_reply data;
     struct slice fragment = {0};
     const struct entry *from;

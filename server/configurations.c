@@ -3,7 +3,7 @@
  * (docs/protocol.md, "Changing the configuration"). A retired configuration must never be recreated empty.
  */
 #include "core/check.h"
-#include "dap/dap.h"
+#include "dap/answer.h"
 #include "reconfig/config_answer.h"
 #include "reconfig/history_answer.h"
 #include "reconfig/transfer_answer.h"
@@ -18,7 +18,7 @@ static enum areg_error join_genesis(struct replica *replica, struct store_txn *t
     struct link final;
     uint32_t slot;
     cluster_genesis_config(replica->cluster, shard, &config);
-    if (config_member_index(&config, &replica->host) < 0 || !dap_of(config.code))
+    if (config_member_index(&config, &replica->host) < 0 || !dap_answer_of(config.code))
         return AREG_OK;
     enum areg_error error = config_final_get(txn, shard, &final);
     if (error != AREG_OK || final.status == LINK_FINALIZED)
@@ -70,7 +70,7 @@ static enum areg_error load_membership(struct replica *replica, struct store_txn
     const int member_index = config_member_index(&config, &replica->host);
     if (member_index < 0)
         return AREG_ECORRUPT;
-    if (!dap_of(config.code))
+    if (!dap_answer_of(config.code))
         return AREG_EVERSION;
     enum areg_error error = store_link_get(txn, slot, &link);
     if (error != AREG_OK)

@@ -1,7 +1,6 @@
 #include "server/memberships.h"
 
 #include "core/check.h"
-#include "dap/dap.h"
 
 #include <stdlib.h>
 
@@ -70,16 +69,13 @@ static bool reserve(struct memberships *memberships)
 bool memberships_join(struct memberships *memberships, const struct config *config, uint32_t slot,
                       unsigned member_index)
 {
-    const struct dap *dap = dap_of(config->code);
+    const struct dap_answer *dap = dap_answer_of(config->code);
     CHECK(dap && config->shard < memberships->shard_count && member_index < config->member_count);
     struct membership *joined = reserve(memberships) ? malloc(sizeof *joined) : NULL;
     if (!joined)
         return false;
-    *joined = (struct membership){.config = *config,
-                                  .slot = slot,
-                                  .member_index = member_index,
-                                  .answer = dap->answer,
-                                  .next = memberships->joining};
+    *joined = (struct membership){
+        .config = *config, .slot = slot, .member_index = member_index, .answer = dap, .next = memberships->joining};
     memberships->joining = joined;
     memberships->joining_count++;
     memberships->has_news = true;

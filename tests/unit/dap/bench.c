@@ -13,7 +13,7 @@ void bench_open(struct bench *bench, const char *code, unsigned delta)
     *bench = (struct bench){.config = {.delta = (uint16_t)delta}};
     CHECK(code_parse(code, &bench->config.code) == AREG_OK);
     bench->config.member_count = bench->config.code.n;
-    bench->answer = dap_of(bench->config.code)->answer;
+    bench->answer = dap_answer_of(bench->config.code);
     bench->room = malloc(AREG_VALUE_BYTES_MAX + 1);
     CHECK(bench->room != NULL);
     const struct store_options options = {.path = "", .sync = true};

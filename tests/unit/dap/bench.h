@@ -5,7 +5,8 @@
 #ifndef TESTS_UNIT_DAP_BENCH_H
 #define TESTS_UNIT_DAP_BENCH_H
 
-#include "dap/dap.h"
+#include "codec/codec.h"
+#include "dap/answer.h"
 #include "store/store_memory.h"
 
 struct bench {

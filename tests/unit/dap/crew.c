@@ -171,7 +171,7 @@ static struct seat sit(struct crew *crew, unsigned member, enum store_mode mode)
 
 static const struct dap_answer *answer_of(const struct crew *crew)
 {
-    return dap_of(crew->config.code)->answer;
+    return dap_answer_of(crew->config.code);
 }
 
 static void change(struct crew *crew, const struct seat *seat, const struct flight *flight)

@@ -5,7 +5,8 @@
 #ifndef TESTS_UNIT_DAP_CREW_H
 #define TESTS_UNIT_DAP_CREW_H
 
-#include "dap/dap.h"
+#include "dap/answer.h"
+#include "dap/ask.h"
 #include "store/store_memory.h"
 
 #define MS UINT64_C(1000000)

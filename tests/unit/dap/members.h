@@ -5,7 +5,7 @@
 #ifndef TESTS_UNIT_DAP_MEMBERS_H
 #define TESTS_UNIT_DAP_MEMBERS_H
 
-#include "dap/dap.h"
+#include "dap/ask.h"
 
 #define MS UINT64_C(1000000)
 

@@ -3,7 +3,7 @@
  * cover their lists.
  */
 #include "bench.h"
-#include "dap/ldr.h"
+#include "dap/location.h"
 
 #include "codec/checksum.h"
 

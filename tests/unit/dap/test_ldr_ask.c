@@ -3,7 +3,7 @@
  */
 #include "ldr_crew.h"
 
-#include "dap/ldr.h"
+#include "dap/location.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Reads and writes of "ldr:3,3" that meet dropped or damaged values, or a successor. */
 #include "ldr_crew.h"
 
-#include "dap/ldr.h"
+#include "dap/location.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

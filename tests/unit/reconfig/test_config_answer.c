@@ -1,7 +1,7 @@
 /*
  * The answering half of the messages about configurations: links, consensus, joining, finalizing, incarnations.
  */
-#include "dap/dap.h"
+#include "dap/answer.h"
 #include "described.h"
 #include "reconfig/config_answer.h"
 #include "store/store_memory.h"

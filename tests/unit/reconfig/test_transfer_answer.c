@@ -3,7 +3,7 @@
  */
 #include "codec/checksum.h"
 #include "codec/codec.h"
-#include "dap/dap.h"
+#include "dap/answer.h"
 #include "described.h"
 #include "reconfig/transfer_answer.h"
 #include "store/store_memory.h"
@@ -263,7 +263,7 @@ static struct entry put_into(const struct seat *seat, struct tag tag, struct sli
     struct slice fragment = fragment_of(seat->config, seat->member_index, value);
     struct entry entry = entry_of_value(tag, value, fragment);
     struct answer_effect effect;
-    const struct dap_answer *answer = dap_of(seat->config->code)->answer;
+    const struct dap_answer *answer = dap_answer_of(seat->config->code);
     assert_true(answer->fragment_fits(seat, &entry, fragment));
     assert_int_equal(answer->put_data(seat, KEY, &entry, fragment, &effect), AREG_OK);
     slice_unref(&fragment);
@@ -284,8 +284,7 @@ static bool adopt(struct world *world, const struct entry *entry)
 static unsigned ask_new(struct world *world, struct tag tag, struct data_reply *data, struct slice *fragment)
 {
     const struct get_data asked = {.want = WANT_TAG, .tag = tag};
-    assert_int_equal(dap_of(world->d.config.code)->answer->get_data(&world->seat, KEY, &asked, data, fragment),
-                     AREG_OK);
+    assert_int_equal(dap_answer_of(world->d.config.code)->get_data(&world->seat, KEY, &asked, data, fragment), AREG_OK);
     return data->entry_count;
 }
 
@@ -451,7 +450,7 @@ static void a_delete_is_adopted_without_a_fragment(void **state)
     struct slice fragment;
     open_world(&world, "rs:5,3", "rs:5,3", HOSTS);
     const struct entry entry = {.tag = tag_of(3), .flags = ENTRY_TOMBSTONE};
-    const struct dap_answer *answer = dap_of((struct code){.dap = DAP_TREAS})->answer;
+    const struct dap_answer *answer = dap_answer_of((struct code){.dap = DAP_TREAS});
     assert_int_equal(answer->put_data(&world.parent, KEY, &entry, (struct slice){0}, &effect), AREG_OK);
     assert_true(adopt(&world, &entry));
     assert_int_equal(ask_new(&world, tag_of(3), &data, &fragment), 1);

@@ -1,13 +1,8 @@
-/*
- * Shared code of the DAPs whose members keep a list of entries for each register: asking and answering halves.
- */
-#ifndef DAP_LIST_H
-#define DAP_LIST_H
+/* Shared code of the asking halves of the DAPs whose members keep a list of entries for each register. */
+#ifndef DAP_LIST_ASK_H
+#define DAP_LIST_ASK_H
 
-#include "dap/answer.h"
 #include "dap/ask.h"
-
-/* ---------------------------------------------------------------- asking: list_ask.c */
 
 /** GET_TAG: handle a reply. */
 void list_hear_tag(struct ask *ask, unsigned member_index, const struct reply *reply);
@@ -39,22 +34,5 @@ bool list_is_late(const struct ask *ask, uint64_t since_ns, uint64_t now_ns);
 struct slice list_fragment_of(struct code code, const struct reply *reply, const struct entry *entry);
 /** PUT_DATA: fill in the request with a member's fragment. AREG_ENOMEM only. */
 enum areg_error list_request_put(struct ask *ask, unsigned member_index, struct request *request) MUST_USE;
-
-/* ---------------------------------------------------------------- answering: list_answer.c, treas_answer.c */
-
-/** The largest tag that the register has or had. */
-struct tag list_newest(const struct stored_register *held);
-enum areg_error list_get_tag(const struct seat *seat, struct slice key, struct tag *newest);
-enum areg_error list_get_data(const struct seat *seat, struct slice key, const struct get_data *asked,
-                              struct data_reply *reply, struct slice *payload);
-/** Whether an entry is one that a client may put. */
-bool list_entry_fits(const struct entry *entry);
-bool list_fragment_fits(const struct seat *seat, const struct entry *entry, struct slice fragment);
-/** Whether there is room for a fragment. A delete is always accepted, because it eventually frees space. */
-bool list_has_room(const struct seat *seat, const struct entry *entry, struct slice fragment);
-/** Insert an entry, and trim the list as TREAS does. */
-enum areg_error list_put_data(const struct seat *seat, struct slice key, const struct entry *entry,
-                              struct slice fragment, struct answer_effect *effect);
-enum areg_error list_sweep(const struct seat *seat, struct slice key, struct tag tag, struct answer_effect *effect);
 
 #endif

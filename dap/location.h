@@ -1,12 +1,11 @@
-/* The two tables of LDR, for dap.c, and the encoding of a location: the set of replicas that have a value. */
-#ifndef DAP_LDR_H
-#define DAP_LDR_H
+/* The encoding of a location in LDR: the set of replicas that have a value. */
+#ifndef DAP_LOCATION_H
+#define DAP_LOCATION_H
 
-#include "dap/answer.h"
-#include "dap/ask.h"
-
-extern const struct dap_ask ldr_ask;
-extern const struct dap_answer ldr_answer;
+#include "core/buffer.h"
+#include "core/code.h"
+#include "core/error.h"
+#include "core/quorum.h"
 
 /** What a directory keeps as the "fragment" of a value: a bit for each replica that has it, little-endian. */
 enum { LOCATION_BYTES = 4 };
