@@ -1,9 +1,7 @@
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(XXHASH REQUIRED libxxhash>=0.8.0) # XXH3 is stable since then; its header only: see xxh3.h
 
-areg_folder(codec
-    SOURCES checksum.c codec.c tables.c xxh3_plain.c
-    LIBRARIES areg_core PkgConfig::ISAL)
+areg_folder(EXCEPT xxh3_avx2.c LIBRARIES areg_core PkgConfig::ISAL)
 target_include_directories(areg_codec SYSTEM PRIVATE ${XXHASH_INCLUDE_DIRS})
 
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$")

@@ -1,5 +1,5 @@
 /*
- * Public keys, what a key may do, and why a host refuses (docs/security.md).
+ * Public keys, what a key may do, and why a host refuses (docs/operate/secure.md).
  */
 #ifndef CORE_ACCESS_H
 #define CORE_ACCESS_H

@@ -70,7 +70,7 @@ const char *code_print(struct code code, char text[CODE_TEXT_BYTES]);
 void code_put(struct bytes_writer *writer, struct code code);
 struct code code_get(struct bytes_reader *reader);
 
-/** The primitive whose messages the code uses [dap/ask.h]; 0: this build does not know the code. */
+/** The primitive whose messages the code uses [client/dap/ask.h]; 0: this build does not know the code. */
 enum dap_kind code_speaks(struct code code);
 /** Members that hold a fragment or a copy. */
 struct voters code_holders(struct code code);

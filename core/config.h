@@ -1,5 +1,6 @@
 /*
- * Configurations: which hosts store a shard, and with which code (docs/protocol.md, "Changing the configuration").
+ * Configurations: which hosts store a shard, and with which code (docs/internals/protocol.md, "Changing the
+ * configuration").
  *
  * A configuration is immutable. Its canonical encoding is called its descriptor, and its id is the digest of that, so
  * each can be checked against the other. Two configurations with the same members still differ in index, parent, author

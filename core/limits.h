@@ -29,7 +29,7 @@ enum {
 
     /*
      * Entries of one register on one host: delta + 1 superseded ones, plus those of running or abandoned writes. Above
-     * the limit the paper's rule applies: the oldest entry is dropped, confirmed or not (docs/protocol.md,
+     * the limit the paper's rule applies: the oldest entry is dropped, confirmed or not (docs/internals/protocol.md,
      * "Confirmation").
      */
     ENTRY_COUNT_MAX = 64,

@@ -1,6 +1,7 @@
 /*
- * The lineage of a value in a decided register: its version, and the versions that it was built on (docs/protocol.md,
- * "The lineage"). A writer whose put was overtaken learns from it whether that put has taken effect.
+ * The lineage of a value in a decided register: its version, and the versions that it was built on
+ * (docs/internals/protocol.md, "The lineage"). A writer whose put was overtaken learns from it whether that put has
+ * taken effect.
  *
  * It is encoded as a row of tags: the root, the horizon, then the latest version of each recent writer, ascending. The
  * last tag is the value's own version. Entries of plain configurations have an empty lineage.

@@ -1,5 +1,5 @@
 /*
- * What clients and hosts say to each other, as plain structs. wire/ turns them into bytes and back.
+ * What clients and hosts say to each other, as plain structs. net/wire/ turns them into bytes and back.
  *
  * A request names a shard, a configuration and, for most kinds, a key; its reply echoes `op` and `phase`, so that a
  * reply of an earlier phase is never counted in a later one (S11). Every reply about a configuration carries its
@@ -18,7 +18,8 @@
 #include "core/lineage.h"
 #include "core/tag.h"
 
-/* Every connection begins in version 1. Version 2 has the same messages, and adds a line (wire/line.h) to packets. */
+/* Every connection begins in version 1. Version 2 has the same messages, and adds a line (net/wire/line.h) to packets.
+ */
 enum { PROTOCOL_VERSION = 1, PROTOCOL_VERSION_LINES = 2 };
 
 /** The numbers are those on the wire. */
@@ -219,7 +220,8 @@ struct request {
     union {
         struct {
             bool wants_cluster;
-            struct slice numbers; /* from a host: the commit numbers that it knows (server/numbers.h); else empty */
+            struct slice
+                numbers; /* from a host: the commit numbers that it knows (server/replica/numbers.h); else empty */
         } hello;
         struct get_tag get_tag;
         struct get_data get_data;
@@ -256,7 +258,7 @@ enum reply_status {
     REPLY_OVERTAKEN = 8, /* PUT_DATA: a larger tag is promised, or the decided configuration has a successor */
 };
 
-/** Whether a host may vote (server/fence.h). The numbers are those on the wire. */
+/** Whether a host may vote (server/replica/fence.h). The numbers are those on the wire. */
 enum fence_state {
     FENCE_NONE = 0,
     FENCE_WAITING = 1,   /* it starts, and waits for the other members */

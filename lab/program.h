@@ -2,7 +2,7 @@
 #ifndef LAB_PROGRAM_H
 #define LAB_PROGRAM_H
 
-#include "cli/program.h"
+#include "client/cli/program.h"
 
 #include <linux/limits.h>
 

@@ -2,7 +2,7 @@
 # Installs the Debian packages that are missing for building and testing areg. If none is missing, it needs no root,
 # touches no network and prints nothing.
 #
-#   --tests  install the extra packages for tests of applications and reports: the languages of docs/languages.md,
+#   --tests  install the extra packages for tests of applications and reports: the languages of docs/use/languages.md,
 #            valgrind, spin, tcpdump, matplotlib, which draws reports, and a browser, about 1 GB together
 set -euo pipefail
 

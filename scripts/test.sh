@@ -121,7 +121,8 @@ run_long() {
 }
 if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/build.sh release; then
     run_long secure env -u AREG_TEST_SECONDS AREG_TEST_SECURE=1 ctest --preset dev "${secure_options[@]}"
-    run_long store_damage env AREG_TEST_ROUNDS=50000 build/dev/tests/unit/store/test_store_store_damage
+    run_long store_damage env AREG_TEST_ROUNDS=50000 \
+        build/dev/tests/unit/server/store/test_server_store_store_damage
     run_long model tests/model/check.sh
     run_long coordination env -u AREG_TEST_SECONDS AREG_TEST_ROUNDS=100 AREG_BIN_DIR="$PWD/build/release/bin" \
         AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_coordination.py

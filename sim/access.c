@@ -1,7 +1,7 @@
 #include "sim/access.h"
 
 #include "codec/checksum.h"
-#include "server/guard.h"
+#include "server/replica/guard.h"
 #include "sim/inside.h"
 
 #include <string.h>

@@ -4,7 +4,7 @@
 #ifndef SIM_ACCESS_H
 #define SIM_ACCESS_H
 
-#include "client/client.h"
+#include "client/engine/client.h"
 #include "sim/sim.h"
 
 struct caller;

@@ -1,7 +1,7 @@
 /*
- * The invariants of decided registers (docs/protocol.md, "Invariants"). The simulator acts as a learner of Paxos. It
- * sees every put leave its client and reach a disk, and so knows which versions have taken effect, whatever the clients
- * report.
+ * The invariants of decided registers (docs/internals/protocol.md, "Invariants"). The simulator acts as a learner of
+ * Paxos. It sees every put leave its client and reach a disk, and so knows which versions have taken effect, whatever
+ * the clients report.
  */
 #ifndef SIM_DECISIONS_H
 #define SIM_DECISIONS_H

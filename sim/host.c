@@ -4,7 +4,7 @@
  */
 #include "sim/inside.h"
 
-#include "server/note.h"
+#include "server/replica/note.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -31,11 +31,14 @@
 #ifndef SIM_INSIDE_H
 #define SIM_INSIDE_H
 
-#include "client/client.h"
+#include "client/engine/client.h"
 #include "core/check.h"
 #include "core/random.h"
-#include "link/link.h"
-#include "server/replica.h"
+#include "net/link/link.h"
+#include "net/wire/packet.h"
+#include "server/replica/replica.h"
+#include "server/store/store_memory.h"
+#include "server/tasks/worker.h"
 #include "sim/access.h"
 #include "sim/decisions.h"
 #include "sim/logs.h"
@@ -43,9 +46,6 @@
 #include "sim/sim.h"
 #include "sim/trace.h"
 #include "sim/wardens.h"
-#include "store/store_memory.h"
-#include "wire/packet.h"
-#include "worker/worker.h"
 
 #define US UINT64_C(1000)
 #define MS UINT64_C(1000000)

@@ -1,6 +1,6 @@
 /*
- * The invariants of registers and operations (docs/simulator.md, "What is checked"). The checks use committed data and
- * the results of operations, and do not rely on the engines' internal state.
+ * The invariants of registers and operations (docs/research/simulator.md, "What is checked"). The checks use committed
+ * data and the results of operations, and do not rely on the engines' internal state.
  */
 #include "sim/inside.h"
 

@@ -1,11 +1,11 @@
 /*
- * Runs the engine of client/log/ on one log, as libareg does, and checks L1 to L3 (docs/protocol.md, "Invariants"). The
- * checks see only the results of appends and reads, and know nothing of the log's registers.
+ * Runs the engine of client/log/ on one log, as libareg does, and checks L1 to L3 (docs/internals/protocol.md,
+ * "Invariants"). The checks see only the results of appends and reads, and know nothing of the log's registers.
  */
 #ifndef SIM_LOGS_H
 #define SIM_LOGS_H
 
-#include "client/client.h"
+#include "client/engine/client.h"
 
 struct sim;
 struct sim_logs;

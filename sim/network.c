@@ -1,5 +1,5 @@
 /*
- * The simulated network: delays, losses, duplicates, flipped bits and cut links. It carries real packets of wire/.
+ * The simulated network: delays, losses, duplicates, flipped bits and cut links. It carries real packets of net/wire/.
  */
 #include "sim/inside.h"
 

@@ -1,8 +1,9 @@
 /*
- * The checks of the fence (docs/simulator.md, "What is checked"). Together they are the steps of its proof: the other
- * members store a host's numbers in time, a starting host waits for enough of them, and what they know fences a copy.
+ * The checks of the fence (docs/research/simulator.md, "What is checked"). Together they are the steps of its proof:
+ * the other members store a host's numbers in time, a starting host waits for enough of them, and what they know fences
+ * a copy.
  */
-#include "server/numbers.h"
+#include "server/replica/numbers.h"
 #include "sim/inside.h"
 
 #include <string.h>

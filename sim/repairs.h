@@ -5,8 +5,8 @@
 #ifndef SIM_REPAIRS_H
 #define SIM_REPAIRS_H
 
-#include "worker/mender.h"
-#include "worker/scrubber.h"
+#include "server/tasks/mender.h"
+#include "server/tasks/scrubber.h"
 
 struct sim;
 

@@ -3,8 +3,8 @@
  */
 #include "sim/inside.h"
 
-#include "history/atomicity.h"
-#include "history/timeline.h"
+#include "sim/history/atomicity.h"
+#include "sim/history/timeline.h"
 
 /* After the faults end, operations must end within this time. It covers several of a client's longest waits, with its
  * clock at half speed. */

@@ -1,7 +1,7 @@
 /*
- * Reconstructs the shard's configurations from the disks, and checks their invariants (docs/simulator.md, "What is
- * checked"). No engine is consulted. A configuration is a successor once a host has committed it as one, decided once a
- * quorum has accepted it, and finalized once a host has recorded that.
+ * Reconstructs the shard's configurations from the disks, and checks their invariants (docs/research/simulator.md,
+ * "What is checked"). No engine is consulted. A configuration is a successor once a host has committed it as one,
+ * decided once a quorum has accepted it, and finalized once a host has recorded that.
  */
 #include "sim/inside.h"
 
@@ -603,7 +603,7 @@ void watch_commit(struct sim *sim, uint32_t host_index)
 
 /* ---------------------------------------------------------------- replies */
 
-/* A host that lost its disk must not answer as its old incarnation (docs/protocol.md, "Who may answer"). */
+/* A host that lost its disk must not answer as its old incarnation (docs/internals/protocol.md, "Who may answer"). */
 static void watch_memory(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     const uint32_t number = sequence_find(sim, request->config);

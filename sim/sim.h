@@ -1,18 +1,18 @@
 /*
  * The simulator runs the engines of aregd and libareg with a virtual network, disks and clocks, in one thread, from one
- * 64-bit seed. Messages are encoded by wire/. The same options give the same run, event by event.
+ * 64-bit seed. Messages are encoded by net/wire/. The same options give the same run, event by event.
  *
  * A run has two phases. The first tests safety: clients read and write while faults are injected. The second tests
  * liveness: all faults end, though as many hosts as the code tolerates may stay down. Running operations must then end
- * within a bounded virtual time, and every register must be readable and writable. The invariants of docs/simulator.md
- * are checked throughout, and the history at the end.
+ * within a bounded virtual time, and every register must be readable and writable. The invariants of
+ * docs/research/simulator.md are checked throughout, and the history at the end.
  */
 #ifndef SIM_SIM_H
 #define SIM_SIM_H
 
 #include "core/message.h"
 #include "core/plant.h"
-#include "history/history.h"
+#include "sim/history/history.h"
 
 #include <stdio.h>
 
@@ -105,7 +105,7 @@ struct sim_options {
     uint32_t value_bytes_max;
     bool has_faults;   /* use `faults`; otherwise each class is enabled at random */
     uint32_t faults;   /* bits of enum fault */
-    bool has_no_links; /* bypass link/, so that a scenario or a test can control each message */
+    bool has_no_links; /* bypass net/link/, so that a scenario or a test can control each message */
     FILE *log;         /* one line for each event; NULL: none */
     FILE *history;     /* receives the history; may be NULL */
     FILE *timeline;    /* receives the timeline of a violation; may be NULL */
@@ -164,7 +164,7 @@ struct sim_copies {
 };
 
 struct sim_report {
-    /* The failed check as named in docs/simulator.md, such as "I5" or "liveness"; "" if all passed. */
+    /* The failed check as named in docs/research/simulator.md, such as "I5" or "liveness"; "" if all passed. */
     char broken[SIM_NAME_BYTES];
     char why[SIM_WHY_BYTES];
     uint64_t broken_ns;

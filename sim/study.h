@@ -12,7 +12,7 @@
 #ifndef SIM_STUDY_H
 #define SIM_STUDY_H
 
-#include "client/client.h"
+#include "client/engine/client.h"
 #include "core/ablation.h"
 #include "core/config.h"
 #include "core/random.h"
@@ -150,7 +150,7 @@ enum areg_error study_check(const struct study_options *options, char why[STUDY_
 /* ---------------------------------------------------------------- results */
 
 struct study_report {
-    /* The failed check as named in docs/simulator.md, or "". After a failure the figures are invalid. */
+    /* The failed check as named in docs/research/simulator.md, or "". After a failure the figures are invalid. */
     char broken[40];
     char why[STUDY_WHY_BYTES];
     bool is_canceled;

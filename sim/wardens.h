@@ -1,6 +1,6 @@
 /*
- * The fence of each simulated host (server/fence.h), in runs with FAULT_RESTORE: its driver, the checks of its rules,
- * and old copies of disks.
+ * The fence of each simulated host (server/replica/fence.h), in runs with FAULT_RESTORE: its driver, the checks of its
+ * rules, and old copies of disks.
  *
  * A copy runs in place of its host, which is down meanwhile. It exchanges numbers with the other hosts, and commits
  * once it may. Clients do not reach it: a check asks its fence whether it would vote. So the run can go on after a copy
@@ -9,7 +9,7 @@
 #ifndef SIM_WARDENS_H
 #define SIM_WARDENS_H
 
-#include "server/fence.h"
+#include "server/replica/fence.h"
 
 struct caller;
 struct sim;

@@ -1,7 +1,7 @@
 /*
  * When libareg is loaded, it binds itself and its libraries to their own functions.
  */
-#include "secure/bindings.h"
+#include "net/crypto/bindings.h"
 
 #include <areg.h>
 

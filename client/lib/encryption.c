@@ -1,7 +1,7 @@
 #include "client/lib/encryption.h"
 
+#include "client/lib/envelope.h"
 #include "client/lib/handle.h"
-#include "secure/envelope.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -9,8 +9,8 @@
 #ifndef CLIENT_LIB_ENCRYPTION_H
 #define CLIENT_LIB_ENCRYPTION_H
 
-#include "client/client.h"
-#include "secure/value_keys.h"
+#include "client/engine/client.h"
+#include "client/lib/value_keys.h"
 
 struct encryption;
 

@@ -2,10 +2,10 @@
 
 #include "client/lib/encryption.h"
 #include "client/lib/value.h"
+#include "client/lib/where.h"
 #include "codec/codec.h"
 #include "core/check.h"
-#include "secure/cipher.h"
-#include "settings/where.h"
+#include "net/crypto/cipher.h"
 
 #include <pthread.h>
 #include <stdio.h>

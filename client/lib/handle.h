@@ -9,9 +9,9 @@
 #ifndef CLIENT_LIB_HANDLE_H
 #define CLIENT_LIB_HANDLE_H
 
-#include "client/client.h"
+#include "client/engine/client.h"
 #include "client/lib/hub.h"
-#include "net/dealers.h"
+#include "net/socket/dealers.h"
 
 #include <areg.h>
 

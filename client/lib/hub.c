@@ -2,7 +2,7 @@
 
 #include "client/lib/value.h"
 #include "core/check.h"
-#include "net/descriptor.h"
+#include "core/os/descriptor.h"
 
 #include <errno.h>
 #include <sched.h>

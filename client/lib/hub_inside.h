@@ -11,7 +11,7 @@
 
 #include "client/lib/handle.h"
 #include "client/lib/hub.h"
-#include "link/link.h"
+#include "net/link/link.h"
 
 #include <stdatomic.h>
 

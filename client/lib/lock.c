@@ -1,5 +1,5 @@
 /*
- * Locks with leases, and the fenced registers that their tokens protect (docs/coordination.md, "Locks").
+ * Locks with leases, and the fenced registers that their tokens protect (docs/use/coordination.md, "Locks").
  */
 #include "client/lib/call.h"
 

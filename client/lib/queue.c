@@ -1,6 +1,6 @@
 /*
- * Queues of jobs with leases, each in one register (docs/coordination.md, "Queues"). Taking a job does not change its
- * stored size, so a full queue can always be emptied.
+ * Queues of jobs with leases, each in one register (docs/use/coordination.md, "Queues"). Taking a job does not change
+ * its stored size, so a full queue can always be emptied.
  */
 #include "client/lib/call.h"
 

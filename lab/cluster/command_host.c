@@ -1,9 +1,9 @@
 /* areg-lab host: lists the hosts of a local cluster, and adds, kills, stops, starts, pauses or resumes them. */
-#include "cli/table.h"
+#include "core/cli/table.h"
+#include "core/text/suggest.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/program.h"
-#include "text/suggest.h"
 
 #include <signal.h>
 #include <string.h>

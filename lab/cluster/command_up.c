@@ -1,8 +1,8 @@
 #include "lab/cluster/command_up.h"
 
 #include "core/check.h"
+#include "core/text/json.h"
 #include "lab/cluster/local_keys.h"
-#include "text/json.h"
 
 #include <errno.h>
 #include <stdlib.h>

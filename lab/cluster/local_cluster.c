@@ -1,9 +1,9 @@
 #include "lab/cluster/local_cluster.h"
 
 #include "core/check.h"
+#include "core/text/json.h"
+#include "core/text/json_reader.h"
 #include "lab/cluster/local_keys.h"
-#include "text/json.h"
-#include "text/json_reader.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "lab/cluster/local_keys.h"
 
-#include "cli/allow_file.h"
-#include "secure/key_file.h"
+#include "core/cli/allow_file.h"
+#include "net/crypto/key_file.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "lab/experiment/checks.h"
 
-#include "history/atomicity.h"
 #include "lab/load/bench_report.h"
+#include "sim/history/atomicity.h"
 
 #include <errno.h>
 #include <inttypes.h>

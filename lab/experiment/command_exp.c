@@ -1,10 +1,10 @@
 /* areg-lab exp: lists experiments, and runs one of them or all of the paper's. */
-#include "cli/table.h"
+#include "core/cli/table.h"
+#include "core/text/json.h"
+#include "core/text/suggest.h"
 #include "lab/experiment/run.h"
 #include "lab/program.h"
 #include "lab/report/report.h"
-#include "text/json.h"
-#include "text/suggest.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -418,12 +418,13 @@ const struct command command_exp = {
     .name = "exp",
     .summary = "run experiments from files, and report the results",
     .synopsis = "exp run FILE|NAME | list | paper [FLAG...]",
-    .text = "Run an experiment from a file, which describes a cluster, a load, the settings to vary and the checks\n"
-            "(docs/experiments.md). Each combination of settings gets its own cluster, of real processes on this\n"
-            "machine or in the simulator. The results are CSV files, plots and report.html in a directory whose\n"
-            "path is printed. Plots need matplotlib. To continue an interrupted run, repeat the command with -o\n"
-            "DIR. The exit code is 1 if a check failed.\n\n"
-            "list shows the experiments that come with areg; paper runs all of them and writes one report.",
+    .text =
+        "Run an experiment from a file, which describes a cluster, a load, the settings to vary and the checks\n"
+        "(docs/research/experiments.md). Each combination of settings gets its own cluster, of real processes on this\n"
+        "machine or in the simulator. The results are CSV files, plots and report.html in a directory whose\n"
+        "path is printed. Plots need matplotlib. To continue an interrupted run, repeat the command with -o\n"
+        "DIR. The exit code is 1 if a check failed.\n\n"
+        "list shows the experiments that come with areg; paper runs all of them and writes one report.",
     .examples = "  areg-lab exp list\n"
                 "  areg-lab exp run value-size -o sizes\n"
                 "  areg-lab exp run mine.cfg --set workload.keys=10 --repeats 5\n"

@@ -1,9 +1,9 @@
 #include "lab/experiment/events.h"
 
 #include "core/check.h"
+#include "core/text/suggest.h"
+#include "core/text/units.h"
 #include "reconfig/plan/change.h"
-#include "text/suggest.h"
-#include "text/units.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef LAB_EXPERIMENT_EVENTS_H
 #define LAB_EXPERIMENT_EVENTS_H
 
-#include "cli/conf.h"
+#include "core/cli/conf.h"
 #include "lab/experiment/trial.h"
 
 /** Read the list `events` of a file, if there is one, into `trial`. AREG_EINVAL: "FILE:LINE: sentence". */

@@ -1,11 +1,11 @@
 #include "lab/experiment/experiment.h"
 
-#include "cli/conf.h"
 #include "core/check.h"
+#include "core/cli/conf.h"
+#include "core/text/suggest.h"
 #include "lab/experiment/events.h"
 #include "lab/report/figure_spec.h"
 #include "sim/study.h"
-#include "text/suggest.h"
 
 #include <errno.h>
 #include <libgen.h>

@@ -1,7 +1,7 @@
 /*
  * Reads experiment files, which describe a question, a cluster, a load, the settings to sweep, and the checks. Each
  * combination of swept values is a point, and each repeat of a point is a trial. The syntax is libconfig's; see
- * docs/experiments.md.
+ * docs/research/experiments.md.
  *
  * The whole file is validated before anything runs. Errors name the file and the line.
  */

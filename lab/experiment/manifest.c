@@ -1,7 +1,7 @@
 #include "lab/experiment/manifest.h"
 
-#include "text/json.h"
-#include "text/json_reader.h"
+#include "core/text/json.h"
+#include "core/text/json_reader.h"
 
 #include <areg.h>
 

@@ -1,10 +1,10 @@
 #include "lab/experiment/run.h"
 
 #include "core/check.h"
+#include "core/text/units.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/program.h"
 #include "lab/report/report.h"
-#include "text/units.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -1,6 +1,6 @@
 /*
  * The directory of a run: its inputs (manifest.json, experiment.cfg) and its measurements (CSV files).
- * docs/experiments.md describes the files.
+ * docs/research/experiments.md describes the files.
  *
  * A trial's rows in points.csv are written last, and mark the trial as done. So a run can be continued after any
  * interruption, even kill -9: opening the directory again drops the rows of unfinished trials, and truncated lines.

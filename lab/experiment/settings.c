@@ -1,10 +1,10 @@
 #include "lab/experiment/settings.h"
 
 #include "core/check.h"
+#include "core/text/suggest.h"
+#include "core/text/units.h"
 #include "lab/experiment/events.h"
 #include "sim/study.h"
-#include "text/suggest.h"
-#include "text/units.h"
 
 #include <inttypes.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
 #include "lab/experiment/trial_watch.h"
 
 #include "core/check.h"
-#include "server/figures.h"
-#include "text/json_reader.h"
+#include "core/figures.h"
+#include "core/text/json_reader.h"
 
 #include <areg.h>
 

@@ -1,9 +1,9 @@
 #include "lab/load/bench_report.h"
 
-#include "cli/table.h"
 #include "core/check.h"
+#include "core/cli/table.h"
 #include "core/error.h"
-#include "text/units.h"
+#include "core/text/units.h"
 
 #include <areg.h>
 

@@ -1,10 +1,10 @@
 /* areg-lab bench: runs a load against a cluster, and reports throughput and latency. */
-#include "cli/cluster_choice.h"
+#include "client/cli/cluster_choice.h"
+#include "core/text/units.h"
 #include "lab/cluster/command_up.h"
 #include "lab/cluster/local_cluster.h"
 #include "lab/load/bench_report.h"
 #include "lab/program.h"
-#include "text/units.h"
 
 #include <areg.h>
 

@@ -1,9 +1,9 @@
 /*
  * areg-lab check: check recorded histories.
  */
-#include "history/timeline.h"
+#include "core/text/json.h"
 #include "lab/program.h"
-#include "text/json.h"
+#include "sim/history/timeline.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -2,9 +2,9 @@
  * areg-lab summary: shows the latencies and outcomes in recorded histories, in total or for the last few seconds. The
  * files may still be growing.
  */
-#include "history/history.h"
 #include "lab/load/bench_report.h"
 #include "lab/program.h"
+#include "sim/history/history.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 
 #include "codec/checksum.h"
 #include "core/check.h"
-#include "history/history.h"
+#include "sim/history/history.h"
 
 #include <inttypes.h>
 #include <math.h>

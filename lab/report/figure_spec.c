@@ -1,6 +1,6 @@
 #include "lab/report/figure_spec.h"
 
-#include "text/json.h"
+#include "core/text/json.h"
 
 #include <stdio.h>
 #include <stdlib.h>

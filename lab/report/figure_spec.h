@@ -10,7 +10,7 @@
 #ifndef LAB_REPORT_FIGURE_SPEC_H
 #define LAB_REPORT_FIGURE_SPEC_H
 
-#include "cli/conf.h"
+#include "core/cli/conf.h"
 
 /**
  * Convert the `plots` of an open file to a JSON list, with defaults filled in. The caller frees it.

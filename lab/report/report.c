@@ -1,8 +1,8 @@
 #include "lab/report/report.h"
 
+#include "core/text/json.h"
 #include "lab/program.h"
 #include "lab/report/figure_spec.h"
-#include "text/json.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,7 +4,7 @@
 #include "core/check.h"
 #include "core/key.h"
 #include "core/random.h"
-#include "text/units.h"
+#include "core/text/units.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -1,12 +1,12 @@
 #include "lab/scale/scale.h"
 
 #include "core/check.h"
+#include "core/text/suggest.h"
 #include "lab/load/key_choice.h"
 #include "lab/scale/field.h"
 #include "lab/scale/study.h"
 #include "reconfig/plan/latency.h"
 #include "sim/study.h"
-#include "text/suggest.h"
 
 #include <inttypes.h>
 #include <stdio.h>

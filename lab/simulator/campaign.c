@@ -1,6 +1,6 @@
 #include "lab/simulator/campaign.h"
 
-#include "text/units.h"
+#include "core/text/units.h"
 
 #include <errno.h>
 #include <fcntl.h>

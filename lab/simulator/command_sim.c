@@ -1,13 +1,13 @@
 /*
  * areg-lab sim: runs one seed, a campaign of many seeds, a search for each planted bug, or a scenario.
  */
-#include "cli/table.h"
+#include "core/cli/table.h"
+#include "core/text/json.h"
+#include "core/text/suggest.h"
+#include "core/text/units.h"
 #include "lab/program.h"
 #include "lab/simulator/sim_report.h"
-#include "sim/scenario.h"
-#include "text/json.h"
-#include "text/suggest.h"
-#include "text/units.h"
+#include "sim/scenario/scenario.h"
 
 #include <errno.h>
 #include <inttypes.h>

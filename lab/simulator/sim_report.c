@@ -1,7 +1,7 @@
 #include "lab/simulator/sim_report.h"
 
-#include "text/json.h"
-#include "text/units.h"
+#include "core/text/json.h"
+#include "core/text/units.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "reconfig/cli/allow_edit.h"
 
-#include "text/suggest.h"
+#include "core/text/suggest.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef RECONFIG_CLI_ALLOW_EDIT_H
 #define RECONFIG_CLI_ALLOW_EDIT_H
 
-#include "cli/exit_code.h"
+#include "core/cli/exit_code.h"
 #include "reconfig/cli/hosts.h"
 
 enum allow_edit_kind {

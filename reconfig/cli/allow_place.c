@@ -1,8 +1,8 @@
 #include "reconfig/cli/allow_place.h"
 
-#include "cli/allow_file.h"
+#include "core/cli/allow_file.h"
+#include "core/text/json.h"
 #include "reconfig/cli/print.h"
-#include "text/json.h"
 
 #include <errno.h>
 #include <fcntl.h>

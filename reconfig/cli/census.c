@@ -1,9 +1,9 @@
 #include "reconfig/cli/census.h"
 
+#include "core/text/escape.h"
+#include "core/text/json.h"
 #include "reconfig/cli/findings.h"
 #include "reconfig/cli/print.h"
-#include "text/escape.h"
-#include "text/json.h"
 
 #include <inttypes.h>
 #include <string.h>

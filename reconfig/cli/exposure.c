@@ -1,7 +1,7 @@
 #include "reconfig/cli/exposure.h"
 
+#include "core/text/json_reader.h"
 #include "reconfig/cli/print.h"
-#include "text/json_reader.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef RECONFIG_CLI_EXPOSURE_H
 #define RECONFIG_CLI_EXPOSURE_H
 
-#include "net/gate.h"
+#include "net/server/gate.h"
 #include "reconfig/cli/hosts.h"
 
 enum host_security {

@@ -2,9 +2,9 @@
 #ifndef RECONFIG_CLI_FACTS_H
 #define RECONFIG_CLI_FACTS_H
 
+#include "core/figures.h"
 #include "core/limits.h"
-#include "server/figures.h"
-#include "text/json_reader.h"
+#include "core/text/json_reader.h"
 
 #include <stdbool.h>
 #include <stdint.h>

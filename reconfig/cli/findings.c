@@ -1,8 +1,8 @@
 #include "reconfig/cli/findings.h"
 
+#include "core/text/escape.h"
+#include "core/text/units.h"
 #include "reconfig/cli/print.h"
-#include "text/escape.h"
-#include "text/units.h"
 
 #include <inttypes.h>
 

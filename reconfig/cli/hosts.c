@@ -1,8 +1,8 @@
 #include "reconfig/cli/hosts.h"
 
 #include "client/lib/handle.h"
+#include "core/text/json_reader.h"
 #include "reconfig/cli/knock.h"
-#include "text/json_reader.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,10 +6,10 @@
 #define RECONFIG_CLI_HOSTS_H
 
 #include "core/error.h"
+#include "core/figures.h"
 #include "core/message.h"
-#include "net/dealers.h"
+#include "net/socket/dealers.h"
 #include "reconfig/cli/facts.h"
-#include "server/figures.h"
 
 /** A query whether a host serves one configuration. */
 struct host_probe {
@@ -66,7 +66,7 @@ bool host_probe_add(struct host_asked *host, const struct config *config) MUST_U
 
 /** The host with this id, or NULL. */
 const struct host_asked *hosts_find(const struct host_asked *hosts, unsigned host_count, const struct host_id *id);
-/** Look up a number in the host's status by its path (server/figures.h); false if it is missing. */
+/** Look up a number in the host's status by its path (core/figures.h); false if it is missing. */
 bool host_number(const struct host_asked *host, const char *path, uint64_t *number);
 /** Whether the figure at `path` equals `text`. Booleans compare as "true" and "false". */
 bool host_says(const struct host_asked *host, const char *path, const char *text);

@@ -1,6 +1,6 @@
 #include "reconfig/cli/kept.h"
 
-#include "text/units.h"
+#include "core/text/units.h"
 
 #include <errno.h>
 #include <fcntl.h>

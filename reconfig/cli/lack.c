@@ -1,6 +1,6 @@
 #include "reconfig/cli/lack.h"
 
-#include "text/units.h"
+#include "core/text/units.h"
 
 #include <inttypes.h>
 #include <string.h>

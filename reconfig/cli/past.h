@@ -6,8 +6,8 @@
 #ifndef RECONFIG_CLI_PAST_H
 #define RECONFIG_CLI_PAST_H
 
+#include "core/history_page.h"
 #include "reconfig/cli/shards.h"
-#include "reconfig/history_page.h"
 
 struct shard_past {
     unsigned count;

@@ -1,6 +1,6 @@
 #include "reconfig/cli/print.h"
 
-#include "text/json.h"
+#include "core/text/json.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "reconfig/cli/program.h"
 
-#include "net/keyring.h"
-#include "text/suggest.h"
+#include "core/text/suggest.h"
+#include "net/socket/keyring.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #ifndef RECONFIG_CLI_PROGRAM_H
 #define RECONFIG_CLI_PROGRAM_H
 
-#include "cli/program.h"
+#include "client/cli/program.h"
 #include "client/lib/handle.h"
 
 extern const struct command command_advise;

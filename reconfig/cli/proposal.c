@@ -1,9 +1,9 @@
 #include "reconfig/cli/proposal.h"
 
 #include "core/address.h"
+#include "core/text/units.h"
 #include "reconfig/cli/allow_edit.h"
 #include "reconfig/cli/print.h"
-#include "text/units.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

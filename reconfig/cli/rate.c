@@ -1,6 +1,6 @@
 #include "reconfig/cli/rate.h"
 
-#include "text/units.h"
+#include "core/text/units.h"
 
 #include <string.h>
 

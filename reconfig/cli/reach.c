@@ -1,6 +1,6 @@
 #include "reconfig/cli/reach.h"
 
-#include "text/json_reader.h"
+#include "core/text/json_reader.h"
 
 #include <stdarg.h>
 #include <stdio.h>

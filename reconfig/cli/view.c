@@ -1,6 +1,6 @@
 #include "reconfig/cli/view.h"
 
-#include "text/suggest.h"
+#include "core/text/suggest.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,11 +1,11 @@
 #include "reconfig/cli/watch.h"
 
-#include "cli/table.h"
+#include "core/cli/table.h"
+#include "core/text/json.h"
+#include "core/text/units.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/cli/verdict.h"
-#include "text/json.h"
-#include "text/units.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,3 +1,1 @@
-areg_folder(plan
-    SOURCES advise.c change.c forecast.c latency.c placement.c plan.c
-    LIBRARIES areg_text areg_core)
+areg_folder(LIBRARIES areg_core_text)

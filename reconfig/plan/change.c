@@ -2,8 +2,8 @@
 
 #include "core/address.h"
 #include "core/check.h"
-#include "text/suggest.h"
-#include "text/units.h"
+#include "core/text/suggest.h"
+#include "core/text/units.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@ enum { AHEAD_COUNT_MAX = 1000 };
 enum { SLOT_COUNT = 8 };
 /* A put is followed by its confirmation and, later, by dropping what it has superseded. */
 enum { COMMITS_OF_PUT = 3 };
-/* Seconds from a write until its hosts record it as complete [REPLICA_GRACE_NS in server/replica.h]. */
+/* Seconds from a write until its hosts record it as complete [REPLICA_GRACE_NS in server/replica/replica.h]. */
 #define FRESH_S 0.5
 
 struct machines machines_usual(void)
@@ -280,7 +280,7 @@ static double draw_others(struct latency_model *model, const struct round *round
 }
 
 /* A read quorum that is smaller than a write quorum cannot prove that a fresh value is complete, so the other members
- * are asked, too [pursue() in dap/treas_ask.c]. */
+ * are asked, too [pursue() in client/dap/treas.c]. */
 static double draw_proof(struct latency_model *model)
 {
     const struct voters asked = model->readers;
@@ -342,7 +342,7 @@ static double draw_meeting(struct latency_model *model, const struct times *aske
     return draw_rest_of_read(model, holders);
 }
 
-/* Once a quorum has answered, request one extra fragment for each late one [fetch() in dap/treas_ask.c]. */
+/* Once a quorum has answered, request one extra fragment for each late one [fetch() in client/dap/treas.c]. */
 static unsigned draw_hedges(struct latency_model *model, double quorum_ns, struct times *times)
 {
     const unsigned k = model->code.k;

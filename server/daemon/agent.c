@@ -2,9 +2,9 @@
 
 #include "client/lib/handle.h"
 #include "core/check.h"
-#include "server/daemon/clock.h"
-#include "server/figures.h"
-#include "worker/worker.h"
+#include "core/figures.h"
+#include "core/os/clock.h"
+#include "server/tasks/worker.h"
 
 #include <inttypes.h>
 #include <poll.h>

@@ -1,6 +1,6 @@
 /*
- * The agent thread: the host as a client of other hosts. It drives the worker (worker/worker.h), which moves registers
- * with the ordinary client library, and passes the worker's progress to the writer like any other request.
+ * The agent thread: the host as a client of other hosts. It drives the worker (server/tasks/worker.h), which moves
+ * registers with the ordinary client library, and passes the worker's progress to the writer like any other request.
  * The worker also serves SETTLE (errands.h). The thread drives the mender, too (repairs.h).
  */
 #ifndef SERVER_DAEMON_AGENT_H

@@ -1,6 +1,6 @@
 #include "server/daemon/cores.h"
 
-#include "server/daemon/clock.h"
+#include "core/os/clock.h"
 
 #include <fcntl.h>
 #include <sched.h>

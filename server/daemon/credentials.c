@@ -1,7 +1,7 @@
 #include "server/daemon/credentials.h"
 
-#include "cli/allow_file.h"
-#include "secure/cipher.h"
+#include "core/cli/allow_file.h"
+#include "net/crypto/cipher.h"
 
 _Static_assert((int)CONF_WHY_BYTES >= (int)KEY_FILE_WHY_BYTES && (int)CONF_WHY_BYTES >= (int)CIPHER_WHY_BYTES,
                "their messages must fit");

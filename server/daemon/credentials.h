@@ -5,7 +5,7 @@
 #define SERVER_DAEMON_CREDENTIALS_H
 
 #include "core/allow.h"
-#include "secure/key_file.h"
+#include "net/crypto/key_file.h"
 #include "server/daemon/settings.h"
 
 struct credentials {

@@ -5,7 +5,7 @@
 #define SERVER_DAEMON_ERRANDS_H
 
 #include "server/daemon/peers.h"
-#include "worker/worker.h"
+#include "server/tasks/worker.h"
 
 struct errands;
 

@@ -1,6 +1,6 @@
 #include "server/daemon/genesis.h"
 
-#include "text/suggest.h"
+#include "core/text/suggest.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #ifndef SERVER_DAEMON_GENESIS_H
 #define SERVER_DAEMON_GENESIS_H
 
-#include "cli/conf.h"
+#include "core/cli/conf.h"
 #include "core/cluster.h"
 
 /** AREG_EINVAL: `why` is "FILE:LINE: sentence". AREG_ENOMEM. */

@@ -2,8 +2,8 @@
 
 #include "client/lib/handle.h"
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "server/daemon/amendment.h"
-#include "server/daemon/clock.h"
 #include "server/daemon/credentials.h"
 #include "server/daemon/relaunch.h"
 #include "server/daemon/warden.h"

@@ -8,11 +8,11 @@
 #define SERVER_DAEMON_HOST_H
 
 #include "core/cluster.h"
-#include "net/keyring.h"
+#include "net/socket/keyring.h"
 #include "server/daemon/log.h"
 #include "server/daemon/settings.h"
 #include "server/daemon/troubles.h"
-#include "server/replica.h"
+#include "server/replica/replica.h"
 
 #include <stdatomic.h>
 

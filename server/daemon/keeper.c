@@ -1,10 +1,10 @@
 #include "server/daemon/keeper.h"
 
 #include "core/check.h"
-#include "reconfig/config_answer.h"
+#include "core/os/clock.h"
 #include "server/daemon/amendment.h"
-#include "server/daemon/clock.h"
 #include "server/daemon/puller.h"
+#include "server/dap/config.h"
 
 #include <stdlib.h>
 #include <string.h>

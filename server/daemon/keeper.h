@@ -8,7 +8,7 @@
 #ifndef SERVER_DAEMON_KEEPER_H
 #define SERVER_DAEMON_KEEPER_H
 
-#include "net/gate.h"
+#include "net/server/gate.h"
 #include "server/daemon/credentials.h"
 #include "server/daemon/host.h"
 #include "server/daemon/work.h"

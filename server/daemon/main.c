@@ -1,18 +1,18 @@
 /*
  * aregd: one host of a cluster. Reads flags and settings, starts the threads, and handles signals.
  */
-#include "cli/command_line.h"
-#include "cli/exit_code.h"
-#include "cli/standard_fds.h"
 #include "core/check.h"
-#include "secure/cipher.h"
-#include "server/daemon/clock.h"
+#include "core/cli/command_line.h"
+#include "core/cli/exit_code.h"
+#include "core/cli/standard_fds.h"
+#include "core/os/clock.h"
+#include "core/text/escape.h"
+#include "net/crypto/cipher.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
 #include "server/daemon/relaunch.h"
 #include "server/daemon/service.h"
 #include "server/daemon/warden.h"
-#include "text/escape.h"
 
 #include <errno.h>
 #include <fcntl.h>

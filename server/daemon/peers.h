@@ -8,8 +8,8 @@
 #ifndef SERVER_DAEMON_PEERS_H
 #define SERVER_DAEMON_PEERS_H
 
-#include "link/link.h"
-#include "net/router.h"
+#include "net/link/link.h"
+#include "net/server/router.h"
 
 struct peers;
 struct peer;

@@ -1,7 +1,7 @@
 #include "server/daemon/puller.h"
 
-#include "net/dealers.h"
-#include "server/daemon/clock.h"
+#include "core/os/clock.h"
+#include "net/socket/dealers.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #define SERVER_DAEMON_REFUSALS_H
 
 #include "core/message.h"
-#include "net/gate.h"
+#include "net/server/gate.h"
 #include "server/daemon/mentions.h"
 
 struct refusals;

@@ -1,6 +1,6 @@
 #include "server/daemon/relaunch.h"
 
-#include "store/store.h"
+#include "server/store/store.h"
 
 #include <fcntl.h>
 #include <limits.h>

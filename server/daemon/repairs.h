@@ -1,11 +1,12 @@
 /*
- * Drives the mender (worker/mender.h) on the agent's thread, starts the scrub thread, and keeps the figures of both.
+ * Drives the mender (server/tasks/mender.h) on the agent's thread, starts the scrub thread, and keeps the figures of
+ * both.
  */
 #ifndef SERVER_DAEMON_REPAIRS_H
 #define SERVER_DAEMON_REPAIRS_H
 
 #include "server/daemon/scrub.h"
-#include "worker/mender.h"
+#include "server/tasks/mender.h"
 
 struct repairs;
 struct areg_client;

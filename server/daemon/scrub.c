@@ -1,8 +1,8 @@
 #include "server/daemon/scrub.h"
 
 #include "core/check.h"
-#include "server/daemon/clock.h"
-#include "text/units.h"
+#include "core/os/clock.h"
+#include "core/text/units.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /*
- * The scrub thread: drives the scrubber (worker/scrubber.h). It is a thread of its own because a failing disk may
+ * The scrub thread: drives the scrubber (server/tasks/scrubber.h). It is a thread of its own because a failing disk may
  * take many seconds for one read.
  */
 #ifndef SERVER_DAEMON_SCRUB_H

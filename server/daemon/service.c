@@ -1,13 +1,13 @@
 #include "server/daemon/service.h"
 
 #include "core/check.h"
-#include "net/router.h"
-#include "server/daemon/clock.h"
+#include "core/os/clock.h"
+#include "net/server/router.h"
 #include "server/daemon/cores.h"
 #include "server/daemon/peers.h"
 #include "server/daemon/status.h"
 #include "server/daemon/warden.h"
-#include "server/guard.h"
+#include "server/replica/guard.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>

@@ -1,9 +1,9 @@
 #include "server/daemon/settings.h"
 
-#include "cli/command_line.h"
 #include "core/check.h"
+#include "core/cli/command_line.h"
 #include "core/config.h"
-#include "text/units.h"
+#include "core/text/units.h"
 
 #include <ctype.h>
 #include <stdlib.h>

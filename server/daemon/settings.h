@@ -7,10 +7,10 @@
 #ifndef SERVER_DAEMON_SETTINGS_H
 #define SERVER_DAEMON_SETTINGS_H
 
-#include "cli/conf.h"
 #include "core/access.h"
+#include "core/cli/conf.h"
 #include "server/daemon/log.h"
-#include "worker/scrubber.h"
+#include "server/tasks/scrubber.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,10 +1,10 @@
 #include "server/daemon/status.h"
 
 #include "core/check.h"
-#include "secure/cipher.h"
-#include "server/daemon/clock.h"
-#include "server/figures.h"
-#include "text/json.h"
+#include "core/figures.h"
+#include "core/os/clock.h"
+#include "core/text/json.h"
+#include "net/crypto/cipher.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 #include "server/daemon/troubles.h"
 
-#include "text/units.h"
+#include "core/text/units.h"
 
 #include <inttypes.h>
 #include <stdio.h>

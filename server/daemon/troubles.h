@@ -6,8 +6,8 @@
 #define SERVER_DAEMON_TROUBLES_H
 
 #include "server/daemon/mentions.h"
-#include "store/store.h"
-#include "worker/mender.h"
+#include "server/store/store.h"
+#include "server/tasks/mender.h"
 
 #include <stdatomic.h>
 

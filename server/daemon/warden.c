@@ -1,8 +1,8 @@
 #include "server/daemon/warden.h"
 
 #include "core/check.h"
-#include "net/dealers.h"
-#include "server/daemon/clock.h"
+#include "core/os/clock.h"
+#include "net/socket/dealers.h"
 
 #include <stdlib.h>
 #include <string.h>

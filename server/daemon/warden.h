@@ -1,13 +1,13 @@
 /*
- * The warden drives the host's fence (server/fence.h). It shares the fence among the threads, and its own thread
- * exchanges commit numbers with the other members, on connections that carry nothing else. It publishes the state in
- * the host (host_fence_state()), and logs its changes.
+ * The warden drives the host's fence (server/replica/fence.h). It shares the fence among the threads, and its own
+ * thread exchanges commit numbers with the other members, on connections that carry nothing else. It publishes the
+ * state in the host (host_fence_state()), and logs its changes.
  */
 #ifndef SERVER_DAEMON_WARDEN_H
 #define SERVER_DAEMON_WARDEN_H
 
 #include "server/daemon/agent.h"
-#include "server/fence.h"
+#include "server/replica/fence.h"
 
 /** The host must outlive it. AREG_ENOMEM, AREG_EIO, and errors of the store. */
 enum areg_error warden_create(struct warden **warden, struct host *host, const struct fence_options *options,

@@ -1,8 +1,8 @@
 #include "server/daemon/work.h"
 
 #include "core/check.h"
-#include "server/daemon/clock.h"
-#include "server/note.h"
+#include "core/os/clock.h"
+#include "server/replica/note.h"
 
 #include <pthread.h>
 #include <stdlib.h>

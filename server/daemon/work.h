@@ -6,7 +6,7 @@
 #define SERVER_DAEMON_WORK_H
 
 #include "core/message.h"
-#include "wire/packet.h"
+#include "net/wire/packet.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -38,7 +38,7 @@ struct job {
 /** Takes one more reference of the header, and of each payload. NULL if out of memory. */
 struct job *job_create(struct peer *from, const struct packet *packet, const struct request *requests,
                        unsigned request_count, uint64_t now_ns);
-/** A job of the host itself, with a copy of the note (server/note.h). NULL if out of memory. */
+/** A job of the host itself, with a copy of the note (server/replica/note.h). NULL if out of memory. */
 struct job *job_of_note(const struct request *note);
 void job_destroy(struct job *job);
 /** Whether the job needs no reply, so that it may wait to be batched with others. */

@@ -1,7 +1,7 @@
 #include "server/daemon/writer.h"
 
 #include "core/check.h"
-#include "server/daemon/clock.h"
+#include "core/os/clock.h"
 #include "server/daemon/cores.h"
 #include "server/daemon/warden.h"
 

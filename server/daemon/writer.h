@@ -7,7 +7,7 @@
 #ifndef SERVER_DAEMON_WRITER_H
 #define SERVER_DAEMON_WRITER_H
 
-#include "net/router.h"
+#include "net/server/router.h"
 #include "server/daemon/agent.h"
 #include "server/daemon/host.h"
 #include "server/daemon/latency.h"

@@ -5,8 +5,8 @@
  * the same way, and do nothing else: no protocol, no coding, no checksums, no msgpack. The ratio of areg's CPU time per
  * operation to this one's says what areg itself costs, on any machine, however noisy.
  */
-#include "cli/command_line.h"
 #include "core/check.h"
+#include "core/cli/command_line.h"
 #include "tests/bench/bare_client.h"
 #include "tests/bench/bare_host.h"
 

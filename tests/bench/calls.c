@@ -5,8 +5,8 @@
  * It knows areg by areg.h alone, and uses nothing that was not in its first release: the same program measures an older
  * libareg.so, by LD_LIBRARY_PATH. What is read must have been written before: k0, k1, ..., as areg-lab bench does.
  */
-#include "cli/command_line.h"
 #include "core/check.h"
+#include "core/cli/command_line.h"
 #include "core/random.h"
 #include "lab/load/load.h"
 #include "tests/bench/crowd.h"

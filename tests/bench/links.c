@@ -4,7 +4,7 @@
  * It prints the ports to connect to as one line, "8001,8002", then answers each line on stdin with the bytes that have
  * come from clients and from hosts so far, and ends with its stdin.
  */
-#include "cli/command_line.h"
+#include "core/cli/command_line.h"
 #include "lab/cluster/relay.h"
 
 #include <stdbool.h>

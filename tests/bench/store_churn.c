@@ -5,7 +5,7 @@
  */
 #include "codec/checksum.h"
 #include "core/random.h"
-#include "store/store.h"
+#include "server/store/store.h"
 
 #include <inttypes.h>
 #include <lmdb.h>

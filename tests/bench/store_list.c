@@ -7,7 +7,7 @@
 #include "core/config.h"
 #include "core/digest.h"
 #include "core/key.h"
-#include "store/store.h"
+#include "server/store/store.h"
 
 #include <inttypes.h>
 #include <stdio.h>

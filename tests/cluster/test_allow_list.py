@@ -154,7 +154,7 @@ class AllowListTest(unittest.TestCase):
     def test_a_closed_host_starts_only_with_a_private_key_file(self) -> None:
         s1 = self.hosts["s1"]
         self.start("s1")
-        page = (pathlib.Path(__file__).parents[2] / "docs/figures.md").read_text()
+        page = (pathlib.Path(__file__).parents[2] / "docs/reference/status.md").read_text()
         self.assertEqual(re.findall(r"^\| `security\.(\w+)` \|", page, re.MULTILINE), list(s1.security()))
         self.assertEqual(s1.stop(), 0)
         code, log = s1.use().fail_to_start()

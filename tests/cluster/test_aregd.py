@@ -119,7 +119,7 @@ class AregdTest(unittest.TestCase):
         for name, value in self.status(self.start()).items():
             is_group = isinstance(value, dict) and name not in ("transfers", "heard_ms")
             figures += [f"{name}.{inner}" for inner in value] if is_group else [name]
-        with open(os.path.join(os.path.dirname(__file__), "../../docs/figures.md"), encoding="utf-8") as page:
+        with open(os.path.join(os.path.dirname(__file__), "../../docs/reference/status.md"), encoding="utf-8") as page:
             documented = re.findall(r"^\| `([\w.]+)` \|", page.read(), re.MULTILINE)
         # The other figures of security need a key; test_allow_list.py compares those.
         self.assertEqual([name for name in documented if not re.match(r"security\.(?!state)", name)], figures)

@@ -1,5 +1,5 @@
 """
-The examples of docs/coordination.md and docs/log.md, run by competing processes in a decided pool.
+The examples of docs/use/coordination.md and docs/use/log.md, run by competing processes in a decided pool.
 
 AREG_TEST_ROUNDS is how often the photo album is filled (default: 1).
 """
@@ -56,7 +56,7 @@ class Coordination(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(harness.Cluster(hosts=3, code="repl:3", decided=True))
         header = cls.cluster.dir / "examples.h"
-        header.write_text(examples("coordination.md", "c") + examples("log.md", "c"))
+        header.write_text(examples("use/coordination.md", "c") + examples("use/log.md", "c"))
         cls.program = build(cls.cluster.dir, "recipes.c", "cc", "-std=gnu11", "-include", header)
 
     def clients(self, count, cluster=None):
@@ -142,7 +142,7 @@ class Coordination(unittest.TestCase):
         self.assertEqual(self.compete(clients, "book -1", 10).count("booked"), 25)
 
     def test_the_shell_example_of_the_log_works(self):
-        script = 'PATH="$0:$PATH"\n' + examples("log.md", "sh")
+        script = 'PATH="$0:$PATH"\n' + examples("use/log.md", "sh")
         result = harness.must(harness.run(["sh", "-ec", script, harness.BIN_DIR], self.cluster.seeds))
         self.assertIn(b"1\t7\t2 apples\n", result.stdout)
         kept = harness.must(self.cluster.areg("log", "read", "orders", "--lines"))

@@ -1,5 +1,5 @@
 """
-Hosts whose data directory went back in time, or whose index is damaged (docs/fencing.md).
+Hosts whose data directory went back in time, or whose index is damaged (docs/operate/recover.md).
 """
 
 import contextlib

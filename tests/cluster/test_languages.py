@@ -1,4 +1,4 @@
-"""What docs/languages.md and docs/python.md show works as it stands, with nothing but a cluster and the library."""
+"""What docs/use/languages.md and docs/use/python.md show works as it stands, with only a cluster and libareg."""
 
 import pathlib
 import re
@@ -45,7 +45,7 @@ class Languages(unittest.TestCase):
         return done.stdout.decode()
 
     def check(self, heading, file):
-        (_, commands), (_, program) = sections("languages.md")[heading]
+        (_, commands), (_, program) = sections("use/languages.md")[heading]
         self.assertLessEqual(len(program.splitlines()), 30)
         (self.cluster.dir / file).write_text(program)
         commands = "".join(line for line in commands.splitlines(keepends=True) if not line.startswith("npm install"))
@@ -120,7 +120,7 @@ class Python(Languages):
         return self.run_here(self.python, "page.py")
 
     def test_the_page(self):
-        plain, decided = (SOURCE_DIR / "docs" / "python.md").read_text().split("\n## Coordination and logs\n")
+        plain, decided = (SOURCE_DIR / "docs" / "use/python.md").read_text().split("\n## Coordination and logs\n")
         self.assertIn("b'hello' True [b'greeting']", self.run_boxes(plain))
         self.assertEqual(harness.must(self.cluster.areg("get", "greeting")).stdout, b"hello!")
         harness.must(self.cluster.reconfig("apply", "decided"))

@@ -111,7 +111,7 @@ class Readme(unittest.TestCase):
         place.mkdir()
         (place / "genesis.conf").write_text(genesis)
         (place / "aregd.conf").write_text(settings.replace("/var/lib/areg", str(place)))
-        unit = re.sub("/(etc|run)/areg", str(place), (SOURCE_DIR / "packaging/aregd.service").read_text())
+        unit = re.sub("/(etc|run)/areg", str(place), (SOURCE_DIR / "configs/systemd/aregd.service").read_text())
         start, wait = (shlex.split(re.search(f"^{key}=(.*)", unit, re.MULTILINE)[1])
                        for key in ("ExecStart", "ExecStartPost"))
         host = harness.start(["env", f"PATH={harness.BIN_DIR}:{os.environ['PATH']}", *start])
@@ -120,14 +120,14 @@ class Readme(unittest.TestCase):
         harness.must(harness.run(["env", f"MAINPID={host.pid}", *wait]))
 
     def test_the_first_cluster_is_as_its_page_shows(self):
-        page = (SOURCE_DIR / "docs/first-cluster.md").read_text()
+        page = (SOURCE_DIR / "docs/operate/deploy.md").read_text()
         for i in range(1, 7):
             page = page.replace(f"10.0.0.{i}:7600", f"127.0.0.{i}:{harness.free_port()}")
         genesis, first, sixth = re.findall(r"```conf\n(.*?)```", page, re.DOTALL)
         for i in range(1, 6):
             self.start_by_unit(first.replace('"s1"', f'"s{i}"'), genesis)
         self.start_by_unit(sixth, "")
-        self.run_page("first-cluster.md", page)
+        self.run_page("operate/deploy.md", page)
 
     def test_the_five_minutes_work_as_they_are_shown(self):
         up = "areg-lab up --secure" if harness.IS_SECURE else "areg-lab up"
@@ -148,19 +148,19 @@ class Readme(unittest.TestCase):
 
     def test_the_table_of_pages_is_complete(self):
         listed = re.findall(r"^\| \[.*?\]\(docs/(.*?)\)", README, re.MULTILINE)
-        self.assertCountEqual(listed, [page.name for page in (SOURCE_DIR / "docs").glob("*.md")])
+        self.assertCountEqual(listed, [f"{page.parent.name}/{page.name}" for page in SOURCE_DIR.glob("docs/*/*.md")])
 
     def test_reconfiguration_is_as_its_page_shows(self):
-        self.run_page("reconfiguration.md")
+        self.run_page("operate/change.md")
 
     def test_operations_are_as_their_page_shows(self):
-        self.run_page("operations.md")
+        self.run_page("operate/monitor.md")
 
     def test_experiments_are_as_their_page_shows(self):
-        self.run_page("experiments.md")
+        self.run_page("research/experiments.md")
 
     def test_the_commands_of_the_simulators_page_work(self):
-        page = (SOURCE_DIR / "docs" / "simulator.md").read_text()
+        page = (SOURCE_DIR / "docs" / "research/simulator.md").read_text()
         lines = "\n".join(re.findall(r"```sh\n(.*?)```", page, re.DOTALL)).splitlines()
         planted = [line for line in lines if "--plant " in line]
         self.assertEqual(len(planted), 1)

@@ -26,11 +26,11 @@ DENIED = 7  # the exit code
 COUNTERS = ("refused_unlisted", "refused_removed", "refused_open", "refused_handshakes", "forged_packets",
             "denied_requests")  # fmt: skip
 
-# The handshake (net/handshake.h).
+# The handshake (net/socket/handshake.h).
 SIGNATURE_BYTES = 10
 WORD = b"aregseal"
 FIRST_BYTES, SECOND_BYTES, THIRD_BYTES, VERDICT_BYTES = 32, 128, 64, 18
-LEAD_BYTES = 22  # of a packet (secure/sealed.h)
+LEAD_BYTES = 22  # of a packet (net/crypto/sealed.h)
 
 Result = subprocess.CompletedProcess[bytes]
 

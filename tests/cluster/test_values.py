@@ -102,7 +102,7 @@ class Values(unittest.TestCase):
         self.assertEqual(self.traces_on_disks(), set())
 
     def rewrite_all(self):
-        loop = re.search(r"```py\n(for .*?)```", (SOURCE_DIR / "docs" / "python.md").read_text(), re.DOTALL)[1]
+        loop = re.search(r"```py\n(for .*?)```", (SOURCE_DIR / "docs" / "use/python.md").read_text(), re.DOTALL)[1]
         exec(loop, {"areg": areg, "contextlib": contextlib, "client": self.client(self.ring)})
 
     def test_the_documented_loop_migrates_plain_values_and_retires_a_key(self):

@@ -3,10 +3,10 @@
  */
 #include "memory.h"
 
-#include "client/client.h"
+#include "client/engine/client.h"
 #include "core/check.h"
-#include "server/replica.h"
-#include "store/store_memory.h"
+#include "server/replica/replica.h"
+#include "server/store/store_memory.h"
 
 #include <limits.h>
 #include <setjmp.h>

@@ -6,9 +6,9 @@
 
 #include "core/check.h"
 #include "core/key.h"
-#include "store/store_memory.h"
-#include "tests/unit/client/stand_in.h"
-#include "worker/worker.h"
+#include "server/store/store_memory.h"
+#include "server/tasks/worker.h"
+#include "tests/unit/client/engine/stand_in.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,9 +5,9 @@
 
 #include "codec/checksum.h"
 #include "core/check.h"
-#include "server/replica.h"
-#include "store/store_memory.h"
-#include "tests/unit/reconfig/described.h"
+#include "server/replica/replica.h"
+#include "server/store/store_memory.h"
+#include "tests/unit/described.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,9 +5,9 @@
  *
  * The linker replaces X25519, which would take nearly all the time. handshakes.c tries the real one on a running host.
  */
-#include "secure/sealed.h"
+#include "net/crypto/sealed.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/net/talk.h"
+#include "tests/unit/net/socket/talk.h"
 
 #include <sodium/utils.h>
 

@@ -4,7 +4,7 @@
  *
  *     handshakes PORT SECONDS      of a closed host on 127.0.0.1; AREG_SEED repeats a run
  */
-#include "tests/unit/net/talk.h"
+#include "tests/unit/net/socket/talk.h"
 #include "tests/unit/seed.h"
 
 #include <netinet/in.h>

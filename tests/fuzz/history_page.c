@@ -2,7 +2,7 @@
  * Pages of a shard's history. An accepted page is, put together again, the same bytes, and a trail accepts only the
  * descriptor that it names.
  */
-#include "reconfig/history_page.h"
+#include "core/history_page.h"
 
 #include "core/check.h"
 #include "core/digest.h"

@@ -2,7 +2,7 @@
  * The file data.mdb of a store. Whatever it holds, the check ends, and names a problem if it refuses the file.
  */
 #include "core/check.h"
-#include "store/store_lmdb_index.h"
+#include "server/store/store_lmdb_index.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <sys/mman.h>

@@ -2,7 +2,7 @@
  * One end of a connection, a host's or a client's by the first byte, and a peer that says what it likes: the fuzzer.
  * Whatever comes, the link keeps its invariants, takes no more room than there is, and sends what a link may send.
  */
-#include "link/link.h"
+#include "net/link/link.h"
 
 #include "core/bytes.h"
 #include "core/check.h"

@@ -2,7 +2,7 @@
 
 #include "core/bytes.h"
 #include "core/check.h"
-#include "wire/seal.h"
+#include "net/wire/seal.h"
 
 #include <string.h>
 

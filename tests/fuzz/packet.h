@@ -6,7 +6,7 @@
 #ifndef TESTS_FUZZ_PACKET_H
 #define TESTS_FUZZ_PACKET_H
 
-#include "wire/packet.h"
+#include "net/wire/packet.h"
 
 /** Every slice has a reference, as it has in a packet that arrived: packet_fini(). */
 void fuzz_packet(const uint8_t *at, size_t bytes, struct packet *packet);

@@ -27,7 +27,7 @@ static void check_consensus(const struct consensus_reply *consensus)
     CHECK(consensus->descriptor.bytes <= CONFIG_ENCODED_BYTES_MAX);
 }
 
-/* What a client relies on, said independently of how wire/ judges it. */
+/* What a client relies on, said independently of how net/wire/ judges it. */
 static void check_promises(const struct reply *reply)
 {
     CHECK(reply->kind >= MESSAGE_HELLO && reply->kind <= MESSAGE_WRITE_HISTORY);

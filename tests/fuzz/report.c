@@ -2,7 +2,7 @@
  * Reports of commit numbers. One that is accepted gives all its items, each within the limits.
  */
 #include "core/check.h"
-#include "server/numbers.h"
+#include "server/replica/numbers.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)

@@ -6,7 +6,7 @@
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/packet.h"
 
-/* What a replica relies on, said independently of how wire/ judges it. */
+/* What a replica relies on, said independently of how net/wire/ judges it. */
 static void check_promises(const struct request *request)
 {
     const enum message_kind kind = request->kind;

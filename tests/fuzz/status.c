@@ -2,11 +2,11 @@
  * The status of a host, as areg-reconfig reads it. Whatever it holds, no control character reaches the terminal, and
  * the JSON that is made from it is well-formed.
  */
+#include "core/text/json.h"
 #include "reconfig/cli/census.h"
 #include "reconfig/cli/findings.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/reconfig/cli/reported.h"
-#include "text/json.h"
 
 #include <stdlib.h>
 

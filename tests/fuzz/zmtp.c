@@ -1,7 +1,7 @@
 /*
  * What somebody says who is taken for a host. The first byte tells how the rest is cut: that changes nothing.
  */
-#include "net/zmtp.h"
+#include "net/socket/zmtp.h"
 
 #include "core/check.h"
 #include "core/limits.h"

@@ -1,6 +1,6 @@
 /*
  * One register of a decided pool with repl:3, two writers, and one change of the configuration. The names follow
- * client/decide.c and dap/claim_answer.c. README.md says what is abstracted, and check.sh runs the model.
+ * client/engine/decide.c and server/dap/claim.c. README.md says what is abstracted, and check.sh runs the model.
  *
  * check.sh defines:
  *   BASE        NONE or INITIAL: the register's first value, and the base of the conditional writes

@@ -1,6 +1,6 @@
 /*
- * Runs the examples of docs/coordination.md and docs/log.md, which tests/cluster/test_coordination.py puts in front of
- * this file. Reads one command from each line, and prints one line for each: the outcome, and any results.
+ * Runs the examples of docs/use/coordination.md and docs/use/log.md, which tests/cluster/test_coordination.py puts in
+ * front of this file. Reads one command from each line, and prints one line for each: the outcome, and any results.
  */
 #include "program.h"
 

@@ -7,7 +7,7 @@ import tempfile
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 CLEAN = {
-    "CMakeLists.txt": "project(areg VERSION 0.1.0 LANGUAGES C)\n",
+    "CMakeLists.txt": open(os.path.join(HERE, "../../CMakeLists.txt"), encoding="utf-8").read(),
     ".clang-format": open(os.path.join(HERE, "../../.clang-format"), encoding="utf-8").read(),
     "include/areg.h": """/* The public header. */
 #ifndef AREG_H
@@ -23,23 +23,20 @@ AREG_API int areg_it(void);
 
 #endif
 """,
-    "core/CMakeLists.txt": "areg_folder(core SOURCES it.c)\n",
     "core/it.h": "/* It. */\n#ifndef CORE_IT_H\n#define CORE_IT_H\n\nint it(void);\n\n#endif\n",
     "core/it.c": '#include "core/it.h"\n\n#include <stdio.h>\n\nint it(void)\n{\n    return EOF; /* not time() */\n}\n',
-    "store/CMakeLists.txt": "areg_folder(store SOURCES store_lmdb.c store_memory.c)\n",
-    "store/store.h": "/* Store. */\n#ifndef STORE_STORE_H\n#define STORE_STORE_H\n#endif\n",
-    "store/store_lmdb.c": "/* Disk. */\n#include <unistd.h>\n\nint file(void);\n",
-    "store/store_memory.c": "/* Memory. */\nint memory(void);\n",
-    "dap/CMakeLists.txt": "areg_folder(dap SOURCES abd_answer.c)\n",
-    "dap/abd_answer.c": '/* Answers. */\n#include "store/store.h"\n',
-    "net/loop.h": "/* Loop. */\n#ifndef NET_LOOP_H\n#define NET_LOOP_H\n#endif\n",
-    "tests/unit/core/CMakeLists.txt": "areg_unit_test(core it)\n",
+    "server/store/store.h": "/* Store. */\n#ifndef SERVER_STORE_STORE_H\n#define SERVER_STORE_STORE_H\n#endif\n",
+    "server/store/store_lmdb.c": "/* Disk. */\n#include <unistd.h>\n\nint file(void);\n",
+    "server/store/store_memory.c": "/* Memory. */\nint memory(void);\n",
+    "server/dap/abd.c": '/* Answers. */\n#include "server/store/store.h"\n',
+    "net/socket/loop.h": "/* Loop. */\n#ifndef NET_SOCKET_LOOP_H\n#define NET_SOCKET_LOOP_H\n#endif\n",
+    "tests/unit/core/CMakeLists.txt": "areg_unit_tests()\n",
     "tests/unit/core/test_it.c": '#include "core/it.h"\n',
-    "README.md": "A tree with a [link](docs/protocol.md#protocol).\n",
-    "docs/protocol.md": "# Protocol\n\n| `[ARES, get-tag]` | by name: get-tag, read |\n\n**The transfer** moves.\n"
-                        "| I1 | one successor |\n",
+    "README.md": "A tree with a [link](docs/internals/protocol.md#protocol).\n",
+    "docs/internals/protocol.md": "# Protocol\n\n| `[ARES, get-tag]` | by name: get-tag, read |\n\n"
+                                  "**The transfer** moves.\n| I1 | one successor |\n",
     "tests/sim/scenarios/S01-told.scenario": """# S1: I1 holds [ARES, read,
-# get-tag; docs/protocol.md, "The
+# get-tag; docs/internals/protocol.md, "The
 # transfer"].
 """,
 }
@@ -50,10 +47,12 @@ def header(path, body="", comment="/* A header. */\n"):
     return {path: f"{comment}#ifndef {guard}\n#define {guard}\n{body}#endif\n"}
 
 
+def including(path, other):
+    return header(path, f'#include "{other}"\n') | header(other)
+
+
 def source(path, body):
-    """A .c file, and the CMakeLists.txt that names it."""
-    folder = os.path.dirname(path)
-    return {path: "/* A source. */\n" + body, f"{folder}/CMakeLists.txt": f"f({os.path.basename(path)} it.c)\n"}
+    return {path: "/* A source. */\n" + body}
 
 
 def function(lines):
@@ -62,24 +61,26 @@ def function(lines):
 
 # rule, what is planted, words of the report
 PLANTED = [
-    ("floors", header("core/a.h", '#include "net/loop.h"\n'), "must not include net/"),
-    ("floors", header("dap/a.h", '#include "store/record.h"\n') | header("store/record.h"), "must not include store/"),
-    ("floors", header("sim/a.h", '#include "net/loop.h"\n'), "must not include net/"),
-    ("floors", header("client/lib/a.h", '#include "client/cli/b.h"\n') | header("client/cli/b.h"), "client/cli/"),
-    ("floors", header("client/a.h", '#include "client/lib/b.h"\n') | header("client/lib/b.h"), "client/lib/"),
-    ("floors", {"dap/abd_answer.c": '/* A source. */\n#include "store.h"\n'}, "is no file"),
-    ("floors", source("attic/a.c", "int a;\n"), "has no floor"),
+    ("order", header("core/a.h", '#include "net/socket/loop.h"\n'), "must not include net/socket/"),
+    ("order", including("client/dap/a.h", "server/store/record.h"), "must not include server/store/"),
+    ("order", header("sim/a.h", '#include "net/socket/loop.h"\n'), "must not include net/socket/"),
+    ("order", including("client/lib/a.h", "client/cli/b.h"), "client/cli/"),
+    ("order", including("client/engine/a.h", "client/lib/b.h"), "client/lib/"),
+    ("order", including("reconfig/cli/a.h", "server/store/b.h"), "admins and hosts"),
+    ("order", including("server/daemon/a.h", "reconfig/plan/b.h"), "comes after it"),
+    ("order", including("lab/a.h", "client/cli/commands/b.h"), "nothing may include"),
+    ("order", {"server/dap/abd.c": '/* A source. */\n#include "store.h"\n'}, "is no file"),
+    ("folders", source("attic/a.c", "int a;\n"), "new top-level folder"),
+    ("folders", source("client/attic/a.c", "int a;\n"), "does not list this folder"),
     ("headers", source("core/a.c", "#include <unistd.h>\n"), "<unistd.h>"),
     ("headers", source("core/a.c", "#include <sodium/crypto_generichash.h>\n"), "<sodium/crypto_generichash.h>"),
-    ("headers", source("store/store_memory.c", "#include <lmdb.h>\n") | {
-        "store/CMakeLists.txt": CLEAN["store/CMakeLists.txt"]}, "<lmdb.h>"),
-    ("headers", source("wire/a.c", "#include <isa-l.h>\n"), "<isa-l.h>"),
-    ("headers", source("server/a.c", "#include <time.h>\n"), "<time.h>"),
-    ("purity", source("dap/a.c", "int a = time(0);\n") | {
-        "dap/abd_answer.c": CLEAN["dap/abd_answer.c"], "dap/CMakeLists.txt": "f(a.c abd_answer.c)\n"}, "time()"),
-    ("purity", source("client/a.c", "int a = rand();\n"), "rand()"),
+    ("headers", source("server/store/store_memory.c", "#include <lmdb.h>\n"), "<lmdb.h>"),
+    ("headers", source("net/wire/a.c", "#include <isa-l.h>\n"), "<isa-l.h>"),
+    ("headers", source("server/replica/a.c", "#include <time.h>\n"), "<time.h>"),
+    ("purity", source("client/dap/a.c", "int a = time(0);\n"), "time()"),
+    ("purity", source("client/engine/a.c", "int a = rand();\n"), "rand()"),
     ("purity", source("codec/a.c", 'int a = printf("x");\n'), "printf()"),
-    ("purity", source("server/a.c", "int a = pthread_self();\n"), "pthread_self()"),
+    ("purity", source("server/replica/a.c", "int a = pthread_self();\n"), "pthread_self()"),
     ("size", source("core/a.c", "int a;\n" * 800), "801 lines"),
     ("size", source("core/a.c", function(91)), "91 lines"),
     ("text", {"README.md": "No end"}, "does not end"),
@@ -97,26 +98,25 @@ PLANTED = [
     ("citations", {"README.md": "See DESIGN.md.\n"}, "cannot be looked up"),
     ("citations", header("core/a.h", comment="/* A [ARES, read, get-all]. */\n"), "'get-all' is none"),
     ("citations", {"README.md": "See docs/proofs.md.\n"}, "there is no docs/proofs.md"),
-    ("citations", {"README.md": 'See docs/protocol.md, "The proof".\n'}, "has no 'The proof'"),
+    ("citations", {"README.md": 'See docs/internals/protocol.md, "The proof".\n'}, "has no 'The proof'"),
     ("links", {"README.md": "See [the proofs](proofs.md).\n"}, "does not exist"),
-    ("links", {"README.md": "See [the proof](docs/protocol.md#proof).\n"}, "has no heading #proof"),
+    ("links", {"README.md": "See [the proof](docs/internals/protocol.md#proof).\n"}, "has no heading #proof"),
     ("citations", {"README.md": "It is I2.\n"}, "I2 is no invariant"),
     ("citations", {"README.md": "It is D5.\n"}, "D5 is no invariant"),
     ("citations", {"README.md": "It is L4.\n"}, "L4 is no invariant"),
     ("citations", {"README.md": "It is S19.\n"}, "S19 is no invariant"),
     ("opening", header("core/a.h", comment=""), "opens with a comment"),
-    ("opening", {"store/store_memory.c": "int memory(void);\n"}, "opens with a comment"),
+    ("opening", {"server/store/store_memory.c": "int memory(void);\n"}, "opens with a comment"),
     ("guards", {"core/a.h": "/* A. */\n#ifndef A_H\n#define A_H\n#endif\n"}, "CORE_A_H"),
     ("types", header("core/a.h", "typedef struct {\n    int a;\n} thing;\n"), "typedef"),
-    ("cmake", {"core/a.c": "/* A. */\nint a;\n"}, "core/CMakeLists.txt"),
-    ("cmake", {"core/CMakeLists.txt": "# it.c\n"}, "core/CMakeLists.txt"),
-    ("cmake", {"tests/unit/core/test_a.c": "int a;\n"}, "tests/unit/core/CMakeLists.txt"),
+    ("cmake", {"tests/unit/core/a.c": "int a;\n", "tests/unit/core/CMakeLists.txt": "# a.c\n"}, "does not name it"),
+    ("cmake", {"tests/unit/core/a.c": "int a;\n"}, "tests/unit/core/CMakeLists.txt"),
     ("format", source("core/a.c", "int  a;\n"), "clang-format"),
     ("docs", {"include/areg.h": CLEAN["include/areg.h"].replace("/** What it does. */\n", "")}, "no comment"),
     ("docs", {"include/areg.h": CLEAN["include/areg.h"].replace("areg_it", "ares_it")}, "must begin with areg_"),
     ("standalone", header("core/a.h", "uint8_t a(void);\n"), "-std=c17"),
     ("standalone", {"include/areg.h": CLEAN["include/areg.h"].replace("it(void)", "it(int class)")}, "-std=c++17"),
-    ("version", {"CMakeLists.txt": "project(areg VERSION 0.2.0 LANGUAGES C)\n"}, "0.2.0"),
+    ("version", {"CMakeLists.txt": CLEAN["CMakeLists.txt"].replace("0.1.0", "0.2.0")}, "0.2.0"),
 ]
 
 # rule, the source of libareg.so, that of libareg_core.a, words of the report

@@ -5,8 +5,8 @@
     tidy.py --changed [REVISION]          check only files that differ from REVISION (default: HEAD) or are new
     tidy.py --selftest                    plant violations, and check that each is reported
 
-The tables below are the repository's statement of the architecture: which folder may include which, and who may use
-which library. A violation prints as FILE:LINE: what is wrong [rule]. Exit code 0, or 1 if there is any.
+The order of the folders is AREG_FOLDERS in CMakeLists.txt; the tables below list who may use which library.
+A violation prints as FILE:LINE: what is wrong [rule]. Exit code 0, or 1 if there is any.
 """
 import argparse
 import collections
@@ -17,46 +17,28 @@ import shutil
 import subprocess
 import sys
 
-# A folder may include only lower floors and itself.
-FLOORS = {
-    "core": 0,
-    "text": 1, "codec": 1, "wire": 1,
-    "history": 2, "dap": 2, "store": 2, "secure": 2,
-    "link": 3, "reconfig": 3,
-    "reconfig/plan": 4, "client": 4, "client/log": 4, "server": 4,
-    "worker": 5,
-    "net": 6, "settings": 6,
-    "cli": 7, "client/lib": 7, "sim": 7,
-    "client/cli": 8, "server/daemon": 8, "reconfig/cli": 8,
-    "lab": 9,
-}
-# But never these, although they are lower,
-NEVER = {("sim", "net")}
-# and these single headers too: the answering half of a DAP works inside a transaction of the store, and the admin's
-# program uses the inside of libareg, since reconfigurations are no part of the public interface.
-ALSO = {("dap", "store/store.h"), ("reconfig/cli", "client/lib/handle.h")}
-
-# Floors up to this one are pure: bytes and state in, bytes and state out.
-PURE_FLOOR_MAX = 5
-PURE_HEADERS = set("""areg.h assert.h ctype.h errno.h inttypes.h limits.h stdalign.h stdarg.h stdatomic.h stdbool.h
-    stddef.h stdint.h stdio.h stdlib.h string.h""".split())
+TOP_FOLDERS = set("server client reconfig codec tests sim configs core net lab docs scripts include python".split())
+# Folders that may use a clock, socket, thread or file. All others are pure: bytes and state in, bytes and state out.
+DRIVER_FOLDERS = r"core/os|net/socket|net/server|lab|.*/(lib|cli|daemon|commands)"
+PURE_HEADERS = set("""areg.h assert.h ctype.h errno.h inttypes.h limits.h math.h stdalign.h stdarg.h stdatomic.h
+    stdbool.h stddef.h stdint.h stdio.h stdlib.h string.h""".split())
 # These load the cipher's library, read key files, and draw random numbers.
-SECURE_IMPURE_FILES = r"secure/(bindings|cipher\w*|key_file|secret_file|value_keys)\.c"
-# The libraries of the pure floors: (file, header), both as regular expressions.
+SECURE_IMPURE_FILES = r"net/crypto/(bindings|cipher\w*|key_file|secret_file)\.c"
+# The libraries of the pure folders: (file, header), both as regular expressions.
 LIBRARY_HEADERS = [
-    (r"secure/.*", r"sodium(/\w+)?\.h"),
+    (r"net/crypto/.*", r"sodium(/\w+)?\.h"),
     (SECURE_IMPURE_FILES, r".*"),
     (r"core/buffer\.c", r"sanitizer/asan_interface\.h"),
     (r"core/digest\.c", r"sodium/crypto_generichash\.h"),
     (r"core/key\.c", r"sodium/crypto_shorthash\.h"),
     (r"codec/.*", r"isa-l(/\w+)?\.h|xxhash\.h"),
-    (r"wire/seal\.c", r"xxhash\.h"),
-    (r"wire/.*", r"msgpack(/\w+)?\.h"),
-    (r"store/(store_lmdb\w*|fragment_file|disk_batch)\.c", r".*"),  # the one place that meets the disk: LMDB and POSIX
+    (r"net/wire/seal\.c", r"xxhash\.h"),
+    (r"net/wire/.*", r"msgpack(/\w+)?\.h"),
+    (r"server/store/(store_lmdb\w*|fragment_file|disk_batch)\.c", r".*"),  # these meet the disk: LMDB and POSIX
 ]
 # What a pure file must not call: clocks, randomness, threads, I/O, the process.
 IMPURE_CALLS = re.compile(r"""(?<![\w.>])(
-    time|clock|clock_\w+|gettimeofday|localtime\w*|gmtime\w*|sleep|usleep|nanosleep|
+    time|clock|clock_(?:get|now|thread|nano)\w*|gettimeofday|localtime\w*|gmtime\w*|sleep|usleep|nanosleep|
     rand|srand|rand_r|random|srandom|drand48|getrandom|getentropy|arc4random\w*|
     pthread_\w+|thrd_\w+|mtx_\w+|fork|exec\w+|system|signal|sigaction|
     printf|vprintf|puts|putchar|fprintf|vfprintf|fputs|fputc|perror|fopen|fdopen|fclose|fread|fwrite|fflush|fgets|scanf|
@@ -66,18 +48,21 @@ IMPURE_CALLS = re.compile(r"""(?<![\w.>])(
     )\s*\(""", re.VERBOSE)
 IMPURE_FILES = [
     SECURE_IMPURE_FILES,
-    r"store/(store_lmdb\w*|fragment_file|disk_batch)\.c",
+    r"server/store/(store_lmdb\w*|fragment_file|disk_batch)\.c",
     r"core/check\.c",  # says which claim failed before it aborts
-    r"text/(escape|json)\.c|history/(history|timeline)\.c",  # print to the stream that they are given
+    r"core/text/(escape|json)\.c|sim/history/(history|timeline)\.c",  # print to the stream that they are given
+    r"sim/trace\.c|sim/scenario/scenario\.c",  # the same
+    r"sim/scenario/script\.c",  # reads the scenario's file
 ]
 
-# What the pure floors may keep in writable memory.
+# What the pure folders may keep in writable memory.
 GLOBALS = {
     ("core", "kept"),  # freed buffers, as malloc keeps them
     # what the handler of faults in the index needs
-    ("store", "stop_process"), ("store", "watched"), ("store", "entered"), ("store", "segv_before"),
-    ("store", "bus_before"),
-    ("secure", "loaded"), ("secure", "ipsec"), ("secure", "openssl"),  # the cipher's library and its functions
+    ("server/store", "stop_process"), ("server/store", "watched"), ("server/store", "entered"),
+    ("server/store", "segv_before"), ("server/store", "bus_before"),
+    # the cipher's library and its functions
+    ("net/crypto", "loaded"), ("net/crypto", "ipsec"), ("net/crypto", "openssl"),
 }
 
 FILE_LINES_MAX = 800
@@ -111,6 +96,16 @@ class Tree:
                     path = os.path.normpath(os.path.join(inner, name))
                     with open(os.path.join(folder, name), encoding="utf-8", errors="replace") as file:
                         self.text[path] = file.read()
+        listed = re.search(r"set\(AREG_FOLDERS([^)]*)\)", self.text.get("CMakeLists.txt", ""))
+        self.folders = listed.group(1).split() if listed else []
+
+    def folder_of(self, path):
+        """The architecture's folder that a file belongs to; None for tests, the public header and the rest."""
+        return max((folder for folder in self.folders if path.startswith(folder + "/")), key=len, default=None)
+
+    def is_pure(self, path):
+        folder = self.folder_of(path)
+        return folder is not None and not re.fullmatch(DRIVER_FOLDERS, folder)
 
     def is_judged(self, path):
         return self.changed is None or path in self.changed
@@ -132,20 +127,6 @@ class Tree:
         return pattern.sub(blank, self.text[path])
 
 
-def folder_of(path):
-    """The architecture's folder that a file belongs to; None for tests, the public header and the rest."""
-    parts = path.split("/")[:-1]
-    for length in range(len(parts), 0, -1):
-        if "/".join(parts[:length]) in FLOORS:
-            return "/".join(parts[:length])
-    return None
-
-
-def is_pure(path):
-    folder = folder_of(path)
-    return folder is not None and FLOORS[folder] <= PURE_FLOOR_MAX
-
-
 def matches_any(patterns, path):
     return any(re.fullmatch(pattern, path) for pattern in patterns)
 
@@ -164,42 +145,55 @@ def includes_of(tree, path):
 # ---------------------------------------------------------------- architecture
 
 
-def rule_floors(tree):
+def why_forbidden(tree, path, header):
+    """Why a file of the architecture must not include a header of another folder; None if it may."""
+    folder, other = tree.folder_of(path), tree.folder_of(header)
+    if other is None:
+        return f'"{header}" is in no folder of the architecture'
+    if other.endswith("/commands"):
+        return f"nothing may include {other}/"
+    if tree.folders.index(other) > tree.folders.index(folder):
+        return f"{folder}/ must not include {other}/, which comes after it in CMakeLists.txt"
+    if (folder.split("/")[0], other.split("/")[0]) == ("reconfig", "server"):
+        return f"{folder}/ must not include {other}/: admins and hosts share only what comes before both"
+    if tree.is_pure(path) and not tree.is_pure(header) and not matches_any(IMPURE_FILES, path):
+        return f"{folder}/ is pure, so it must not include {other}/"
+    return None
+
+
+def rule_order(tree):
     for path in tree.files(C_NAMES):
-        folder = folder_of(path)
+        folder = tree.folder_of(path)
         for line, is_system, header in includes_of(tree, path):
             is_sibling = path.startswith("tests/") and f"{os.path.dirname(path)}/{header}" in tree.text
             if is_system or is_sibling:
                 continue
             if header not in tree.text:
                 yield path, line, f'"{header}" is no file of this project; write the path from its top'
-                continue
-            if folder is None:
-                continue
-            other = folder_of(header)
-            if other is None:
-                yield path, line, f'"{header}" is in no folder of the architecture'
-            elif other == folder or (folder, header) in ALSO:
-                continue
-            elif FLOORS[other] >= FLOORS[folder] or (folder, other) in NEVER:
-                floors = FLOORS[folder], FLOORS[other]
-                yield path, line, f"{folder}/ (floor {floors[0]}) must not include {other}/ (floor {floors[1]})"
-    for path in tree.files((".c",)):
-        if folder_of(path) is None and not path.startswith("tests/") and path.count("/") > 0:
-            yield path, 1, "this folder has no floor"
+            elif folder and tree.folder_of(header) != folder and (why := why_forbidden(tree, path, header)):
+                yield path, line, why
+
+
+def rule_folders(tree):
+    for path in filter(lambda path: "/" in path, tree.files(TEXT_NAMES)):
+        top = path.split("/")[0]
+        if top not in TOP_FOLDERS:
+            yield path, 1, f"{top}/ is a new top-level folder; a feature gets a file or a subfolder"
+        elif path.endswith(".c") and top != "tests" and tree.folder_of(path) is None:
+            yield path, 1, "AREG_FOLDERS in CMakeLists.txt does not list this folder"
 
 
 def rule_headers(tree):
-    for path in filter(is_pure, tree.files(C_NAMES)):
+    for path in filter(tree.is_pure, tree.files(C_NAMES)):
         for line, is_system, header in includes_of(tree, path):
             if not is_system or header in PURE_HEADERS:
                 continue
             if not any(re.fullmatch(who, path) and re.fullmatch(what, header) for who, what in LIBRARY_HEADERS):
-                yield path, line, f"<{header}> is not for this file: floors 0 to {PURE_FLOOR_MAX} are pure"
+                yield path, line, f"<{header}> is not for this file: its folder is pure"
 
 
 def rule_purity(tree):
-    for path in filter(is_pure, tree.files(C_NAMES)):
+    for path in filter(tree.is_pure, tree.files(C_NAMES)):
         if matches_any(IMPURE_FILES, path):
             continue
         for line, text in numbered(tree.code(path)):
@@ -211,9 +205,10 @@ def rule_globals(tree):
     """What the pure folders' libraries hold in writable memory."""
     if not tree.build or not shutil.which("objdump"):
         return
-    for folder, floor in FLOORS.items():
-        library = os.path.join(tree.build, folder, f"libareg_{folder}.a")
-        if floor > PURE_FLOOR_MAX or not os.path.exists(library):
+    for folder in tree.folders:
+        library = os.path.join(tree.build, folder, f"libareg_{folder.replace('/', '_')}.a")
+        # The simulator has one thread, and keeps large scratch values off the stack.
+        if not tree.is_pure(folder + "/") or folder == "sim" or not os.path.exists(library):
             continue
         symbols = subprocess.run(["objdump", "-t", library], capture_output=True, text=True, check=True).stdout
         for symbol in re.findall(r" O (?:\.data|\.bss)(?:\.(?!rel\.ro)\S*)?\s+\S+\s+(.*)", symbols):
@@ -276,11 +271,12 @@ def rule_text(tree):
                 yield path, line, f"{columns} columns, more than {COLUMNS_MAX}"
 
 
+PROTOCOL = "docs/internals/protocol.md"
 # Between two words of a text: a space, or the end of a line and the beginning of the next one of a comment.
 GAP = r"(?:[ \t]+|[ \t]*\n[ \t]*(?:\*|//|#)?[ \t]*)"
 # Names in brackets or parentheses after the paper's, which may follow another citation.
 PAPER_CITED = re.compile(rf"[\[(](?:[^\[\]()]*;{GAP})?ARES,{GAP}([^\[\]();:]+)")
-PAGE_CITED = re.compile(rf'\b(docs/[\w-]+\.md)(?:(?:,{GAP}|{GAP}\()"([^"]+)")?')
+PAGE_CITED = re.compile(rf'\b(docs/[\w/-]+\.md)(?:(?:,{GAP}|{GAP}\()"([^"]+)")?')
 NAME_CITED = re.compile(r"\b[DILS][1-9]\d?\b(?! cache)")
 # Citations that depend on one edition of the paper, or on notes outside the repository.
 NUMBER_CITED = re.compile(rf"\u00a7|\bARES,?{GAP}(?:sections?\b|\d)|\b(?!README)[A-Z]{{3,}}\.md\b|"
@@ -298,8 +294,8 @@ def titles_of(page):
 
 
 def rule_citations(tree):
-    """What is cited can be opened: docs/protocol.md, "What is cited", has the forms, and the names from the paper."""
-    protocol = tree.text.get("docs/protocol.md", "")
+    """Citations can be opened: docs/internals/protocol.md, "What is cited", has the forms and the paper's names."""
+    protocol = tree.text.get(PROTOCOL, "")
     listed = re.search(r"^\| `\[ARES,\s.*: (.+) \|$", protocol, re.MULTILINE)
     paper = set(listed.group(1).split(", ")) if listed else set()
     names = set(re.findall(r"^\| ([DIL]\d+) \|", protocol, re.MULTILINE))
@@ -308,11 +304,11 @@ def rule_citations(tree):
     for path in tree.files(TEXT_NAMES):
         text = tree.text[path] if path != "tests/tidy/selftest.py" else ""  # which plants what is refused
         for match in NUMBER_CITED.finditer(text):
-            yield path, line_of(text, match), f"{match.group(0)!r} cannot be looked up: docs/protocol.md has the forms"
+            yield path, line_of(text, match), f"{match.group(0)!r} cannot be looked up: {PROTOCOL} has the forms"
         for match in PAPER_CITED.finditer(text):
             for name in re.split(rf",{GAP}", match.group(1).strip()):
                 if name not in paper and not NUMBER_CITED.search(match.group(0)):
-                    yield path, line_of(text, match), f"{name!r} is none of the paper's names in docs/protocol.md"
+                    yield path, line_of(text, match), f"{name!r} is none of the paper's names in {PROTOCOL}"
         for match in PAGE_CITED.finditer(text):
             page, title = match.group(1), re.sub(GAP, " ", match.group(2) or "")
             if page not in titles:
@@ -369,9 +365,11 @@ def rule_types(tree):
 
 
 def rule_cmake(tree):
-    """Every .c is named by the nearest CMakeLists.txt above it, a unit test by its name alone; a program of somebody
-    else's by the test that builds it."""
+    """CMake finds sources and unit tests by itself. Every other .c is named by the nearest CMakeLists.txt above it, or
+    by the test that builds it."""
     for path in tree.files((".c",)):
+        if not path.startswith("tests/") or re.fullmatch(r"tests/unit/.*/test_\w+\.c", path):
+            continue
         folder = os.path.dirname(path)
         builder = "".join(tree.text.get(f"tests/cluster/test_{name}.py", "") for name in ("programs", "coordination"))
         if folder == "tests/programs" and f'"{os.path.basename(path)}"' in builder:
@@ -381,7 +379,7 @@ def rule_cmake(tree):
         lists = f"{folder}/CMakeLists.txt" if folder else "CMakeLists.txt"
         words = re.findall(r"[\w./-]+", re.sub(r"#.*", "", tree.text.get(lists, "")))
         name = os.path.basename(path)
-        if not {os.path.basename(word) for word in words} & {name, name.removeprefix("test_").removesuffix(".c")}:
+        if not {os.path.basename(word) for word in words} & {name, name.removesuffix(".c")}:
             yield path, 1, f"{lists} does not name it"
 
 

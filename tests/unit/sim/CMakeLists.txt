@@ -1,8 +1,5 @@
 # Tests of the simulator, and tests of the protocol that use it.
-foreach(name events world sequence invariants nemesis reconfigurer run plant plant_reconfig costs latency
-        latency_reconfig ldr operations outages quorums study decisions restores roles repair)
-    areg_unit_test(sim ${name} LIBRARIES areg_sim)
-endforeach()
+areg_unit_tests(LIBRARIES areg_sim)
 foreach(name world sequence invariants nemesis costs latency latency_reconfig ldr operations outages quorums
         decisions repair)
     target_sources(test_sim_${name} PRIVATE calm.c)
@@ -10,13 +7,9 @@ endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)
 target_link_options(test_sim_decisions PRIVATE LINKER:--wrap=log_op_step)
 foreach(name plant plant_reconfig decisions restores roles)
-    target_sources(test_sim_${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/history/search.c plant_find.c)
+    target_sources(test_sim_${name} PRIVATE history/search.c plant_find.c)
 endforeach()
 # Sanitizers make these much slower and add nothing, because the other tests cover the same code.
 foreach(name plant plant_reconfig costs latency latency_reconfig nemesis reconfigurer restores)
     set_property(TEST unit.sim.${name} APPEND PROPERTY LABELS repeats)
 endforeach()
-
-# The scenario files and their parser.
-areg_unit_test(sim scenario LIBRARIES areg_sim)
-target_compile_definitions(test_sim_scenario PRIVATE SCENARIO_FOLDER="${PROJECT_SOURCE_DIR}/tests/sim/scenarios")

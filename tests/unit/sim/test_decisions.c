@@ -2,7 +2,7 @@
 #include "calm.h"
 #include "client/log/log.h"
 #include "plant_find.h"
-#include "tests/unit/history/search.h"
+#include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

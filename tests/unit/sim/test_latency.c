@@ -1,7 +1,7 @@
 /*
- * How long operations take when every message takes between d and D, and everything else no time (docs/simulator.md,
- * "How long things take"): a round trip is between 2d and 2D, a write is two of them, a read one, or two if it must
- * write back.
+ * How long operations take when every message takes between d and D, and everything else no time
+ * (docs/research/simulator.md, "How long things take"): a round trip is between 2d and 2D, a write is two of them, a
+ * read one, or two if it must write back.
  */
 #include "calm.h"
 

@@ -1,12 +1,12 @@
 /*
  * The latency of operations during changes, and of the changes themselves, when messages take between d and D and
- * everything else takes no time (docs/simulator.md, "How long things take"). lambda is counted from the requests sent:
- * the configurations that an operation asked for data, not counting the first.
+ * everything else takes no time (docs/research/simulator.md, "How long things take"). lambda is counted from the
+ * requests sent: the configurations that an operation asked for data, not counting the first.
  *
- * Bounds are in rounds of 2d to 2D. They are derived in docs/simulator-internals.md, "Latency bounds".
+ * Bounds are in rounds of 2d to 2D. They are derived in docs/internals/simulator.md, "Latency bounds".
  */
 #include "calm.h"
-#include "reconfig/config_ask.h"
+#include "client/dap/config.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /*
  * Costs, latency and storage with LDR, where replicas hold the values and directories their locations
- * (docs/simulator.md, "How long things take").
+ * (docs/research/simulator.md, "How long things take").
  */
 #include "calm.h"
 

@@ -3,7 +3,7 @@
  * that never failed on purpose is not trusted.
  */
 #include "plant_find.h"
-#include "tests/unit/history/search.h"
+#include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

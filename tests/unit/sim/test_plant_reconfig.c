@@ -1,6 +1,6 @@
 /* The simulator finds planted bugs that show only while configurations change. */
 #include "plant_find.h"
-#include "tests/unit/history/search.h"
+#include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /*
- * Scrub and repair, with one fault at a time (docs/repair.md).
+ * Scrub and repair, with one fault at a time (docs/internals/repair.md).
  */
 #include "calm.h"
 
-#include "store/store_memory.h"
+#include "server/store/store_memory.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

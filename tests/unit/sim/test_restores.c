@@ -1,6 +1,6 @@
 /* Runs with old copies of disks: the planted bugs are found, and copies are fenced. */
 #include "plant_find.h"
-#include "tests/unit/history/search.h"
+#include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

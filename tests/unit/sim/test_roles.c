@@ -1,7 +1,7 @@
 /* Runs with readers and writers: the planted bugs are found, and steady writers do not starve a reader. */
 #include "plant_find.h"
 #include "sim/inside.h"
-#include "tests/unit/history/search.h"
+#include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

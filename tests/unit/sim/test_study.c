@@ -395,7 +395,7 @@ static void configurations_change_under_load(void **state)
         assert_int_equal(run.report.configuration, cases[i].is_possible);
         assert_int_equal(lambda_max, cases[i].is_possible);
         assert_about(in_values(&run, run.report.stored_bytes_rest), cases[i].stored);
-        /* Eleven rounds and one poll interval (docs/simulator.md), plus the time to connect to new hosts. */
+        /* Eleven rounds and one poll interval (docs/research/simulator.md), plus the time to connect to new hosts. */
         if (cases[i].is_possible)
             assert_in_range(outcome->end_ns - outcome->begin_ns, 22 * 100 * US + 50 * MS,
                             22 * 100 * US + 51 * MS + 100 * US);

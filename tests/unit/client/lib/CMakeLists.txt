@@ -1,9 +1,8 @@
-areg_unit_test(client/lib public LIBRARIES libareg areg_core)
-areg_unit_test(client/lib value LIBRARIES areg_lib)
-
+areg_unit_tests(THREADS LIBRARIES areg_client_lib areg_net_server areg_server_replica)
+# This one uses libareg.so.
+set_property(TARGET test_client_lib_public PROPERTY LINK_LIBRARIES libareg areg_core PkgConfig::CMOCKA)
 # Real sockets and replicas around the library's objects.
 foreach(test handle submit hub memory coordination encryption)
-    areg_unit_test(client/lib ${test} LIBRARIES areg_lib areg_router areg_server areg_store Threads::Threads)
     target_sources(test_client_lib_${test} PRIVATE local_hosts.c)
 endforeach()
 foreach(test handle submit coordination encryption)

@@ -1,9 +1,9 @@
 #include "local_hosts.h"
 
 #include "core/check.h"
-#include "net/router.h"
-#include "server/replica.h"
-#include "wire/packet.h"
+#include "net/server/router.h"
+#include "net/wire/packet.h"
+#include "server/replica/replica.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -4,8 +4,8 @@
 #include "local_hosts.h"
 #include "setting.h"
 
-#include "secure/value_keys.h"
-#include "tests/unit/secure/files.h"
+#include "client/lib/value_keys.h"
+#include "tests/unit/net/crypto/files.h"
 
 #include <time.h>
 

@@ -5,7 +5,7 @@
 #include "local_hosts.h"
 
 #include "client/lib/value.h"
-#include "tests/unit/secure/files.h"
+#include "tests/unit/net/crypto/files.h"
 
 #include <areg.h>
 

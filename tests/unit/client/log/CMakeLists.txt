@@ -1,1 +1,1 @@
-areg_unit_test(client/log log LIBRARIES areg_log)
+areg_unit_tests(LIBRARIES areg_client_log)

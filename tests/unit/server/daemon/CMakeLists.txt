@@ -1,6 +1,4 @@
-foreach(name amendment cores genesis host keeper latency log peers refusals roll service settings troubles work writer)
-    areg_unit_test(server/daemon ${name} LIBRARIES areg_daemon)
-endforeach()
+areg_unit_tests(THREADS LIBRARIES areg_server_daemon)
 target_link_options(test_server_daemon_host PRIVATE -Wl,--wrap=fsync)
 
 # The examples are files that the program accepts.

@@ -2,9 +2,9 @@
  */
 #include "server/daemon/keeper.h"
 
-#include "net/dealers.h"
-#include "secure/cipher.h"
-#include "server/daemon/clock.h"
+#include "core/os/clock.h"
+#include "net/crypto/cipher.h"
+#include "net/socket/dealers.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/service.h"
 #include "tests/unit/server/daemon/scratch.h"

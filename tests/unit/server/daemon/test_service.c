@@ -2,12 +2,12 @@
 #include "server/daemon/service.h"
 
 #include "codec/checksum.h"
+#include "core/os/clock.h"
 #include "core/random.h"
-#include "net/dealers.h"
-#include "server/daemon/clock.h"
+#include "net/socket/dealers.h"
+#include "net/wire/seal.h"
 #include "server/daemon/genesis.h"
 #include "tests/unit/server/daemon/scratch.h"
-#include "wire/seal.h"
 
 #include <inttypes.h>
 #include <time.h>

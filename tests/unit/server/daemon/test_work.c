@@ -1,7 +1,7 @@
 /* What the threads of a host hand to each other. */
 #include "server/daemon/work.h"
 
-#include "server/daemon/clock.h"
+#include "core/os/clock.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -5,7 +5,7 @@
 #include "server/daemon/warden.h"
 #include "server/daemon/writer.h"
 
-#include "server/daemon/clock.h"
+#include "core/os/clock.h"
 #include "server/daemon/cores.h"
 
 #include <pthread.h>

@@ -1,0 +1,1 @@
+areg_folder(PROGRAM areg LIBRARIES areg_client_cli libareg)

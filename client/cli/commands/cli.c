@@ -1,0 +1,96 @@
+#include "client/cli/commands/cli.h"
+
+#include "core/text/escape.h"
+#include "core/text/json.h"
+#include "core/text/units.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+static void say_costs(const struct call *call, const struct areg_client *client)
+{
+    const uint64_t rounds =
+        areg_counter(client, AREG_COUNT_READ_ROUNDS) + areg_counter(client, AREG_COUNT_WRITE_ROUNDS);
+    char sent[UNITS_TEXT_BYTES];
+    char received[UNITS_TEXT_BYTES];
+    char duration[UNITS_TEXT_BYTES];
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+    call_say(call, "%" PRIu64 " round%s, %" PRIu64 " messages, %s of values sent, %s received, %s", rounds,
+             rounds == 1 ? "" : "s", areg_counter(client, AREG_COUNT_MESSAGES_SENT),
+             units_print_bytes(areg_counter(client, AREG_COUNT_BYTES_SENT), sent),
+             units_print_bytes(areg_counter(client, AREG_COUNT_BYTES_RECEIVED), received),
+             units_print_duration(now_ns - call->begin_ns, duration));
+}
+
+void cli_close(const struct call *call, struct areg_client *client)
+{
+    if (call->flags.verbose)
+        say_costs(call, client);
+    areg_close(client);
+}
+
+enum exit_code cli_fail_operation(const struct call *call, const struct areg_client *client, enum areg_error error,
+                                  struct areg_tag tag)
+{
+    const char *detail = areg_detail(client);
+    const char *colon = detail[0] ? ": " : "";
+    char tag_text[AREG_TAG_TEXT_BYTES];
+    areg_tag_print(tag, tag_text);
+    if (error == AREG_ENOTFOUND)
+        return call_fail_error(call, error, "%s: not found", call->words[0]);
+    if (error == AREG_ESTALE)
+        return call_fail_error(call, error, "conflict: the register has changed, its tag is %s; nothing was written",
+                               tag_text);
+    if (error == AREG_EMAYBE && tag.z == 0)
+        return call_fail_error(call, error, "outcome unknown: the write may take effect now, later, or never%s%s",
+                               colon, detail);
+    if (error == AREG_EMAYBE)
+        return call_fail_error(
+            call, error,
+            "outcome unknown: the write with tag %s was interrupted, and may take effect now, later, or "
+            "never. \"areg stat %s\" shows the current tag%s%s",
+            tag_text, call->words[0], colon, detail);
+    return cli_fail(call, client, error);
+}
+
+enum exit_code cli_fail(const struct call *call, const struct areg_client *client, enum areg_error error)
+{
+    const char *detail = areg_detail(client);
+    const char *colon = detail[0] ? ": " : "";
+    if (error == AREG_EUNAVAIL)
+        return call_fail_error(call, error, "no quorum of hosts answered in time%s%s%s",
+                               call->command->is_write ? "; nothing was written" : "", colon, detail);
+    return call_fail_error(call, error, "%s%s%s", areg_strerror(error), colon, detail);
+}
+
+void cli_end_json_list(struct call *call, enum areg_error error)
+{
+    if (call->flags.json)
+        printf("],\"error\":%s%s%s}\n", error ? "\"" : "", error ? areg_error_name(error) : "null", error ? "\"" : "");
+    call->flags.json = false; /* an error must not print a second document */
+}
+
+void cli_print_escaped_member(const char *name, const void *data, size_t bytes)
+{
+    const uint8_t *at = data;
+    if (!json_is_utf8(at, bytes)) {
+        json_print_member(stdout, name, data, bytes);
+        return;
+    }
+    printf("\"%s\":\"", name);
+    for (size_t i = 0; i < bytes; i++) {
+        if (escape_begins_wide_control(at + i))
+            printf("\\u%04x", at[++i]);
+        else if (at[i] == '\n' || at[i] == '\t')
+            fputs(at[i] == '\n' ? "\\n" : "\\t", stdout);
+        else if (at[i] < 0x20 || at[i] == 0x7F)
+            printf("\\u%04x", at[i]);
+        else if (at[i] == '"' || at[i] == '\\')
+            printf("\\%c", at[i]);
+        else
+            putchar(at[i]);
+    }
+    putchar('"');
+}

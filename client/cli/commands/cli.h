@@ -1,0 +1,29 @@
+/*
+ * The commands of areg, and the functions that they share. What all programs share is in client/cli/program.h.
+ */
+#ifndef CLIENT_CLI_COMMANDS_CLI_H
+#define CLIENT_CLI_COMMANDS_CLI_H
+
+#include "client/cli/program.h"
+
+extern const struct command command_del;
+extern const struct command command_get;
+extern const struct command command_log;
+extern const struct command command_ls;
+extern const struct command command_ping;
+extern const struct command command_put;
+extern const struct command command_stat;
+
+/** Close the handle. With --verbose, first print the costs: time, round trips and bytes. */
+void cli_close(const struct call *call, struct areg_client *client);
+/** Print why an operation on the register words[0] has failed: the error, and the handle's detail. */
+enum exit_code cli_fail_operation(const struct call *call, const struct areg_client *client, enum areg_error error,
+                                  struct areg_tag tag);
+/** The same for errors whose message names no register and no tag. */
+enum exit_code cli_fail(const struct call *call, const struct areg_client *client, enum areg_error error);
+/** With --json, end the open list and its document with this outcome. Later errors go only to stderr. */
+void cli_end_json_list(struct call *call, enum areg_error error);
+/** Like json_print_member() to stdout, but also escapes the control characters U+0080 to U+009F. */
+void cli_print_escaped_member(const char *name, const void *data, size_t bytes);
+
+#endif

@@ -1,0 +1,123 @@
+/*
+ * areg get and areg stat: print a register's value, or only its tag and size.
+ */
+#include "client/cli/commands/cli.h"
+
+#include "client/cli/commands/content.h"
+#include "core/text/json.h"
+#include "core/text/units.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* ---------------------------------------------------------------- get */
+
+static enum exit_code print_value_json(const struct call *call, struct areg_value *value, struct areg_tag tag,
+                                       const char *path)
+{
+    char tag_text[AREG_TAG_TEXT_BYTES];
+    const void *data = path ? "" : areg_value_data(value);
+    if (!data)
+        return call_fail_error(call, AREG_ENOMEM, "%s", areg_strerror(AREG_ENOMEM));
+    fputs("{\"v\":1,", stdout);
+    json_print_member(stdout, "key", call->words[0], strlen(call->words[0]));
+    printf(",\"tag\":\"%s\",\"bytes\":%zu,", areg_tag_print(tag, tag_text), areg_value_bytes(value));
+    json_print_member(stdout, path ? "file" : "value", path ? path : data,
+                      path ? strlen(path) : areg_value_bytes(value));
+    puts("}");
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code deliver(const struct call *call, struct areg_value *value, struct areg_tag tag, const char *path)
+{
+    char why[CONTENT_WHY_BYTES];
+    enum areg_error error = AREG_OK;
+    if (path && strcmp(path, "-") == 0)
+        path = NULL;
+    if (path || !call->flags.json)
+        error = content_write(path ? path : "-", value, why);
+    if (error)
+        return call_fail_error(call, error, "%s", why);
+    return call->flags.json ? print_value_json(call, value, tag, path) : EXIT_CODE_OK;
+}
+
+static enum exit_code run_get(struct call *call)
+{
+    const char *path = NULL;
+    const struct flag flags[] = {{"output", 'o', FLAG_TEXT, &path, "FILE", "write the value to FILE", 0, 0}, {0}};
+    enum exit_code code;
+    struct areg_client *client;
+    if (!call_parse(call, flags, &code) || !call_open(call, &client, &code))
+        return code;
+    struct areg_value *value;
+    struct areg_tag tag;
+    const enum areg_error error = areg_get(client, call->words[0], strlen(call->words[0]), NULL, &value, &tag);
+    code = error ? cli_fail_operation(call, client, error, tag) : deliver(call, value, tag, path);
+    areg_value_free(value);
+    cli_close(call, client);
+    return code;
+}
+
+const struct command command_get = {
+    .name = "get",
+    .synopsis = "get [FLAG...] KEY",
+    .summary = "print a register's value",
+    .text = "Print the value of the register KEY as it is, byte for byte. Exit code 3 if it has no value.\n"
+            "With --output, the file is replaced only after the whole value has been written; a symbolic link stays.\n"
+            "Devices, FIFOs and open descriptors like /dev/stdout are written to, and never replaced.",
+    .examples = "  areg get greeting\n"
+                "  areg get backup -o copy.img\n"
+                "  areg get greeting --json | jq -r .tag\n",
+    .word_count_min = 1,
+    .word_count_max = 1,
+    .run = run_get,
+};
+
+/* ---------------------------------------------------------------- stat */
+
+static void print_stat(const struct call *call, struct areg_tag tag, uint64_t value_bytes)
+{
+    char tag_text[AREG_TAG_TEXT_BYTES];
+    char bytes_text[UNITS_TEXT_BYTES];
+    areg_tag_print(tag, tag_text);
+    if (call->flags.json) {
+        fputs("{\"v\":1,", stdout);
+        json_print_member(stdout, "key", call->words[0], strlen(call->words[0]));
+        printf(",\"tag\":\"%s\",\"bytes\":%" PRIu64 "}\n", tag_text, value_bytes);
+    } else {
+        printf("tag    %s\nbytes  %" PRIu64, tag_text, value_bytes);
+        if (value_bytes >= 1024)
+            printf(" (%s)", units_print_bytes(value_bytes, bytes_text));
+        putchar('\n');
+    }
+}
+
+static enum exit_code run_stat(struct call *call)
+{
+    enum exit_code code;
+    struct areg_client *client;
+    if (!call_parse(call, NULL, &code) || !call_open(call, &client, &code))
+        return code;
+    struct areg_tag tag;
+    uint64_t value_bytes;
+    const enum areg_error error = areg_stat(client, call->words[0], strlen(call->words[0]), NULL, &tag, &value_bytes);
+    if (error)
+        code = cli_fail_operation(call, client, error, tag);
+    else
+        print_stat(call, tag, value_bytes);
+    cli_close(call, client);
+    return code;
+}
+
+const struct command command_stat = {
+    .name = "stat",
+    .synopsis = "stat [FLAG...] KEY",
+    .summary = "print a value's tag and size, without fetching the value",
+    .text = "Print the tag and the size of the register KEY's value, without fetching the value. Exit code 3 if the\n"
+            "register has no value.",
+    .examples = "  areg stat greeting\n"
+                "  areg put greeting bye --base $(areg stat greeting --json | jq -r .tag)\n",
+    .word_count_min = 1,
+    .word_count_max = 1,
+    .run = run_stat,
+};

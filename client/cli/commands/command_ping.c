@@ -1,0 +1,136 @@
+/*
+ * areg ping: which hosts answer, and how fast.
+ */
+#include "client/cli/commands/cli.h"
+
+#include "core/cli/table.h"
+#include "core/text/json.h"
+#include "core/text/units.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct ping_row {
+    char id[40];
+    char address[140];
+    char state[16];
+    char round_trip[UNITS_TEXT_BYTES];
+};
+
+/* All answers so far. They are printed at the end, when the widths of the columns are known. */
+struct answers {
+    bool is_json;
+    bool is_failed; /* out of memory */
+    unsigned row_count;
+    unsigned row_room;
+    struct ping_row *rows;
+};
+
+/* A host's status is copied into our JSON document, so at least it must begin and end like an object. */
+static bool is_object(const char *status)
+{
+    const size_t bytes = strlen(status);
+    return bytes >= 2 && status[0] == '{' && status[bytes - 1] == '}' && json_is_utf8(status, bytes);
+}
+
+static void print_host_json(const struct areg_host_status *host, bool is_first)
+{
+    fputs(is_first ? "{" : ",{", stdout);
+    json_print_member(stdout, "id", host->id, strlen(host->id));
+    putchar(',');
+    json_print_member(stdout, "address", host->address, strlen(host->address));
+    printf(",\"up\":%s,", host->is_up ? "true" : "false");
+    if (host->is_up)
+        printf("\"round_trip_us\":%" PRIu32 ",", host->round_trip_us);
+    printf("\"status\":%s}", is_object(host->status) ? host->status : "null");
+}
+
+static void add_row(struct answers *answers, const struct areg_host_status *host)
+{
+    if (answers->row_count == answers->row_room) {
+        const unsigned room = answers->row_room ? 2 * answers->row_room : 16;
+        struct ping_row *rows = realloc(answers->rows, room * sizeof *rows);
+        if (!rows) {
+            answers->is_failed = true;
+            return;
+        }
+        answers->rows = rows;
+        answers->row_room = room;
+    }
+    struct ping_row *row = &answers->rows[answers->row_count++];
+    snprintf(row->id, sizeof row->id, "%s", host->id);
+    snprintf(row->address, sizeof row->address, "%s", host->address);
+    snprintf(row->state, sizeof row->state, "%s",
+             host->is_up                ? "up"
+             : stream_is_lively(stdout) ? "\033[31mdown\033[0m"
+                                        : "down");
+    row->round_trip[0] = 0;
+    if (host->is_up)
+        units_print_duration((uint64_t)host->round_trip_us * 1000, row->round_trip);
+}
+
+static void take_host(const struct areg_host_status *host, void *arg)
+{
+    struct answers *answers = arg;
+    if (!answers->is_json) {
+        add_row(answers, host);
+        return;
+    }
+    print_host_json(host, answers->row_count == 0);
+    answers->row_count++;
+}
+
+static void print_table(const struct answers *answers)
+{
+    struct column columns[] = {{"host", -4, offsetof(struct ping_row, id)},
+                               {"address", -7, offsetof(struct ping_row, address)},
+                               {"state", -5, offsetof(struct ping_row, state)},
+                               {"round trip", -10, offsetof(struct ping_row, round_trip)},
+                               {0}};
+    for (unsigned i = 0; i < answers->row_count; i++)
+        table_fit(columns, &answers->rows[i]);
+    table_print(columns, NULL, stdout);
+    for (unsigned i = 0; i < answers->row_count; i++)
+        table_print(columns, &answers->rows[i], stdout);
+}
+
+static enum exit_code run_ping(struct call *call)
+{
+    enum exit_code code;
+    struct areg_client *client;
+    if (!call_parse(call, NULL, &code) || !call_open(call, &client, &code))
+        return code;
+    struct answers answers = {.is_json = call->flags.json};
+    if (answers.is_json)
+        fputs("{\"v\":1,\"hosts\":[", stdout);
+    enum areg_error error = areg_ping(client, NULL, take_host, &answers);
+    if (answers.is_failed)
+        error = AREG_ENOMEM;
+    if (answers.is_json)
+        printf("],\"error\":%s%s%s}\n", error ? "\"" : "", error ? areg_error_name(error) : "null", error ? "\"" : "");
+    else if (error != AREG_EACCES) /* the table would show the hosts as down */
+        print_table(&answers);
+    free(answers.rows);
+    call->flags.json = false; /* an error must not print a second document */
+    if (error == AREG_EUNAVAIL)
+        code = call_fail_error(call, error, "no host answered");
+    else if (error)
+        code = cli_fail_operation(call, client, error, (struct areg_tag){0});
+    cli_close(call, client);
+    return code;
+}
+
+const struct command command_ping = {
+    .name = "ping",
+    .synopsis = "ping [FLAG...]",
+    .summary = "show the status of every host",
+    .text = "Ask every host of the cluster for its status. Exit code 0 if at least one answered, 4 if none did,\n"
+            "7 if the hosts refuse this client.\n"
+            "With --json, the status and the counters of each host are printed, too.",
+    .examples = "  areg ping\n"
+                "  areg ping --json | jq '.hosts[] | select(.up) | .status'\n",
+    .word_count_min = 0,
+    .word_count_max = 0,
+    .run = run_ping,
+};

@@ -1,0 +1,249 @@
+#include "client/cli/commands/content.h"
+
+#include "core/text/units.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+/* ---------------------------------------------------------------- reading */
+
+enum { FIRST_ROOM_BYTES = 64 << 10 };
+
+static enum areg_error too_big(const char *name, char why[CONTENT_WHY_BYTES])
+{
+    snprintf(why, CONTENT_WHY_BYTES, "%s: larger than %u MiB", name, AREG_VALUE_BYTES_MAX >> 20);
+    return AREG_ETOOBIG;
+}
+
+static enum areg_error failed(const char *name, char why[CONTENT_WHY_BYTES])
+{
+    snprintf(why, CONTENT_WHY_BYTES, "%s: %s", name, strerror(errno));
+    return errno == ENOMEM ? AREG_ENOMEM : AREG_EIO;
+}
+
+static void free_content(void *data, void *arg)
+{
+    (void)arg;
+    free(data);
+}
+
+/*
+ * Read up to the end of the file, into memory that grows. Reading stops one byte above the limit. Files are not mapped,
+ * because a file may change while its value is being written.
+ */
+static enum areg_error read_all(int fd, const char *name, size_t room_bytes, struct areg_value **value,
+                                char why[CONTENT_WHY_BYTES])
+{
+    const size_t room_bytes_max = AREG_VALUE_BYTES_MAX + 1;
+    char *content = malloc(room_bytes);
+    size_t used_bytes = 0;
+    ssize_t got_bytes = 1;
+    while (content && got_bytes != 0 && used_bytes < room_bytes_max) {
+        if (used_bytes == room_bytes) {
+            room_bytes = 2 * room_bytes < room_bytes_max ? 2 * room_bytes : room_bytes_max;
+            char *larger = realloc(content, room_bytes);
+            if (!larger)
+                break;
+            content = larger;
+        }
+        got_bytes = read(fd, content + used_bytes, room_bytes - used_bytes);
+        if (got_bytes < 0 && errno == EINTR)
+            continue;
+        if (got_bytes < 0)
+            break;
+        used_bytes += (size_t)got_bytes;
+    }
+    enum areg_error error = AREG_OK;
+    if (used_bytes == room_bytes_max)
+        error = too_big(name, why);
+    else if (!content || got_bytes != 0)
+        error = failed(name, why);
+    if (!error) {
+        *value = areg_value_wrap(content, used_bytes, free_content, NULL);
+        error = *value ? AREG_OK : failed(name, why);
+    }
+    if (error)
+        free(content);
+    return error;
+}
+
+static enum areg_error read_file(const char *path, struct areg_value **value, char why[CONTENT_WHY_BYTES])
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    struct stat status;
+    if (fd < 0 || fstat(fd, &status) != 0) {
+        const enum areg_error error = failed(path, why);
+        if (fd >= 0)
+            close(fd);
+        return error;
+    }
+    const bool has_size = S_ISREG(status.st_mode) && status.st_size > 0;
+    enum areg_error error;
+    if (has_size && (uint64_t)status.st_size > AREG_VALUE_BYTES_MAX)
+        error = too_big(path, why);
+    else /* one spare byte, so that the end of the file is found without realloc() */
+        error = read_all(fd, path, has_size ? (size_t)status.st_size + 1 : FIRST_ROOM_BYTES, value, why);
+    close(fd);
+    return error;
+}
+
+enum areg_error content_read(const char *word, struct areg_value **value, char why[CONTENT_WHY_BYTES])
+{
+    if (word[0] == '@')
+        return read_file(word + 1, value, why);
+    if (strcmp(word, "-") == 0)
+        return read_all(STDIN_FILENO, "stdin", FIRST_ROOM_BYTES, value, why);
+    *value = areg_value_wrap(word, strlen(word), NULL, NULL);
+    return *value ? AREG_OK : failed("value", why);
+}
+
+/* ---------------------------------------------------------------- writing */
+
+static bool write_pieces(int fd, const struct areg_value *value)
+{
+    struct areg_piece pieces[AREG_PIECES_MAX];
+    const size_t count = areg_value_pieces(value, pieces);
+    size_t at = 0;
+    size_t skip_bytes = 0; /* already written of pieces[at] */
+    while (at < count) {
+        struct iovec parts[AREG_PIECES_MAX];
+        for (size_t i = at; i < count; i++) {
+            union {
+                const void *data;
+                void *base;
+            } part = {.data = pieces[i].data}; /* iov_base is not const, but writev() only reads */
+            parts[i - at] = (struct iovec){part.base, pieces[i].piece_bytes};
+        }
+        parts[0].iov_base = (char *)parts[0].iov_base + skip_bytes;
+        parts[0].iov_len -= skip_bytes;
+        const ssize_t written_bytes = writev(fd, parts, (int)(count - at));
+        if (written_bytes < 0 && errno != EINTR)
+            return false;
+        skip_bytes += written_bytes < 0 ? 0 : (size_t)written_bytes;
+        for (; at < count && skip_bytes >= pieces[at].piece_bytes; at++)
+            skip_bytes -= pieces[at].piece_bytes;
+    }
+    return true;
+}
+
+/* The permissions of a new file. Reading the process's umask is only possible by changing it. */
+static mode_t usual_mode(void)
+{
+    const mode_t mask = umask(0);
+    umask(mask);
+    return 0666 & ~mask;
+}
+
+/* Write to a new file in the same directory, which then replaces the old one. Without the flush, a power cut could
+ * leave an empty file; EINVAL means that the file system has no flush. */
+static bool replace_file(const char *path, mode_t mode, const struct areg_value *value)
+{
+    const size_t room_bytes = strlen(path) + sizeof ".XXXXXX";
+    char *draft = malloc(room_bytes);
+    if (!draft)
+        return false;
+    snprintf(draft, room_bytes, "%s.XXXXXX", path);
+    const int fd = mkostemp(draft, O_CLOEXEC);
+    bool is_ok = fd >= 0;
+    if (is_ok) {
+        is_ok = write_pieces(fd, value) && fchmod(fd, mode) == 0 && (fsync(fd) == 0 || errno == EINVAL);
+        is_ok = close(fd) == 0 && is_ok && rename(draft, path) == 0;
+        const int cause = errno;
+        if (!is_ok)
+            unlink(draft);
+        errno = cause;
+    }
+    free(draft);
+    return is_ok;
+}
+
+static bool write_in_place(const char *path, int flags, const struct areg_value *value)
+{
+    const int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY | flags);
+    if (fd < 0)
+        return false;
+    const bool is_written = write_pieces(fd, value);
+    return close(fd) == 0 && is_written;
+}
+
+/* Where a path leads. */
+struct target {
+    char path[PATH_MAX];
+    char folder[PATH_MAX]; /* the beginning of `path`, up to its last slash */
+    bool is_descriptor;    /* `path` is a link like /proc/self/fd/1, which stands for an open file */
+};
+
+/* Follow symbolic links up to a descriptor, or to a name that is no link and may not exist. False with errno. */
+static bool find_target(const char *path, struct target *target)
+{
+    enum { LINK_COUNT_MAX = 40 }; /* as in the kernel */
+    char link[PATH_MAX];
+    *target = (struct target){.folder = "./"};
+    for (unsigned i = 0; i <= LINK_COUNT_MAX; i++) {
+        if (snprintf(target->path, PATH_MAX, "%s%s", path[0] == '/' ? "" : target->folder, path) >= PATH_MAX) {
+            errno = ENAMETOOLONG;
+            return false;
+        }
+        memcpy(target->folder, target->path, PATH_MAX);
+        strrchr(target->folder, '/')[1] = 0;
+        const ssize_t link_bytes = readlink(target->path, link, sizeof link - 1);
+        if (link_bytes < 0)
+            return true;
+        struct statfs file_system;
+        target->is_descriptor = statfs(target->folder, &file_system) == 0 && file_system.f_type == PROC_SUPER_MAGIC;
+        if (target->is_descriptor)
+            return true;
+        link[link_bytes] = 0;
+        path = link;
+    }
+    errno = ELOOP;
+    return false;
+}
+
+/* Our own descriptor is used as it is, so that later output follows the value. That of another process is appended
+ * to. */
+static bool write_descriptor(const struct target *target, const struct areg_value *value)
+{
+    char folder[PATH_MAX];
+    char own_folder[PATH_MAX];
+    uint64_t fd;
+    if (!realpath(target->folder, folder) || !realpath("/proc/self/fd", own_folder) ||
+        strcmp(folder, own_folder) != 0 || units_parse_count(target->path + strlen(target->folder), &fd) != AREG_OK)
+        return write_in_place(target->path, O_APPEND, value);
+    if (fcntl((int)fd, F_GETFD) == 0)
+        return write_pieces((int)fd, value);
+    errno = EBADF; /* it was not inherited, but belongs to the library */
+    return false;
+}
+
+static bool write_path(const char *path, const struct areg_value *value)
+{
+    enum { PERMISSIONS = 0777 };
+    struct stat status;
+    struct target target;
+    /* This also fails for a link that the kernel forbids us to follow. */
+    const bool is_there = stat(path, &status) == 0;
+    if ((!is_there && errno != ENOENT) || !find_target(path, &target))
+        return false;
+    if (target.is_descriptor)
+        return write_descriptor(&target, value);
+    if (is_there && !S_ISREG(status.st_mode))
+        return write_in_place(path, 0, value);
+    return replace_file(target.path, is_there ? status.st_mode & PERMISSIONS : usual_mode(), value);
+}
+
+enum areg_error content_write(const char *path, const struct areg_value *value, char why[CONTENT_WHY_BYTES])
+{
+    if (strcmp(path, "-") == 0)
+        return write_pieces(STDOUT_FILENO, value) ? AREG_OK : failed("stdout", why);
+    return write_path(path, value) ? AREG_OK : failed(path, why);
+}

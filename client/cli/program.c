@@ -1,0 +1,341 @@
+#include "client/cli/program.h"
+
+#include "client/cli/cluster_choice.h"
+#include "core/check.h"
+#include "core/cli/standard_fds.h"
+#include "core/text/escape.h"
+#include "core/text/json.h"
+#include "core/text/suggest.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum { COMMAND_COUNT_MAX = 32, FLAG_COUNT_MAX = 64, MESSAGE_BYTES = 16 << 10 };
+
+/* ---------------------------------------------------------------- messages */
+
+void program_talk(const char *program_name, const struct command *command, const char *format, va_list arguments)
+{
+    char message[MESSAGE_BYTES];
+    vsnprintf(message, sizeof message, format, arguments);
+    fprintf(stderr, "%s: %s%s", program_name, command ? command->name : "", command ? ": " : "");
+    escape_print_message(stderr, message);
+    fputc('\n', stderr);
+}
+
+void call_say(const struct call *call, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    if (!call->flags.quiet)
+        program_talk(call->program->name, call->command, format, arguments);
+    va_end(arguments);
+}
+
+void call_warn(const struct call *call, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    program_talk(call->program->name, call->command, format, arguments);
+    va_end(arguments);
+}
+
+static void fail(const struct call *call, const char *name, const char *format, va_list arguments)
+{
+    va_list again;
+    va_copy(again, arguments);
+    program_talk(call->program->name, call->command, format, arguments);
+    if (call->flags.json) {
+        char text[2048];
+        vsnprintf(text, sizeof text, format, again);
+        printf("{\"v\":1,\"error\":\"%s\",", name);
+        json_print_member(stdout, "message", text, strlen(text));
+        puts("}");
+    }
+    va_end(again);
+}
+
+enum exit_code call_fail(const struct call *call, enum exit_code code, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    fail(call, exit_code_name(code), format, arguments);
+    va_end(arguments);
+    return code;
+}
+
+enum exit_code call_fail_error(const struct call *call, enum areg_error error, const char *format, ...)
+{
+    const enum exit_code code = exit_code_of(error);
+    va_list arguments;
+    va_start(arguments, format);
+    fail(call, call->program->names_errors ? error_name(error) : exit_code_name(code), format, arguments);
+    va_end(arguments);
+    return code;
+}
+
+enum exit_code call_fail_usage(const struct call *call, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    program_talk(call->program->name, call->command, format, arguments);
+    va_end(arguments);
+    return EXIT_CODE_USAGE;
+}
+
+/* ---------------------------------------------------------------- help */
+
+static void print_program_help(const struct program *program, FILE *to)
+{
+    int width = 0;
+    for (const struct command *const *command = program->commands; *command; command++)
+        if ((int)strlen((*command)->name) > width)
+            width = (int)strlen((*command)->name);
+    fputs(program->help_begin, to);
+    for (const struct command *const *command = program->commands; *command; command++)
+        fprintf(to, "  %-*s  %s\n", width, (*command)->name, (*command)->summary);
+    fputs(program->help_end, to);
+}
+
+static void print_command_help(const struct call *call, const struct flag *flags)
+{
+    const struct command *command = call->command;
+    printf("usage: %s %s\n\n%s\n\nflags:\n", call->program->name, command->synopsis, command->text);
+    command_line_print_flags(flags, stdout);
+    printf("\nexamples:\n%s", command->examples);
+}
+
+/* ---------------------------------------------------------------- flags and words */
+
+enum { TIMEOUT_HELP_BYTES = 128 };
+
+static void print_timeout_help(const struct call *call, char help[TIMEOUT_HELP_BYTES])
+{
+    const struct program *program = call->program;
+    if (call->command && call->command->timeout_ms > 0)
+        snprintf(help, TIMEOUT_HELP_BYTES, "%s (default: %" PRIu64 ")", program->timeout_help,
+                 call->command->timeout_ms);
+    else
+        snprintf(help, TIMEOUT_HELP_BYTES, "%s (default: %s)", program->timeout_help, program->timeout_default);
+}
+
+/* The command's flags, then those of the program, then those of every program. `flags` points to `timeout_help`. */
+static void list_flags(struct call *call, const struct flag *own, char timeout_help[TIMEOUT_HELP_BYTES],
+                       struct flag flags[FLAG_COUNT_MAX])
+{
+    print_timeout_help(call, timeout_help);
+    struct common_flags *to = &call->flags;
+    const struct flag cluster[] = {
+        {"seeds", 0, FLAG_TEXT, &to->seeds, "LIST", "addresses of some hosts: tcp://h1:7600,tcp://h2:7600", 0, 0},
+        {"config", 0, FLAG_TEXT, &to->config, "FILE", "client settings: seeds = [ ... ]; timeout = \"5 s\";", 0, 0},
+        {"secret", 0, FLAG_TEXT, &to->secret, "FILE", "the key file, if the seeds have keys: tcp://h1:7600/KEY", 0, 0},
+        {0}};
+    const struct flag common[] = {
+        {"timeout", 0, FLAG_MILLISECONDS, &to->timeout_ms, "TIME", timeout_help, 1, UINT32_MAX - 1},
+        {"json", 0, FLAG_SWITCH, &to->json, NULL, "print one JSON document", 0, 0},
+        {"quiet", 'q', FLAG_SWITCH, &to->quiet, NULL, "print only the result", 0, 0},
+        {"verbose", 'v', FLAG_SWITCH, &to->verbose, NULL, call->program->verbose_help, 0, 0},
+        {"version", 0, FLAG_SWITCH, &to->version, NULL, "show the version and exit", 0, 0},
+        {"help", 'h', FLAG_SWITCH, &to->help, NULL, "show this help and exit", 0, 0},
+        {0}};
+    const struct flag *const lists[] = {own, call->program_flags, call->program->has_cluster_flags ? cluster : NULL,
+                                        common};
+    unsigned count = 0;
+    for (unsigned i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        for (const struct flag *flag = lists[i]; flag && flag->name; flag++) {
+            CHECK(count < FLAG_COUNT_MAX - 1);
+            flags[count++] = *flag;
+        }
+    flags[count] = (struct flag){0};
+}
+
+/* Store the positional arguments and check their number. Unless the command takes a rest, those after "--" count,
+ * too. */
+static bool take_words(struct call *call, const struct command_line *line, enum exit_code *code)
+{
+    const struct command *command = call->command;
+    unsigned count = line->word_count;
+    if (command->takes_rest)
+        call->rest = line->rest;
+    else
+        for (char *const *rest = line->rest; rest && *rest; rest++)
+            call->argv[count++] = *rest;
+    call->words = line->words;
+    call->word_count = count;
+    *code = EXIT_CODE_USAGE;
+    if (count < command->word_count_min)
+        call_fail_usage(call, "missing argument; usage: %s %s", call->program->name, command->synopsis);
+    else if (count > command->word_count_max)
+        call_fail_usage(call, "unexpected argument \"%s\"; usage: %s %s", call->words[command->word_count_max],
+                        call->program->name, command->synopsis);
+    else
+        *code = EXIT_CODE_OK;
+    return *code == EXIT_CODE_OK;
+}
+
+bool call_parse(struct call *call, const struct flag *own, enum exit_code *code)
+{
+    struct flag flags[FLAG_COUNT_MAX];
+    struct command_line line;
+    char why[COMMAND_LINE_WHY_BYTES];
+    char timeout_help[TIMEOUT_HELP_BYTES];
+    list_flags(call, own, timeout_help, flags);
+    const enum areg_error error = command_line_parse(flags, call->argc, call->argv, &line, why);
+    *code = EXIT_CODE_OK;
+    if (call->flags.help && call->command)
+        print_command_help(call, flags);
+    else if (call->flags.help)
+        print_program_help(call->program, stdout);
+    else if (call->flags.version)
+        printf("%s %d.%d.%d\n", call->program->name, AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
+    else if (error)
+        *code = call_fail_usage(call, "%s", why);
+    else if (!call->command)
+        *code = call_fail_usage(call, "a command is missing; %s --help lists all", call->program->name);
+    else {
+        call->flags.is_timeout_given = call->flags.timeout_ms > 0;
+        if (!call->flags.is_timeout_given)
+            call->flags.timeout_ms = call->command->timeout_ms;
+        return take_words(call, &line, code);
+    }
+    return false;
+}
+
+/* ---------------------------------------------------------------- the command */
+
+static const struct flag *find_flag(const struct flag *flags, const char *argument)
+{
+    for (; flags->name; flags++) {
+        const char letter[] = {'-', flags->letter, 0};
+        if ((strncmp(argument, "--", 2) == 0 && strcmp(argument + 2, flags->name) == 0) ||
+            (flags->letter && strcmp(argument, letter) == 0))
+            return flags;
+    }
+    return NULL;
+}
+
+/*
+ * Remove the command's name from the command line, and return it: the first word that is not the value of a common
+ * flag; NULL: there is none. The flags of commands are not known yet, so a word behind one of them may be its value.
+ */
+static const char *take_name(struct call *call, bool *follows_own_flag)
+{
+    struct flag flags[FLAG_COUNT_MAX];
+    char timeout_help[TIMEOUT_HELP_BYTES];
+    list_flags(call, NULL, timeout_help, flags);
+    *follows_own_flag = false;
+    for (int i = 0; i < call->argc; i++) {
+        char *const argument = call->argv[i];
+        if (argument[0] != '-') {
+            memmove(&call->argv[i], &call->argv[i + 1], (size_t)(call->argc - i) * sizeof call->argv[0]);
+            call->argc--;
+            return argument;
+        }
+        const struct flag *flag = find_flag(flags, argument);
+        *follows_own_flag = !flag && !strchr(argument, '=');
+        i += flag && flag->kind != FLAG_SWITCH;
+    }
+    return NULL;
+}
+
+static enum exit_code refuse_unknown(const struct call *call, const char *name, bool follows_own_flag)
+{
+    const char *names[COMMAND_COUNT_MAX + 1] = {0};
+    char list[512] = "";
+    for (unsigned i = 0; call->program->commands[i]; i++) {
+        CHECK(i < COMMAND_COUNT_MAX);
+        names[i] = call->program->commands[i]->name;
+        snprintf(list + strlen(list), sizeof list - strlen(list), "%s%s", i > 0 ? ", " : "", names[i]);
+    }
+    for (const char *const *other = call->program->unsupported_commands; *other; other++)
+        if (strcmp(name, *other) == 0)
+            return call_fail_usage(call, "%s is not supported by this version; available commands: %s", name, list);
+    const char *near = text_suggest(name, names);
+    if (near)
+        return call_fail_usage(call, "unknown command \"%s\" (did you mean %s?)", name, near);
+    return call_fail_usage(call, "unknown command \"%s\"%s; available commands: %s", name,
+                           follows_own_flag ? " (the command comes first, then its flags)" : "", list);
+}
+
+static enum exit_code run(struct call *call)
+{
+    enum exit_code code;
+    bool follows_own_flag;
+    const char *name = take_name(call, &follows_own_flag);
+    if (!name) {
+        call_parse(call, NULL, &code);
+        return code;
+    }
+    for (const struct command *const *command = call->program->commands; *command; command++)
+        if (strcmp(name, (*command)->name) == 0) {
+            call->command = *command;
+            return call->command->run(call);
+        }
+    /* Asking for help is never an error. */
+    for (int i = 0; i < call->argc; i++)
+        if (strcmp(call->argv[i], "--help") == 0 || strcmp(call->argv[i], "-h") == 0) {
+            print_program_help(call->program, stdout);
+            return EXIT_CODE_OK;
+        }
+    return refuse_unknown(call, name, follows_own_flag);
+}
+
+int program_main(struct call *call, int argc, char **argv)
+{
+    standard_fds_reserve();
+    if (argc < 2) {
+        print_program_help(call->program, stderr);
+        return EXIT_CODE_USAGE;
+    }
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    call->begin_ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+    call->argc = argc - 1;
+    call->argv = argv + 1;
+    const enum exit_code code = run(call);
+    const bool has_failed = ferror(stdout); /* an earlier write failed, and its errno is lost */
+    if (fflush(stdout) == 0 && !has_failed)
+        return (int)code;
+    fprintf(stderr, "%s: stdout: %s\n", call->program->name,
+            has_failed ? "not all of it could be written" : strerror(errno));
+    return (int)(code ? code : EXIT_CODE_ERROR);
+}
+
+/* ---------------------------------------------------------------- the cluster */
+
+bool call_names_cluster(const struct call *call)
+{
+    return call->flags.seeds || call->flags.config || cluster_choice_environment();
+}
+
+static enum exit_code open_choice(const struct call *call, const struct cluster_choice *choice,
+                                  struct areg_client **client)
+{
+    if (!choice->where)
+        return call_fail_usage(call,
+                               "which cluster? Give --seeds tcp://HOST:PORT, --config FILE with seeds, or AREG_SEEDS");
+    char detail[512];
+    const struct areg_options options = {
+        .timeout_ms = call->flags.timeout_ms > 0 ? (uint32_t)call->flags.timeout_ms : choice->timeout_ms,
+        .detail = detail,
+        .detail_bytes = sizeof detail,
+    };
+    const enum areg_error error = areg_open_with_keys(client, choice->where, &options, &choice->keys);
+    return error ? call_fail_error(call, error, "%s", detail) : EXIT_CODE_OK;
+}
+
+bool call_open(const struct call *call, struct areg_client **client, enum exit_code *code)
+{
+    const struct cluster_flags flags = {call->flags.seeds, call->flags.config, call->flags.secret};
+    struct cluster_choice choice;
+    char why[WHERE_WHY_BYTES];
+    const enum areg_error error = cluster_choice_init(&choice, flags, why);
+    const enum exit_code outcome = error ? call_fail_error(call, error, "%s", why) : open_choice(call, &choice, client);
+    cluster_choice_fini(&choice);
+    if (outcome)
+        *code = outcome;
+    return outcome == EXIT_CODE_OK;
+}

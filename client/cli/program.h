@@ -1,0 +1,106 @@
+/*
+ * The code that all programs with commands share: --help, parsing, messages and errors, and finding the cluster. A
+ * program provides a table of commands, and the flags common to them. A command provides its own flags and run().
+ *
+ * Results go to stdout, messages to stderr. With --json there is one document on stdout, also when a command fails.
+ */
+#ifndef CLIENT_CLI_PROGRAM_H
+#define CLIENT_CLI_PROGRAM_H
+
+#include "core/cli/command_line.h"
+#include "core/cli/exit_code.h"
+
+#include <areg.h>
+
+#include <stdarg.h>
+
+struct call;
+
+/** One command and its page of help. */
+struct command {
+    const char *name;
+    const char *synopsis; /* "put [FLAG...] KEY [VALUE|@FILE|-]" */
+    const char *summary;  /* for the list of commands */
+    const char *text;     /* the description, already wrapped */
+    const char *examples; /* one on each line */
+    unsigned word_count_min;
+    unsigned word_count_max;
+    bool takes_rest;     /* arguments after "--" are in `rest`, not among the words */
+    bool is_write;       /* the command writes a register */
+    uint64_t timeout_ms; /* default of --timeout; 0: the library's default, or none */
+    enum exit_code (*run)(struct call *call);
+};
+
+struct program {
+    const char *name;                      /* "areg-reconfig" */
+    const char *help_begin;                /* the help text before the list of commands */
+    const char *help_end;                  /* the help text after that list */
+    const char *timeout_help;              /* help for --timeout, without its default */
+    const char *timeout_default;           /* shown for commands whose `timeout_ms` is 0 */
+    const char *verbose_help;              /* help for --verbose */
+    bool has_cluster_flags;                /* all of its commands take --seeds, --config and --secret */
+    bool names_errors;                     /* its JSON documents name errors like "AREG_EUNAVAIL", not "unavailable" */
+    const struct command *const *commands; /* ends with a NULL */
+    const char *const *unsupported_commands; /* reserved names, refused as "not supported"; ends with a NULL */
+};
+
+/** Flags of every program. */
+struct common_flags {
+    const char *seeds;
+    const char *config;
+    const char *secret;
+    uint64_t timeout_ms;
+    bool is_timeout_given; /* else `timeout_ms` is the command's default */
+    bool json;
+    bool quiet;
+    bool verbose;
+    bool version;
+    bool help;
+};
+
+/** One run of one command. main() fills in the first three fields. */
+struct call {
+    const struct program *program;
+    const struct flag *program_flags; /* flags that all commands of this program take; may be NULL */
+    void *own;                        /* state that the program passes to its commands */
+    const struct command *command;    /* NULL until the command is identified */
+    int argc;                         /* the command line, without the names of program and command */
+    char **argv;
+    uint64_t begin_ns;
+    struct common_flags flags; /* call_parse() sets this field and the following ones */
+    unsigned word_count;
+    const char *const *words;
+    char *const *rest; /* ends with a NULL; NULL: there was no "--", or the command does not take it */
+};
+
+/** All of main(): find the command among the flags, run it, and make sure that its output was written. */
+int program_main(struct call *call, int argc, char **argv);
+/** Print one line on stderr, with control characters escaped: "areg: put: ..."; without a command, "areg: ...". */
+void program_talk(const char *program_name, const struct command *command, const char *format, va_list arguments);
+
+/**
+ * Parse the command line, and print --help and --version. False: exit with `*code`; the help or an error was printed.
+ *
+ * @flags  The command's own flags, which end with one without a name; NULL: it has none.
+ */
+bool call_parse(struct call *call, const struct flag *flags, enum exit_code *code);
+
+/** Print a message on stderr, unless --quiet was given. */
+void call_say(const struct call *call, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/** Print a message on stderr, also with --quiet. */
+void call_warn(const struct call *call, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/** Print an error on stderr, also with --quiet; with --json also a document on stdout. Returns `code`. */
+enum exit_code call_fail(const struct call *call, enum exit_code code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/** Like call_fail(), with the exit code that belongs to `error`. */
+enum exit_code call_fail_error(const struct call *call, enum areg_error error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/** Print what is wrong with the command line. Returns EXIT_CODE_USAGE. */
+enum exit_code call_fail_usage(const struct call *call, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/** Whether --seeds, --config or AREG_SEEDS is given. */
+bool call_names_cluster(const struct call *call);
+/** Open a handle on the cluster that the flags name. False: exit with `*code`; the error was printed. */
+bool call_open(const struct call *call, struct areg_client **client, enum exit_code *code);
+
+#endif

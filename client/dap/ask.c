@@ -1,0 +1,703 @@
+#include "client/dap/ask.h"
+
+#include "client/dap/list.h"
+#include "core/check.h"
+#include "core/plant.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+void coded_value_move(struct coded_value *to, struct coded_value *from)
+{
+    to->entry = from->entry;
+    lineage_set(&to->lineage, lineage_slice(&from->lineage));
+    to->present = from->present;
+    to->summed = from->summed;
+    for (uint32_t bits = from->present.bits; bits; bits &= bits - 1) {
+        const unsigned i = (unsigned)__builtin_ctz(bits);
+        to->fragments[i] = from->fragments[i];
+        to->checksums[i] = from->checksums[i];
+    }
+    from->present = from->summed = (struct voters){0};
+}
+
+void coded_value_fini(struct coded_value *value)
+{
+    for (unsigned i = 0; i < MEMBER_COUNT_MAX && value->present.bits; i++) {
+        if (!voters_has(value->present, i))
+            continue;
+        slice_unref(&value->fragments[i]);
+        voters_remove(&value->present, i);
+    }
+}
+
+void ask_init(struct ask *ask)
+{
+    memset(ask, 0, sizeof *ask);
+    ask->state = ASK_DONE;
+    ask->chosen = -1;
+}
+
+static void free_candidates(struct ask *ask)
+{
+    free(ask->candidates);
+    ask->candidates = NULL;
+    ask->candidate_room = 0;
+}
+
+void ask_fini(struct ask *ask)
+{
+    for (unsigned i = 0; i < ask->candidate_count; i++)
+        coded_value_fini(&ask->candidates[i].value);
+    ask->candidate_count = 0;
+    if (ask->candidate_room > CANDIDATE_KEPT_MAX)
+        free_candidates(ask);
+    for (unsigned i = 0; i < ask->piece_count; i++)
+        slice_unref(&ask->pieces[i]);
+    ask->piece_count = 0;
+    coded_value_fini(&ask->value);
+    if (ask->kind == ASK_LIST_KEYS && ask->config)
+        for (unsigned i = 0; i < ask->config->member_count; i++)
+            if (voters_has(ask->replied, i))
+                slice_unref(&ask->pages[i]);
+    slice_unref(&ask->next);
+    slice_unref(&ask->later);
+    slice_unref(&ask->location);
+    ask->replied = (struct voters){0};
+    ask->due = (struct voters){0};
+    ask->chosen = -1;
+    ask->config = NULL;
+}
+
+void ask_destroy(struct ask *ask)
+{
+    ask_fini(ask);
+    free_candidates(ask);
+}
+
+void ask_finish(struct ask *ask)
+{
+    CHECK(ask->state == ASK_WAITING);
+    CHECK(ask->dap->is_quorum(ask, ask->replied) || PLANTED(PLANT_LOW_TAG)); /* I11 */
+    ask->state = ASK_DONE;
+}
+
+bool ask_is_patient(struct ask *ask, struct voters members, uint64_t now_ns)
+{
+    if (ask->quorum_ns == 0)
+        ask->quorum_ns = now_ns;
+    const uint64_t until_ns = ask->quorum_ns + ask->patience_ns;
+    const struct voters awaited = voters_minus(voters_minus(members, ask->replied), ask->absent);
+    if (ask->patience_ns == 0 || awaited.bits == 0 || now_ns >= until_ns)
+        return false;
+    ask_wake_at(ask, until_ns);
+    return true;
+}
+
+void ask_finish_patiently(struct ask *ask, uint64_t now_ns)
+{
+    if (!ask_is_patient(ask, voters_all(ask->config->member_count), now_ns))
+        ask_finish(ask);
+}
+
+void ask_fail(struct ask *ask, enum areg_error error)
+{
+    CHECK(ask->state == ASK_WAITING);
+    CHECK(error != AREG_OK);
+    ask->state = ASK_FAILED;
+    ask->error = error;
+}
+
+void ask_want(struct ask *ask, unsigned member_index)
+{
+    voters_add(&ask->due, member_index);
+}
+
+void ask_wake_at(struct ask *ask, uint64_t at_ns)
+{
+    if (at_ns < ask->wake_ns)
+        ask->wake_ns = at_ns;
+}
+
+/* ---------------------------------------------------------------- a quorum first */
+
+/* Slow members are asked later, if at all, unless the quorum needs them. */
+static enum areg_error begin_with_quorum(struct ask *ask, uint64_t now_ns)
+{
+    const enum areg_error error = ask->dap->begin(ask, now_ns);
+    const struct voters fast = voters_minus(ask->due, ask->slow);
+    if (error != AREG_OK || ask->asks_all || !ask->dap->is_quorum(ask, fast))
+        return error;
+    ask->spared = voters_minus(ask->due, fast);
+    ask->spared_until_ns = now_ns + ask->hedge_ns;
+    ask->due = fast;
+    if (ask->spared.bits)
+        ask_wake_at(ask, ask->spared_until_ns);
+    return AREG_OK;
+}
+
+/*
+ * Whether a fragment requested from this member will not come, or is almost late. The time allowed depends on the
+ * fragment's size, if that is known.
+ */
+static bool fails_to_bring(const struct ask *ask, unsigned member_index, uint64_t now_ns)
+{
+    const struct ask_member *member = &ask->members[member_index];
+    if (member->wanted.want == WANT_TAGS || voters_has(voters_union(ask->replied, ask->due), member_index))
+        return false;
+    const struct candidate *newest = ask->candidate_count ? &ask->candidates[ask->candidate_count - 1] : NULL;
+    const size_t bytes = newest ? codec_fragment_bytes(newest->value.entry.value_bytes, ask->config->code.k) : 0;
+    return !member->is_awaited || now_ns + ask->hedge_ns / 4 >= list_payload_late_ns(ask, member_index, bytes);
+}
+
+/* Ask the members that were spared so far. Some of them are asked for fragments, too, in place of members that fail to
+ * send theirs. */
+static void ask_spared(struct ask *ask, uint64_t now_ns)
+{
+    unsigned missing_count = 0;
+    for (unsigned i = 0; i < ask->config->member_count && ask->spared.bits; i++)
+        missing_count += fails_to_bring(ask, i, now_ns);
+    for (unsigned i = 0; i < ask->config->member_count && missing_count > 0; i++) {
+        if (!voters_has(ask->spared, i))
+            continue;
+        ask->members[i].wanted.want = WANT_NEWEST;
+        ask->hedge_count++;
+        missing_count--;
+    }
+    /* A get-tag asks these members only if another one is late. That is no second round. */
+    ask->round_count += ask->kind != ASK_GET_TAG && ask->spared.bits && !ask->due.bits;
+    ask->due = voters_union(ask->due, ask->spared);
+    ask->spared = (struct voters){0};
+}
+
+bool ask_awaits_someone(const struct ask *ask)
+{
+    bool awaits = ask->due.bits != 0;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        awaits = awaits || ask->members[i].is_awaited;
+    return awaits;
+}
+
+/* ---------------------------------------------------------------- beginning */
+
+const struct dap_ask *dap_ask_of(struct code code)
+{
+    switch (code_speaks(code)) {
+    case DAP_ABD: /* TREAS with k = 1 */
+    case DAP_TREAS:
+        return &treas_ask;
+    case DAP_LDR:
+        return &ldr_ask;
+    default:
+        return NULL;
+    }
+}
+
+static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options *options)
+{
+    CHECK(ask->candidate_count == 0 && ask->value.present.bits == 0 && ask->piece_count == 0);
+    CHECK(ask->next.bytes == 0 && ask->later.bytes == 0 && ask->location.bytes == 0);
+    ask->dap = dap_ask_of(options->config->code);
+    CHECK(ask->dap != NULL); /* A configuration that this build cannot serve is refused when it is learned. */
+    ask->kind = kind;
+    ask->state = ASK_WAITING;
+    ask->error = AREG_OK;
+    ask->phase = options->phase;
+    ask->wake_ns = UINT64_MAX;
+    ask->config = options->config;
+    ask->codec = options->codec;
+    ask->random = options->random;
+    ask->hedge_ns = options->hedge_ns;
+    ask->hedge_kib_ns = options->hedge_kib_ns;
+    ask->hedge_ns_max = options->hedge_ns_max;
+    ask->slow = options->slow;
+    ask->absent = options->absent;
+    ask->near = options->near;
+    ask->asks_all = options->asks_all;
+    ask->is_for_repair = options->is_for_repair;
+    ask->role = options->role;
+    ask->due = ask->spared = (struct voters){0};
+    ask->replied = ask->first = (struct voters){0};
+    ask->full = (struct voters){0};
+    ask->refused = (struct voters){0};
+    ask->more = (struct voters){0};
+    ask->shown = (struct voters){0};
+    ask->link = options->link;
+    ask->patience_ns = 0;
+    ask->adopters = (struct voters){0};
+    ask->is_move = ask->is_new_value = false;
+    ask->question = NULL;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        ask->members[i] = (struct ask_member){.retry_ns = UINT64_MAX};
+    ask->round_count = 1;
+    ask->bent_round_count = 0;
+    ask->hedge_count = 0;
+    ask->retransmit_count = 0;
+    ask->tag = TAG_ZERO;
+    ask->has_floor = false;
+    ask->floor = TAG_ABOVE_ALL;
+    ask->forgotten = TAG_ZERO;
+    ask->quorum_ns = 0;
+    ask->decoded_ns = 0;
+    ask->again_ns = UINT64_MAX;
+    ask->chosen = -1;
+    ask->is_complete = false;
+    ask->writes_back = ask->is_left_incomplete = false;
+    ask->is_claim = ask->is_denied = false;
+    ask->promised = ask->dead_min = TAG_ZERO;
+    ask->value.lineage.bytes = 0;
+    ask->value.entry = (struct entry){0};
+    ask->value.summed = (struct voters){0};
+}
+
+enum areg_error ask_begin_get_tag(struct ask *ask, const struct ask_options *options, size_t value_bytes,
+                                  uint64_t now_ns)
+{
+    begin(ask, ASK_GET_TAG, options);
+    ask->fragment_bytes = (uint32_t)codec_fragment_bytes(value_bytes, options->config->code.k);
+    return begin_with_quorum(ask, now_ns);
+}
+
+enum areg_error ask_begin_get_data(struct ask *ask, const struct ask_options *options, bool wants_value,
+                                   uint64_t now_ns)
+{
+    begin(ask, ASK_GET_DATA, options);
+    ask->wants_value = wants_value;
+    return begin_with_quorum(ask, now_ns);
+}
+
+enum areg_error ask_begin_claim(struct ask *ask, const struct ask_options *options, const struct claim *claim,
+                                bool wants_value, uint64_t now_ns)
+{
+    CHECK(options->config->is_decided);
+    begin(ask, ASK_GET_DATA, options);
+    ask->wants_value = wants_value;
+    ask->is_claim = true;
+    ask->claim = *claim;
+    return ask->dap->begin(ask, now_ns);
+}
+
+enum areg_error ask_begin_put_data(struct ask *ask, const struct ask_options *options, struct coded_value *value,
+                                   struct voters holders, uint64_t now_ns)
+{
+    begin(ask, ASK_PUT_DATA, options);
+    ask->tag = value->entry.tag;
+    coded_value_move(&ask->value, value);
+    /* A member that already reported the tag counts as acknowledged. */
+    ask->replied = holders;
+    return ask->dap->begin(ask, now_ns);
+}
+
+enum areg_error ask_begin_move(struct ask *ask, const struct ask_options *options, struct coded_value *value,
+                               struct voters adopters, uint64_t now_ns)
+{
+    const enum areg_error error = ask_begin_put_data(ask, options, value, (struct voters){0}, now_ns);
+    ask->adopters = adopters;
+    ask->is_move = true;
+    ask->patience_ns = ASK_PATIENCE_NS;
+    return error;
+}
+
+enum areg_error ask_begin_list_keys(struct ask *ask, const struct ask_options *options,
+                                    const struct list_keys *list_keys, uint64_t now_ns)
+{
+    begin(ask, ASK_LIST_KEYS, options);
+    ask->list_keys = *list_keys;
+    return begin_with_quorum(ask, now_ns);
+}
+
+enum areg_error ask_begin_question(struct ask *ask, const struct ask_options *options, const struct dap_ask *table,
+                                   enum ask_kind kind, struct config_question *question, uint64_t now_ns)
+{
+    begin(ask, kind, options);
+    ask->dap = table;
+    ask->question = question;
+    return ask->dap->begin(ask, now_ns);
+}
+
+/* ---------------------------------------------------------------- sending */
+
+unsigned ask_draw(const struct ask *ask, struct voters members)
+{
+    CHECK(members.bits != 0);
+    for (uint64_t skipped_count = random_below(ask->random, voters_count(members)); skipped_count > 0; skipped_count--)
+        members.bits &= members.bits - 1;
+    return (unsigned)__builtin_ctz(members.bits);
+}
+
+enum message_kind ask_message_kind(enum ask_kind kind)
+{
+    static const enum message_kind kinds[] = {
+        [ASK_GET_TAG] = MESSAGE_GET_TAG,
+        [ASK_GET_DATA] = MESSAGE_GET_DATA,
+        [ASK_PUT_DATA] = MESSAGE_PUT_DATA,
+        [ASK_LIST_KEYS] = MESSAGE_LIST_KEYS,
+        [ASK_SETTLE] = MESSAGE_SETTLE,
+        [ASK_READ_CONFIG] = MESSAGE_READ_CONFIG,
+        [ASK_WRITE_CONFIG] = MESSAGE_WRITE_CONFIG,
+        [ASK_PREPARE] = MESSAGE_PREPARE,
+        [ASK_ACCEPT] = MESSAGE_ACCEPT,
+        [ASK_JOIN] = MESSAGE_JOIN,
+        [ASK_FINALIZE] = MESSAGE_FINALIZE,
+        [ASK_GREET] = MESSAGE_HELLO,
+        [ASK_TRANSFER] = MESSAGE_TRANSFER,
+        [ASK_REGISTER] = MESSAGE_REGISTER,
+    };
+    return kinds[kind];
+}
+
+/* The message that makes a member store the successor in `link`. */
+static enum message_kind link_kind(const struct ask *ask)
+{
+    return role_is_limited(ask->role) ? MESSAGE_SETTLE : MESSAGE_WRITE_CONFIG;
+}
+
+bool ask_expects(const struct ask *ask, enum message_kind kind)
+{
+    return kind == ask_message_kind(ask->kind) || (kind == link_kind(ask) && ask->link.bytes > 0) ||
+           (kind == MESSAGE_ADOPT && ask->kind == ASK_PUT_DATA) || (kind == MESSAGE_PUT_DATA && ask->writes_back) ||
+           (kind == MESSAGE_CLAIM && ask->is_claim);
+}
+
+/* Fill in the request's body. Some members get a WRITE_CONFIG, SETTLE or ADOPT instead of the ask's own message. */
+static enum areg_error fill_in(struct ask *ask, unsigned member_index, struct request *request)
+{
+    if (ask->members[member_index].lacks_link) {
+        request->kind = link_kind(ask);
+        if (request->kind == MESSAGE_SETTLE)
+            request->settle = (struct settle){.goal = SETTLE_SUCCESSOR, .config_index = ask->config->index};
+        else
+            request->descriptor = ask->link;
+        return AREG_OK;
+    }
+    if (voters_has(ask->adopters, member_index)) {
+        request->kind = MESSAGE_ADOPT;
+        request->adopt.entry = ask->value.entry;
+        return AREG_OK;
+    }
+    return ask->dap->request(ask, member_index, request);
+}
+
+/* A worker tries again later, and a writer reports AREG_EFULL. All others wait until members have room again. */
+static bool fails_without_room(const struct ask *ask)
+{
+    return ask->is_move || (ask->is_claim && ask->claim.needed_bytes > 0);
+}
+
+enum areg_error ask_request(struct ask *ask, unsigned member_index, uint64_t now_ns, struct request *request)
+{
+    CHECK(ask->state == ASK_WAITING && voters_has(ask->due, member_index));
+    request->kind = ask_message_kind(ask->kind);
+    request->phase = ask->phase;
+    request->shard = ask->config->shard;
+    request->config = ask->config->id;
+    request->descriptor = (struct slice){0};
+    request->payload = (struct slice){0};
+    const enum areg_error error = fill_in(ask, member_index, request);
+    if (error != AREG_OK)
+        return error;
+
+    struct ask_member *member = &ask->members[member_index];
+    voters_remove(&ask->due, member_index);
+    if (member->is_awaited)
+        ask->retransmit_count++;
+    /* Keep the time of the first request: repeating it does not make a late member less late. */
+    if (!member->is_awaited || member->sent_ns == 0)
+        member->sent_ns = now_ns;
+    member->posted_ns = now_ns;
+    member->retry_ns = UINT64_MAX;
+    member->sent_count++;
+    member->is_awaited = true;
+    /* The member may store now what it refused before. */
+    if (!fails_without_room(ask))
+        voters_remove(&ask->refused, member_index);
+    if (ask->has_floor)
+        ask_wake_at(ask, now_ns + ask->hedge_ns);
+    return AREG_OK;
+}
+
+void ask_resend(struct ask *ask, unsigned member_index, uint64_t before_ns)
+{
+    const struct ask_member *member = &ask->members[member_index];
+    voters_remove(&ask->slow, member_index);
+    if (ask->state == ASK_WAITING && member->is_awaited && member->posted_ns < before_ns)
+        ask_want(ask, member_index);
+}
+
+uint64_t ask_awaited_since(const struct ask *ask, unsigned member_index)
+{
+    const bool is_awaited = ask->state == ASK_WAITING && ask->members[member_index].is_awaited;
+    return is_awaited && !voters_has(ask->due, member_index) ? ask->members[member_index].posted_ns : 0;
+}
+
+void ask_lost(struct ask *ask, unsigned member_index)
+{
+    voters_add(&ask->slow, member_index);
+    /* A send time of 0 makes the reply count as late. */
+    ask->members[member_index].sent_ns = 0;
+    ask_spared(ask, 0);
+    if (ask->kind == ASK_SETTLE || (ask->has_floor && ask->members[member_index].wanted.want != WANT_TAGS))
+        ask->wake_ns = 0;
+}
+
+/* ---------------------------------------------------------------- events */
+
+/* Reset `wake_ns` to the next retry of a refused request. The DAP may lower it when it decides. */
+static void settle_wake(struct ask *ask)
+{
+    ask->wake_ns = UINT64_MAX;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        ask_wake_at(ask, ask->members[i].retry_ns);
+}
+
+/* Fail now, instead of at the deadline, if permanent refusals leave no quorum. */
+static void fail_if_shut_out(struct ask *ask)
+{
+    struct voters left = voters_all(ask->config->member_count);
+    bool speaks_other_version = false;
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        const enum reply_status status = ask->members[i].status;
+        speaks_other_version = speaks_other_version || status == REPLY_VERSION;
+        if (status == REPLY_DENIED || status == REPLY_VERSION)
+            voters_remove(&left, i);
+    }
+    /* Not for a put-data: once its first message has left, the outcome is unknown until the deadline. */
+    if (!ask->dap->is_quorum(ask, left) && ask->kind != ASK_PUT_DATA)
+        ask_fail(ask, speaks_other_version ? AREG_EVERSION : AREG_EACCES);
+}
+
+/* Whether so many members have refused a worker's put or a claim that no quorum is left. */
+static bool has_no_room(const struct ask *ask)
+{
+    const struct voters refused = voters_minus(ask->refused, ask->replied);
+    return !ask->dap->is_quorum(ask, voters_minus(voters_all(ask->config->member_count), refused));
+}
+
+static enum areg_error decide(struct ask *ask, uint64_t now_ns)
+{
+    settle_wake(ask);
+    if (ask->first.bits == 0 && ask->dap->is_quorum(ask, ask->replied))
+        ask->first = ask->replied;
+    const bool has_waited = !ask_awaits_someone(ask) || now_ns >= ask->spared_until_ns;
+    const enum areg_error error = ask->dap->decide(ask, now_ns);
+    if (error == AREG_OK && ask->state == ASK_WAITING && ask->spared.bits) {
+        if (has_waited)
+            ask_spared(ask, now_ns);
+        else
+            ask_wake_at(ask, ask->spared_until_ns);
+    }
+    if (error == AREG_OK && ask->state == ASK_WAITING)
+        fail_if_shut_out(ask);
+    if (error == AREG_OK && ask->state == ASK_WAITING && fails_without_room(ask) && has_no_room(ask))
+        ask_fail(ask, AREG_EFULL);
+    return error;
+}
+
+static void receive_refusal(struct ask *ask, uint64_t now_ns, unsigned member_index, enum reply_status status)
+{
+    struct ask_member *member = &ask->members[member_index];
+    member->status = status;
+    ask_spared(ask, now_ns);
+    const unsigned doublings = member->sent_count < 7 ? member->sent_count : 7;
+    const uint64_t soon_ns = ASK_BUSY_NS + random_below(ask->random, ASK_BUSY_NS);
+    if (status == REPLY_BUSY)
+        member->retry_ns = now_ns + soon_ns;
+    else if (status == REPLY_UNKNOWN_CONFIG || status == REPLY_FULL)
+        member->retry_ns = now_ns + (soon_ns << doublings); /* it may register soon, or stay full or silent for ever */
+    else
+        member->retry_ns = now_ns + ASK_REFUSED_NS;
+    if (status == REPLY_FULL && member->sent_count == 1)
+        voters_add(&ask->refused, member_index);
+}
+
+/* Whether a finalized configuration is later than the one that is asked. ASK_JOIN asks members of a configuration that
+ * is only planned: there, another one with the same index means that the plan is too late. */
+static bool is_news(const struct ask *ask, uint32_t final_index)
+{
+    return final_index > ask->config->index || (ask->kind == ASK_JOIN && final_index == ask->config->index);
+}
+
+/*
+ * Validate the later configuration that a reply names. A pending one must be the only successor of the configuration
+ * being asked (I1); a finalized one may be any later one.
+ */
+static bool next_is_sound(const struct ask *ask, const struct reply *reply)
+{
+    struct config next;
+    /* FINALIZE may be about the successor of the configuration being asked, so a pending `next` is ignored. */
+    if (reply->next.status == LINK_NONE || (ask->kind == ASK_FINALIZE && reply->next.status == LINK_PENDING))
+        return true;
+    const struct slice known = reply->next.status == LINK_PENDING ? ask->next : ask->later;
+    if (known.bytes > 0 && slice_equal(reply->next.descriptor, known))
+        return true;
+    if (config_decode(reply->next.descriptor, &next) != AREG_OK || !config_same_shard(&next, ask->config) ||
+        !dap_ask_of(next.code))
+        return false;
+    if (reply->next.status == LINK_FINALIZED)
+        return reply->status == REPLY_UNKNOWN_CONFIG || is_news(ask, next.index);
+    if (next.index != ask->config->index + 1 || !config_id_equal(next.parent, ask->config->id))
+        return false;
+    return ask->next.bytes == 0 && (ask->link.bytes == 0 || slice_equal(reply->next.descriptor, ask->link));
+}
+
+static bool is_later(const struct ask *ask, struct slice descriptor)
+{
+    struct config config;
+    return config_decode(descriptor, &config) == AREG_OK && config_same_shard(&config, ask->config) &&
+           is_news(ask, config.index);
+}
+
+/* Only the members that decide on a successor store it. The replies of others tell nothing about it. */
+static bool keeps_next(const struct ask *ask, unsigned member_index)
+{
+    return voters_has(code_deciders(ask->config->code), member_index);
+}
+
+static enum areg_error note_next(struct ask *ask, unsigned member_index, const struct reply *reply)
+{
+    struct slice *known = reply->next.status == LINK_PENDING ? &ask->next : &ask->later;
+    if (reply->next.status == LINK_NONE || (ask->kind == ASK_FINALIZE && reply->next.status == LINK_PENDING))
+        return AREG_OK;
+    if (reply->next.status == LINK_PENDING && !keeps_next(ask, member_index))
+        return AREG_OK;
+    if (reply->next.status == LINK_PENDING && reply->status == REPLY_OK)
+        voters_add(&ask->shown, member_index);
+    else if (!is_later(ask, reply->next.descriptor))
+        return AREG_OK;
+    if (known->bytes > 0)
+        return AREG_OK; /* One later configuration is enough: its members know whether there are more. */
+    *known = slice_copy(reply->next.descriptor);
+    return known->owner ? AREG_OK : AREG_ENOMEM;
+}
+
+/* Whether a reply that is OK answers the question itself. If not, the next request to this member is made due here. */
+static bool is_answer(struct ask *ask, uint64_t now_ns, unsigned member_index, const struct reply *reply)
+{
+    struct ask_member *member = &ask->members[member_index];
+    if (reply->kind == MESSAGE_ADOPT) {
+        if (reply->adopt.is_adopted)
+            return true;
+        voters_remove(&ask->adopters, member_index);
+        if (ask->value.present.bits || ask->value.entry.value_bytes == 0)
+            ask_want(ask, member_index);
+        else
+            ask_fail(ask, AREG_EBUSY);
+        return false;
+    }
+    if (ask->link.bytes == 0 || !keeps_next(ask, member_index))
+        return true;
+    if (reply->kind == link_kind(ask)) {
+        member->lacks_link = false;
+        ask_want(ask, member_index);
+        return false;
+    }
+    if (reply->next.status != LINK_NONE)
+        return true;
+    /* The member does not know the successor yet. So it could still acknowledge a put-data after this reply, and the
+     * transfer would miss that value: the reply does not count. */
+    if (PLANTED(PLANT_TRANSFER_WITHOUT_NEXT))
+        return true;
+    member->lacks_link = true;
+    if (member->sent_count > 8)
+        member->retry_ns = now_ns + ASK_REFUSED_NS; /* it acknowledges the successor, but never shows it */
+    else
+        ask_want(ask, member_index);
+    return false;
+}
+
+enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_index, const struct reply *reply)
+{
+    CHECK(ask->state == ASK_WAITING && member_index < ask->config->member_count);
+    struct ask_member *member = &ask->members[member_index];
+    if (PLANTED(PLANT_VOTES_PER_MESSAGE) && voters_has(ask->replied, member_index) && ask_missing(ask).bits)
+        voters_add(&ask->replied, (unsigned)__builtin_ctz(ask_missing(ask).bits));
+    if (member->sent_count == 0)
+        return AREG_OK; /* no request was sent to this member */
+    const bool is_sound = next_is_sound(ask, reply);
+    const enum reply_status status = is_sound ? reply->status : REPLY_INVALID;
+    member->status = status;
+    member->denial = status == REPLY_DENIED ? reply->denial : DENIAL_NONE;
+    member->is_awaited = false;
+    member->retry_ns = UINT64_MAX;
+    enum areg_error error = is_sound ? note_next(ask, member_index, reply) : AREG_OK;
+    if (error != AREG_OK)
+        return error;
+    if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->is_decided) {
+        ask_fail(ask, AREG_ESTALE);
+    } else if (status != REPLY_OK) {
+        receive_refusal(ask, now_ns, member_index, status);
+    } else if (is_answer(ask, now_ns, member_index, reply)) {
+        /* The request arrived twice, and the second one found room. */
+        voters_remove(&ask->refused, member_index);
+        error = reply->kind == MESSAGE_ADOPT ? AREG_OK : ask->dap->reply(ask, now_ns, member_index, reply);
+        if (error != AREG_OK)
+            return error;
+        if (reply->kind == MESSAGE_ADOPT)
+            voters_add(&ask->replied, member_index);
+        /* The reply was invalid. One damaged host must neither decide the result nor end the ask: ask again later. */
+        if (!voters_has(ask->replied, member_index))
+            receive_refusal(ask, now_ns, member_index, REPLY_INVALID);
+    }
+    return ask->state == ASK_WAITING ? decide(ask, now_ns) : AREG_OK;
+}
+
+enum areg_error ask_tick(struct ask *ask, uint64_t now_ns)
+{
+    if (ask->state != ASK_WAITING)
+        return AREG_OK;
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        struct ask_member *member = &ask->members[i];
+        if (member->retry_ns > now_ns)
+            continue;
+        member->retry_ns = UINT64_MAX;
+        ask_want(ask, i);
+    }
+    return decide(ask, now_ns);
+}
+
+/* ---------------------------------------------------------------- looking at the outcome */
+
+bool ask_sees_next(const struct ask *ask)
+{
+    return ask->shown.bits || ask->later.bytes > 0;
+}
+
+struct voters ask_missing(const struct ask *ask)
+{
+    return voters_minus(voters_all(ask->config->member_count), ask->replied);
+}
+
+struct tag ask_newest_listed(const struct ask *ask)
+{
+    return ask->candidate_count ? ask->candidates[ask->candidate_count - 1].value.entry.tag : TAG_ZERO;
+}
+
+struct voters ask_chosen_holders(const struct ask *ask)
+{
+    CHECK(ask->chosen >= 0);
+    return ask->candidates[ask->chosen].listed;
+}
+
+/*
+ * If another operation completed the tag, that operation sends the confirmations. Then remind only the members that
+ * still list an older tag, which they can drop, and in that case also the members that were not asked. Where reads ask
+ * fewer members than writes (code_counts() is false), remind all that lack the confirmation: otherwise each read would
+ * have to ask the other members, too.
+ */
+struct voters ask_unconfirmed(const struct ask *ask)
+{
+    CHECK(ask->chosen >= 0);
+    if (!ask->is_complete || ask->writes_back)
+        return voters_all(ask->config->member_count);
+    struct voters unconfirmed = code_counts(ask->config->code) ? (struct voters){0} : ask->replied;
+    for (int i = 0; i < ask->chosen; i++)
+        if (tag_compare(ask->candidates[i].value.entry.tag, ask->tag) < 0)
+            unconfirmed = voters_union(unconfirmed, ask->candidates[i].listed);
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (tag_compare(ask->members[i].confirmed, ask->tag) >= 0)
+            voters_remove(&unconfirmed, i);
+    for (unsigned i = 0; i < ask->config->member_count && unconfirmed.bits; i++)
+        if (ask->members[i].sent_count == 0)
+            voters_add(&unconfirmed, i);
+    return unconfirmed;
+}

@@ -1,0 +1,331 @@
+#include "client/dap/config.h"
+
+#include "core/check.h"
+#include "core/digest.h"
+#include "core/plant.h"
+
+#include <string.h>
+
+#define PARTS_ALL UINT32_MAX
+_Static_assert(TRANSFER_PART_COUNT == 32, "a bit for each part");
+
+int ballot_compare(struct ballot a, struct ballot b)
+{
+    if (a.round != b.round)
+        return a.round < b.round ? -1 : 1;
+    return a.proposer == b.proposer ? 0 : a.proposer < b.proposer ? -1 : 1;
+}
+
+/* ---------------------------------------------------------------- beginning and requests */
+
+/* REGISTER: the member that registers. */
+static unsigned own_index(const struct ask *ask)
+{
+    const int index = config_member_index(ask->config, &ask->question->registration.host);
+    CHECK(index >= 0);
+    return (unsigned)index;
+}
+
+/* The members whose replies count towards the quorum. */
+static struct voters voters_of(const struct ask *ask)
+{
+    struct voters voters = voters_all(ask->config->member_count);
+    switch (ask->kind) {
+    case ASK_JOIN:
+    case ASK_GREET:
+    case ASK_TRANSFER:
+        return voters;
+    case ASK_REGISTER:
+        voters_remove(&voters, own_index(ask));
+        return voters;
+    default:
+        return code_deciders(ask->config->code);
+    }
+}
+
+/*
+ * How many of the n - 1 other members, m, must record an incarnation, so that a later incarnation cannot find m members
+ * without the record. The record is missing on the n - 1 - m members that were down, and on those that have lost their
+ * disks. At most `lost` disks are lost (the code's tolerance), including that of the member itself. So m > n - 1 - m +
+ * lost - 1.
+ */
+static unsigned register_quorum(struct code code)
+{
+    const unsigned lost_max = code_tolerance(code) > 1 ? code_tolerance(code) : 1;
+    return (code.n + lost_max) / 2;
+}
+
+static bool question_is_quorum(const struct ask *ask, struct voters members)
+{
+    switch (ask->kind) {
+    case ASK_JOIN:
+    case ASK_GREET:
+        return voters_count(members) == ask->config->member_count;
+    case ASK_TRANSFER:
+        return members.bits != 0;
+    case ASK_REGISTER:
+        return voters_count(voters_common(voters_of(ask), members)) >= register_quorum(ask->config->code);
+    default:
+        return code_is_quorum(ask->config->code, QUORUM_DECIDE, members);
+    }
+}
+
+static enum areg_error question_begin(struct ask *ask, uint64_t now_ns)
+{
+    /* FINALIZE goes to all members, not only to those that vote. */
+    ask->due = ask->kind == ASK_FINALIZE ? voters_all(ask->config->member_count) : voters_of(ask);
+    ask->question->begun_ns = now_ns;
+    return AREG_OK;
+}
+
+static enum areg_error question_request(struct ask *ask, unsigned member_index, struct request *request)
+{
+    const struct config_question *question = ask->question;
+    switch (ask->kind) {
+    case ASK_WRITE_CONFIG:
+    case ASK_JOIN:
+        request->descriptor = question->descriptor;
+        break;
+    case ASK_FINALIZE:
+        request->config = question->config; /* The target's id, even when the old members are asked. */
+        request->descriptor = question->descriptor;
+        break;
+    case ASK_PREPARE:
+        request->prepare.ballot = question->ballot;
+        break;
+    case ASK_ACCEPT:
+        request->descriptor = question->descriptor;
+        request->accept.ballot = question->ballot;
+        break;
+    case ASK_GREET:
+        request->hello.wants_cluster = true;
+        request->hello.numbers = (struct slice){0};
+        break;
+    case ASK_REGISTER:
+        request->registration = question->registration;
+        break;
+    case ASK_TRANSFER:
+        request->transfer = (struct transfer){
+            .parts = question->parts_given[member_index] & ~question->parts_moved,
+            .sets_pace = question->sets_pace && question->heard_ns[member_index] == 0, /* others may change it later */
+            .is_paused = question->is_paused,
+            .bytes_per_s = question->bytes_per_s,
+        };
+        if (request->transfer.parts)
+            request->descriptor = question->descriptor;
+        break;
+    default:
+        break;
+    }
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- replies */
+
+static void note_consensus(struct ask *ask, unsigned member_index, const struct consensus_reply *consensus)
+{
+    struct config_question *question = ask->question;
+    if (ballot_compare(consensus->promised, question->promised) > 0)
+        question->promised = consensus->promised;
+    if (!consensus->is_granted) {
+        if (!ask_sees_next(ask))
+            ask_fail(ask, AREG_EBUSY); /* Another proposer has a larger ballot. */
+        return;
+    }
+    if (ask->kind == ASK_PREPARE && consensus->descriptor.bytes > 0 &&
+        consensus->descriptor.bytes <= sizeof question->accepted_descriptor &&
+        ballot_compare(consensus->accepted, question->accepted) > 0) {
+        question->accepted = consensus->accepted;
+        question->accepted_bytes = consensus->descriptor.bytes;
+        memcpy(question->accepted_descriptor, consensus->descriptor.at, consensus->descriptor.bytes);
+    }
+    voters_add(&ask->replied, member_index);
+}
+
+static void note_progress(struct ask *ask, uint64_t now_ns, unsigned member_index,
+                          const struct transfer_progress *progress)
+{
+    struct config_question *question = ask->question;
+    question->progress[member_index] = *progress;
+    question->heard_ns[member_index] = now_ns;
+    question->parts_moved |= progress->parts_moved;
+    voters_add(&ask->replied, member_index);
+    ask->members[member_index].sent_count = 1; /* A poll is not a retry: no backoff. */
+    ask->members[member_index].retry_ns = now_ns + TRANSFER_POLL_NS;
+}
+
+/*
+ * Whether the member has the expected id and belongs to this cluster. A host of another cluster would take our
+ * finalization for its own, and delete its data.
+ */
+static bool is_expected(const struct ask *ask, unsigned member_index, const struct reply *reply)
+{
+    struct config_id cluster;
+    digest_of(reply->payload, cluster.bytes);
+    return host_id_equal(&reply->hello.host, &ask->config->members[member_index].id) && reply->hello.incarnation != 0 &&
+           config_id_equal(cluster, ask->question->cluster);
+}
+
+static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned member_index,
+                                      const struct reply *reply)
+{
+    switch (ask->kind) {
+    case ASK_PREPARE:
+    case ASK_ACCEPT:
+        note_consensus(ask, member_index, &reply->consensus);
+        /* A reply that shows a decided successor is valid, but is not a vote. */
+        return AREG_OK;
+    case ASK_GREET:
+        if (!is_expected(ask, member_index, reply))
+            return AREG_OK;
+        ask->question->incarnations[member_index] = reply->hello.incarnation;
+        break;
+    case ASK_TRANSFER:
+        note_progress(ask, now_ns, member_index, &reply->transfer);
+        return AREG_OK;
+    default:
+        break;
+    }
+    voters_add(&ask->replied, member_index);
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- handing out parts */
+
+static bool is_heard(const struct config_question *question, unsigned member_index, uint64_t now_ns)
+{
+    const uint64_t heard_ns = question->heard_ns[member_index];
+    return heard_ns != 0 && now_ns < heard_ns + TRANSFER_SILENCE_NS;
+}
+
+/* The responsive member with the fewest parts left; -1: none. */
+static int least_busy(const struct ask *ask, struct voters among, uint64_t now_ns)
+{
+    const struct config_question *question = ask->question;
+    int least = -1;
+    unsigned least_count = 0;
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        if (!voters_has(among, i) || !is_heard(question, i, now_ns))
+            continue;
+        const uint32_t left = question->parts_given[i] & ~question->parts_moved;
+        const unsigned count = (unsigned)__builtin_popcount(left);
+        if (least < 0 || count < least_count) {
+            least = (int)i;
+            least_count = count;
+        }
+    }
+    return least;
+}
+
+/*
+ * Assign every unfinished part to a responsive worker. A silent worker may still be moving its parts; moving a register
+ * twice does no harm.
+ */
+static void hand_out(struct ask *ask, uint64_t now_ns)
+{
+    struct config_question *question = ask->question;
+    uint32_t held = question->parts_moved;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (is_heard(question, i, now_ns))
+            held |= question->parts_given[i] | question->progress[i].parts_given;
+    for (unsigned part = 0; part < TRANSFER_PART_COUNT; part++) {
+        if (held >> part & 1)
+            continue;
+        int worker = least_busy(ask, question->preferred, now_ns);
+        if (worker < 0)
+            worker = least_busy(ask, voters_all(ask->config->member_count), now_ns);
+        if (worker < 0)
+            return;
+        question->parts_given[worker] |= UINT32_C(1) << part;
+        ask_want(ask, (unsigned)worker);
+    }
+}
+
+/* Poll all workers before assigning parts, to learn what an earlier reconfigurer has assigned. */
+static void decide_transfer(struct ask *ask, uint64_t now_ns)
+{
+    struct config_question *question = ask->question;
+    if (question->parts_moved == PARTS_ALL || (PLANTED(PLANT_FINALIZE_EARLY) && question->has_given)) {
+        ask_finish(ask);
+        return;
+    }
+    const uint64_t open_ns = question->begun_ns + ask->hedge_ns;
+    if (ask_missing(ask).bits && now_ns < open_ns) {
+        ask_wake_at(ask, open_ns);
+        return;
+    }
+    question->has_given = ask->replied.bits != 0;
+    hand_out(ask, now_ns);
+    ask_wake_at(ask, now_ns + TRANSFER_SILENCE_NS);
+}
+
+/* ---------------------------------------------------------------- deciding */
+
+/* Fail if so many members have recorded another incarnation that no quorum is left. */
+static void fail_if_denied(struct ask *ask)
+{
+    unsigned denied_count = 0;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        denied_count += ask->members[i].status == REPLY_DENIED;
+    if (register_quorum(ask->config->code) + denied_count > ask->config->member_count - 1u)
+        ask_fail(ask, AREG_EACCES);
+}
+
+static enum areg_error question_decide(struct ask *ask, uint64_t now_ns)
+{
+    if (ask->state != ASK_WAITING)
+        return AREG_OK;
+    switch (ask->kind) {
+    case ASK_TRANSFER:
+        decide_transfer(ask, now_ns);
+        return AREG_OK;
+    case ASK_JOIN:
+    case ASK_GREET:
+        for (unsigned i = 0; i < ask->config->member_count && ask->state == ASK_WAITING; i++)
+            if (!voters_has(ask->replied, i) && ask->members[i].status == REPLY_INVALID)
+                ask_fail(ask, AREG_EINVAL);
+        break;
+    case ASK_REGISTER:
+        fail_if_denied(ask);
+        break;
+    default:
+        break;
+    }
+    if (ask->state == ASK_WAITING && question_is_quorum(ask, ask->replied))
+        ask_finish_patiently(ask, now_ns);
+    return AREG_OK;
+}
+
+static const struct dap_ask config_ask = {
+    .begin = question_begin,
+    .request = question_request,
+    .reply = question_reply,
+    .decide = question_decide,
+    .is_quorum = question_is_quorum,
+};
+
+enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *options, enum ask_kind kind,
+                                 struct config_question *question, uint64_t now_ns)
+{
+    CHECK(kind >= ASK_READ_CONFIG);
+    const enum areg_error error = ask_begin_question(ask, options, &config_ask, kind, question, now_ns);
+    if (kind == ASK_FINALIZE)
+        ask->patience_ns = ASK_PATIENCE_NS;
+    return error;
+}
+
+struct transfer_progress config_ask_progress(const struct config_question *question, unsigned member_count)
+{
+    struct transfer_progress all = {.parts_moved = question->parts_moved};
+    for (unsigned i = 0; i < member_count; i++) {
+        const struct transfer_progress *one = &question->progress[i];
+        all.parts_given |= one->parts_given;
+        all.register_count += one->register_count;
+        all.bytes += one->bytes;
+        all.stuck_count += one->stuck_count;
+        all.is_paused |= one->is_paused;
+        if (one->bytes_per_s > all.bytes_per_s)
+            all.bytes_per_s = one->bytes_per_s;
+    }
+    return all;
+}

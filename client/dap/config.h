@@ -1,0 +1,61 @@
+/*
+ * The asking half of the messages about configurations: reading and writing `next`, consensus, joining, finalizing, and
+ * supervising a transfer [ARES, reconfig]. Each is a question to the members of one configuration, asked with the
+ * machinery of client/dap/ask.h; the answering half is config_answer.h.
+ */
+#ifndef CLIENT_DAP_CONFIG_H
+#define CLIENT_DAP_CONFIG_H
+
+#include "client/dap/ask.h"
+
+/** The arguments and results of a question. The caller keeps it for the life of the ask. */
+struct config_question {
+    /* Borrowed. WRITE_CONFIG, ACCEPT, JOIN, FINALIZE: the configuration to send. TRANSFER: the source. */
+    struct slice descriptor;
+    struct config_id config; /* FINALIZE: its id */
+    struct ballot ballot;    /* PREPARE, ACCEPT */
+
+    /* PREPARE, ACCEPT: results. */
+    struct ballot promised;                                /* the largest that some member has promised */
+    struct ballot accepted;                                /* the largest under which a member has accepted */
+    uint8_t accepted_descriptor[CONFIG_ENCODED_BYTES_MAX]; /* under that ballot */
+    size_t accepted_bytes;
+
+    struct config_id cluster;                /* GREET: the digest that each member's cluster map must have */
+    uint64_t incarnations[MEMBER_COUNT_MAX]; /* GREET: as reported by each member */
+    struct registration registration;        /* REGISTER */
+
+    /* TRANSFER. */
+    struct voters preferred; /* members to give parts to: those that must receive fragments */
+    bool sets_pace;
+    bool is_paused;
+    uint64_t bytes_per_s;
+    uint32_t parts_given[MEMBER_COUNT_MAX];
+    struct transfer_progress progress[MEMBER_COUNT_MAX];
+    uint64_t heard_ns[MEMBER_COUNT_MAX]; /* the last reply; 0: none yet */
+    uint64_t begun_ns;
+    bool has_given;       /* parts have been handed out */
+    uint32_t parts_moved; /* by all workers together */
+};
+
+/** The interval at which workers are polled for their progress. */
+#define TRANSFER_POLL_NS UINT64_C(50000000)
+/** The parts of a worker that is silent for this long are reassigned. */
+#define TRANSFER_SILENCE_NS UINT64_C(3000000000)
+
+/**
+ * `kind` is ASK_READ_CONFIG or a later kind. JOIN and GREET need all members. REGISTER needs enough other members that
+ * the record survives the tolerated loss of disks. The other kinds need a QUORUM_DECIDE. The ask fails with
+ *   AREG_EACCES  if too many members have recorded another incarnation (REGISTER);
+ *   AREG_EBUSY   if another proposer has a larger ballot;
+ *   AREG_EINVAL  if a member refuses to join, or has the wrong id or cluster.
+ */
+enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *options, enum ask_kind kind,
+                                 struct config_question *question, uint64_t now_ns) MUST_USE;
+
+/** The combined progress of all workers. */
+struct transfer_progress config_ask_progress(const struct config_question *question, unsigned member_count);
+
+int ballot_compare(struct ballot a, struct ballot b);
+
+#endif

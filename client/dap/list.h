@@ -1,0 +1,38 @@
+/* Shared code of the asking halves of the DAPs whose members keep a list of entries for each register. */
+#ifndef CLIENT_DAP_LIST_H
+#define CLIENT_DAP_LIST_H
+
+#include "client/dap/ask.h"
+
+/** GET_TAG: handle a reply. */
+void list_hear_tag(struct ask *ask, unsigned member_index, const struct reply *reply);
+/** LIST_KEYS: handle a reply. A member's first page counts, if it is sorted and matches the request. */
+void list_hear_keys(struct ask *ask, unsigned member_index, const struct reply *reply);
+/** GET_DATA: whether the tags and sizes in a reply are valid. */
+bool list_is_sound(const struct data_reply *data);
+bool list_is_candidate_of(const struct candidate *candidate, const struct entry *entry);
+/** Find or add the candidate of an entry. The pointer is valid until the next one is added. AREG_ENOMEM only. */
+enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, struct candidate **found) MUST_USE;
+/** GET_DATA: whether a member's last request was for the fragment of this tag. */
+bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag tag);
+/** GET_DATA: count this round if a fragment was damaged in transit. Call it before resetting the round. */
+void list_count_bent(struct ask *ask);
+/** GET_DATA: whether so many rounds had damage in transit that those fragments count as damaged on their members. */
+bool list_is_always_bent(const struct ask *ask);
+/** GET_DATA: the members that must still answer before the value counts as lost. */
+struct voters list_last_hopes(const struct ask *ask);
+/** GET_DATA: the replies do not suffice. Set `again_ns`, once all members have answered or the rest are late. */
+void list_plan_again(struct ask *ask, uint64_t now_ns);
+/** The time at which a member's reply with a payload of this size is late. */
+uint64_t list_payload_late_ns(const struct ask *ask, unsigned member_index, uint64_t payload_bytes);
+/** Whether `hedge_ns` has passed since `since_ns`. */
+bool list_is_late(const struct ask *ask, uint64_t since_ns, uint64_t now_ns);
+/**
+ * GET_DATA without its second step [core/ablation.h]: find an entry's fragment in a payload that holds the fragments of
+ * all entries. Empty if it is missing.
+ */
+struct slice list_fragment_of(struct code code, const struct reply *reply, const struct entry *entry);
+/** PUT_DATA: fill in the request with a member's fragment. AREG_ENOMEM only. */
+enum areg_error list_request_put(struct ask *ask, unsigned member_index, struct request *request) MUST_USE;
+
+#endif

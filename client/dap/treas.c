@@ -1,0 +1,654 @@
+/*
+ * TREAS, asking half [ARES, TREAS; docs/internals/protocol.md, "Rule R and T0"].
+ *
+ * get-data costs one value instead of the paper's (delta+1) n/k: all members are asked for their tags, k of them also
+ * for the fragment of their newest entry. The tag to return is picked by rule R with the T0 rule:
+ *
+ *   maybe(t) = repliers that list t, intact or not, or have trimmed a tag >= t
+ *   T0       = the largest t with |maybe(t)| >= |repliers| - (n - q), for any set of at least q repliers
+ *
+ * A put-data that completed before the get-data began has reached q members. So at most n - q of the repliers missed
+ * it, and each of the others still lists the tag or has trimmed it. Hence no completed tag is above T0, and any tag >=
+ * T0 with k intact fragments is a correct answer. With q repliers the bound is k or k + 1. It rises with each further
+ * reply, which rules out tags that an abandoned write left on too few members. If no tag >= T0 decodes yet, we wait for
+ * more replies, then ask again. We never fall back to an older value, or to the initial one.
+ *
+ * ABD uses this half too, with k = 1: the quorum is a majority, one intact copy decodes, and each member reports all
+ * tags below its own as trimmed. For quorums that are not defined by a count, the rule is stated with sets: a tag may
+ * have completed if maybe(t) and the members that have not replied together form a write quorum.
+ */
+#include "client/dap/list.h"
+#include "codec/checksum.h"
+#include "core/ablation.h"
+#include "core/check.h"
+#include "core/plant.h"
+
+/* ---------------------------------------------------------------- beginning and requests */
+
+/* The k members to ask for a fragment at once: first a worker's own host, then fast ones, and among these the members
+ * with data fragments, which need no arithmetic. */
+static struct voters preferred(const struct ask *ask)
+{
+    const unsigned k = ask->config->code.k;
+    struct voters chosen = ask->near;
+    CHECK(voters_count(chosen) <= k);
+    for (int is_slow = 0; is_slow <= 1; is_slow++)
+        for (unsigned i = 0; i < ask->config->member_count && voters_count(chosen) < k; i++)
+            if (voters_has(ask->slow, i) == (is_slow == 1))
+                voters_add(&chosen, i);
+    return chosen;
+}
+
+static void ask_all(struct ask *ask)
+{
+    struct voters fragment_from = ask->wants_value ? preferred(ask) : (struct voters){0};
+    if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && ask->wants_value)
+        fragment_from = voters_all(ask->config->member_count);
+    if (ask->is_claim)
+        fragment_from = (struct voters){0}; /* The host's writer thread answers, and reads no fragments. */
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        ask->members[i].wanted = (struct get_data){.want = voters_has(fragment_from, i) ? WANT_NEWEST : WANT_TAGS};
+        ask_want(ask, i);
+    }
+}
+
+/* With `is_planted`, a set that is one member short counts as a quorum: a planted bug. */
+static bool is_quorum(const struct ask *ask, enum quorum quorum, struct voters members, bool is_planted)
+{
+    const struct voters others = voters_minus(voters_all(ask->config->member_count), members);
+    if (is_planted && members.bits && others.bits)
+        voters_add(&members, (unsigned)__builtin_ctz(others.bits));
+    return code_is_quorum(ask->config->code, quorum, members);
+}
+
+/* A put-data follows each get-tag. So a get-tag needs the quorum of the put-data: if that is not there, the write fails
+ * before it has any effect. */
+static bool treas_is_quorum(const struct ask *ask, struct voters members)
+{
+    const bool is_of_write = ask->kind == ASK_GET_TAG || ask->kind == ASK_PUT_DATA;
+    const enum quorum quorum = is_of_write ? QUORUM_WRITE : QUORUM_READ;
+    return is_quorum(ask, quorum, members, PLANTED(PLANT_QUORUM_SHORT));
+}
+
+static enum areg_error treas_begin(struct ask *ask, uint64_t now_ns)
+{
+    (void)now_ns;
+    if (ask->kind == ASK_GET_DATA)
+        ask_all(ask);
+    else
+        ask->due = ask_missing(ask);
+    return AREG_OK;
+}
+
+static enum areg_error treas_request(struct ask *ask, unsigned member_index, struct request *request)
+{
+    switch (ask->kind) {
+    case ASK_GET_TAG:
+        request->get_tag.fragment_bytes = ask->fragment_bytes;
+        return AREG_OK;
+    case ASK_GET_DATA:
+        request->get_data = ask->members[member_index].wanted;
+        if (ask->is_claim && request->get_data.want == WANT_TAGS) {
+            request->kind = MESSAGE_CLAIM;
+            request->claim = ask->claim;
+        }
+        return AREG_OK;
+    case ASK_PUT_DATA:
+        return list_request_put(ask, member_index, request);
+    case ASK_LIST_KEYS:
+        request->list_keys = ask->list_keys;
+        return AREG_OK;
+    default:
+        CHECK(!"questions about configurations have a table of their own");
+        return AREG_OK;
+    }
+}
+
+/* ---------------------------------------------------------------- get-data: replies */
+
+static size_t candidate_fragment_bytes(const struct ask *ask, const struct candidate *candidate)
+{
+    return codec_fragment_bytes(candidate->value.entry.value_bytes, ask->config->code.k);
+}
+
+static void note_fragment(struct ask *ask, struct candidate *candidate, unsigned member_index, struct slice fragment)
+{
+    if (voters_has(candidate->value.present, member_index) || voters_has(candidate->damaged, member_index))
+        return;
+    if (fragment.bytes != candidate_fragment_bytes(ask, candidate)) {
+        voters_add(&candidate->damaged, member_index);
+        return;
+    }
+    candidate->value.fragments[member_index] = slice_ref(fragment);
+    voters_add(&candidate->value.present, member_index);
+    voters_remove(&candidate->bent, member_index);
+}
+
+static void note_one_of_all(struct ask *ask, struct candidate *candidate, unsigned member_index, struct slice fragment)
+{
+    if (fragment.bytes > 0)
+        note_fragment(ask, candidate, member_index, fragment);
+}
+
+static enum areg_error note_entry(struct ask *ask, unsigned member_index, const struct entry *entry,
+                                  const struct reply *reply)
+{
+    struct candidate *candidate;
+    const enum areg_error error = list_candidate_of(ask, entry, &candidate);
+    if (error != AREG_OK)
+        return error;
+    voters_add(&candidate->listed, member_index);
+    voters_remove(&candidate->gone, member_index);
+    candidate->checksums[member_index] = entry->fragment_checksum;
+    if (entry->flags & ENTRY_DAMAGED)
+        voters_add(&candidate->damaged, member_index);
+    else if (candidate_fragment_bytes(ask, candidate) == 0)
+        note_fragment(ask, candidate, member_index, (struct slice){0});
+    else if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && ask->config->code.dap == DAP_TREAS)
+        note_one_of_all(ask, candidate, member_index, list_fragment_of(ask->config->code, reply, entry));
+    else if (reply->data.has_fragment &&
+             (tag_equal(reply->data.fragment_tag, entry->tag) || PLANTED(PLANT_MIXED_DECODE)))
+        note_fragment(ask, candidate, member_index, reply->payload);
+    return AREG_OK;
+}
+
+/* The member was asked for the fragment of this tag, and does not list the tag any more: it has dropped it. */
+static void note_absence(struct ask *ask, unsigned member_index, struct tag wanted, const struct data_reply *data)
+{
+    for (unsigned i = 0; i < data->entry_count; i++)
+        if (tag_equal(data->entries[i].tag, wanted))
+            return;
+    for (unsigned i = 0; i < ask->candidate_count; i++)
+        if (tag_equal(ask->candidates[i].value.entry.tag, wanted))
+            voters_add(&ask->candidates[i].gone, member_index);
+}
+
+static enum areg_error reply_get_data(struct ask *ask, unsigned member_index, const struct reply *reply)
+{
+    const struct data_reply *data = &reply->data;
+    struct ask_member *member = &ask->members[member_index];
+    if (!list_is_sound(data))
+        return AREG_OK;
+    for (unsigned i = 0; i < data->entry_count; i++) {
+        const enum areg_error error = note_entry(ask, member_index, &data->entries[i], reply);
+        if (error != AREG_OK)
+            return error;
+    }
+    member->trimmed = tag_max(member->trimmed, data->trimmed);
+    member->confirmed = tag_max(member->confirmed, data->confirmed);
+    ask->promised = tag_max(ask->promised, data->promised);
+    ask->is_denied |= ask->is_claim && !tag_equal(data->promised, ask->claim.ballot);
+    if (member->wanted.want == WANT_TAG)
+        note_absence(ask, member_index, member->wanted.tag, data);
+    voters_add(&ask->replied, member_index);
+    return AREG_OK;
+}
+
+static enum areg_error treas_reply(struct ask *ask, uint64_t now_ns, unsigned member_index, const struct reply *reply)
+{
+    (void)now_ns;
+    switch (ask->kind) {
+    case ASK_GET_TAG:
+        list_hear_tag(ask, member_index, reply);
+        return AREG_OK;
+    case ASK_GET_DATA:
+        return reply_get_data(ask, member_index, reply);
+    case ASK_PUT_DATA:
+        voters_add(&ask->replied, member_index);
+        return AREG_OK;
+    case ASK_LIST_KEYS:
+        list_hear_keys(ask, member_index, reply);
+        return AREG_OK;
+    default:
+        CHECK(!"questions about configurations have a table of their own");
+        return AREG_OK;
+    }
+}
+
+/* ---------------------------------------------------------------- get-data: rule R */
+
+/* Whether a put-data of this tag may have completed: the members that have it or may have had it, together with those
+ * that have not replied, are a quorum for writes. */
+static bool may_be_complete(const struct ask *ask, struct tag tag)
+{
+    struct voters maybe = ask_missing(ask);
+    for (unsigned i = 0; i < ask->candidate_count; i++)
+        if (tag_equal(ask->candidates[i].value.entry.tag, tag))
+            maybe = voters_union(maybe, ask->candidates[i].listed);
+    for (unsigned i = 0; i < ask->config->member_count && !PLANTED(PLANT_NO_TRIMMED); i++)
+        if (voters_has(ask->replied, i) && tag_compare(ask->members[i].trimmed, tag) >= 0)
+            voters_add(&maybe, i);
+    return code_is_quorum(ask->config->code, QUORUM_WRITE, maybe);
+}
+
+/* T0, by the replies of this round. */
+static struct tag floor_of(const struct ask *ask)
+{
+    struct tag floor = ask->forgotten;
+    for (unsigned i = 0; i < ask->candidate_count; i++) {
+        const struct tag tag = ask->candidates[i].value.entry.tag;
+        if (tag_compare(tag, floor) > 0 && may_be_complete(ask, tag))
+            floor = tag;
+    }
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        const struct tag tag = ask->members[i].trimmed;
+        if (voters_has(ask->replied, i) && tag_compare(tag, floor) > 0 && may_be_complete(ask, tag))
+            floor = tag;
+    }
+    return floor;
+}
+
+/* Each T0 is an upper bound on the tags that completed before the get-data began, so keep the smallest. */
+static void lower_floor(struct ask *ask, uint64_t now_ns)
+{
+    const struct tag floor = PLANTED(PLANT_NO_FLOOR) ? TAG_ZERO : floor_of(ask);
+    if (tag_compare(floor, ask->floor) < 0)
+        ask->floor = floor;
+    if (!ask->has_floor)
+        ask->quorum_ns = now_ns;
+    ask->has_floor = true;
+}
+
+static struct voters intact_holders(const struct candidate *candidate)
+{
+    return voters_minus(voters_minus(candidate->listed, candidate->gone), candidate->damaged);
+}
+
+/* Members that have delivered a fragment, or still can in this round. */
+static struct voters sources_of(const struct candidate *candidate)
+{
+    return voters_union(voters_minus(intact_holders(candidate), candidate->bent), candidate->value.present);
+}
+
+/* The oldest candidate at or above T0 that enough members still have; -1: none. */
+static int repair_target_of(const struct ask *ask)
+{
+    for (unsigned i = 0; i < ask->candidate_count && !tag_is_zero(ask->floor); i++) {
+        const struct candidate *candidate = &ask->candidates[i];
+        if (tag_compare(candidate->value.entry.tag, ask->floor) >= 0 &&
+            voters_count(sources_of(candidate)) >= candidate->needed_count)
+            return (int)i;
+    }
+    return -1;
+}
+
+/* The newest candidate at or above T0 with enough fragments at hand, else the newest that enough members still have;
+ * -1: none. */
+static int target_of(const struct ask *ask)
+{
+    int reachable = -1;
+    for (int i = (int)ask->candidate_count - 1; i >= 0; i--) {
+        const struct candidate *candidate = &ask->candidates[i];
+        if (tag_compare(candidate->value.entry.tag, ask->floor) < 0)
+            break;
+        if (voters_count(candidate->value.present) >= candidate->needed_count)
+            return i;
+        if (reachable < 0 && voters_count(sources_of(candidate)) >= candidate->needed_count)
+            reachable = i;
+    }
+    return reachable;
+}
+
+/*
+ * Whether this tag is complete: either a member shows it as confirmed, or a write quorum lists it and no member shows a
+ * successor, which equals a completed put-data. A larger confirmed tag covers it only in a plain configuration: in a
+ * decided one, this tag may belong to a write that lost.
+ */
+static bool is_complete(const struct ask *ask, const struct candidate *candidate)
+{
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        const int order = tag_compare(ask->members[i].confirmed, candidate->value.entry.tag);
+        if (voters_has(ask->replied, i) && (order == 0 || (order > 0 && !ask->config->is_decided)))
+            return true;
+    }
+    return !ask_sees_next(ask) && is_quorum(ask, QUORUM_WRITE, candidate->listed, PLANTED(PLANT_HOLDER_SHORT));
+}
+
+/* Whether a member has been asked for a fragment that may be the target's, and may still bring it in time. */
+static bool promises(struct ask *ask, unsigned member_index, const struct candidate *target, uint64_t now_ns)
+{
+    const struct ask_member *member = &ask->members[member_index];
+    const bool is_asked = member->wanted.want == WANT_NEWEST ||
+                          (member->wanted.want == WANT_TAG && tag_equal(member->wanted.tag, target->value.entry.tag));
+    if (!is_asked)
+        return false;
+    if (voters_has(ask->due, member_index))
+        return true;
+    const uint64_t fragment_bytes = codec_fragment_bytes(target->value.entry.value_bytes, ask->config->code.k);
+    const uint64_t late_ns = list_payload_late_ns(ask, member_index, fragment_bytes);
+    if (!member->is_awaited || now_ns >= late_ns)
+        return false;
+    ask_wake_at(ask, late_ns);
+    return true;
+}
+
+/*
+ * Restart the get-data, but keep the fragments received, and T0 as an upper bound. New replies may lower T0, since it
+ * may stem from an abandoned write that reached too few of the members that are still up.
+ */
+static void begin_again(struct ask *ask)
+{
+    unsigned kept_count = 0;
+    list_count_bent(ask);
+    for (unsigned i = 0; i < ask->candidate_count; i++) {
+        struct candidate *candidate = &ask->candidates[i];
+        if (candidate->value.present.bits == 0 && candidate->damaged.bits == 0)
+            continue; /* no fragment and no damage to remember */
+        candidate->listed = candidate->gone = candidate->bent = (struct voters){0};
+        if (kept_count < i)
+            ask->candidates[kept_count] = *candidate;
+        kept_count++;
+    }
+    ask->candidate_count = kept_count;
+    ask->replied = (struct voters){0};
+    ask->has_floor = false;
+    ask->forgotten = TAG_ZERO;
+    ask->decoded_ns = 0;
+    ask->again_ns = UINT64_MAX;
+    ask->round_count++;
+    ask_all(ask);
+}
+
+/* Ask as many more members for the target's fragment as are needed, fast ones first. If none is left, ask all again. */
+static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_ns)
+{
+    unsigned count = voters_count(target->value.present);
+    bool is_hedge = false;
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        if (voters_has(target->value.present, i))
+            continue;
+        if (promises(ask, i, target, now_ns))
+            count++;
+        else
+            is_hedge = is_hedge || ask->members[i].is_awaited;
+    }
+    unsigned asked_count = 0;
+    const struct voters holders = voters_minus(sources_of(target), target->value.present);
+    for (int is_slow = 0; is_slow <= 1; is_slow++) {
+        for (unsigned i = 0; i < ask->config->member_count && count < target->needed_count; i++) {
+            struct ask_member *member = &ask->members[i];
+            if (!voters_has(holders, i) || voters_has(ask->slow, i) != (is_slow == 1) ||
+                list_was_asked_for(ask, i, target->value.entry.tag))
+                continue;
+            member->wanted = (struct get_data){.want = WANT_TAG, .tag = target->value.entry.tag};
+            member->is_awaited = false;
+            ask_want(ask, i);
+            count++;
+            asked_count++;
+        }
+    }
+    if (asked_count > 0) {
+        ask->round_count++;
+        ask->hedge_count += is_hedge ? asked_count : 0;
+    }
+    if (count < target->needed_count)
+        list_plan_again(ask, now_ns);
+    else
+        ask->again_ns = UINT64_MAX;
+}
+
+/* Whether a value is lost: all members have answered, most of them more than once; a quorum lists the tag, so it may
+ * have completed; none of them has replaced it by a newer one; and still it cannot be read. Waiting would not help. */
+static bool is_corrupt(const struct ask *ask)
+{
+    const bool hopes = !list_is_always_bent(ask);
+    if (ask->round_count < 3 || list_last_hopes(ask).bits)
+        return false;
+    for (unsigned i = 0; i < ask->candidate_count; i++) {
+        const struct candidate *candidate = &ask->candidates[i];
+        struct voters sources = sources_of(candidate);
+        if (hopes)
+            sources = voters_union(sources, intact_holders(candidate));
+        if (tag_compare(candidate->value.entry.tag, ask->floor) >= 0 && candidate->gone.bits == 0 &&
+            code_is_quorum(ask->config->code, QUORUM_WRITE, voters_union(candidate->listed, ask_missing(ask))) &&
+            voters_count(sources) < candidate->needed_count)
+            return true;
+    }
+    return false;
+}
+
+/* ---------------------------------------------------------------- get-data: decoding */
+
+static void drop_pieces(struct ask *ask)
+{
+    for (unsigned i = 0; i < ask->piece_count; i++)
+        slice_unref(&ask->pieces[i]);
+    ask->piece_count = 0;
+}
+
+/* The first `count` members: those whose fragments codec_decode() uses. */
+static struct voters first_of(struct voters members, unsigned count)
+{
+    struct voters first = {0};
+    for (unsigned i = 0; i < MEMBER_COUNT_MAX && voters_count(first) < count; i++)
+        if (voters_has(members, i))
+            voters_add(&first, i);
+    return first;
+}
+
+/* Decode from the given fragments into ask->pieces; `*matches` tells whether the result has the value's digest. */
+static enum areg_error decode(struct ask *ask, const struct candidate *candidate, struct voters from, bool *matches)
+{
+    const enum areg_error error =
+        codec_decode(ask->codec, candidate->value.fragments, from, candidate->value.entry.value_bytes, ask->pieces);
+    if (error != AREG_OK)
+        return error;
+    ask->piece_count = ask->config->code.k;
+    ask->decoded = candidate->value.entry;
+    ask->decoded_from = first_of(from, ask->config->code.k);
+    *matches = checksum_value_pieces(ask->pieces, ask->piece_count) == candidate->value.entry.value_digest ||
+               PLANTED(PLANT_MIXED_DECODE);
+    if (!*matches)
+        drop_pieces(ask);
+    return AREG_OK;
+}
+
+static void discard_fragment(struct candidate *candidate, unsigned member_index)
+{
+    slice_unref(&candidate->value.fragments[member_index]);
+    voters_remove(&candidate->value.present, member_index);
+}
+
+/*
+ * Discard fragments that do not match their checksum. Members never send such a fragment, so it was damaged in transit,
+ * and another round may bring it intact. The value's digest alone is not enough, because it does not cover the padding
+ * of the last data fragments. An error there would spread, with valid checksums, to the fragments computed for other
+ * members.
+ */
+static bool discard_bent(struct ask *ask, struct candidate *candidate)
+{
+    bool has_discarded = false;
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        if (voters_has(candidate->value.present, i) &&
+            checksum_fragment(candidate->value.fragments[i]) != candidate->checksums[i]) {
+            discard_fragment(candidate, i);
+            voters_add(&candidate->bent, i);
+            has_discarded = true;
+        }
+    }
+    return has_discarded;
+}
+
+/*
+ * All fragments match their checksums, but the decoded value is wrong. With k + 1 fragments, decoding without each in
+ * turn identifies the one that was stored wrong.
+ */
+static enum areg_error leave_one_out(struct ask *ask, struct candidate *candidate, bool *matches)
+{
+    *matches = false;
+    if (voters_count(candidate->value.present) == ask->config->code.k) {
+        candidate->needed_count = ask->config->code.k + 1u;
+        return AREG_OK;
+    }
+    const struct voters present = candidate->value.present;
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        if (!voters_has(present, i))
+            continue;
+        struct voters others = present;
+        voters_remove(&others, i);
+        const enum areg_error error = decode(ask, candidate, others, matches);
+        if (error != AREG_OK)
+            return error;
+        if (*matches) {
+            discard_fragment(candidate, i);
+            voters_add(&candidate->damaged, i);
+            candidate->needed_count = ask->config->code.k;
+            return AREG_OK;
+        }
+    }
+    candidate->needed_count = CANDIDATE_IS_HOPELESS;
+    return AREG_OK;
+}
+
+/* Decode the value, unless that is done. `*matches` is false if fragments were discarded or more are needed. */
+static enum areg_error settle_value(struct ask *ask, struct candidate *candidate, bool *matches)
+{
+    *matches = true;
+    if (ask->piece_count > 0 && list_is_candidate_of(candidate, &ask->decoded))
+        return AREG_OK;
+    drop_pieces(ask);
+    if (!PLANTED(PLANT_MIXED_DECODE) && discard_bent(ask, candidate)) {
+        *matches = false;
+        return AREG_OK;
+    }
+    const enum areg_error error = decode(ask, candidate, candidate->value.present, matches);
+    if (error != AREG_OK || *matches)
+        return error;
+    return leave_one_out(ask, candidate, matches);
+}
+
+/* ---------------------------------------------------------------- get-data: deciding */
+
+/* Keep only the fragments that were decoded. The others were not checked, and must not be written back. */
+static void keep_decoded(struct ask *ask, struct coded_value *value)
+{
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        if (!voters_has(value->present, i) || voters_has(ask->decoded_from, i))
+            continue;
+        slice_unref(&value->fragments[i]);
+        voters_remove(&value->present, i);
+    }
+}
+
+static void finish_get_data(struct ask *ask, int chosen, bool complete)
+{
+    if (chosen >= 0 && ask->piece_count > 0)
+        keep_decoded(ask, &ask->candidates[chosen].value);
+    ask->chosen = chosen;
+    ask->is_complete = complete;
+    if (chosen >= 0)
+        ask->tag = ask->candidates[chosen].value.entry.tag;
+    CHECK(tag_compare(ask->tag, ask->floor) >= 0); /* C1 */
+    ask_finish(ask);
+}
+
+/*
+ * One step for the target: fetch and decode its value if wanted, then finish once the tag is known to be complete or
+ * waiting cannot show that. If `*is_settled` is false, the state has changed and the caller must choose a target again.
+ */
+static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool *is_settled)
+{
+    struct candidate *candidate = &ask->candidates[target];
+    *is_settled = true;
+    if (ask->wants_value) {
+        if (voters_count(candidate->value.present) < candidate->needed_count) {
+            fetch(ask, candidate, now_ns);
+            return AREG_OK;
+        }
+        const enum areg_error error = settle_value(ask, candidate, is_settled);
+        if (error != AREG_OK || !*is_settled)
+            return error;
+    }
+    ask->again_ns = UINT64_MAX;
+    if (ask->decoded_ns == 0)
+        ask->decoded_ns = now_ns;
+    const bool complete = is_complete(ask, candidate);
+    /* After a move's get-data, and after a granted claim, a put follows anyway. */
+    const bool will_put = ask->link.bytes > 0 || (ask->is_claim && !ask->is_denied);
+    const bool may_become = !complete && !ask_sees_next(ask) && !SWITCHED_OFF(ABLATION_ONE_ROUND_READ);
+    if (may_become && !will_put && ask_missing(ask).bits && !list_is_late(ask, ask->decoded_ns, now_ns)) {
+        /* Where reads ask fewer members than writes, their replies alone cannot show that a write is complete. */
+        if (!code_is_quorum(ask->config->code, QUORUM_WRITE,
+                            voters_minus(voters_all(ask->config->member_count), ask->spared)))
+            ask->spared_until_ns = now_ns;
+        ask_wake_at(ask, ask->decoded_ns + ask->hedge_ns);
+        return AREG_OK;
+    }
+    if (complete || ask->wants_value || will_put || ask->config->is_decided || ask->role == ROLE_READ ||
+        ask->is_for_repair) {
+        finish_get_data(ask, target, complete);
+        return AREG_OK;
+    }
+    /* A stat needs the value only now, to write it back. */
+    ask->wants_value = true;
+    *is_settled = false;
+    return AREG_OK;
+}
+
+/* No tag at or above T0 has enough fragments at present. */
+static void finish_without_target(struct ask *ask, uint64_t now_ns)
+{
+    if (PLANTED(PLANT_INITIAL_VALUE))
+        ask->floor = TAG_ZERO;
+    if (tag_is_zero(ask->floor))
+        finish_get_data(ask, -1, true);
+    else if (is_corrupt(ask))
+        ask_fail(ask, AREG_ECORRUPT);
+    else
+        list_plan_again(ask, now_ns);
+}
+
+static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
+{
+    if (!treas_is_quorum(ask, ask->replied))
+        return AREG_OK;
+    lower_floor(ask, now_ns);
+    if (now_ns >= ask->again_ns) {
+        begin_again(ask);
+        return AREG_OK;
+    }
+    /* Each turn discards a fragment or a candidate, raises the number of fragments needed, or returns. */
+    for (unsigned turn = 0; turn <= 2 * MEMBER_COUNT_MAX * CANDIDATE_COUNT_MAX; turn++) {
+        const int target = ask->is_for_repair ? repair_target_of(ask) : target_of(ask);
+        if (target < 0) {
+            finish_without_target(ask, now_ns);
+            return AREG_OK;
+        }
+        bool is_settled;
+        const enum areg_error error = pursue(ask, target, now_ns, &is_settled);
+        if (error != AREG_OK || is_settled)
+            return error;
+    }
+    CHECK(!"every turn comes closer to an end");
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- deciding */
+
+static enum areg_error treas_decide(struct ask *ask, uint64_t now_ns)
+{
+    if (ask->kind == ASK_GET_DATA)
+        return decide_get_data(ask, now_ns);
+    if (treas_is_quorum(ask, ask->replied) || (PLANTED(PLANT_LOW_TAG) && ask->kind == ASK_GET_TAG)) {
+        ask_finish_patiently(ask, now_ns);
+        return AREG_OK;
+    }
+    if (ask->kind == ASK_PUT_DATA && ask->is_new_value) {
+        /*
+         * If so many members have refused for lack of room (and no retry was sent) that fewer than k can store their
+         * fragments, the value can never be read.
+         */
+        const unsigned possible = ask->config->member_count - voters_count(ask->refused);
+        if (possible < ask->config->code.k)
+            ask_fail(ask, AREG_EFULL);
+    }
+    return AREG_OK;
+}
+
+const struct dap_ask treas_ask = {
+    .begin = treas_begin,
+    .request = treas_request,
+    .reply = treas_reply,
+    .decide = treas_decide,
+    .is_quorum = treas_is_quorum,
+};

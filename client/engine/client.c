@@ -1,0 +1,617 @@
+#include "client/engine/client.h"
+
+#include "client/engine/engine.h"
+#include "codec/checksum.h"
+#include "core/check.h"
+#include "core/key.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* An operation's id: the client's number, a generation, and the slot; the top bit stays clear. A generation is used
+ * again after 2^36 operations, when no reply to its first use can be on its way any more. */
+enum { SLOT_BITS = 12, GENERATION_BITS = 36 };
+_Static_assert(INFLIGHT_MAX <= 1 << SLOT_BITS, "slots must fit an operation's id");
+_Static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the number above them");
+
+/* ---------------------------------------------------------------- creation */
+
+struct client *client_create(const struct client_options *options, uint64_t now_ns)
+{
+    CHECK(options->inflight_max >= 1 && options->inflight_max <= INFLIGHT_MAX);
+    CHECK(options->seed_count >= 1 && options->seed_count <= HOST_COUNT_MAX);
+    CHECK(options->number <= CLIENT_NUMBER_MAX);
+    struct client *client = calloc(1, sizeof *client);
+    if (!client)
+        return NULL;
+    client->random.state = options->random_seed;
+    client->inflight_max = options->inflight_max;
+    client->number = options->number;
+    client->generation = options->generation;
+    client->round_trip_ns = ROUND_TRIP_NS_FIRST;
+    client->kib_ns = KIB_NS_FIRST;
+    client->forget_ns = UINT64_MAX;
+    client->peers = calloc(2 * HOST_COUNT_MAX, sizeof *client->peers);
+    client->operations = calloc(options->inflight_max, sizeof(struct operation *));
+    client->free_slots = calloc(options->inflight_max, sizeof *client->free_slots);
+    client->timers.heap = calloc(options->inflight_max, sizeof(struct operation *));
+    client->confirmations.items = calloc(CONFIRM_PENDING_MAX, sizeof *client->confirmations.items);
+    if (!client->peers || !client->operations || !client->free_slots || !client->timers.heap ||
+        !client->confirmations.items) {
+        client_destroy(client);
+        return NULL;
+    }
+    tag_source_init(&client->tags, random_next(&client->random));
+    for (unsigned i = 0; i < options->seed_count; i++)
+        client->peers[peer_add(client, options->seeds[i])].hello_ns = now_ns; /* There is room for all seeds. */
+    client->seed_count = client->peer_count;
+    return client;
+}
+
+/* Release the operation's resources, except the ask's memory. */
+static void release(struct operation *operation)
+{
+    reconfigure_release(operation);
+    operation_release(operation);
+}
+
+void client_destroy(struct client *client)
+{
+    if (!client)
+        return;
+    for (uint32_t i = 0; i < client->slot_count; i++) {
+        ask_destroy(&client->operations[i]->ask); /* First: the ask points into the operation's configuration. */
+        release(client->operations[i]);
+        free(client->operations[i]);
+    }
+    if (client->confirmations.items)
+        confirm_fini(client);
+    for (uint32_t i = 0; client->cluster && i < client->cluster->shard_count; i++)
+        view_unref(client->current[i]);
+    for (unsigned i = 0; i < client->codec_count; i++)
+        codec_destroy(client->codecs[i]);
+    free(client->current);
+    free(client->hinted_ns);
+    free(client->cluster);
+    free(client->confirmations.items);
+    free(client->timers.heap);
+    free(client->free_slots);
+    free(client->operations);
+    free(client->peers);
+    free(client);
+}
+
+/* ---------------------------------------------------------------- slots */
+
+static struct operation *take_slot(struct client *client)
+{
+    if (client->free_count > 0)
+        return client->operations[client->free_slots[--client->free_count]];
+    CHECK(client->slot_count < client->inflight_max);
+    struct operation *operation = calloc(1, sizeof *operation);
+    if (!operation)
+        return NULL;
+    ask_init(&operation->ask);
+    operation->timer_index = TIMER_NONE;
+    operation->id = client->slot_count;
+    client->operations[client->slot_count++] = operation;
+    return operation;
+}
+
+static uint32_t slot_of(uint64_t id)
+{
+    return (uint32_t)(id & ((UINT64_C(1) << SLOT_BITS) - 1));
+}
+
+/* The next id of this slot; never 0. */
+static uint64_t new_id(struct client *client, uint32_t slot)
+{
+    const uint64_t generation_mask = (UINT64_C(1) << GENERATION_BITS) - 1;
+    client->generation++;
+    if ((client->generation & generation_mask) == 0)
+        client->generation++;
+    return (uint64_t)client->number << (GENERATION_BITS + SLOT_BITS) |
+           (client->generation & generation_mask) << SLOT_BITS | slot;
+}
+
+/*
+ * Free the operation's slot. The slot may stay on the ready list. That is harmless: on its turn it has either no
+ * request, or a request of its next operation.
+ */
+static void give_slot(struct client *client, struct operation *operation)
+{
+    release(operation);
+    operation->state = OP_FREE;
+    client->free_slots[client->free_count++] = slot_of(operation->id);
+    client->inflight_count--;
+}
+
+static struct operation *find(const struct client *client, uint64_t id)
+{
+    const uint32_t slot = slot_of(id);
+    if (slot >= client->slot_count || client->operations[slot]->id != id || client->operations[slot]->state == OP_FREE)
+        return NULL;
+    return client->operations[slot];
+}
+
+/* ---------------------------------------------------------------- submission */
+
+static enum areg_error validate(const struct client *client, const struct client_op *op)
+{
+    const bool is_list = op->kind == CLIENT_LIST;
+    if (op->source.bytes > 0 && !client->cluster)
+        return AREG_EUNAVAIL;
+    if (op->kind == CLIENT_RECONFIGURE || op->kind == CLIENT_REGISTER)
+        return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
+    if (is_list ? op->key.bytes > AREG_KEY_BYTES_MAX : !key_is_valid(op->key))
+        return AREG_EINVAL;
+    if (is_list &&
+        (op->key_count_max < 1 || op->key_count_max > KEY_PAGE_COUNT_MAX || op->after.bytes > AREG_KEY_BYTES_MAX))
+        return AREG_EINVAL;
+    if (op->value.bytes > AREG_VALUE_BYTES_MAX)
+        return AREG_ETOOBIG;
+    if (op->kind != CLIENT_PUT && op->value.bytes > 0)
+        return AREG_EINVAL;
+    return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
+}
+
+static void reset_outcome(struct operation *operation, const struct client_op *op)
+{
+    struct client_done *outcome = &operation->outcome;
+    outcome->id = operation->id;
+    outcome->context = op->context;
+    outcome->kind = op->kind;
+    outcome->error = AREG_OK;
+    outcome->tag = TAG_ZERO;
+    outcome->value_bytes = 0;
+    outcome->piece_count = 0;
+    outcome->rounds = 0;
+    outcome->configuration = 0;
+    outcome->wrote_back = false;
+    outcome->denial = DENIAL_NONE;
+    outcome->detail[0] = 0;
+    outcome->page = outcome->more_after = outcome->current = outcome->pending = (struct slice){0};
+    outcome->has_more = false;
+    outcome->moved_count = outcome->moved_bytes = 0;
+}
+
+struct code client_code(const struct client *client, struct slice key)
+{
+    const int64_t shard = client->cluster ? cluster_shard_of_key(client->cluster, key) : -1;
+    const struct view *view = shard >= 0 ? client->current[shard] : NULL;
+    return view ? view->config.code : (struct code){0};
+}
+
+static void submit_write(struct client *client, struct operation *operation, const struct client_op *op)
+{
+    operation->write.value = slice_ref(op->value);
+    operation->write.cut.code.n = 0;
+    if (op->cut) {
+        operation->write.cut = *op->cut;
+        for (unsigned i = 0; i < op->cut->code.n; i++)
+            slice_ref(op->cut->fragments[i]);
+    } else {
+        operation->write.cut.value_digest = checksum_value(op->value);
+    }
+    operation->write.is_conditional = op->is_conditional;
+    operation->write.expected_tag = op->expected_tag;
+    operation->write.tag_floor = TAG_ZERO;
+    operation->write.full = (struct voters){0};
+    operation->write.is_stale = operation->write.may_have_effect = false;
+    chain_join(client, operation);
+}
+
+static enum areg_error submit_list(struct operation *operation, const struct client_op *op)
+{
+    operation->list.pages = NULL;
+    operation->list.page_count = 0;
+    operation->list.keys = (struct list_keys){operation->key, slice_copy(op->after), op->key_count_max};
+    return op->after.bytes == 0 || operation->list.keys.after.owner ? AREG_OK : AREG_ENOMEM;
+}
+
+/* Fill in the fields that only operations of this kind have. */
+static enum areg_error submit_kind(struct client *client, struct operation *operation, const struct client_op *op,
+                                   uint64_t now_ns)
+{
+    enum areg_error error = AREG_OK;
+    if (operation_is_write(operation))
+        submit_write(client, operation, op);
+    else if (op->kind == CLIENT_LIST)
+        error = submit_list(operation, op);
+    else if (op->kind == CLIENT_RECONFIGURE)
+        error = reconfigure_submit(operation, op, now_ns);
+    if (error == AREG_OK && op->source.bytes > 0)
+        error = move_submit(client, operation, op);
+    return error;
+}
+
+enum areg_error client_submit(struct client *client, uint64_t now_ns, const struct client_op *op, uint64_t *id)
+{
+    enum areg_error error = validate(client, op);
+    if (error != AREG_OK)
+        return error;
+    struct slice key = slice_copy(op->key);
+    struct operation *operation = op->key.bytes == 0 || key.owner ? take_slot(client) : NULL;
+    if (!operation) {
+        slice_unref(&key);
+        return AREG_ENOMEM;
+    }
+    client->inflight_count++;
+    operation->id = new_id(client, slot_of(operation->id));
+    operation->state = OP_WAITING;
+    operation->kind = op->kind;
+    operation->key = key;
+    operation->shard = op->shard;
+    operation->deadline_ns = op->deadline_ns;
+    operation->phase = 0;
+    operation->lost_floor = TAG_ZERO;
+    operation->again_ns = UINT64_MAX;
+    operation->is_queued = false;
+    operation->needs_decided = op->needs_decided;
+    reset_outcome(operation, op);
+    operation->outcome.begin_ns = now_ns;
+    *id = operation->id;
+    error = submit_kind(client, operation, op, now_ns);
+    if (error == AREG_OK)
+        dispatch_begin(client, operation, now_ns);
+    else
+        give_slot(client, operation);
+    return error;
+}
+
+unsigned client_room(const struct client *client)
+{
+    return client->inflight_max - client->inflight_count;
+}
+
+enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t id)
+{
+    struct operation *operation = find(client, id);
+    if (!operation || operation->state == OP_ENDED)
+        return AREG_EINVAL;
+    dispatch_give_up(client, operation, AREG_ECANCELED, now_ns);
+    return AREG_OK;
+}
+
+void client_cancel_all(struct client *client, uint64_t now_ns)
+{
+    for (uint32_t i = 0; i < client->slot_count; i++)
+        if (client->operations[i]->state != OP_FREE && client->operations[i]->state != OP_ENDED)
+            dispatch_give_up(client, client->operations[i], AREG_ECANCELED, now_ns);
+}
+
+void client_flush(struct client *client, uint64_t now_ns)
+{
+    (void)now_ns;
+    confirm_ride(&client->confirmations);
+}
+
+/* ---------------------------------------------------------------- network and time */
+
+static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
+{
+    client->peers[peer_index].awaited_since_ns = 0;
+    if (reply->status == REPLY_OK)
+        peer_note_hello(&client->peers[peer_index], reply, now_ns);
+    /* A seed with a wrong cluster file would mislead the client for good. Give the others until the next HELLO. */
+    if (reply->fence == FENCE_OUTVOTED && client->seed_count > 1 && !client->peers[peer_index].was_passed_over) {
+        client->peers[peer_index].was_passed_over = true;
+        return;
+    }
+    if (client->cluster || reply->status != REPLY_OK || !peer_learn_cluster(client, reply->payload)) {
+        client->counters.dropped += !client->cluster;
+        return;
+    }
+    for (uint32_t i = 0; i < client->slot_count; i++)
+        if (client->operations[i]->state == OP_WAITING)
+            dispatch_begin(client, client->operations[i], now_ns);
+}
+
+static void receive_hint(struct client *client, uint64_t now_ns, const struct reply *reply)
+{
+    struct view *view = sequence_receive_hint(client, reply);
+    for (uint32_t i = 0; view && i < client->slot_count; i++)
+        dispatch_finalized(client, client->operations[i], view, now_ns);
+    view_unref(view);
+}
+
+/* Handle a reply to one of the engine's own requests, which belong to no operation. */
+static void receive_news(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
+{
+    if (reply->kind == MESSAGE_HELLO)
+        receive_hello(client, now_ns, peer_index, reply);
+    else if (reply->kind == MESSAGE_HINT)
+        receive_hint(client, now_ns, reply);
+    else
+        client->counters.dropped++;
+}
+
+void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
+{
+    CHECK(peer_index < client->peer_count);
+    client->counters.bytes_received += reply->payload.bytes;
+    if (reply->kind != MESSAGE_HINT) /* which a waiting host answers, too */
+        client->peers[peer_index].fence = reply->fence == FENCE_OUTVOTED ? FENCE_NONE : reply->fence;
+    if (reply->status == REPLY_UNKNOWN_CONFIG)
+        client->peers[peer_index].is_doubted = client->has_doubts = true;
+    if (reply->op == 0) {
+        receive_news(client, now_ns, peer_index, reply);
+        return;
+    }
+    struct operation *operation = find(client, reply->op);
+    if (!operation) {
+        /* The operation has ended. Most often, this member was not needed for its quorum. */
+        peer_note_heard(client, peer_index);
+        return;
+    }
+    dispatch_reply(client, operation, peer_index, reply, now_ns);
+}
+
+void client_peer_speaks_other_version(struct client *client, uint64_t now_ns, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    client->peers[peer_index].speaks_other_version = true;
+    bool is_lost = !client->cluster;
+    for (unsigned i = 0; i < client->seed_count; i++)
+        is_lost = is_lost && client->peers[i].speaks_other_version;
+    for (uint32_t i = 0; i < client->slot_count; i++) {
+        struct operation *operation = client->operations[i];
+        if (operation->state == OP_WAITING && is_lost) {
+            dispatch_give_up(client, operation, AREG_EVERSION, now_ns);
+            continue;
+        }
+        const int member_index = operation_member_of_peer(client, operation, peer_index);
+        if (member_index < 0)
+            continue;
+        const struct reply refusal = {.kind = ask_message_kind(operation->ask.kind),
+                                      .op = operation->id,
+                                      .phase = operation->ask.phase,
+                                      .status = REPLY_VERSION};
+        dispatch_reply(client, operation, peer_index, &refusal, now_ns);
+    }
+}
+
+/* Send the requests again that were sent to a peer before `before_ns` and have no reply. */
+static void resend(struct client *client, unsigned peer_index, uint64_t before_ns)
+{
+    for (uint32_t i = 0; i < client->slot_count; i++) {
+        struct operation *operation = client->operations[i];
+        const int member_index = operation_member_of_peer(client, operation, peer_index);
+        if (member_index < 0)
+            continue;
+        ask_resend(&operation->ask, (unsigned)member_index, before_ns);
+        operation_settle(client, operation);
+    }
+}
+
+void client_peer_proved(struct client *client, unsigned peer_index, const struct host_id *host, enum role role)
+{
+    CHECK(peer_index < client->peer_count);
+    client->peers[peer_index].proved = *host;
+    client->peers[peer_index].role = role;
+}
+
+void client_peer_refused(struct client *client, uint64_t now_ns, unsigned peer_index, enum denial denial)
+{
+    CHECK(peer_index < client->peer_count && denial != DENIAL_NONE);
+    client->peers[peer_index].denial = denial;
+    client->peers[peer_index].refused_ns = now_ns;
+    if (client->forget_ns == UINT64_MAX)
+        client->forget_ns = now_ns + REFUSAL_NS;
+    for (uint32_t i = 0; i < client->slot_count; i++)
+        dispatch_denied(client, client->operations[i], now_ns);
+}
+
+void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    struct client_peer *peer = &client->peers[peer_index];
+    peer->is_up = true;
+    peer->denial = DENIAL_NONE;
+    peer->absent_since_ns = 0;
+    peer->speaks_other_version = false;
+    peer->hello_ns = now_ns;
+    peer->greeted_ns = 0;
+    peer->is_doubted = peer->name.has_cluster = false;
+    peer_update_role(client);
+    peer_note_heard(client, peer_index);
+    resend(client, peer_index, UINT64_MAX);
+}
+
+void client_peer_lost(struct client *client, uint64_t now_ns, unsigned peer_index, uint64_t before_ns)
+{
+    CHECK(peer_index < client->peer_count);
+    struct client_peer *peer = &client->peers[peer_index];
+    if (peer->awaited_since_ns < before_ns) {
+        peer->awaited_since_ns = 0;
+        peer->hello_ns = now_ns;
+    }
+    resend(client, peer_index, before_ns);
+}
+
+uint64_t client_needed_since(const struct client *client, unsigned peer_index)
+{
+    uint64_t since_ns = 0;
+    for (uint32_t i = 0; i < client->slot_count; i++) {
+        const struct operation *operation = client->operations[i];
+        const int member_index = operation_member_of_peer(client, operation, peer_index);
+        const uint64_t one_ns = member_index < 0 ? 0 : ask_awaited_since(&operation->ask, (unsigned)member_index);
+        if (one_ns != 0 && (since_ns == 0 || one_ns < since_ns))
+            since_ns = one_ns;
+    }
+    return since_ns;
+}
+
+uint64_t client_awaited_since(const struct client *client, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    if (!client->peers[peer_index].is_up)
+        return 0;
+    const uint64_t needed_ns = client_needed_since(client, peer_index);
+    const uint64_t since_ns = client->peers[peer_index].awaited_since_ns;
+    return since_ns == 0 || (needed_ns != 0 && needed_ns < since_ns) ? needed_ns : since_ns;
+}
+
+void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    client->peers[peer_index].is_up = client->peers[peer_index].name.has_cluster = false;
+    client->peers[peer_index].fence = FENCE_NONE;
+    peer_update_role(client);
+    /* Its replies count as late from now on, so other members may be asked instead. */
+    for (uint32_t i = 0; i < client->slot_count; i++) {
+        struct operation *operation = client->operations[i];
+        const int member_index = operation_member_of_peer(client, operation, peer_index);
+        if (member_index < 0)
+            continue;
+        ask_lost(&operation->ask, (unsigned)member_index);
+        dispatch_tick(client, operation, now_ns);
+    }
+}
+
+void client_greet(struct client *client, struct slice descriptor, uint64_t now_ns)
+{
+    struct view *view = client->cluster ? sequence_view(client, descriptor) : NULL;
+    if (!view)
+        return;
+    client->greet_ns = now_ns;
+    /* A host that has just joined may not know the configuration before this one yet. */
+    const struct view *current = client->current[view->config.shard];
+    if (!current || current->config.index + 1 < view->config.index)
+        sequence_want_hint(client, view->config.shard, now_ns);
+    view_unref(view);
+}
+
+void client_tick(struct client *client, uint64_t now_ns)
+{
+    confirm_tick(&client->confirmations, now_ns);
+    peer_forget_refusals(client, now_ns);
+    for (;;) {
+        struct operation *operation = timers_first(&client->timers);
+        if (!operation || operation->wake_ns > now_ns)
+            break;
+        dispatch_tick(client, operation, now_ns);
+        /* By now it has ended, or has a later timer. If it is due again at once, its requests must be taken first. */
+        if (timers_first(&client->timers) == operation && operation->wake_ns <= now_ns)
+            break;
+    }
+}
+
+/* ---------------------------------------------------------------- effects */
+
+uint64_t client_wake_ns(const struct client *client)
+{
+    uint64_t wake_ns = peer_wake_ns(client);
+    const uint64_t confirm_ns = confirm_wake_ns(&client->confirmations);
+    const struct operation *operation = timers_first(&client->timers);
+    if (confirm_ns < wake_ns)
+        wake_ns = confirm_ns;
+    if (operation && operation->wake_ns < wake_ns)
+        wake_ns = operation->wake_ns;
+    return wake_ns;
+}
+
+bool client_next_send(struct client *client, uint64_t now_ns, struct client_send *send)
+{
+    if (confirm_next_send(client, send)) {
+        client->counters.messages_sent++;
+        return true;
+    }
+    if (peer_next_hello(client, now_ns, send) || peer_next_greeting(client, now_ns, send) ||
+        sequence_next_hint(client, send)) {
+        client->counters.messages_sent++;
+        return true;
+    }
+    while (client->ready.first) {
+        struct operation *operation = client->ready.first;
+        if (dispatch_next_send(client, operation, now_ns, send))
+            return true;
+        client->ready.first = operation->ready_next;
+        if (!client->ready.first)
+            client->ready.last = NULL;
+        operation->is_ready = false;
+    }
+    return false;
+}
+
+bool client_next_done(struct client *client, struct client_done *done)
+{
+    struct operation *operation = client->done.first;
+    if (!operation)
+        return false;
+    client->done.first = operation->done_next;
+    if (!client->done.first)
+        client->done.last = NULL;
+    struct client_done *outcome = &operation->outcome;
+    *done = *outcome;
+    outcome->piece_count = 0;
+    outcome->page = outcome->more_after = outcome->current = outcome->pending = (struct slice){0};
+    give_slot(client, operation);
+    return true;
+}
+
+bool client_has_done(const struct client *client)
+{
+    return client->done.first != NULL;
+}
+
+uint64_t client_generation(const struct client *client)
+{
+    return client->generation;
+}
+
+unsigned client_peer_count(const struct client *client)
+{
+    return client->peer_count;
+}
+
+const char *client_peer_address(const struct client *client, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    return client->peers[peer_index].address;
+}
+
+struct client_peer_name client_peer_name(const struct client *client, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    return client->peers[peer_index].name;
+}
+
+const struct cluster *client_cluster(const struct client *client)
+{
+    return client->cluster;
+}
+
+bool client_reconfigure_progress(const struct client *client, uint64_t id, struct reconfigure_progress *progress)
+{
+    const struct operation *operation = find(client, id);
+    if (!operation || operation->state != OP_RECONFIGURING)
+        return false;
+    reconfigure_progress(operation, progress);
+    return true;
+}
+
+void client_reconfigure_propose(struct client *client, uint64_t now_ns, uint64_t id)
+{
+    struct operation *operation = find(client, id);
+    if (operation && operation->state == OP_RECONFIGURING)
+        reconfigure_propose(client, operation, now_ns);
+}
+
+const struct client_counters *client_counters(const struct client *client)
+{
+    return &client->counters;
+}
+
+void client_check(const struct client *client)
+{
+    timers_check(&client->timers);
+    uint32_t in_use = 0;
+    for (uint32_t i = 0; i < client->slot_count; i++) {
+        const struct operation *operation = client->operations[i];
+        in_use += operation->state != OP_FREE;
+        const bool is_timed = operation->state != OP_FREE && operation->state != OP_ENDED;
+        CHECK((operation->timer_index != TIMER_NONE) == is_timed);
+    }
+    CHECK(in_use == client->inflight_count); /* I12 */
+}

@@ -1,0 +1,306 @@
+/*
+ * The client engine: reads and writes of registers as a pure state machine [ARES, read, write].
+ *
+ * The driver tells it what happened (an operation was submitted, a reply arrived, time passed, a peer came or went) and
+ * then takes the effects: requests to send, operations that ended, peers to connect to. The engine reads no clock,
+ * opens no socket, starts no thread, calls nobody back, and draws all its random bits from the seed it was given: the
+ * same events give the same effects.
+ *
+ * After every event the driver takes all effects: client_next_send() and client_next_done() until they return false,
+ * and client_peer_count() for new peers; then it sleeps until an event, or client_wake_ns().
+ *
+ * Times are nanoseconds of any monotonic clock, never 0.
+ */
+#ifndef CLIENT_ENGINE_CLIENT_H
+#define CLIENT_ENGINE_CLIENT_H
+
+#include "core/cluster.h"
+#include "core/key_page.h"
+#include "core/message.h"
+#include "core/quorum.h"
+
+struct client;
+struct throttle;
+
+/* Clients may share connections. The operation id in a reply contains the number of the client it is for. */
+enum { CLIENT_NUMBER_MAX = (1 << 15) - 1 };
+
+struct client_options {
+    uint64_t random_seed;     /* from the kernel, or from the simulator's seed; must be unique, so that tags are */
+    uint32_t number;          /* of this client among those that share its connections, 0..CLIENT_NUMBER_MAX */
+    uint64_t generation;      /* client_generation() of the previous client with this number; 0: there was none */
+    uint32_t inflight_max;    /* operations under way, 1..INFLIGHT_MAX */
+    const char *const *seeds; /* addresses; copied */
+    unsigned seed_count;      /* 1..HOST_COUNT_MAX */
+};
+
+/** The number of the client that a reply is for. `op` comes from the reply and must not be 0. */
+static inline uint32_t client_number_of(uint64_t op)
+{
+    return (uint32_t)(op >> 48) & CLIENT_NUMBER_MAX;
+}
+
+/** The `op` of a client's pings. No operation has this id. */
+static inline uint64_t client_ping_op(uint32_t number)
+{
+    return (uint64_t)number << 48 | 1; /* the generations of operations begin with 1 */
+}
+
+/** NULL if out of memory. */
+struct client *client_create(const struct client_options *options, uint64_t now_ns);
+/** Drops all operations without completing them. To complete them, call client_cancel_all() first. */
+void client_destroy(struct client *client);
+
+/* ---------------------------------------------------------------- events: operations */
+
+enum client_op_kind {
+    CLIENT_GET,
+    CLIENT_STAT,
+    CLIENT_PUT,
+    CLIENT_DEL,
+    CLIENT_LIST,        /* one page of keys of one shard */
+    CLIENT_REGISTER,    /* tell the other members of `source` a host's incarnation (a host's worker) */
+    CLIENT_MOVE,        /* copy a register from a configuration to its successor (a host's worker) */
+    CLIENT_REBUILD,     /* find a register's value in `source`, and compute a member's fragment (a host's mender) */
+    CLIENT_RECONFIGURE, /* read a shard's configurations, finish a pending change, or make a new one (an admin) */
+};
+
+enum reconfigure_goal {
+    RECONFIGURE_LOOK,   /* find the end of the shard's sequence; changes nothing */
+    RECONFIGURE_FINISH, /* also finish a pending change; afterwards, no earlier proposal can take effect */
+    RECONFIGURE_CHANGE, /* also make `wanted` the next configuration */
+    RECONFIGURE_LINK, /* make a deciding quorum store the successor of `config_index`; AREG_ENOTFOUND: none is shown */
+};
+
+/**
+ * A large value that the application's thread has encoded into fragments. Encoding it in the engine would block all
+ * other threads. The caller still owns the struct after client_submit().
+ */
+struct client_cut {
+    struct code code; /* n is 0: there are no fragments, only the digest */
+    uint64_t value_digest;
+    struct slice fragments[MEMBER_COUNT_MAX]; /* counted */
+    uint32_t checksums[MEMBER_COUNT_MAX];     /* of the fragments */
+};
+struct codec;
+/** Encode a value with the caller's codec. If `codec` is NULL or memory runs out, the engine encodes it later. */
+void client_cut_init(struct client_cut *cut, struct codec *codec, struct code code, struct slice value);
+void client_cut_fini(struct client_cut *cut);
+/** The code now in use for this key; n is 0 if it is not known yet. */
+struct code client_code(const struct client *client, struct slice key);
+
+struct client_op {
+    enum client_op_kind kind;
+    struct slice key;             /* copied; LIST: the prefix */
+    struct slice value;           /* PUT: counted; one more reference is held while needed */
+    const struct client_cut *cut; /* PUT: the encoded value, or NULL; its fragments are referenced while needed */
+    bool is_conditional;          /* PUT, DEL */
+    struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
+    bool needs_decided;           /* GET, STAT, PUT, DEL: AREG_EINVAL unless the key's pool is decided */
+    uint64_t deadline_ns;         /* UINT64_MAX: none */
+    uint32_t shard;               /* LIST, RECONFIGURE */
+    struct slice after;           /* LIST: copied */
+    uint32_t key_count_max;       /* LIST: 1..KEY_PAGE_COUNT_MAX */
+    void *context;                /* the driver's own; comes back with the outcome */
+    /*
+     * Encoded configurations. MOVE: a configuration and its pending successor. LIST by a worker: the same, and the
+     * listing includes deleted registers. LIST by an application: both empty. REGISTER, REBUILD, and LIST by a mender:
+     * only `source`.
+     */
+    struct slice source;
+    struct slice target;
+    struct registration
+        registration;    /* REGISTER, MOVE, REBUILD: this host; a MOVE does not count its bytes as traffic */
+    bool wants_fragment; /* REBUILD: otherwise only the entry is found */
+    /* RECONFIGURE. */
+    enum reconfigure_goal goal;
+    const struct config *wanted; /* CHANGE: copied. Members (without incarnations), code, delta, author, reason, time;
+                                    the rest is filled in */
+    struct config_id expected;   /* CHANGE: the configuration that it was planned for; AREG_ESTALE if another one is
+                                    current by now */
+    bool is_held;                /* CHANGE: when all members have joined, wait for client_reconfigure_propose() */
+    uint64_t bytes_per_s;        /* CHANGE, FINISH: rate limit of each worker; 0: no limit */
+    uint32_t config_index;       /* LINK */
+};
+
+/**
+ * Begin an operation. Errors: AREG_EINVAL, AREG_ETOOBIG, AREG_EBUSY (inflight_max), AREG_ENOMEM: nothing has changed.
+ * Writes of one handle to one key run one after the other, in the order of submission.
+ */
+enum areg_error client_submit(struct client *client, uint64_t now_ns, const struct client_op *op,
+                              uint64_t *id) MUST_USE;
+/** Operations that may still be submitted before AREG_EBUSY. */
+unsigned client_room(const struct client *client);
+/** Cancel one operation; AREG_EINVAL if it is not running. Its outcome is AREG_ECANCELED or AREG_EMAYBE. */
+enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t id) MUST_USE;
+void client_cancel_all(struct client *client, uint64_t now_ns);
+/** Send all queued confirmations now. For a handle that is about to close. */
+void client_flush(struct client *client, uint64_t now_ns);
+
+/* ---------------------------------------------------------------- events: network and time */
+
+/**
+ * Handle a reply from a peer. Its slices are borrowed; its payload is referenced if it is kept. An invalid reply is
+ * dropped and counted.
+ */
+void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply);
+/** The peer uses an incompatible protocol version: operations that need it fail with AREG_EVERSION. */
+void client_peer_speaks_other_version(struct client *client, uint64_t now_ns, unsigned peer_index);
+/**
+ * Call this before each client_peer_up(): the handshake has proved that the peer is this host, and has given the client
+ * this role. For an open connection, the id is empty and the role is ROLE_OPEN. A peer with an id is asked and counted
+ * only as the member with that id.
+ */
+void client_peer_proved(struct client *client, unsigned peer_index, const struct host_id *host, enum role role);
+/**
+ * An attempt to connect to a peer that is down was refused, by the host or by this side. An operation ends with
+ * AREG_EACCES when the refusals since its submission leave no quorum, so attempts must repeat at least once a second.
+ */
+void client_peer_refused(struct client *client, uint64_t now_ns, unsigned peer_index, enum denial denial);
+/** The most frequent reason, if all seeds have refused within the last seconds; otherwise DENIAL_NONE. */
+enum denial client_seeds_denial(const struct client *client);
+/** The same after a wait in vain for the cluster map: now it is enough that one seed has refused this client. */
+enum denial client_seeds_verdict(const struct client *client);
+/** The connection to a peer came up or went down. Unanswered requests are resent at once, or go to other peers. */
+void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index);
+void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_index);
+/**
+ * Resend the unanswered requests to this peer that client_next_send() returned before `before_ns`: they are lost. The
+ * driver must detect the loss, because the engine has no retransmission timer.
+ */
+void client_peer_lost(struct client *client, uint64_t now_ns, unsigned peer_index, uint64_t before_ns);
+/**
+ * The send time of the oldest unanswered request to this peer; 0: none. Requests of operations that have ended count
+ * too, because later operations need to know whether the peer is alive.
+ */
+uint64_t client_awaited_since(const struct client *client, unsigned peer_index);
+/** The same, for requests of operations that have not ended. */
+uint64_t client_needed_since(const struct client *client, unsigned peer_index);
+/** When the first of the running operations has used a quarter of the time to its deadline; UINT64_MAX: none runs. */
+uint64_t client_hurry_ns(const struct client *client);
+/** Time has passed. Call it at client_wake_ns() or later; earlier is harmless. */
+void client_tick(struct client *client, uint64_t now_ns);
+
+/* ---------------------------------------------------------------- effects */
+
+/** When client_tick() is due; UINT64_MAX: not before another event. */
+uint64_t client_wake_ns(const struct client *client);
+
+struct client_send {
+    unsigned peer_index;
+    struct request request; /* slices are lent until the next call of any client function; the payload's reference is
+                               the engine's */
+};
+/** The next request to send. One that cannot be sent is dropped, and counts as lost (client_peer_lost). */
+bool client_next_send(struct client *client, uint64_t now_ns, struct client_send *send);
+
+struct client_done {
+    uint64_t id;
+    void *context;
+    enum client_op_kind kind;
+    enum areg_error error;
+    struct tag tag;    /* as in struct areg_result */
+    uint64_t begin_ns; /* when it was submitted */
+    uint32_t value_bytes;
+    unsigned piece_count; /* GET, AREG_OK: the value; the driver takes over one reference of each piece */
+    struct slice pieces[MEMBER_COUNT_MAX];
+    uint32_t rounds;
+    uint32_t configuration; /* index of the newest one that was asked */
+    bool wrote_back;        /* a read that needed a second round */
+    bool is_decided;        /* the operation has reached a decided configuration */
+    enum denial denial;     /* why access was denied, if that has ended the operation */
+    char detail[256];       /* hosts that did not answer */
+    /* REBUILD: zero if the register has no value. pieces[0] is the fragment, and pieces[1] the lineage. */
+    struct entry entry;
+    bool is_complete;
+    /* LIST: keys in order, tombstones left out. For a mender, the pieces are the members' own pages. */
+    struct slice page; /* of core/key_page.h; the driver takes over the reference */
+    bool has_more;
+    struct slice more_after; /* ask for the next page after this key; the driver takes over the reference */
+    /*
+     * Encoded configurations; the driver takes the references; empty: unknown. RECONFIGURE: the present end of the
+     * sequence, also after most errors. MOVE, REGISTER and LIST by a worker, with AREG_ESTALE: the finalized
+     * configuration that has replaced the source.
+     */
+    struct slice current; /* the configuration that was finalized last */
+    struct slice pending; /* its successor, if that is not finalized yet */
+    uint64_t moved_count; /* registers that workers have moved for this change */
+    uint64_t moved_bytes; /* network traffic of these moves */
+};
+bool client_next_done(struct client *client, struct client_done *done);
+/** Concatenate the pieces of a value into a counted slice. A single piece is referenced, not copied. AREG_ENOMEM only.
+ */
+enum areg_error client_join(const struct slice *pieces, unsigned piece_count, size_t value_bytes,
+                            struct slice *value) MUST_USE;
+/** Whether client_next_done() would return true. */
+bool client_has_done(const struct client *client);
+/** Report an outcome to the throttle if the operation was small. Returns as throttle_note_small() does. */
+bool client_note_latency(struct throttle *throttle, const struct client_done *done, uint64_t now_ns);
+/** How many operations were begun, by this client and by earlier ones with its number. */
+uint64_t client_generation(const struct client *client);
+
+/** Peers are numbered from 0 and never removed; seeds come first. */
+unsigned client_peer_count(const struct client *client);
+const char *client_peer_address(const struct client *client, unsigned peer_index);
+
+/** The id of the host that answered at a peer's address. */
+struct client_peer_name {
+    struct host_id host;
+    uint64_t told_ns;         /* time of its last answer to a HELLO; 0: never */
+    bool has_cluster;         /* it has sent its cluster map on this connection */
+    struct config_id cluster; /* the digest of that map */
+};
+struct client_peer_name client_peer_name(const struct client *client, unsigned peer_index);
+/** Ask all peers for their host ids, including the members of this configuration and of its predecessor. */
+void client_greet(struct client *client, struct slice descriptor, uint64_t now_ns);
+
+/** The cluster's map, once a seed has answered; NULL before. Lent for the life of the client. */
+const struct cluster *client_cluster(const struct client *client);
+
+/** The steps of an operation RECONFIGURE, in their order. A change that is already pending when it begins goes through
+ * the last three steps first. */
+enum reconfigure_step {
+    RECONFIGURE_LOOKING,      /* find the end of the sequence */
+    RECONFIGURE_GREETING,     /* ask the new members for their ids and incarnations */
+    RECONFIGURE_JOINING,      /* all new members record their membership */
+    RECONFIGURE_PROPOSING,    /* consensus among the members of the current configuration */
+    RECONFIGURE_INSTALLING,   /* a majority of them stores the decision: from here on clients use it */
+    RECONFIGURE_TRANSFERRING, /* move the registers */
+    RECONFIGURE_FINALIZING,
+};
+
+struct reconfigure_progress {
+    enum reconfigure_step step;
+    struct config target;    /* GREETING and later: the new configuration */
+    bool is_own;             /* `target` is the requested configuration, not one that was already pending */
+    bool is_held;            /* all members have joined; it waits for client_reconfigure_propose() */
+    uint32_t parts_moved;    /* TRANSFERRING: one bit for each part */
+    uint64_t register_count; /* moved so far */
+    uint64_t bytes;          /* network traffic so far */
+    uint32_t stuck_count;    /* registers whose last move failed */
+    struct voters missing;   /* members (of the target, or of the current configuration) that are waited for */
+};
+/** False if there is no such operation under way. */
+bool client_reconfigure_progress(const struct client *client, uint64_t id, struct reconfigure_progress *progress);
+/** Continue an operation that was submitted with `is_held`. */
+void client_reconfigure_propose(struct client *client, uint64_t now_ns, uint64_t id);
+
+struct client_counters {
+    uint64_t reads;
+    uint64_t writes;
+    uint64_t read_rounds;
+    uint64_t write_rounds;
+    uint64_t write_backs;
+    uint64_t messages_sent;
+    uint64_t bytes_sent;     /* payloads */
+    uint64_t bytes_received; /* payloads */
+    uint64_t retransmits;
+    uint64_t hedges;
+    uint64_t dropped; /* unexpected or invalid replies */
+};
+const struct client_counters *client_counters(const struct client *client);
+
+/** Assert every invariant of the engine (CHECK_SLOW builds and the simulator). */
+void client_check(const struct client *client);
+
+#endif

@@ -1,0 +1,466 @@
+/*
+ * Runs reads, writes and moves in a decided configuration: Paxos on one register, with tags as ballots
+ * (docs/internals/protocol.md, "Decided pools"). phases.c and move.c find the configuration, and take the operation
+ * back when it has a successor.
+ *
+ * Each step finds a value or completes one. Then choose_step() ends the operation, or chooses the next step:
+ *
+ *   LOOK      get-data
+ *   CLAIM     get-data, and ask the members to refuse smaller tags from now on
+ *   INHERIT   get-data in the predecessor, while this configuration is pending and has no value
+ *   PUT       put-data of the operation's own value, or of the value that was found
+ */
+#include "client/engine/engine.h"
+
+#include "core/check.h"
+#include "core/key.h"
+#include "core/plant.h"
+
+#include <stdio.h>
+
+/* A base is the caller's input. One above this does not set the ballot, or a typo could use up all ballots. */
+#define BASE_Z_MAX (UINT64_C(1) << 48)
+/* A round that took longer than this, and than a reply may take, has met an outage. It does not lengthen the pauses. */
+#define ROUND_NS_USUAL_MAX UINT64_C(20000000)
+
+enum {
+    /* Ballots rise by a random step of up to this, so that no handle wins all ties by its `w`. */
+    BALLOT_STEP_MAX = 4,
+    /* A ballot's z modulo this tells rivals how long to wait for its put: see patience_ns_of(). */
+    PATIENCE_COUNT = 10,
+    BACKOFF_DOUBLINGS_MAX = 5,
+    /* Pauses that an operation without a value to write leaves to a writer, before it takes the claim away. */
+    POLITE_PAUSE_COUNT = 2,
+};
+
+/* ---------------------------------------------------------------- what is known */
+
+static struct tag found_tag(const struct operation *operation)
+{
+    return operation->carried.view ? operation->carried.value.entry.tag : TAG_ZERO;
+}
+
+static struct slice found_lineage(const struct operation *operation)
+{
+    return operation->carried.view ? lineage_slice(&operation->carried.value.lineage) : (struct slice){0};
+}
+
+static struct tag found_version(const struct operation *operation)
+{
+    return lineage_version(found_lineage(operation), found_tag(operation));
+}
+
+/* What the handle's last operation on this key has found; zero: unknown. */
+static struct seen_tag last_seen(const struct client *client, const struct operation *operation)
+{
+    const uint64_t hash = key_hash(operation->key);
+    const struct seen_tag *seen = &client->seen_tags[hash % SEEN_TAG_COUNT];
+    return seen->key_hash == hash ? *seen : (struct seen_tag){0};
+}
+
+static bool holds_claim(const struct operation *operation)
+{
+    const struct decision *decision = &operation->decision;
+    return decision->is_granted && tag_compare(decision->ballot, found_tag(operation)) > 0;
+}
+
+/* Whether another operation seems to be between its claim and its put. */
+static bool has_rival(const struct decision *decision)
+{
+    return tag_compare(decision->promised, tag_max(decision->newest, decision->ballot)) > 0;
+}
+
+/* ---------------------------------------------------------------- steps */
+
+static struct ask_options prepare(struct client *client, struct operation *operation, enum decision_step step,
+                                  uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    decision->step = step;
+    decision->step_ns = now_ns;
+    decision->is_granted = false;
+    operation->again_ns = UINT64_MAX;
+    view_set(&operation->view, view_ref(step == DECISION_INHERIT ? decision->parent : decision->view));
+    return operation_ask_options(client, operation, now_ns);
+}
+
+static void enter(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns)
+{
+    if (error == AREG_OK)
+        operation_enter(client, operation, OP_DECIDING, now_ns);
+    else
+        operation_give_up(client, operation, error);
+}
+
+static void look(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct ask_options options = prepare(client, operation, DECISION_LOOK, now_ns);
+    const bool wants_value = operation->decision.wants_value;
+    enter(client, operation, ask_begin_get_data(&operation->ask, &options, wants_value, now_ns), now_ns);
+}
+
+/* Only closed members count, so no put can complete in the predecessor without being seen here (S1). */
+static void inherit(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct ask_options options = prepare(client, operation, DECISION_INHERIT, now_ns);
+    if (!PLANTED(PLANT_CAS_OPEN_PARENT))
+        options.link = operation->decision.view->descriptor;
+    const bool wants_value = operation->decision.wants_value || operation->kind == CLIENT_MOVE;
+    enter(client, operation, ask_begin_get_data(&operation->ask, &options, wants_value, now_ns), now_ns);
+}
+
+static unsigned doublings_of(const struct decision *decision)
+{
+    return decision->pause_count < BACKOFF_DOUBLINGS_MAX ? decision->pause_count : BACKOFF_DOUBLINGS_MAX;
+}
+
+/* Without this wait, fast writers would overtake every put of a large value or over a slow link. */
+static uint64_t patience_ns_of(uint64_t z)
+{
+    return z % PATIENCE_COUNT ? ROUND_NS_USUAL_MAX << z % PATIENCE_COUNT : 0;
+}
+
+static uint64_t patience_for(uint64_t put_ns)
+{
+    uint64_t patience = 0;
+    while (put_ns > ROUND_NS_USUAL_MAX && patience + 1 < PATIENCE_COUNT && patience_ns_of(patience) < 2 * put_ns)
+        patience++;
+    return patience;
+}
+
+/* The longer an operation has paused, the further the others have advanced, and the larger its step must be. */
+static void raise_ballot(struct client *client, struct decision *decision)
+{
+    const struct tag largest = tag_max(tag_max(decision->promised, decision->newest), decision->ballot);
+    const uint64_t step = 1 + random_below(&client->random, (uint64_t)BALLOT_STEP_MAX << 2 * doublings_of(decision));
+    if (decision->ballot.w == 0) {
+        if (tag_source_is_spent(&client->tags))
+            tag_source_init(&client->tags, random_next(&client->random));
+        decision->ballot = tag_source_next(&client->tags, TAG_ZERO);
+    }
+    decision->ballot.z = (largest.z / PATIENCE_COUNT + step) * PATIENCE_COUNT + patience_for(decision->put_ns);
+}
+
+/* Claim the register. If the operation holds the claim already, this only asks again. */
+static void claim(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    if (!holds_claim(operation))
+        raise_ballot(client, decision);
+    if (PLANTED(PLANT_CAS_PLAIN_MOVE) && operation->kind == CLIENT_MOVE)
+        decision->ballot.w = PLANTED_MOVE_W;
+    if (decision->ballot.z >= TAG_Z_MAX) {
+        operation_give_up(client, operation, AREG_ECORRUPT);
+        return;
+    }
+    const struct ask_options options = prepare(client, operation, DECISION_CLAIM, now_ns);
+    struct claim wanted = {.ballot = decision->ballot, .newest_max = TAG_ABOVE_ALL};
+    if (decision->will_write && operation->write.is_conditional)
+        wanted.newest_max = decision->newest;
+    if (decision->will_write && operation->kind == CLIENT_PUT)
+        wanted.needed_bytes = 1 + (uint32_t)codec_fragment_bytes(operation->write.value.bytes, options.config->code.k);
+    enter(client, operation, ask_begin_claim(&operation->ask, &options, &wanted, decision->wants_value, now_ns),
+          now_ns);
+}
+
+static uint64_t shorter(uint64_t a_ns, uint64_t b_ns)
+{
+    return a_ns < b_ns ? a_ns : b_ns;
+}
+
+/* Let a rival finish: wait for a random number of rounds, then LOOK or CLAIM. */
+static void pause_before(struct client *client, struct operation *operation, enum decision_step step, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    const uint64_t left_ns = operation->deadline_ns > now_ns ? operation->deadline_ns - now_ns : 0;
+    const uint64_t round_ns = shorter(decision->round_ns, ROUND_NS_USUAL_MAX + peer_hedge_ns(client));
+    const uint64_t spread_ns = shorter(2 * round_ns << doublings_of(decision), left_ns / 8);
+    const uint64_t patience_ns = has_rival(decision) ? shorter(patience_ns_of(decision->promised.z), left_ns / 2) : 0;
+    operation->again_ns = now_ns + 1 + round_ns + patience_ns + random_below(&client->random, 1 + spread_ns);
+    decision->pause_count++;
+    decision->step = step;
+    view_set(&operation->view, view_ref(decision->view));
+    operation_settle(client, operation);
+}
+
+/* Put the carried value under `tag`. Members in `holders` have it under this tag already. */
+static void put(struct client *client, struct operation *operation, struct tag tag, struct voters holders,
+                uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    const struct tag dead_min = decision->is_granted ? decision->dead_min : TAG_ZERO;
+    const struct ask_options options = prepare(client, operation, DECISION_PUT, now_ns);
+    struct coded_value value;
+    enum areg_error error = carried_give(&operation->carried, decision->view, &value);
+    value.entry.tag = tag;
+    if (error == AREG_OK && operation->kind == CLIENT_MOVE)
+        error = ask_begin_move(&operation->ask, &options, &value, (struct voters){0}, now_ns);
+    else if (error == AREG_OK)
+        error = ask_begin_put_data(&operation->ask, &options, &value, holders, now_ns);
+    coded_value_fini(&value);
+    carried_fini(&operation->carried);
+    decision->is_inherited = false;
+    decision->newest = tag_max(decision->newest, tag);
+    operation->ask.dead_min = dead_min;
+    operation->ask.is_new_value = decision->will_write;
+    operation->outcome.wrote_back |= !decision->will_write;
+    enter(client, operation, error, now_ns);
+}
+
+/* Put the write's own value on top of the found one. Its version changes only if the value below it has changed. */
+static void put_own(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    struct attempts *attempts = &decision->attempts;
+    struct coded_value value;
+    const enum areg_error error = carried_cut(operation, decision->view, &value);
+    if (error != AREG_OK) {
+        operation_give_up(client, operation, error);
+        return;
+    }
+    if (tag_is_zero(attempts->first) || !tag_equal(attempts->parent, found_version(operation))) {
+        attempts->version = decision->ballot;
+        attempts->parent = found_version(operation);
+        /* With two versions under way, AREG_EMAYBE can name neither. */
+        operation->outcome.tag = operation->write.may_have_effect ? TAG_ZERO : attempts->version;
+    }
+    if (tag_is_zero(attempts->first))
+        attempts->first = attempts->version;
+    attempts->last_tag = decision->ballot;
+    operation->outcome.value_bytes = value.entry.value_bytes;
+    lineage_init_child(&value.lineage, found_lineage(operation), attempts->version);
+    carried_take(&operation->carried, decision->view, &value);
+    put(client, operation, decision->ballot, (struct voters){0}, now_ns);
+}
+
+/* ---------------------------------------------------------------- choosing the next step */
+
+static void finish(struct client *client, struct operation *operation, struct tag applied, uint64_t now_ns)
+{
+    const struct carried *carried = &operation->carried;
+    const uint64_t hash = key_hash(operation->key);
+    client->seen_tags[hash % SEEN_TAG_COUNT] = (struct seen_tag){hash, found_tag(operation), found_version(operation)};
+    if (carried->view && carried->is_complete)
+        confirm_later(client, carried->view, operation->key, found_tag(operation), carried->unconfirmed, now_ns);
+    operation->outcome.tag = tag_is_zero(applied) ? found_version(operation) : applied;
+    if (operation_is_write(operation)) {
+        operation_end(client, operation, tag_is_zero(applied) ? AREG_ESTALE : AREG_OK);
+    } else if (operation->kind == CLIENT_MOVE) {
+        operation->outcome.value_bytes = operation->move.bytes;
+        operation_end(client, operation, AREG_OK);
+    } else {
+        const bool has_value = carried->view && !(carried->value.entry.flags & ENTRY_TOMBSTONE);
+        operation->outcome.value_bytes = has_value ? carried->value.entry.value_bytes : 0;
+        operation_end(client, operation, has_value ? AREG_OK : AREG_ENOTFOUND);
+    }
+}
+
+static void write_own(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (holds_claim(operation))
+        put_own(client, operation, now_ns);
+    else if (has_rival(&operation->decision) || operation->decision.denied_count > 1)
+        pause_before(client, operation, DECISION_CLAIM, now_ns);
+    else
+        claim(client, operation, now_ns);
+}
+
+/* The outcome depends on the found value, which a later claim could still miss. Complete it first. */
+static void complete_found(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    const struct carried *carried = &operation->carried;
+    if (operation_is_of_reader(client, operation)) {
+        view_set(&operation->view, view_ref(decision->view));
+        settle_read(client, operation, found_version(operation), now_ns);
+        return;
+    }
+    /* Finishing another's put under its own tag needs no claim, and so disturbs no writer. */
+    const bool can_help =
+        !decision->is_inherited && !carried->is_complete && tag_compare(found_tag(operation), decision->promised) >= 0;
+    if (decision->has_value && holds_claim(operation)) {
+        put(client, operation, decision->ballot, (struct voters){0}, now_ns);
+        return;
+    }
+    if (decision->has_value && can_help) {
+        put(client, operation, found_tag(operation), carried->holders, now_ns);
+        return;
+    }
+    decision->wants_value = true;
+    if (decision->is_inherited && !decision->has_value)
+        inherit(client, operation, now_ns);
+    else if (holds_claim(operation) || (decision->step == DECISION_INHERIT && !has_rival(decision)))
+        claim(client, operation, now_ns);
+    else if (can_help)
+        look(client, operation, now_ns);
+    else
+        pause_before(client, operation, decision->pause_count < POLITE_PAUSE_COUNT ? DECISION_LOOK : DECISION_CLAIM,
+                     now_ns);
+}
+
+/* The version under which this write has led to the found value; zero: it has not, as far as the lineage shows. */
+static struct tag applied_version(const struct operation *operation)
+{
+    const struct attempts *attempts = &operation->decision.attempts;
+    /* A plain write takes effect just before the next larger plain tag, whether or not it has reached a host. */
+    if (!tag_is_zero(attempts->plain) && tag_compare(attempts->plain, lineage_root(found_lineage(operation))) <= 0)
+        return attempts->plain;
+    return tag_is_zero(attempts->first) ? TAG_ZERO : lineage_find(found_lineage(operation), attempts->first.w);
+}
+
+/* Whether the lineage may have dropped a version of this write. */
+static bool is_forgotten(const struct operation *operation)
+{
+    const struct tag first = operation->decision.attempts.first;
+    return !tag_is_zero(first) && tag_compare(first, lineage_horizon(found_lineage(operation))) <= 0;
+}
+
+static void choose_step(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    const struct carried *carried = &operation->carried;
+    const bool is_write = operation_is_write(operation);
+    const struct tag applied = applied_version(operation);
+    /* A put of this write that is not in the lineage could still be picked up, until a larger tag is complete. */
+    const bool has_open_put = is_write && operation->write.may_have_effect && tag_is_zero(applied);
+    decision->will_write = is_write && tag_is_zero(applied) &&
+                           (!operation->write.is_conditional || PLANTED(PLANT_BASE_IGNORED) ||
+                            tag_equal(found_version(operation), operation->write.expected_tag));
+    const bool is_hasty = is_write ? PLANTED(PLANT_CAS_HASTY) && !tag_is_zero(applied)
+                                   : PLANTED(PLANT_CAS_NO_FINISH) && operation->kind != CLIENT_MOVE;
+    if (has_open_put && (is_forgotten(operation) || (!carried->view && !decision->will_write))) {
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "other writers overtook this write, and the register does not show whether it took effect");
+        operation_end(client, operation, AREG_EMAYBE);
+    } else if (decision->will_write) {
+        write_own(client, operation, now_ns);
+    } else if (!carried->view || is_hasty ||
+               (carried->is_complete &&
+                (!has_open_put || tag_compare(found_tag(operation), decision->attempts.last_tag) > 0))) {
+        finish(client, operation, applied, now_ns);
+    } else {
+        complete_found(client, operation, now_ns);
+    }
+}
+
+/* ---------------------------------------------------------------- after a step */
+
+/* Keep the result of a get-data. Any value in this configuration counts before the predecessor's. */
+static void keep_found(struct operation *operation)
+{
+    struct decision *decision = &operation->decision;
+    const struct ask *ask = &operation->ask;
+    struct carried *carried = &operation->carried;
+    decision->newest = tag_max(decision->newest, tag_max(ask_newest_listed(ask), ask->tag));
+    if (decision->step != DECISION_INHERIT)
+        decision->promised = ask->promised;
+    if (decision->step == DECISION_CLAIM) {
+        decision->is_granted = !ask->is_denied || PLANTED(PLANT_CLAIM_FORGOTTEN) || PLANTED(PLANT_CAS_COVERS);
+        decision->dead_min = (struct tag){ask->tag.z + (ask->tag.w == UINT64_MAX), ask->tag.w + 1};
+        decision->denied_count += !decision->is_granted;
+    }
+    if (ask->chosen < 0 && decision->is_inherited && decision->step != DECISION_INHERIT)
+        return;
+    decision->is_inherited = decision->step == DECISION_INHERIT;
+    decision->has_value = ask->wants_value;
+    carried_fini(carried);
+    if (ask->chosen < 0)
+        return;
+    carried_take_chosen(operation);
+    /* A move, and a write that has to rule out its own put, need the value complete in the new configuration. */
+    const bool must_move =
+        operation->kind == CLIENT_MOVE || (operation_is_write(operation) && operation->write.may_have_effect);
+    carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move);
+    if (!operation->view->config.is_decided)
+        lineage_init_root(&carried->value.lineage, found_tag(operation));
+}
+
+static void keep_put(struct operation *operation)
+{
+    carried_take(&operation->carried, operation->view, &operation->ask.value);
+    operation->carried.is_complete = operation->decision.has_value = true;
+    operation->carried.unconfirmed = voters_all(operation->view->config.member_count);
+}
+
+static void end_step(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    const bool is_overtaken = operation->ask.state == ASK_FAILED;
+    if (now_ns - decision->step_ns > decision->round_ns)
+        decision->round_ns = now_ns - decision->step_ns;
+    if (is_overtaken) {
+        decision->put_ns = now_ns - decision->step_ns;
+    } else {
+        operation_note_slow(operation);
+        if (decision->step == DECISION_PUT)
+            keep_put(operation);
+        else
+            keep_found(operation);
+    }
+    operation_close_ask(client, operation);
+    if (is_overtaken)
+        pause_before(client, operation, decision->pause_count < POLITE_PAUSE_COUNT ? DECISION_LOOK : DECISION_CLAIM,
+                     now_ns);
+    else if (!operation->carried.view && decision->parent && !decision->is_inherited)
+        inherit(client, operation, now_ns);
+    else
+        choose_step(client, operation, now_ns);
+}
+
+void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct ask *ask = &operation->ask;
+    if (ask->config ? ask->state == ASK_WAITING : now_ns < operation->again_ns)
+        operation_settle(client, operation);
+    else if (!ask->config && operation->decision.step == DECISION_CLAIM)
+        claim(client, operation, now_ns);
+    else if (!ask->config)
+        look(client, operation, now_ns);
+    else if (ask->state == ASK_FAILED && ask->error != AREG_ESTALE)
+        operation_give_up(client, operation, ask->error);
+    else
+        end_step(client, operation, now_ns);
+}
+
+/* ---------------------------------------------------------------- beginning */
+
+/* The operation has reached its first decided configuration. */
+static void init_decision(struct client *client, struct operation *operation)
+{
+    struct decision *decision = &operation->decision;
+    *decision = (struct decision){.newest = last_seen(client, operation).tag};
+    if (!operation_is_write(operation))
+        return;
+    if (operation->write.is_conditional && operation->write.expected_tag.z < BASE_Z_MAX)
+        decision->newest = tag_max(decision->newest, operation->write.expected_tag);
+    if (operation->write.may_have_effect)
+        decision->attempts.plain = operation->outcome.tag;
+}
+
+static bool has_old_base(const struct client *client, const struct operation *operation)
+{
+    return operation->write.is_conditional &&
+           tag_compare(operation->write.expected_tag, last_seen(client, operation).version) < 0;
+}
+
+void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    CHECK(operation->view->config.is_decided);
+    if (!decision->view)
+        init_decision(client, operation);
+    else if (decision->view->config.index < operation->view->config.index)
+        decision->attempts.last_tag = decision->promised = TAG_ZERO; /* Each configuration has its own ballots. */
+    view_set(&decision->view, view_ref(operation->view));
+    view_set(&decision->parent, view_ref(parent));
+    carried_fini(&operation->carried);
+    decision->is_inherited = decision->is_granted = false;
+    decision->wants_value = operation->kind == CLIENT_GET;
+    /* A reader's write begins with the claim, which the hosts deny before anything else happens. */
+    const bool is_denied = operation_is_write(operation) && client->role == ROLE_READ;
+    decision->will_write = is_denied || (operation_is_write(operation) && !has_old_base(client, operation));
+    if (is_denied || (decision->will_write && !parent))
+        claim(client, operation, now_ns);
+    else
+        look(client, operation, now_ns);
+}

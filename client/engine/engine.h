@@ -1,0 +1,549 @@
+/*
+ * Internals of the client engine, shared only by its own files.
+ *
+ * A file calls only those below it:
+ *
+ *   client.c       the driver's interface: events in, effects out
+ *   dispatch.c     routes each event of an operation to one of:
+ *     phases.c       reads, writes and listings, across configurations
+ *     reconfigure.c  a change of a shard's configuration, from proposal to finalization
+ *     move.c         a worker's move of one register from a configuration to its successor
+ *   rebuild.c      computes a member's fragment of the value that a repair has found
+ *   decide.c       reads, writes and moves inside one decided configuration
+ *   settle.c       asks a host for the helping steps that the client's role forbids
+ *   operation.c    common parts of all operations: states, timers, completion
+ *   denials.c      whether denied access ends an operation, and why
+ *   carried.c      the value that an operation carries from one configuration to the next
+ *   chain.c        runs writes to one key in order
+ *   confirm.c      queues confirmations, to send them along with other requests
+ *   listing.c      merges the pages of a key listing
+ *   sequence.c     the configurations of a shard, as far as this client knows them
+ *   peers.c        the hosts and their latency; fetches the cluster map
+ *   timers.c       which operation is due next
+ *   cut.c          the fragments of a value
+ *
+ * Comments name invariants (I1 to I12) and schedules (S1 to S19): docs/internals/protocol.md, "What is cited".
+ */
+#ifndef CLIENT_ENGINE_ENGINE_H
+#define CLIENT_ENGINE_ENGINE_H
+
+#include "client/dap/config.h"
+#include "client/engine/client.h"
+#include "core/hedge.h"
+#include "core/random.h"
+
+/* ---------------------------------------------------------------- peers */
+
+struct client_peer {
+    char address[ADDRESS_BYTES_MAX + 1];
+    bool is_up; /* as reported by the transport */
+    bool speaks_other_version;
+    uint64_t silent_since_ns;  /* time of the first request after the last reply; 0: none */
+    uint64_t awaited_since_ns; /* the same, greetings included, and without requests that are known to be lost */
+    uint64_t absent_since_ns;  /* when an operation first needed it while it was down; 0: not yet */
+    uint64_t hello_ns;         /* seeds: when to send the next HELLO */
+    uint64_t greeted_ns;       /* time of the last HELLO for client_greet(); 0: none on this connection */
+    bool was_passed_over;      /* seeds: its cluster map was not taken at its first reply */
+    bool is_doubted;           /* it may belong to another cluster: ask for its map, once on this connection */
+    enum fence_state fence;    /* as its last reply on this connection has shown it */
+    struct client_peer_name name;
+    struct host_id proved; /* by the handshake of the last connection; empty: that was an open one */
+    enum role role;        /* of this client on that connection */
+    enum denial denial;    /* of the last attempt to connect, until REFUSAL_NS has passed */
+    uint64_t refused_ns;
+};
+
+/* Interval between retries of an unanswered HELLO. */
+#define HELLO_RETRY_NS UINT64_C(250000000)
+/* A refused connection is forgotten after this time, which covers several attempts. */
+#define REFUSAL_NS UINT64_C(3000000000)
+
+/* ---------------------------------------------------------------- configurations */
+
+/** A configuration as this client uses it. Operations and confirmations hold references to it. */
+struct view {
+    unsigned reference_count;
+    struct config config;
+    struct slice descriptor; /* canonical encoding, counted */
+    struct codec *codec;
+    uint16_t peers[MEMBER_COUNT_MAX]; /* peer index of each member */
+    struct view *successor;           /* pending, one reference; NULL: none is known */
+    struct voters slow;               /* members that were not in the first quorum to answer the last question */
+    uint32_t question_count;
+};
+
+/* A waiting operation asks whether its configuration is still in use (HINT): first delay, and repeat interval. */
+#define HINT_NS_FIRST UINT64_C(100000000)
+#define HINT_NS_AGAIN UINT64_C(250000000)
+/* How long an operation whose members refuse it waits for a HINT: two requests, and their replies. */
+#define REDIRECT_NS (2 * HINT_NS_AGAIN)
+/* How many shards can have HINT requests queued at once. */
+enum { HINT_COUNT_MAX = 64 };
+
+struct hint {
+    uint32_t shard;
+    unsigned peer_index; /* the next peer to ask */
+};
+
+/* ---------------------------------------------------------------- operations */
+
+/*
+ *   WAITING --> GETTING_TAG --> PUTTING ---> ENDED    a write
+ *                 `--> GETTING_DATA --^               a conditional write, if a host has a newer tag
+ *   WAITING --> GETTING_DATA --------------> ENDED    a read in one round
+ *                 `--> PUTTING ----------------^      a read that writes back, and a move
+ *   any phase --> DECIDING ----------------> ENDED    a read, write or move that has reached a decided configuration
+ *   WAITING --> LISTING -------------------> ENDED
+ *   WAITING --> RECONFIGURING -------------> ENDED
+ *   WAITING --> REGISTERING ---------------> ENDED
+ *   any but ENDED -------------------------> ENDED    deadline, cancellation, failure
+ *
+ * An operation repeats each phase (getting, putting, listing) in one configuration after the other, from the current
+ * one, which was finalized last, to the newest. If only few members have shown the next configuration, the operation
+ * first writes it to more of them (LINKING): later operations must find it, too (S9). Readers and writers are
+ * SETTLING instead of LINKING, and readers also instead of PUTTING.
+ */
+enum operation_state {
+    OP_FREE,
+    OP_WAITING, /* for the cluster's map, or for an earlier write to the same key */
+    OP_GETTING_TAG,
+    OP_GETTING_DATA,
+    OP_PUTTING,
+    OP_DECIDING,
+    OP_LISTING,
+    OP_LINKING,
+    OP_SETTLING,
+    OP_READING_NEXT, /* one more round before the first phase and after the last: see read_next() in phases.c */
+    OP_RECONFIGURING,
+    OP_REGISTERING,
+    OP_ENDED, /* until the driver takes the outcome */
+};
+
+/** The newest value that an operation has found, or the value it writes, encoded for one configuration. */
+struct carried {
+    struct view *view; /* NULL: there is none; one reference */
+    struct coded_value value;
+    struct voters holders;     /* members of `view` that have it */
+    struct voters unconfirmed; /* members of `view` to be told when it is complete */
+    bool is_complete;          /* an operation with this tag has completed */
+};
+
+enum decision_step { DECISION_LOOK, DECISION_CLAIM, DECISION_INHERIT, DECISION_PUT };
+
+/** The puts of a write's own value. Each of them may take effect later, but at most one does. Zero: there was none. */
+struct attempts {
+    struct tag plain;    /* its tag in a plain configuration, if the pool became decided during the write */
+    struct tag first;    /* its first version; all have the same `w` */
+    struct tag version;  /* its last version, */
+    struct tag parent;   /* and the version that this one replaces */
+    struct tag last_tag; /* of its last put in the present configuration */
+};
+
+/** The state of an operation in decided configurations. The value that it has found is in `carried`. */
+struct decision {
+    struct view *view;       /* one reference; NULL: none was reached yet, and no other field is valid */
+    struct view *parent;     /* the predecessor, if `view` may be pending; one reference; else NULL */
+    enum decision_step step; /* during a pause: the next step */
+    struct tag ballot;       /* of the last claim */
+    struct tag promised;     /* the largest promise that the last get-data has shown */
+    struct tag newest;       /* the largest tag of an entry that was seen */
+    struct tag dead_min;     /* after a granted claim: the tag that follows the one it has found */
+    struct attempts attempts;
+    bool is_granted;   /* the last step was a claim that a quorum has granted */
+    bool is_inherited; /* `carried` is the predecessor's value, or shows that it has none */
+    bool wants_value;  /* get-data fetches the fragments */
+    bool has_value;    /* `carried` has them */
+    bool will_write;   /* as far as is known, the operation's own value has yet to be put */
+    unsigned denied_count;
+    unsigned pause_count;
+    uint64_t step_ns;  /* when the step began */
+    uint64_t put_ns;   /* how long the last put took, if it was overtaken */
+    uint64_t round_ns; /* the longest step so far */
+};
+
+struct seen_tag {
+    uint64_t key_hash;
+    struct tag tag;
+    struct tag version;
+};
+
+struct listing_page {
+    struct slice page; /* counted */
+    bool has_more;
+    uint32_t config_index;
+};
+
+struct reconfiguration;
+
+struct operation {
+    uint64_t id;
+    enum operation_state state;
+    enum client_op_kind kind;
+    struct slice key; /* counted */
+    uint32_t shard;
+    uint64_t deadline_ns;
+    bool needs_decided;
+
+    /* The question that is under way. */
+    struct view *view; /* the configuration that is asked; one reference; NULL: the cluster is not known yet */
+    struct ask ask;
+    uint32_t phase;
+    uint64_t entered_ns;
+    uint64_t hint_ns;  /* when to ask whether the configuration is still in use */
+    uint64_t again_ns; /* while nothing is asked: when to try again; UINT64_MAX: never */
+
+    /* Results so far, and the next step. */
+    struct carried carried;
+    struct decision decision;
+    struct tag lost_floor;        /* tag of a value lost in an earlier configuration; the result must not be older */
+    enum operation_state resumed; /* LINKING, SETTLING, READING_NEXT: the phase to continue with */
+    struct slice next;            /* LINKING, SETTLING: the encoded successor, counted */
+    struct config_question *question; /* LINKING, REGISTERING; reused between phases */
+
+    /* MOVE, REGISTER, LIST by a worker: the configuration that it is about, and its successor; one reference each. */
+    struct view *source;
+    struct view *target;
+
+    union {
+        /* PUT, DEL. */
+        struct {
+            struct slice value;    /* counted */
+            struct client_cut cut; /* the value's digest, and its fragments if the caller encoded it */
+            bool is_conditional;
+            struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
+            struct tag tag_floor;    /* the largest tag seen so far; the new tag will be larger */
+            struct voters full;      /* members of the last configuration that have no room */
+            bool is_stale;           /* the condition failed; the operation only writes back the value it found */
+            bool may_have_effect;    /* a PUT_DATA with the new value has been sent */
+            /* Its place in the chain of its key. */
+            struct operation *chain_next; /* head of the next chain in the same hash bucket */
+            struct operation *chain_last; /* in a chain's head: the last write of the chain */
+            struct operation *behind;     /* the next write to the same key */
+        } write;
+        /* LIST. */
+        struct {
+            struct list_keys keys; /* its prefix is the operation's key; `after` is counted */
+            unsigned page_count;   /* pages collected from earlier configurations */
+            struct listing_page *pages;
+        } list;
+        /* MOVE, REBUILD. */
+        struct {
+            bool needs_value;           /* MOVE: some member of the target cannot reuse a fragment that it has */
+            struct registration worker; /* this host; empty id: unknown */
+            uint32_t bytes;             /* payload bytes exchanged with other hosts */
+        } move;
+        struct reconfiguration *reconfiguration; /* RECONFIGURE */
+    };
+
+    struct client_done outcome;
+
+    /* Places in the engine's structures. */
+    bool is_queued; /* waits for an earlier write to the same key */
+    bool is_ready;  /* on the list of those with requests to send */
+    struct operation *ready_next;
+    struct operation *done_next;
+    uint64_t wake_ns;
+    unsigned timer_index; /* in the heap; TIMER_NONE: not in it */
+};
+
+enum { TIMER_NONE = UINT32_MAX };
+
+struct operation_list {
+    struct operation *first;
+    struct operation *last;
+};
+
+/* ---------------------------------------------------------------- confirmations */
+
+struct confirmation {
+    struct view *view; /* one reference */
+    struct slice key;  /* counted */
+    struct tag tag;
+    struct voters due;
+    uint64_t due_ns;
+};
+
+/* How long a confirmation waits to be sent along with a request: the time of a few consecutive operations. */
+#define CONFIRM_DELAY_NS UINT64_C(5000000)
+
+struct confirmations {
+    struct confirmation *items; /* a ring of CONFIRM_PENDING_MAX */
+    uint32_t first;
+    uint32_t ready; /* items before this index are due now */
+    uint32_t end;
+};
+
+/* ---------------------------------------------------------------- timers */
+
+struct timers {
+    struct operation **heap;
+    unsigned count;
+};
+
+/* ---------------------------------------------------------------- the engine */
+
+enum { CHAIN_BUCKET_COUNT = 4096 };
+
+/*
+ * A read normally asks only the quorum that answered fastest last time. One read in this many asks all members, to find
+ * out which are the fastest now.
+ */
+enum { ALL_ASKED_INTERVAL = 32 };
+
+/* When a reply to a move counts as late. For other operations see core/hedge.h. */
+#define HEDGE_NS_MOVE UINT64_C(2000000000)
+#define ROUND_TRIP_NS_FIRST UINT64_C(2500000)
+/* Initial transfer time per KiB of payload (100 MB/s), and the smallest payload that updates the estimate. */
+#define KIB_NS_FIRST UINT64_C(10000)
+enum { KIB_SAMPLE_BYTES_MIN = 16 << 10 };
+
+struct client {
+    struct random_source random;
+    struct tag_source tags;
+    struct tag tag_floor; /* the largest tag of a write of unknown outcome: later writes get larger ones */
+    uint32_t inflight_max;
+    uint32_t inflight_count;
+
+    unsigned peer_count;
+    unsigned seed_count;
+    struct client_peer *peers; /* room for HOST_COUNT_MAX seeds and as many hosts */
+    enum role role;            /* the most limited one among the connections */
+    uint64_t forget_ns;        /* when to forget old refusals; UINT64_MAX: no refusals */
+    uint64_t greet_ns;         /* the last client_greet(); 0: there was none */
+    bool has_doubts;           /* some peer may have `is_doubted`, and not be greeted yet */
+    uint64_t round_trip_ns;    /* moving average of get replies without a large payload */
+    uint64_t kib_ns;           /* moving average of the time per KiB of a large payload */
+
+    struct cluster *cluster; /* NULL: not known yet */
+    struct view **current;   /* by shard: the last configuration that is known to be finalized; NULL: not used yet */
+    uint64_t *hinted_ns;     /* by shard: time of the last HINT request */
+    unsigned hint_count;
+    struct hint hints[HINT_COUNT_MAX];
+    unsigned codec_count;
+    struct codec *codecs[MEMBER_COUNT_MAX * MEMBER_COUNT_MAX];
+    struct code codes[MEMBER_COUNT_MAX * MEMBER_COUNT_MAX];
+
+    struct operation **operations; /* by slot; allocated at first use */
+    uint32_t *free_slots;
+    uint32_t free_count;
+    uint32_t slot_count;
+    uint32_t number;
+    uint64_t generation;
+    struct operation *chains[CHAIN_BUCKET_COUNT];
+    struct operation_list ready;
+    struct operation_list done;
+    struct operation *next_write; /* a write that may begin, because its predecessor has ended; NULL: none */
+    struct timers timers;
+    struct confirmations confirmations;
+    struct client_counters counters;
+    struct seen_tag seen_tags[SEEN_TAG_COUNT]; /* by the hash of the key */
+};
+
+/* timers.c */
+void timers_set(struct timers *timers, struct operation *operation, uint64_t wake_ns);
+void timers_remove(struct timers *timers, struct operation *operation);
+struct operation *timers_first(const struct timers *timers); /* NULL: none */
+void timers_check(const struct timers *timers);
+
+/* chain.c */
+void chain_join(struct client *client, struct operation *write);
+/** Remove a write from its chain. Returns the next write to the same key if that may begin now, else NULL. */
+struct operation *chain_leave(struct client *client, struct operation *write);
+
+/* confirm.c */
+/** Remember that an operation of this tag has completed; `key` and `view` are referenced. */
+void confirm_later(struct client *client, struct view *view, struct slice key, struct tag tag, struct voters members,
+                   uint64_t now_ns);
+/** Send all queued confirmations along with the next requests. */
+void confirm_ride(struct confirmations *confirmations);
+void confirm_tick(struct confirmations *confirmations, uint64_t now_ns);
+uint64_t confirm_wake_ns(const struct confirmations *confirmations);
+bool confirm_next_send(struct client *client, struct client_send *send);
+void confirm_fini(struct client *client);
+
+/* peers.c */
+/** The index of the peer with this address, added if it is new; -1: too many peers. */
+int peer_add(struct client *client, const char *address);
+/** Whether the peer at a member's address has proved to be another host. */
+bool peer_is_other(const struct client *client, const struct view *view, unsigned member_index);
+/** Whether requests can be sent to this member now. */
+bool peer_is_reachable(const struct client *client, const struct view *view, unsigned member_index);
+/** Call after a connection has come up or gone down. */
+void peer_update_role(struct client *client);
+void peer_forget_refusals(struct client *client, uint64_t now_ns);
+bool peer_is_slow(const struct client *client, unsigned peer_index, uint64_t now_ns);
+/** Whether the peer has long been silent. Operations then wait for it only if they need its answer. */
+bool peer_is_absent(struct client *client, unsigned peer_index, uint64_t now_ns);
+uint64_t peer_hedge_ns(const struct client *client);
+void peer_note_sent(struct client *client, unsigned peer_index, uint64_t now_ns);
+/** The peer has answered something, or has just connected. */
+void peer_note_heard(struct client *client, unsigned peer_index);
+void peer_note_reply(struct client *client, unsigned peer_index, const struct ask *ask, unsigned member_index,
+                     size_t payload_bytes, uint64_t now_ns);
+/** Store the cluster map that a host sent. False if it is invalid, or if out of memory. */
+bool peer_learn_cluster(struct client *client, struct slice encoded);
+bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send *send);
+/** The next HELLO to send for client_greet(). */
+bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_send *send);
+void peer_note_hello(struct client_peer *peer, const struct reply *reply, uint64_t now_ns);
+bool peer_is_of_other_cluster(const struct client *client, const struct client_peer *peer);
+uint64_t peer_wake_ns(const struct client *client);
+
+/* sequence.c */
+struct view *view_ref(struct view *view); /* NULL is allowed, also below */
+void view_unref(struct view *view);
+/** Store `view` in `place`, taking its reference, and release the previous view. */
+void view_set(struct view **place, struct view *view);
+/** The last configuration known to be finalized, lent; NULL if out of memory or there are too many hosts. */
+struct view *sequence_current(struct client *client, uint32_t shard);
+/** The view of a descriptor, one reference; NULL: it does not decode, or there is no memory. */
+struct view *sequence_view(struct client *client, struct slice descriptor);
+/** `view` is known to have this pending successor, so it is finalized itself. Returns the successor, one reference;
+ * NULL as above. */
+struct view *sequence_successor(struct client *client, struct view *view, struct slice descriptor);
+/** Record that this configuration is finalized. */
+void sequence_advance(struct client *client, struct view *view);
+/** Ask all hosts for the shard's latest finalized configuration, unless that was done a moment ago. */
+void sequence_want_hint(struct client *client, uint32_t shard, uint64_t now_ns);
+bool sequence_next_hint(struct client *client, struct client_send *send);
+/** Handle the reply to a HINT. Returns its view, one reference; NULL if it is older than the current view. */
+struct view *sequence_receive_hint(struct client *client, const struct reply *reply);
+
+/* carried.c */
+void carried_fini(struct carried *carried);
+/** Take the value of a put-data or get-data before its ask is closed; `view` is referenced. */
+void carried_take(struct carried *carried, struct view *view, struct coded_value *value);
+/** Take the value that the operation's get-data has chosen. A GET also keeps it as its result. */
+void carried_take_chosen(struct operation *operation);
+/** A GET takes the pieces of its ask as its result. */
+void carried_take_pieces(struct operation *operation);
+/** Encode a write's own value for `view`, without a tag. AREG_ENOMEM only. */
+enum areg_error carried_cut(struct operation *operation, const struct view *view, struct coded_value *value) MUST_USE;
+/** The carried value encoded for `view`; moved out if the code is the same. AREG_ENOMEM changes nothing. */
+enum areg_error carried_give(struct carried *carried, const struct view *view, struct coded_value *value) MUST_USE;
+
+/* listing.c */
+/** Merge pages of several members into `outcome`, deleted registers too if `shows_deleted`. AREG_ENOMEM only. */
+enum areg_error listing_merge(const struct listing_page *pages, unsigned page_count, bool shows_deleted,
+                              uint32_t key_count_max, struct client_done *outcome) MUST_USE;
+
+/* denials.c */
+/** Whether denied requests, and connections that were refused since its submission, end the operation now. */
+bool denials_end(const struct client *client, const struct operation *operation, uint64_t now_ns);
+/** Whether denied requests and all recent refusals leave the operation no quorum. */
+bool denials_explain(const struct client *client, const struct operation *operation);
+/** If denials are the cause of `error`, write the outcome's `denial` and `detail`. */
+void denials_describe(const struct client *client, struct operation *operation, enum areg_error error);
+
+/* operation.c */
+static inline bool operation_is_write(const struct operation *operation)
+{
+    return operation->kind == CLIENT_PUT || operation->kind == CLIENT_DEL;
+}
+/** Whether the operation puts a new value, rather than writing back one that it found. */
+static inline bool operation_has_new_value(const struct operation *operation)
+{
+    return operation_is_write(operation) && !operation->write.is_stale;
+}
+static inline bool operation_is_asking(const struct operation *operation)
+{
+    return operation->state >= OP_GETTING_TAG && operation->state <= OP_REGISTERING;
+}
+/** The peer's member index in the configuration being asked; -1: not a member. */
+static inline int operation_member_of_peer(const struct client *client, const struct operation *operation,
+                                           unsigned peer_index)
+{
+    if (!operation_is_asking(operation) || !operation->ask.config)
+        return -1; /* The operation may be waiting before it tries again. */
+    for (unsigned i = 0; i < operation->view->config.member_count; i++)
+        if (operation->view->peers[i] == peer_index && !peer_is_other(client, operation->view, i))
+            return (int)i;
+    return -1;
+}
+/** The members of operation->view that are not worth waiting for. */
+struct voters operation_absent(struct client *client, const struct operation *operation, uint64_t now_ns);
+/** Start a new phase, and return the options for its ask in operation->view. */
+struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns);
+/** Enter `state`, after its ask has begun. */
+void operation_enter(struct client *client, struct operation *operation, enum operation_state state, uint64_t now_ns);
+/** Call after any change: sets the operation's timer, and queues the operation if it has requests to send. */
+void operation_settle(struct client *client, struct operation *operation);
+/** Add the costs of the ask to the operation and the counters, and empty the ask. */
+void operation_close_ask(struct client *client, struct operation *operation);
+/** Whether the operation is a read that must leave its write-back to a host. */
+bool operation_is_of_reader(const struct client *client, const struct operation *operation);
+/** Remember which members were not among the first to answer the ask. */
+void operation_note_slow(struct operation *operation);
+/** Record that get-data could not decode the newest value. A value found elsewhere must be at least as new. */
+void operation_note_lost(struct operation *operation);
+/** Write the error detail: "s2 tcp://...: PROBLEM; s3 ...". */
+void operation_describe(struct operation *operation, const struct config *config, struct voters members,
+                        const char *problem);
+/** End the operation. Every operation ends through this function. */
+void operation_end(struct client *client, struct operation *operation, enum areg_error error);
+/** End it without a result: AREG_EMAYBE if it may have an effect, else `error`. */
+void operation_give_up(struct client *client, struct operation *operation, enum areg_error error);
+/** Release the operation's resources, except the ask's memory and a reconfiguration. */
+void operation_release(struct operation *operation);
+
+/* settle.c */
+/** In place of LINKING: have the successor of operation->view stored. */
+void settle_successor(struct client *client, struct operation *operation, uint64_t now_ns);
+/** In place of a write-back: have the carried value completed. `tag` is what the application would see. */
+void settle_read(struct client *client, struct operation *operation, struct tag tag, uint64_t now_ns);
+/** End the read with the result of its ask, which is not SETTLED_NOTHING. */
+void settle_end_read(struct client *client, struct operation *operation);
+
+/* rebuild.c */
+/** End a REBUILD whose get-data is done, or has failed. */
+void rebuild_end(struct client *client, struct operation *operation);
+
+/* decide.c */
+/** Start or continue in operation->view, which is decided. `parent` is its predecessor; NULL if it is finalized. */
+void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns);
+/** Take the next step after a reply or a tick, if no later configuration has appeared. */
+void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
+
+/*
+ * phases.c, move.c and reconfigure.c each run some kinds of operations, with the same set of functions:
+ *   ..._submit()   copies the arguments specific to these kinds; an error goes to the driver, and nothing begins
+ *   ..._begin()    starts in the configuration operation->view, once the cluster map is known
+ *   ..._proceed()  takes the next step after the ask has handled a reply or a tick
+ *   ..._jump()     continues in `view`, a finalized configuration later than the one being asked
+ */
+void phase_begin(struct client *client, struct operation *operation, uint64_t now_ns);
+void phase_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
+void phase_jump(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns);
+
+enum areg_error move_submit(struct client *client, struct operation *operation, const struct client_op *op) MUST_USE;
+void move_begin(struct client *client, struct operation *operation, uint64_t now_ns);
+void move_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
+/** Members of the target that must be sent their fragments: they cannot make them from what they hold already. */
+struct voters move_receivers(const struct config *source, const struct config *target);
+
+enum areg_error reconfigure_submit(struct operation *operation, const struct client_op *op, uint64_t now_ns) MUST_USE;
+void reconfigure_begin(struct client *client, struct operation *operation, uint64_t now_ns);
+void reconfigure_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
+void reconfigure_jump(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns);
+void reconfigure_give_up(struct client *client, struct operation *operation, enum areg_error error);
+void reconfigure_release(struct operation *operation);
+void reconfigure_progress(const struct operation *operation, struct reconfigure_progress *progress);
+/** Continue an operation that was held before its proposal. */
+void reconfigure_propose(struct client *client, struct operation *operation, uint64_t now_ns);
+
+/* dispatch.c */
+/** Start the operation, if the cluster map is known and no earlier write to the same key is running. */
+void dispatch_begin(struct client *client, struct operation *operation, uint64_t now_ns);
+void dispatch_reply(struct client *client, struct operation *operation, unsigned peer_index, const struct reply *reply,
+                    uint64_t now_ns);
+void dispatch_tick(struct client *client, struct operation *operation, uint64_t now_ns);
+/** `view` is finalized. If it is a later configuration of the operation's shard, the operation continues there. */
+void dispatch_finalized(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns);
+/** End the operation if denials leave it no quorum. */
+void dispatch_denied(struct client *client, struct operation *operation, uint64_t now_ns);
+/** End the operation without a result: with AREG_EMAYBE if it may have an effect, else with `error`. */
+void dispatch_give_up(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns);
+/** The operation's next request; false: none is due. */
+bool dispatch_next_send(struct client *client, struct operation *operation, uint64_t now_ns, struct client_send *send);
+
+#endif

@@ -1,0 +1,260 @@
+/*
+ * Move one register from a configuration, the source, to its successor, the target [ARES, update-config;
+ * docs/internals/protocol.md, "The transfer"]: get-data from members of the source that know the target, then put-data
+ * to the target. Members that had the same fragment before copy it on their own disk: mostly, only new members receive
+ * any.
+ *
+ * Hosts also ask the members of one configuration for listings, for a value to repair, and whether they know of another
+ * incarnation of this host. Those questions are here, too.
+ */
+#include "client/engine/engine.h"
+
+#include "core/ablation.h"
+#include "core/check.h"
+#include "core/plant.h"
+
+#include <stdlib.h>
+
+/* Members of the target that hold the same fragment in the source: they copy it on their own disk. */
+static struct voters adopters_of(const struct config *source, const struct config *target)
+{
+    struct voters adopters = {0};
+    if (target->is_decided)
+        return adopters; /* The value gets a new tag there. */
+    for (unsigned i = 0; i < target->member_count && !SWITCHED_OFF(ABLATION_ADOPT); i++) {
+        const int before = config_member_index(source, &target->members[i].id);
+        if (before < 0 || !code_same_fragment(source->code, (unsigned)before, target->code, i))
+            continue;
+        const uint64_t incarnation = source->members[before].incarnation;
+        if (incarnation == 0 || incarnation == target->members[i].incarnation)
+            voters_add(&adopters, i);
+    }
+    return adopters;
+}
+
+struct voters move_receivers(const struct config *source, const struct config *target)
+{
+    return voters_minus(code_holders(target->code), adopters_of(source, target));
+}
+
+static enum areg_error submit_registration(struct operation *operation, const struct client_op *op)
+{
+    const struct config *config = &operation->source->config;
+    if (config->member_count == 1 || config_member_index(config, &op->registration.host) < 0)
+        return AREG_EINVAL;
+    operation->question = calloc(1, sizeof *operation->question);
+    if (!operation->question)
+        return AREG_ENOMEM;
+    operation->question->registration = op->registration;
+    return AREG_OK;
+}
+
+static enum areg_error submit_rebuild(struct operation *operation, const struct client_op *op)
+{
+    operation->move.needs_value = op->wants_fragment;
+    operation->move.worker = op->registration;
+    const bool is_member = config_member_index(&operation->source->config, &op->registration.host) >= 0;
+    return is_member || !op->wants_fragment ? AREG_OK : AREG_EINVAL;
+}
+
+enum areg_error move_submit(struct client *client, struct operation *operation, const struct client_op *op)
+{
+    operation->source = sequence_view(client, op->source);
+    if (!operation->source)
+        return AREG_ENOMEM;
+    operation->shard = operation->source->config.shard;
+    if (op->kind == CLIENT_REGISTER)
+        return submit_registration(operation, op);
+    if (op->kind == CLIENT_REBUILD)
+        return submit_rebuild(operation, op);
+    if (op->kind == CLIENT_LIST && op->target.bytes == 0)
+        return AREG_OK;
+    operation->target = sequence_view(client, op->target);
+    if (!operation->target)
+        return AREG_ENOMEM;
+    const struct config *source = &operation->source->config;
+    const struct config *target = &operation->target->config;
+    if (target->shard != source->shard || !config_id_equal(target->parent, source->id))
+        return AREG_EINVAL;
+    if (op->kind == CLIENT_MOVE) {
+        operation->move.needs_value = move_receivers(source, target).bits;
+        operation->move.worker = op->registration;
+        operation->move.bytes = 0;
+    }
+    return AREG_OK;
+}
+
+/* Ask the members of the present configuration. Answers of source members count only if they show the target: then a
+ * write that completes there later is shown the target, too, and continues there. */
+static void ask_members(struct client *client, struct operation *operation, enum operation_state state, uint64_t now_ns)
+{
+    const bool is_in_target = operation->view == operation->target;
+    struct ask_options options = operation_ask_options(client, operation, now_ns);
+    if (operation->target && !is_in_target)
+        options.link = operation->target->descriptor;
+    options.is_for_repair = operation->kind == CLIENT_REBUILD;
+    const int own = options.is_for_repair ? config_member_index(options.config, &operation->move.worker.host) : -1;
+    if (own >= 0) /* Do not count on its fragment. */
+        voters_add(&options.slow, (unsigned)own);
+    enum areg_error error;
+    if (state == OP_REGISTERING)
+        error = config_ask_begin(&operation->ask, &options, ASK_REGISTER, operation->question, now_ns);
+    else if (state == OP_LISTING)
+        error = ask_begin_list_keys(&operation->ask, &options, &operation->list.keys, now_ns);
+    else
+        error = ask_begin_get_data(&operation->ask, &options, operation->move.needs_value || is_in_target, now_ns);
+    if (error == AREG_OK)
+        operation_enter(client, operation, state, now_ns);
+    else
+        operation_end(client, operation, error);
+}
+
+void move_begin(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    static const enum operation_state states[] = {[CLIENT_LIST] = OP_LISTING,
+                                                  [CLIENT_REGISTER] = OP_REGISTERING,
+                                                  [CLIENT_MOVE] = OP_GETTING_DATA,
+                                                  [CLIENT_REBUILD] = OP_GETTING_DATA};
+    if (operation->kind == CLIENT_MOVE && operation->target->config.is_decided) {
+        view_set(&operation->view, view_ref(operation->target));
+        decide_begin(client, operation, operation->source, now_ns);
+        return;
+    }
+    ask_members(client, operation, states[operation->kind], now_ns);
+}
+
+/* The candidate to move: what get-data has chosen. */
+static struct coded_value *chosen_value(struct ask *ask)
+{
+    if (PLANTED(PLANT_SECOND_NEWEST) && ask->chosen > 0 &&
+        voters_count(ask->candidates[ask->chosen - 1].value.present) >= ask->config->code.k)
+        return &ask->candidates[ask->chosen - 1].value;
+    return &ask->candidates[ask->chosen].value;
+}
+
+static void put(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct ask *ask = &operation->ask;
+    if (ask->chosen < 0) {
+        operation_end(client, operation, AREG_OK); /* No write to this register has ever completed. */
+        return;
+    }
+    struct coded_value value;
+    const bool is_there = operation->view == operation->target;
+    carried_take(&operation->carried, operation->view, chosen_value(ask));
+    operation_close_ask(client, operation);
+    view_set(&operation->view, view_ref(operation->target));
+    const struct ask_options options = operation_ask_options(client, operation, now_ns);
+    const struct voters adopters = adopters_of(&operation->source->config, &operation->target->config);
+    const struct voters nobody = {0};
+    enum areg_error error = carried_give(&operation->carried, operation->target, &value);
+    operation->outcome.tag = value.entry.tag;
+    if (error == AREG_OK)
+        error = ask_begin_move(&operation->ask, &options, &value, is_there ? nobody : adopters, now_ns);
+    coded_value_fini(&value);
+    carried_fini(&operation->carried);
+    if (error == AREG_OK)
+        operation_enter(client, operation, OP_PUTTING, now_ns);
+    else
+        operation_end(client, operation, error);
+}
+
+/*
+ * The value is lost in the source. But a client may have written or deleted the register since the target became known.
+ * Then the target has a tag that is at least as new as any that can have completed in the source, and there is nothing
+ * to move. Only make sure that every later operation finds that tag.
+ */
+static void look_in_target(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    operation_note_lost(operation);
+    operation_close_ask(client, operation);
+    view_set(&operation->view, view_ref(operation->target));
+    ask_members(client, operation, OP_GETTING_DATA, now_ns);
+}
+
+static void after_target(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct ask *ask = &operation->ask;
+    const struct tag found = ask->chosen >= 0 ? ask->tag : TAG_ZERO;
+    if (tag_compare(found, operation->lost_floor) < 0)
+        operation_end(client, operation, AREG_ECORRUPT);
+    else if (ask->is_complete)
+        operation_end(client, operation, AREG_OK);
+    else
+        put(client, operation, now_ns);
+}
+
+static void merge_pages(struct client *client, struct operation *operation)
+{
+    struct ask *ask = &operation->ask;
+    struct listing_page pages[MEMBER_COUNT_MAX];
+    unsigned page_count = 0;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (voters_has(ask->replied, i) && !(PLANTED(PLANT_LIST_SHORT) && page_count > 0))
+            pages[page_count++] = (struct listing_page){.page = ask->pages[i], .has_more = voters_has(ask->more, i)};
+    CHECK(page_count > 0);
+    const enum areg_error error =
+        listing_merge(pages, page_count, true, operation->list.keys.key_count_max, &operation->outcome);
+    for (unsigned i = 0; i < page_count && !operation->target; i++)
+        operation->outcome.pieces[operation->outcome.piece_count++] = slice_ref(pages[i].page);
+    operation_end(client, operation, error);
+}
+
+/* A finalized configuration later than the source; empty: none is known. */
+static struct slice later_finalized(const struct client *client, const struct operation *operation)
+{
+    const struct view *current = client->current[operation->shard];
+    if (operation->ask.later.bytes > 0)
+        return operation->ask.later;
+    return current && current->config.index > operation->source->config.index ? current->descriptor : (struct slice){0};
+}
+
+/* Whether the configuration that is asked is known to be retired, or the target to be finalized. */
+static bool is_superseded(const struct client *client, const struct operation *operation)
+{
+    const struct ask *ask = &operation->ask;
+    return later_finalized(client, operation).bytes > 0 ||
+           (operation->view == operation->target && ask->next.bytes > 0);
+}
+
+static void end_with_cost(struct client *client, struct operation *operation, enum areg_error error)
+{
+    if (operation->kind == CLIENT_MOVE)
+        operation->outcome.value_bytes = operation->move.bytes;
+    operation_end(client, operation, error);
+}
+
+void move_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct ask *ask = &operation->ask;
+    if (is_superseded(client, operation)) {
+        /* The change that this move belongs to has been finished by others: nothing is left to move. */
+        operation->outcome.current = slice_ref(later_finalized(client, operation));
+        operation_end(client, operation, AREG_ESTALE);
+    } else if (operation->state == OP_DECIDING) {
+        decide_proceed(client, operation, now_ns);
+    } else if (ask->state == ASK_WAITING) {
+        if (operation->kind == CLIENT_REBUILD)
+            ask->absent = operation_absent(client, operation, now_ns);
+        operation_settle(client, operation);
+    } else if (operation->kind == CLIENT_REBUILD) {
+        rebuild_end(client, operation);
+    } else if (ask->state == ASK_FAILED && ask->error == AREG_EBUSY && !operation->move.needs_value) {
+        operation_close_ask(client, operation);
+        operation->move.needs_value = true;
+        view_set(&operation->view, view_ref(operation->source));
+        ask_members(client, operation, OP_GETTING_DATA, now_ns);
+    } else if (ask->state == ASK_FAILED && ask->error == AREG_ECORRUPT && operation->view == operation->source) {
+        look_in_target(client, operation, now_ns);
+    } else if (ask->state == ASK_FAILED) {
+        end_with_cost(client, operation, ask->error);
+    } else if (operation->state == OP_GETTING_DATA && operation->view == operation->target) {
+        after_target(client, operation, now_ns);
+    } else if (operation->state == OP_GETTING_DATA) {
+        put(client, operation, now_ns);
+    } else if (operation->state == OP_LISTING) {
+        merge_pages(client, operation);
+    } else {
+        end_with_cost(client, operation, AREG_OK);
+    }
+}

@@ -1,0 +1,371 @@
+/*
+ * Common parts of all operations: states, options of their asks, timers, error details and completion.
+ */
+#include "client/engine/engine.h"
+
+#include "core/ablation.h"
+#include "core/check.h"
+#include "core/plant.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---------------------------------------------------------------- states */
+
+static void change_state(struct operation *operation, enum operation_state to)
+{
+    static const uint16_t allowed[] = {
+        [OP_FREE] = 1 << OP_WAITING,
+        [OP_WAITING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_LISTING | 1 << OP_RECONFIGURING |
+                       1 << OP_REGISTERING | 1 << OP_READING_NEXT,
+        [OP_GETTING_TAG] = 1 << OP_PUTTING | 1 << OP_GETTING_DATA | 1 << OP_LINKING | 1 << OP_SETTLING,
+        [OP_GETTING_DATA] = 1 << OP_PUTTING | 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_READING_NEXT,
+        [OP_PUTTING] = 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_GETTING_DATA | 1 << OP_READING_NEXT,
+        [OP_DECIDING] = 1 << OP_LINKING | 1 << OP_SETTLING,
+        [OP_LISTING] = 1 << OP_LINKING | 1 << OP_SETTLING,
+        [OP_LINKING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_PUTTING | 1 << OP_LISTING,
+        [OP_SETTLING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_PUTTING | 1 << OP_LISTING,
+        [OP_READING_NEXT] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_LISTING,
+        [OP_ENDED] = 1 << OP_FREE,
+    };
+    const bool is_active = operation->state != OP_FREE && operation->state != OP_ENDED;
+    /* An active operation may also repeat its phase (in the next configuration), reach a decided one, or end. */
+    CHECK(allowed[operation->state] & 1 << to ||
+          (is_active && (to == operation->state || to == OP_DECIDING || to == OP_ENDED)));
+    operation->state = to;
+}
+
+/* ---------------------------------------------------------------- asking */
+
+/* The worker's own host, if it is a member under its present incarnation. Otherwise it has no data. */
+static struct voters near_members(const struct operation *operation)
+{
+    struct voters near = {0};
+    const struct config *config = &operation->view->config;
+    const bool is_worker = operation->kind == CLIENT_MOVE && !SWITCHED_OFF(ABLATION_DIRECT_TRANSFER);
+    const int own = is_worker ? config_member_index(config, &operation->move.worker.host) : -1;
+    if (own >= 0 && (config->members[own].incarnation == 0 ||
+                     config->members[own].incarnation == operation->move.worker.incarnation))
+        voters_add(&near, (unsigned)own);
+    return near;
+}
+
+bool operation_is_of_reader(const struct client *client, const struct operation *operation)
+{
+    return client->role == ROLE_READ && !operation_is_write(operation) && !PLANTED(PLANT_READER_WRITES_BACK);
+}
+
+static bool leads_elsewhere(const struct client *client, const struct view *view, unsigned member_index)
+{
+    return client->peers[view->peers[member_index]].is_up && peer_is_other(client, view, member_index);
+}
+
+struct voters operation_absent(struct client *client, const struct operation *operation, uint64_t now_ns)
+{
+    const struct view *view = operation->view;
+    struct voters absent = {0};
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        if (leads_elsewhere(client, view, i) || peer_is_absent(client, view->peers[i], now_ns))
+            voters_add(&absent, i);
+    return absent;
+}
+
+struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct view *view = operation->view;
+    struct ask_options options = {
+        .config = &view->config,
+        .codec = view->codec,
+        .random = &client->random,
+        .phase = ++operation->phase,
+        /* No client waits for a move, so a fragment from one more member would cost more than it saves. */
+        .hedge_ns = operation->kind == CLIENT_MOVE ? HEDGE_NS_MOVE : peer_hedge_ns(client),
+        .hedge_kib_ns = HEDGE_FACTOR * client->kib_ns,
+        .hedge_ns_max = (operation->deadline_ns - now_ns) / 4,
+        .near = near_members(operation),
+        .slow = view->slow,
+        .absent = operation_absent(client, operation, now_ns),
+        /* A reader that writes is for the hosts to deny. */
+        .role = client->role == ROLE_READ && !operation_is_of_reader(client, operation) ? ROLE_WRITE : client->role,
+        /* While configurations change, ask all members at once: operations must be faster than the changes. */
+        .asks_all = operation->source || view != client->current[operation->shard] ||
+                    view->question_count++ % ALL_ASKED_INTERVAL == 0,
+    };
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        if (leads_elsewhere(client, view, i) || peer_is_slow(client, view->peers[i], now_ns))
+            voters_add(&options.slow, i);
+    return options;
+}
+
+void operation_note_slow(struct operation *operation)
+{
+    const struct code code = operation->view->config.code;
+    operation->view->slow =
+        voters_minus(code_deciders(code), code_least_quorum(code, QUORUM_READ, operation->ask.first));
+}
+
+void operation_close_ask(struct client *client, struct operation *operation)
+{
+    struct ask *ask = &operation->ask;
+    operation->outcome.rounds += ask->round_count;
+    if (ask->round_count > 0 && operation->view->config.index > operation->outcome.configuration)
+        operation->outcome.configuration = operation->view->config.index;
+    client->counters.retransmits += ask->retransmit_count;
+    client->counters.hedges += ask->hedge_count;
+    ask->round_count = ask->retransmit_count = ask->hedge_count = 0;
+    ask_fini(ask);
+}
+
+static uint64_t wake_ns_of(const struct operation *operation)
+{
+    uint64_t wake_ns = operation->deadline_ns;
+    if (!operation_is_asking(operation))
+        return wake_ns;
+    const uint64_t next_ns = operation->ask.config ? operation->ask.wake_ns : operation->again_ns;
+    if (next_ns < wake_ns)
+        wake_ns = next_ns;
+    return operation->hint_ns < wake_ns ? operation->hint_ns : wake_ns;
+}
+
+void operation_settle(struct client *client, struct operation *operation)
+{
+    CHECK(operation->state != OP_FREE && operation->state != OP_ENDED);
+    timers_set(&client->timers, operation, wake_ns_of(operation));
+    if (!operation_is_asking(operation) || operation->ask.due.bits == 0 || operation->is_ready)
+        return;
+    operation->is_ready = true;
+    operation->ready_next = NULL;
+    if (client->ready.last)
+        client->ready.last->ready_next = operation;
+    else
+        client->ready.first = operation;
+    client->ready.last = operation;
+}
+
+void operation_enter(struct client *client, struct operation *operation, enum operation_state state, uint64_t now_ns)
+{
+    change_state(operation, state);
+    operation->entered_ns = now_ns;
+    operation->hint_ns = now_ns + HINT_NS_FIRST;
+    /* When requests go to every member, send the queued confirmations along. */
+    if (operation->ask.spared.bits == 0)
+        confirm_ride(&client->confirmations);
+    operation_settle(client, operation);
+}
+
+/* ---------------------------------------------------------------- error details */
+
+static const char *silence_of(enum reply_status status)
+{
+    switch (status) {
+    case REPLY_UNKNOWN_CONFIG:
+        return "does not know the configuration";
+    case REPLY_RETIRED:
+        return "has retired the configuration";
+    case REPLY_BUSY:
+        return "is busy";
+    case REPLY_FULL:
+        return "is full";
+    case REPLY_DENIED:
+        return "denies access";
+    case REPLY_INVALID:
+        return "rejected the request as invalid, or sent an invalid reply";
+    case REPLY_VERSION:
+        return "speaks another protocol version";
+    case REPLY_OVERTAKEN:
+        return "has promised the register to another writer";
+    case REPLY_OK:
+        break;
+    }
+    return "no answer";
+}
+
+void operation_describe(struct operation *operation, const struct config *config, struct voters members,
+                        const char *problem)
+{
+    char *text = operation->outcome.detail;
+    const size_t room_bytes = sizeof operation->outcome.detail;
+    size_t used_bytes = 0;
+    for (unsigned i = 0; i < config->member_count && used_bytes < room_bytes; i++)
+        if (voters_has(members, i))
+            used_bytes +=
+                (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s", used_bytes ? "; " : "",
+                                 config->members[i].id.text, config->members[i].address, problem);
+}
+
+static void describe_damaged(struct operation *operation)
+{
+    const struct ask *ask = &operation->ask;
+    struct voters damaged = {0};
+    for (unsigned i = 0; i < ask->candidate_count; i++)
+        damaged = voters_union(damaged, ask->candidates[i].damaged);
+    operation_describe(operation, ask->config, damaged, "its fragment is damaged");
+}
+
+/* Why a peer has not answered; `status` is that of its last reply. */
+static const char *silence_at(const struct client *client, const struct client_peer *peer, enum reply_status status)
+{
+    if (peer->denial == DENIAL_HOST_UNTRUSTED || peer->denial == DENIAL_HOST_OPEN)
+        return "has no trusted key";
+    if (peer_is_of_other_cluster(client, peer))
+        return "has another cluster file";
+    if (peer->fence == FENCE_WAITING)
+        return "is starting, and waits for other members";
+    if (peer->fence != FENCE_NONE)
+        return peer->fence == FENCE_DAMAGED ? "is fenced (its store is damaged)"
+                                            : "is fenced (its data went back in time)";
+    return silence_of(peer->denial == DENIAL_NONE ? status : REPLY_DENIED);
+}
+
+/* Write the error detail: "s2 tcp://...: no answer; s3 ...". */
+static void describe_missing(struct client *client, struct operation *operation)
+{
+    char *text = operation->outcome.detail;
+    const size_t room_bytes = sizeof operation->outcome.detail;
+    size_t used_bytes = 0;
+    text[0] = 0;
+    if (!operation_is_asking(operation)) {
+        if (operation->is_queued) {
+            snprintf(text, room_bytes, "waiting for an earlier write to this key");
+            return;
+        }
+        for (unsigned i = 0; i < client->seed_count && used_bytes < room_bytes; i++)
+            used_bytes += (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s: %s", i ? "; " : "",
+                                           client->peers[i].address, silence_at(client, &client->peers[i], REPLY_OK));
+        return;
+    }
+    const struct ask *ask = &operation->ask;
+    if (operation->state == OP_DECIDING && operation->decision.pause_count > 0)
+        used_bytes = (size_t)snprintf(text, room_bytes, "other writers competed for the register");
+    for (unsigned i = 0; ask->config && i < ask->config->member_count && used_bytes < room_bytes; i++) {
+        if (voters_has(ask->replied, i) || ask->members[i].sent_count == 0)
+            continue;
+        const struct member *member = &ask->config->members[i];
+        const struct client_peer *peer = &client->peers[operation->view->peers[i]];
+        const bool is_other = peer->is_up && peer_is_other(client, operation->view, i);
+        used_bytes += (size_t)snprintf(
+            text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s%s", used_bytes ? "; " : "", member->id.text,
+            member->address, is_other ? "the address leads to host " : silence_at(client, peer, ask->members[i].status),
+            is_other ? peer->proved.text : "");
+    }
+}
+
+/* ---------------------------------------------------------------- ending */
+
+/* Whether silent hosts may be the cause. */
+static bool is_about_hosts(enum areg_error error)
+{
+    return error != AREG_OK && error != AREG_ENOTFOUND && error != AREG_ESTALE && error != AREG_EINVAL &&
+           error != AREG_ENOMEM;
+}
+
+void operation_note_lost(struct operation *operation)
+{
+    CHECK(operation->ask.error == AREG_ECORRUPT);
+    describe_damaged(operation); /* in case no other configuration has the value */
+    operation->lost_floor = tag_max(operation->lost_floor, operation->ask.floor);
+}
+
+/* Release what an operation needs only until it ends. */
+static void release_means(struct operation *operation)
+{
+    if (operation_is_write(operation)) {
+        slice_unref(&operation->write.value);
+        client_cut_fini(&operation->write.cut);
+    }
+    if (operation->kind == CLIENT_LIST) {
+        for (unsigned i = 0; i < operation->list.page_count; i++)
+            slice_unref(&operation->list.pages[i].page);
+        free(operation->list.pages);
+        operation->list.pages = NULL;
+        operation->list.page_count = 0;
+        slice_unref(&operation->list.keys.after);
+    }
+    slice_unref(&operation->next);
+    carried_fini(&operation->carried);
+    free(operation->question);
+    operation->question = NULL;
+    view_set(&operation->decision.view, NULL);
+    view_set(&operation->decision.parent, NULL);
+    view_unref(operation->view);
+    view_unref(operation->source);
+    view_unref(operation->target);
+    operation->view = operation->source = operation->target = NULL;
+}
+
+static void drop_pieces(struct client_done *outcome)
+{
+    for (unsigned i = 0; i < outcome->piece_count; i++)
+        slice_unref(&outcome->pieces[i]);
+    outcome->piece_count = 0;
+}
+
+void operation_release(struct operation *operation)
+{
+    struct client_done *outcome = &operation->outcome;
+    release_means(operation);
+    slice_unref(&operation->key);
+    drop_pieces(outcome);
+    slice_unref(&outcome->page);
+    slice_unref(&outcome->more_after);
+    slice_unref(&outcome->current);
+    slice_unref(&outcome->pending);
+}
+
+static void count(struct client_counters *counters, const struct operation *operation)
+{
+    const struct client_done *outcome = &operation->outcome;
+    if (operation_is_write(operation)) {
+        counters->writes++;
+        counters->write_rounds += outcome->rounds;
+    } else if (operation->kind == CLIENT_GET || operation->kind == CLIENT_STAT) {
+        counters->reads++;
+        counters->read_rounds += outcome->rounds;
+        counters->write_backs += outcome->wrote_back;
+    }
+}
+
+void operation_end(struct client *client, struct operation *operation, enum areg_error error)
+{
+    struct client_done *outcome = &operation->outcome;
+    if (error == AREG_EACCES || error == AREG_EMAYBE)
+        denials_describe(client, operation, error);
+    if (error == AREG_ECORRUPT && operation->ask.config)
+        describe_damaged(operation);
+    else if (error != AREG_ECORRUPT && is_about_hosts(error) && outcome->detail[0] == 0)
+        describe_missing(client, operation);
+    if (operation->ask.config)
+        operation_close_ask(client, operation);
+    change_state(operation, OP_ENDED);
+    outcome->is_decided = operation->decision.view || (operation->source && operation->source->config.is_decided);
+    release_means(operation);
+    timers_remove(&client->timers, operation);
+    outcome->error = error;
+    if (error != AREG_OK)
+        drop_pieces(outcome);
+    count(&client->counters, operation);
+    operation->done_next = NULL;
+    if (client->done.last)
+        client->done.last->done_next = operation;
+    else
+        client->done.first = operation;
+    client->done.last = operation;
+    if (!operation_is_write(operation)) {
+        CHECK(error != AREG_EMAYBE || operation->kind == CLIENT_RECONFIGURE);
+        return;
+    }
+    CHECK(error != AREG_EMAYBE || operation->write.may_have_effect);
+    /* Writes of one handle to one key take effect in order, also those of unknown outcome. So later writes get larger
+     * tags. Those of other keys do, too, which does no harm. */
+    if (error == AREG_EMAYBE)
+        client->tag_floor = tag_max(client->tag_floor, outcome->tag);
+    CHECK(!client->next_write);
+    client->next_write = chain_leave(client, operation);
+}
+
+void operation_give_up(struct client *client, struct operation *operation, enum areg_error error)
+{
+    const bool may_have_effect = operation_is_write(operation) && operation->write.may_have_effect;
+    operation_end(client, operation, may_have_effect ? AREG_EMAYBE : error);
+}

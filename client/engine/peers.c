@@ -1,0 +1,213 @@
+/*
+ * The client's peers: their ids and latency, and the HELLO that fetches the cluster map from a seed.
+ */
+#include "client/engine/engine.h"
+
+#include "client/dap/ask.h"
+#include "core/check.h"
+#include "core/digest.h"
+#include "core/plant.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+int peer_add(struct client *client, const char *address)
+{
+    for (unsigned i = 0; i < client->peer_count; i++)
+        if (strcmp(client->peers[i].address, address) == 0)
+            return (int)i;
+    if (client->peer_count == 2 * HOST_COUNT_MAX)
+        return -1;
+    CHECK(strlen(address) <= ADDRESS_BYTES_MAX);
+    struct client_peer *peer = &client->peers[client->peer_count];
+    *peer = (struct client_peer){.hello_ns = UINT64_MAX};
+    memcpy(peer->address, address, strlen(address) + 1);
+    return (int)client->peer_count++;
+}
+
+bool peer_is_other(const struct client *client, const struct view *view, unsigned member_index)
+{
+    const struct host_id *proved = &client->peers[view->peers[member_index]].proved;
+    return proved->text[0] && !host_id_equal(proved, &view->config.members[member_index].id) &&
+           !PLANTED(PLANT_PROOF_IGNORED);
+}
+
+bool peer_is_reachable(const struct client *client, const struct view *view, unsigned member_index)
+{
+    return client->peers[view->peers[member_index]].is_up && !peer_is_other(client, view, member_index);
+}
+
+/* Hosts differ for a moment when a key's role changes. What the more limited role sends, all of them allow. */
+void peer_update_role(struct client *client)
+{
+    bool is_first = true;
+    for (unsigned i = 0; i < client->peer_count; i++) {
+        const struct client_peer *peer = &client->peers[i];
+        if (peer->is_up && (is_first || (client->role != ROLE_READ && role_is_limited(peer->role))))
+            client->role = peer->role;
+        is_first = is_first && !peer->is_up;
+    }
+}
+
+void peer_forget_refusals(struct client *client, uint64_t now_ns)
+{
+    if (now_ns < client->forget_ns)
+        return;
+    client->forget_ns = UINT64_MAX;
+    for (unsigned i = 0; i < client->peer_count; i++) {
+        struct client_peer *peer = &client->peers[i];
+        if (now_ns >= peer->refused_ns + REFUSAL_NS)
+            peer->denial = DENIAL_NONE;
+        if (peer->denial != DENIAL_NONE && peer->refused_ns + REFUSAL_NS < client->forget_ns)
+            client->forget_ns = peer->refused_ns + REFUSAL_NS;
+    }
+}
+
+uint64_t peer_hedge_ns(const struct client *client)
+{
+    return hedge_late_ns(client->round_trip_ns);
+}
+
+bool peer_is_slow(const struct client *client, unsigned peer_index, uint64_t now_ns)
+{
+    const struct client_peer *peer = &client->peers[peer_index];
+    if (!peer->is_up)
+        return true;
+    return peer->silent_since_ns && now_ns > peer->silent_since_ns + peer_hedge_ns(client);
+}
+
+bool peer_is_absent(struct client *client, unsigned peer_index, uint64_t now_ns)
+{
+    struct client_peer *peer = &client->peers[peer_index];
+    if (!peer->is_up && peer->absent_since_ns == 0)
+        peer->absent_since_ns = now_ns;
+    const uint64_t since_ns = peer->is_up ? peer->silent_since_ns : peer->absent_since_ns;
+    return since_ns != 0 && now_ns >= since_ns + ASK_PATIENCE_NS;
+}
+
+void peer_note_sent(struct client *client, unsigned peer_index, uint64_t now_ns)
+{
+    struct client_peer *peer = &client->peers[peer_index];
+    if (peer->silent_since_ns == 0)
+        peer->silent_since_ns = now_ns;
+    if (peer->awaited_since_ns == 0)
+        peer->awaited_since_ns = now_ns;
+}
+
+void peer_note_heard(struct client *client, unsigned peer_index)
+{
+    client->peers[peer_index].silent_since_ns = client->peers[peer_index].awaited_since_ns = 0;
+}
+
+void peer_note_reply(struct client *client, unsigned peer_index, const struct ask *ask, unsigned member_index,
+                     size_t payload_bytes, uint64_t now_ns)
+{
+    peer_note_heard(client, peer_index);
+    const struct ask_member *member = &ask->members[member_index];
+    /* These replies do not tell how long a round trip takes: those of puts, which wait for a disk, those of workers,
+     * and those to repeated requests, which may answer either one. */
+    if (ask->kind == ASK_PUT_DATA || ask->kind == ASK_SETTLE || member->sent_count != 1 || member->sent_ns == 0 ||
+        now_ns < member->sent_ns)
+        return;
+    const uint64_t sample_ns = now_ns - member->sent_ns;
+    if (payload_bytes >= KIB_SAMPLE_BYTES_MIN) {
+        client->kib_ns += sample_ns / (payload_bytes / 1024) / 8;
+        client->kib_ns -= client->kib_ns / 8;
+        return;
+    }
+    client->round_trip_ns += sample_ns / 8;
+    client->round_trip_ns -= client->round_trip_ns / 8;
+}
+
+/* ---------------------------------------------------------------- the cluster */
+
+static bool is_servable(const struct cluster *cluster)
+{
+    for (unsigned i = 0; i < cluster->pool_count; i++)
+        if (!dap_ask_of(cluster->pools[i].code))
+            return false;
+    return true;
+}
+
+bool peer_learn_cluster(struct client *client, struct slice encoded)
+{
+    struct cluster *cluster = malloc(sizeof *cluster);
+    if (!cluster)
+        return false;
+    if (cluster_decode(encoded, cluster) != AREG_OK || !is_servable(cluster)) {
+        free(cluster);
+        return false;
+    }
+    client->current = calloc(cluster->shard_count, sizeof(struct view *));
+    client->hinted_ns = calloc(cluster->shard_count, sizeof *client->hinted_ns);
+    if (!client->current || !client->hinted_ns) {
+        free(client->current);
+        free(client->hinted_ns);
+        client->current = NULL;
+        client->hinted_ns = NULL;
+        free(cluster);
+        return false;
+    }
+    client->cluster = cluster;
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        peer_add(client, cluster->hosts[i].address);
+    return true;
+}
+
+bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send *send)
+{
+    for (unsigned i = 0; !client->cluster && i < client->seed_count; i++) {
+        struct client_peer *peer = &client->peers[i];
+        if (!peer->is_up || peer->hello_ns > now_ns)
+            continue;
+        peer->hello_ns = now_ns + HELLO_RETRY_NS;
+        if (peer->awaited_since_ns == 0)
+            peer->awaited_since_ns = now_ns;
+        send->peer_index = i;
+        send->request = (struct request){.kind = MESSAGE_HELLO, .hello.wants_cluster = true};
+        return true;
+    }
+    return false;
+}
+
+/* ---------------------------------------------------------------- host ids */
+
+bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_send *send)
+{
+    for (unsigned i = 0; (client->greet_ns != 0 || client->has_doubts) && i < client->peer_count; i++) {
+        struct client_peer *peer = &client->peers[i];
+        const bool is_unexplained = peer->is_doubted && !peer->name.has_cluster && peer->greeted_ns == 0;
+        if (!peer->is_up || (peer->greeted_ns >= client->greet_ns && !is_unexplained))
+            continue;
+        peer->greeted_ns = now_ns;
+        send->peer_index = i;
+        send->request = (struct request){.kind = MESSAGE_HELLO, .hello.wants_cluster = !peer->name.has_cluster};
+        return true;
+    }
+    client->has_doubts = false;
+    return false;
+}
+
+void peer_note_hello(struct client_peer *peer, const struct reply *reply, uint64_t now_ns)
+{
+    peer->name.host = reply->hello.host;
+    peer->name.told_ns = now_ns;
+    if (reply->payload.bytes == 0)
+        return;
+    peer->name.has_cluster = true;
+    digest_of(reply->payload, peer->name.cluster.bytes);
+}
+
+bool peer_is_of_other_cluster(const struct client *client, const struct client_peer *peer)
+{
+    return client->cluster && peer->name.has_cluster && !config_id_equal(peer->name.cluster, client->cluster->digest);
+}
+
+uint64_t peer_wake_ns(const struct client *client)
+{
+    uint64_t wake_ns = client->forget_ns;
+    for (unsigned i = 0; !client->cluster && i < client->seed_count; i++)
+        if (client->peers[i].is_up && client->peers[i].hello_ns < wake_ns)
+            wake_ns = client->peers[i].hello_ns;
+    return wake_ns;
+}

@@ -1,0 +1,656 @@
+/*
+ * Change the configuration of a shard [ARES, reconfig]: find the end of its sequence of configurations, agree on a
+ * successor, move all registers there, and finalize it. Any admin can repeat any step at any time: if the program that
+ * began a change dies, the next one finds out how far the change is, and continues it.
+ *
+ *    .---------- the sequence goes on, or what is finished now is not what was wanted -----------.
+ *    v                                                                                           |
+ *   LOOK --> GREET --> JOIN --> PREPARE --> ACCEPT --> INSTALL --> TRANSFER --> FINALIZE --------+--> ended
+ *    `------------- found something pending --------------^
+ *
+ * A worker that serves a SETTLE only looks and installs (RECONFIGURE_LINK).
+ */
+#include "client/engine/engine.h"
+
+#include "core/check.h"
+#include "core/plant.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum step {
+    STEP_LOOK,        /* for the end of the sequence */
+    STEP_LOOK_BEYOND, /* the goal is to look or to link, and something is pending: is it finalized by now? */
+    STEP_GREET,
+    STEP_JOIN,
+    STEP_PREPARE,
+    STEP_ACCEPT,
+    STEP_INSTALL,
+    STEP_TRANSFER,
+    STEP_FINALIZE_CURRENT, /* first tell the current members, which redirect clients; */
+    STEP_FINALIZE_TARGET,  /* then the new members, which new clients ask */
+};
+
+typedef void step_fn(struct client *client, struct operation *operation, uint64_t now_ns);
+static step_fn after_look, join, after_join, propose, install_accepted;
+static step_fn after_install, finalize_current, finalize_target, finish;
+
+/*
+ * Each step sends one question to the members of one configuration: the current one, or the target (its future
+ * successor). When enough members have answered, `then` begins the next step or ends the operation.
+ */
+static const struct {
+    enum ask_kind question;
+    enum { CURRENT, TARGET } asked;
+    step_fn *then;
+    enum reconfigure_step shown; /* as reported by reconfigure_progress() */
+} steps[] = {
+    [STEP_LOOK] = {ASK_READ_CONFIG, CURRENT, after_look, RECONFIGURE_LOOKING},
+    [STEP_LOOK_BEYOND] = {ASK_READ_CONFIG, TARGET, after_look, RECONFIGURE_LOOKING},
+    [STEP_GREET] = {ASK_GREET, TARGET, join, RECONFIGURE_GREETING},
+    [STEP_JOIN] = {ASK_JOIN, TARGET, after_join, RECONFIGURE_JOINING},
+    [STEP_PREPARE] = {ASK_PREPARE, CURRENT, propose, RECONFIGURE_PROPOSING},
+    [STEP_ACCEPT] = {ASK_ACCEPT, CURRENT, install_accepted, RECONFIGURE_PROPOSING},
+    [STEP_INSTALL] = {ASK_WRITE_CONFIG, CURRENT, after_install, RECONFIGURE_INSTALLING},
+    [STEP_TRANSFER] = {ASK_TRANSFER, TARGET, finalize_current, RECONFIGURE_TRANSFERRING},
+    [STEP_FINALIZE_CURRENT] = {ASK_FINALIZE, CURRENT, finalize_target, RECONFIGURE_FINALIZING},
+    [STEP_FINALIZE_TARGET] = {ASK_FINALIZE, TARGET, finish, RECONFIGURE_FINALIZING},
+};
+
+struct reconfiguration {
+    enum reconfigure_goal goal;
+    enum step step;
+    struct config wanted;
+    struct config_id expected;
+    uint32_t config_index;
+    uint64_t bytes_per_s;
+    uint64_t patience_ns; /* timeout without progress; UINT64_MAX: none */
+    struct view *current; /* the last configuration that is known to be finalized; one reference */
+    struct view *target;  /* its future successor; one reference; NULL: none yet */
+    struct view *own;     /* the configuration that the caller asked for; one reference; NULL: not made yet */
+    struct ballot ballot;
+    bool is_held;     /* when all have joined, wait for reconfigure_propose() */
+    bool is_proposed; /* `own` was sent to acceptors: it may be chosen */
+    bool is_chosen;   /* consensus has chosen `own` */
+    unsigned refusal_count;
+    struct config_question question;
+};
+
+/* Backoff between attempts at consensus: a few round trips, doubling, with jitter so that one proposer wins. */
+#define PROPOSE_AGAIN_NS_MIN UINT64_C(5000000)
+enum { PROPOSE_DOUBLINGS_MAX = 7 };
+
+/* RECONFIGURE_LOOK waits no longer than this for members of a pending configuration: they may be the very hosts that
+ * are down. */
+#define LOOK_BEYOND_NS UINT64_C(1000000000)
+
+enum areg_error reconfigure_submit(struct operation *operation, const struct client_op *op, uint64_t now_ns)
+{
+    struct reconfiguration *made = operation->reconfiguration = calloc(1, sizeof *made);
+    if (!made)
+        return AREG_ENOMEM;
+    made->goal = op->goal;
+    if (op->goal == RECONFIGURE_CHANGE)
+        made->wanted = *op->wanted;
+    made->expected = op->expected;
+    made->config_index = op->config_index;
+    made->is_held = op->is_held;
+    made->bytes_per_s = op->bytes_per_s;
+    made->patience_ns = op->deadline_ns == UINT64_MAX ? UINT64_MAX : op->deadline_ns - now_ns;
+    return AREG_OK;
+}
+
+void reconfigure_release(struct operation *operation)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (operation->kind != CLIENT_RECONFIGURE || !reconfiguration)
+        return;
+    view_unref(reconfiguration->current);
+    view_unref(reconfiguration->target);
+    view_unref(reconfiguration->own);
+    free(reconfiguration);
+    operation->reconfiguration = NULL;
+}
+
+static bool is_own(const struct reconfiguration *reconfiguration)
+{
+    return reconfiguration->own && reconfiguration->target &&
+           config_id_equal(reconfiguration->own->config.id, reconfiguration->target->config.id);
+}
+
+/* ---------------------------------------------------------------- ending */
+
+/* End the operation. Its outcome always names the end of the sequence, as far as it is known. */
+static void end(struct client *client, struct operation *operation, enum areg_error error)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    struct client_done *outcome = &operation->outcome;
+    if (reconfiguration->current)
+        outcome->current = slice_ref(reconfiguration->current->descriptor);
+    const bool is_decided = reconfiguration->step == STEP_LOOK_BEYOND || reconfiguration->step >= STEP_INSTALL;
+    if (reconfiguration->target && is_decided)
+        outcome->pending = slice_ref(reconfiguration->target->descriptor);
+    const struct transfer_progress moved = config_ask_progress(&reconfiguration->question, MEMBER_COUNT_MAX);
+    outcome->moved_count = moved.register_count;
+    outcome->moved_bytes = moved.bytes;
+    operation_end(client, operation, error);
+}
+
+static void end_stale(struct client *client, struct operation *operation)
+{
+    const struct config *current = &operation->reconfiguration->current->config;
+    snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+             "the last configuration is c%u now (%.60s: %.100s), not the one that this change was made for",
+             current->index, current->author, current->reason[0] ? current->reason : "no reason given");
+    end(client, operation, AREG_ESTALE);
+}
+
+/*
+ * AREG_OK: our change has taken effect, though another admin may have finished it, and more changes may have followed.
+ * AREG_ESTALE: it has not taken effect. AREG_EMAYBE: the outcome can no longer be determined.
+ */
+static enum areg_error outcome_of_own(const struct reconfiguration *reconfiguration)
+{
+    const struct view *own = reconfiguration->own;
+    const struct config *current = &reconfiguration->current->config;
+    if (!own || current->index < own->config.index)
+        return AREG_ESTALE;
+    if (reconfiguration->is_chosen || config_id_equal(own->config.id, current->id) ||
+        config_id_equal(own->config.id, current->parent))
+        return AREG_OK;
+    return reconfiguration->is_proposed && current->index > own->config.index + 1 ? AREG_EMAYBE : AREG_ESTALE;
+}
+
+void reconfigure_give_up(struct client *client, struct operation *operation, enum areg_error error)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const struct view *own = reconfiguration->own;
+    const bool is_shown = is_own(reconfiguration) && reconfiguration->step >= STEP_INSTALL; /* in outcome.pending */
+    const bool is_beyond = reconfiguration->goal == RECONFIGURE_LOOK && reconfiguration->step == STEP_LOOK_BEYOND;
+    if (is_beyond && (error == AREG_EUNAVAIL || error == AREG_EACCES)) {
+        error = AREG_OK; /* The pending configuration was found; only its successor is unknown. */
+    } else if (own && !is_shown) {
+        const enum areg_error effect = outcome_of_own(reconfiguration);
+        if (effect != AREG_ESTALE)
+            error = effect;
+        else if (reconfiguration->is_proposed && reconfiguration->current->config.index < own->config.index)
+            error = AREG_EMAYBE; /* It may still be chosen. */
+    }
+    end(client, operation, error);
+}
+
+/* ---------------------------------------------------------------- a step */
+
+/* Restart the timeout after progress. */
+static void extend(struct operation *operation, uint64_t now_ns)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    uint64_t patience_ns = reconfiguration->patience_ns;
+    if (reconfiguration->goal == RECONFIGURE_LINK)
+        return;
+    if (reconfiguration->step == STEP_LOOK_BEYOND && patience_ns > LOOK_BEYOND_NS)
+        patience_ns = LOOK_BEYOND_NS;
+    operation->deadline_ns = patience_ns < UINT64_MAX - now_ns ? now_ns + patience_ns : UINT64_MAX;
+}
+
+/* A transfer may take arbitrarily long, so any reply from a worker counts as progress. */
+static void extend_while_heard(struct operation *operation)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    uint64_t heard_ns = 0;
+    for (unsigned i = 0; i < reconfiguration->target->config.member_count; i++)
+        if (reconfiguration->question.heard_ns[i] > heard_ns)
+            heard_ns = reconfiguration->question.heard_ns[i];
+    if (heard_ns > 0)
+        extend(operation, heard_ns);
+}
+
+/* Begin a step by asking its question. If the configuration to be asked is NULL, there was no memory to make it. */
+static void begin(struct client *client, struct operation *operation, enum step step, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    struct view *asked = steps[step].asked == CURRENT ? reconfiguration->current : reconfiguration->target;
+    reconfiguration->step = step;
+    if (!asked) {
+        reconfigure_give_up(client, operation, AREG_ENOMEM);
+        return;
+    }
+    view_set(&operation->view, view_ref(asked));
+    const struct ask_options options = operation_ask_options(client, operation, now_ns);
+    /* A retry after a conflict with another proposer is not progress. */
+    if (steps[step].shown != RECONFIGURE_PROPOSING || reconfiguration->refusal_count == 0)
+        extend(operation, now_ns);
+    const enum areg_error error =
+        config_ask_begin(&operation->ask, &options, steps[step].question, &reconfiguration->question, now_ns);
+    /* The successor to be linked may be stored by a single member, which need not be among the first to answer. */
+    if (reconfiguration->goal == RECONFIGURE_LINK && steps[step].question == ASK_READ_CONFIG)
+        operation->ask.patience_ns = ASK_PATIENCE_NS;
+    if (error == AREG_OK)
+        operation_enter(client, operation, OP_RECONFIGURING, now_ns);
+    else
+        reconfigure_give_up(client, operation, error);
+}
+
+/* The same for a step whose question is about the target. */
+static void begin_with_target(struct client *client, struct operation *operation, enum step step, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (!reconfiguration->target) {
+        reconfigure_give_up(client, operation, AREG_ENOMEM);
+        return;
+    }
+    reconfiguration->question.descriptor = reconfiguration->target->descriptor;
+    reconfiguration->question.config = reconfiguration->target->config.id;
+    begin(client, operation, step, now_ns);
+}
+
+/* ---------------------------------------------------------------- looking */
+
+/* Whether RECONFIGURE_LINK is done, given that `view` is installed or finalized; so are all before it. */
+static bool is_linked(const struct reconfiguration *reconfiguration, const struct view *view)
+{
+    return reconfiguration->goal == RECONFIGURE_LINK && view && view->config.index > reconfiguration->config_index;
+}
+
+static void look(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    view_set(&reconfiguration->current, view_ref(sequence_current(client, operation->shard)));
+    view_set(&reconfiguration->target, NULL);
+    if (is_linked(reconfiguration, reconfiguration->current))
+        end(client, operation, AREG_OK);
+    else
+        begin(client, operation, STEP_LOOK, now_ns);
+}
+
+/*
+ * The members of the current configuration say that a successor is pending. The successor's own members may know more:
+ * that it is finalized, and what came after it. (If the admin's program that finalized it died before it told the
+ * members of the current one, nobody else tells them.) So ask the successor's members for their successor, and all
+ * hosts for the latest finalized configuration (HINT).
+ */
+static void look_beyond(struct client *client, struct operation *operation, struct slice descriptor, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    view_set(&reconfiguration->target, sequence_successor(client, reconfiguration->current, descriptor));
+    sequence_want_hint(client, operation->shard, now_ns);
+    begin(client, operation, STEP_LOOK_BEYOND, now_ns);
+}
+
+void reconfigure_begin(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    operation->reconfiguration->ballot.proposer = random_next(&client->random) | 1;
+    look(client, operation, now_ns);
+}
+
+/* ---------------------------------------------------------------- a new configuration */
+
+/* Build the requested configuration as successor of the current one, with the incarnations that its members sent. */
+static struct view *make_target(struct client *client, struct operation *operation, const uint64_t *incarnations)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    struct config *wanted = &reconfiguration->wanted;
+    wanted->cluster = client->cluster->digest;
+    wanted->shard = operation->shard;
+    wanted->index = reconfiguration->current->config.index + 1;
+    wanted->parent = reconfiguration->current->config.id;
+    for (unsigned i = 0; i < wanted->member_count; i++)
+        wanted->members[i].incarnation = incarnations ? incarnations[i] : 0;
+    uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
+    const size_t encoded_bytes = config_encode(wanted, encoded, sizeof encoded);
+    return sequence_view(client, slice_borrow(encoded, encoded_bytes));
+}
+
+/* Ask the members of the new configuration for their ids and incarnations. */
+static void greet(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const struct config *wanted = &reconfiguration->wanted;
+    if (wanted->is_decided ? !code_can_decide(wanted->code) : reconfiguration->current->config.is_decided) {
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "a decided pool stays decided, and needs a repl or rs code");
+        end(client, operation, AREG_EINVAL);
+        return;
+    }
+    reconfiguration->question.cluster = client->cluster->digest;
+    view_set(&reconfiguration->target, make_target(client, operation, NULL));
+    begin(client, operation, STEP_GREET, now_ns);
+}
+
+/* Ask all new members to record their membership. */
+static void join(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    view_set(&reconfiguration->target, make_target(client, operation, reconfiguration->question.incarnations));
+    view_set(&reconfiguration->own, view_ref(reconfiguration->target));
+    begin_with_target(client, operation, STEP_JOIN, now_ns);
+}
+
+/* ---------------------------------------------------------------- consensus */
+
+static void prepare(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    struct config_question *question = &reconfiguration->question;
+    operation->again_ns = UINT64_MAX;
+    /* Larger than all ballots that members have named; a proposer never uses a ballot twice. */
+    if (question->promised.round > reconfiguration->ballot.round)
+        reconfiguration->ballot.round = question->promised.round;
+    reconfiguration->ballot.round++;
+    question->ballot = reconfiguration->ballot;
+    question->accepted = (struct ballot){0};
+    question->accepted_bytes = 0;
+    begin(client, operation, STEP_PREPARE, now_ns);
+}
+
+static void after_join(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (operation->reconfiguration->is_held)
+        operation_settle(client, operation);
+    else
+        prepare(client, operation, now_ns);
+}
+
+/*
+ * A majority has promised to refuse smaller ballots. Propose the configuration that was accepted under the largest
+ * ballot, or else our own. RECONFIGURE_FINISH has no configuration of its own, so it is done if nothing was accepted:
+ * earlier proposals have smaller ballots and can no longer take effect.
+ */
+static void propose(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    struct config_question *question = &reconfiguration->question;
+    if (question->accepted_bytes == 0 && !reconfiguration->own) {
+        end(client, operation, AREG_OK);
+        return;
+    }
+    question->descriptor = reconfiguration->own ? reconfiguration->own->descriptor : (struct slice){0};
+    if (question->accepted_bytes > 0 && !(PLANTED(PLANT_TWO_DECIDERS) && reconfiguration->own))
+        question->descriptor = slice_borrow(question->accepted_descriptor, question->accepted_bytes);
+    reconfiguration->is_proposed |= question->accepted_bytes == 0;
+    begin(client, operation, STEP_ACCEPT, now_ns);
+}
+
+/* Another proposer was faster. It may die before it is done, so try again later. */
+static void propose_again(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const unsigned doublings = reconfiguration->refusal_count < PROPOSE_DOUBLINGS_MAX ? reconfiguration->refusal_count++
+                                                                                      : PROPOSE_DOUBLINGS_MAX;
+    const uint64_t delay_ns = PROPOSE_AGAIN_NS_MIN << doublings;
+    operation->again_ns = now_ns + 1 + random_below(&client->random, delay_ns);
+    operation_settle(client, operation);
+}
+
+/* ---------------------------------------------------------------- from the decision to the end */
+
+/* Store the decided successor, `descriptor`, at the current members. From here on clients use it. */
+static void install(struct client *client, struct operation *operation, struct slice descriptor, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    view_set(&reconfiguration->target, sequence_successor(client, reconfiguration->current, descriptor));
+    reconfiguration->is_chosen |= is_own(reconfiguration);
+    begin_with_target(client, operation, STEP_INSTALL, now_ns);
+}
+
+static void install_accepted(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const bool installs_own = PLANTED(PLANT_INSTALLS_OWN) && reconfiguration->own;
+    install(client, operation, installs_own ? reconfiguration->own->descriptor : reconfiguration->question.descriptor,
+            now_ns);
+}
+
+/* The workers of the target's members move all registers there. */
+static void transfer(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    reconfiguration->question = (struct config_question){
+        .descriptor = reconfiguration->current->descriptor,
+        .preferred = move_receivers(&reconfiguration->current->config, &reconfiguration->target->config),
+        .sets_pace = reconfiguration->bytes_per_s > 0,
+        .bytes_per_s = reconfiguration->bytes_per_s,
+    };
+    begin(client, operation, STEP_TRANSFER, now_ns);
+}
+
+static void after_install(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (reconfiguration->goal != RECONFIGURE_LINK)
+        transfer(client, operation, now_ns);
+    else if (is_linked(reconfiguration, reconfiguration->target))
+        end(client, operation, AREG_OK);
+    else
+        begin(client, operation, STEP_LOOK_BEYOND, now_ns);
+}
+
+static void finalize_current(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    begin_with_target(client, operation, STEP_FINALIZE_CURRENT, now_ns);
+}
+
+static void finalize_target(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    begin_with_target(client, operation, STEP_FINALIZE_TARGET, now_ns);
+}
+
+/* The target is finalized. */
+static void finish(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const bool is_done = is_own(reconfiguration);
+    sequence_advance(client, reconfiguration->target);
+    view_set(&reconfiguration->current, reconfiguration->target);
+    reconfiguration->target = NULL;
+    if (is_done)
+        end(client, operation, AREG_OK);
+    else
+        look(client, operation, now_ns);
+}
+
+/* ---------------------------------------------------------------- results of looking */
+
+/* There is no successor of the current configuration. */
+static void after_look(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const struct config *current = &reconfiguration->current->config;
+    const enum areg_error effect = outcome_of_own(reconfiguration);
+    if (effect == AREG_EMAYBE)
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "more changes have followed (the last configuration is c%u); see areg-reconfig history",
+                 current->index);
+    if (reconfiguration->goal == RECONFIGURE_LOOK)
+        end(client, operation, AREG_OK);
+    else if (reconfiguration->goal == RECONFIGURE_LINK)
+        end(client, operation, AREG_ENOTFOUND);
+    else if (effect != AREG_ESTALE)
+        end(client, operation, effect);
+    else if (reconfiguration->goal == RECONFIGURE_FINISH)
+        prepare(client, operation, now_ns);
+    else if (config_id_equal(current->id, reconfiguration->expected))
+        greet(client, operation, now_ns);
+    else
+        end_stale(client, operation);
+}
+
+static void after_finding_pending(struct client *client, struct operation *operation, struct slice descriptor,
+                                  uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (reconfiguration->goal == RECONFIGURE_LOOK) {
+        look_beyond(client, operation, descriptor, now_ns);
+    } else if (reconfiguration->goal == RECONFIGURE_CHANGE && PLANTED(PLANT_PROPOSE_ON_PENDING)) {
+        view_set(&reconfiguration->current, sequence_successor(client, reconfiguration->current, descriptor));
+        greet(client, operation, now_ns);
+    } else {
+        install(client, operation, descriptor, now_ns);
+    }
+}
+
+/* ---------------------------------------------------------------- events */
+
+/* Some member has shown a successor of the configuration that is asked. False: this step ignores it, or waits for more
+ * answers first. */
+static bool follow_next(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const enum step step = reconfiguration->step;
+    const bool matters = step == STEP_LOOK
+                             ? operation->ask.state == ASK_DONE || reconfiguration->goal == RECONFIGURE_LINK
+                             : step == STEP_LOOK_BEYOND || steps[step].shown == RECONFIGURE_PROPOSING;
+    if (!matters)
+        return false;
+    struct slice next = slice_ref(operation->ask.next);
+    operation_close_ask(client, operation);
+    if (step == STEP_LOOK) {
+        after_finding_pending(client, operation, next, now_ns);
+    } else if (step == STEP_LOOK_BEYOND) {
+        sequence_advance(client, reconfiguration->target); /* Only a finalized configuration has a successor. */
+        look(client, operation, now_ns);
+    } else {
+        install(client, operation, next, now_ns);
+    }
+    slice_unref(&next);
+    return true;
+}
+
+/* A refusal ends the change. Only a refused proposal is tried again. */
+static void after_failure(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const enum step step = operation->reconfiguration->step;
+    const enum areg_error error = operation->ask.error;
+    if (steps[step].shown == RECONFIGURE_PROPOSING && error == AREG_EBUSY) {
+        operation_close_ask(client, operation);
+        propose_again(client, operation, now_ns);
+        return;
+    }
+    if (error == AREG_EINVAL)
+        snprintf(
+            operation->outcome.detail, sizeof operation->outcome.detail,
+            step == STEP_GREET
+                ? "the host at a member's address has another id or belongs to another cluster; check the addresses"
+                : "a host refuses to join: its id or incarnation has changed, or its release does not support this "
+                  "code");
+    if (error == AREG_EACCES || operation->reconfiguration->goal == RECONFIGURE_LINK)
+        reconfigure_give_up(client, operation, error);
+    else
+        end(client, operation, step == STEP_LOOK_BEYOND ? AREG_OK : error);
+}
+
+/*
+ * A later configuration is finalized, so the running step is obsolete: start again by looking. False if we are only
+ * announcing this finalization ourselves.
+ */
+static bool look_again(struct client *client, struct operation *operation, const struct config *final, uint64_t now_ns)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (reconfiguration->step >= STEP_FINALIZE_CURRENT && final->index <= reconfiguration->target->config.index)
+        return false;
+    if (operation->ask.config)
+        operation_close_ask(client, operation);
+    look(client, operation, now_ns);
+    return true;
+}
+
+void reconfigure_jump(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns)
+{
+    look_again(client, operation, &view->config, now_ns);
+}
+
+static bool look_again_if_retired(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct view *view = operation->ask.later.bytes > 0 ? sequence_view(client, operation->ask.later) : NULL;
+    if (!view)
+        return false;
+    sequence_advance(client, view);
+    const bool is_late = look_again(client, operation, &view->config, now_ns);
+    view_unref(view);
+    return is_late;
+}
+
+/* A fenced host joins nothing, and waiting does not change that. Returns whether the operation has ended. */
+static bool end_if_fenced(struct client *client, struct operation *operation)
+{
+    const struct view *target = operation->view;
+    for (unsigned i = 0; i < target->config.member_count; i++) {
+        const enum fence_state fence = client->peers[target->peers[i]].fence;
+        const char *id = target->config.members[i].id.text;
+        if ((fence != FENCE_WENT_BACK && fence != FENCE_DAMAGED) || peer_is_other(client, target, i))
+            continue;
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "%s is fenced, and cannot be a member with its present data. Stop it, move its data directory away, "
+                 "start it again, and then run: areg-reconfig apply replace %s %s",
+                 id, id, id);
+        end(client, operation, AREG_EINVAL);
+        return true;
+    }
+    return false;
+}
+
+void reconfigure_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const struct ask *ask = &operation->ask;
+    if (!ask->config) {
+        /* Between two attempts, or held. */
+        if (now_ns >= operation->again_ns)
+            prepare(client, operation, now_ns);
+        else
+            operation_settle(client, operation);
+        return;
+    }
+    if (look_again_if_retired(client, operation, now_ns) ||
+        (ask->next.bytes > 0 && follow_next(client, operation, now_ns)))
+        return;
+    if ((reconfiguration->step == STEP_GREET || reconfiguration->step == STEP_JOIN) && end_if_fenced(client, operation))
+        return;
+    if (ask->state == ASK_WAITING) {
+        if (reconfiguration->step == STEP_TRANSFER)
+            extend_while_heard(operation);
+        operation_settle(client, operation);
+    } else if (ask->state == ASK_FAILED) {
+        after_failure(client, operation, now_ns);
+    } else {
+        operation_close_ask(client, operation);
+        steps[reconfiguration->step].then(client, operation, now_ns);
+    }
+}
+
+/* ---------------------------------------------------------------- progress reports */
+
+static bool is_waiting_to_propose(const struct operation *operation)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    return reconfiguration->step == STEP_JOIN && reconfiguration->is_held && !operation->ask.config;
+}
+
+void reconfigure_propose(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (!is_waiting_to_propose(operation))
+        return;
+    operation->reconfiguration->is_held = false;
+    prepare(client, operation, now_ns);
+}
+
+void reconfigure_progress(const struct operation *operation, struct reconfigure_progress *progress)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    *progress = (struct reconfigure_progress){.step = steps[reconfiguration->step].shown,
+                                              .is_own = is_own(reconfiguration),
+                                              .is_held = is_waiting_to_propose(operation)};
+    if (reconfiguration->target)
+        progress->target = reconfiguration->target->config;
+    if (reconfiguration->step >= STEP_TRANSFER) {
+        const struct transfer_progress all =
+            config_ask_progress(&reconfiguration->question, progress->target.member_count);
+        progress->parts_moved = all.parts_moved;
+        progress->register_count = all.register_count;
+        progress->bytes = all.bytes;
+        progress->stuck_count = all.stuck_count;
+    }
+    if (operation->ask.config)
+        progress->missing = ask_missing(&operation->ask);
+}

@@ -1,0 +1,32 @@
+/*
+ * The allow-list as a file, which hosts read at their start and admins write:
+ *
+ *     closed = true;    # optional
+ *     peers = ( { name = "web"; key = "64 hexadecimal digits"; role = "write"; prefix = "app/"; },
+ *               { name = "s1";  key = "64 hexadecimal digits"; role = "host"; } );
+ *
+ * `prefix` is a text or an array of texts. A file holds no versions and no removed keys.
+ */
+#ifndef CORE_CLI_ALLOW_FILE_H
+#define CORE_CLI_ALLOW_FILE_H
+
+#include "core/allow.h"
+#include "core/cli/conf.h"
+
+#include <stdio.h>
+
+/**
+ * Read a list, for allow_unref(). All its versions are 0.
+ * AREG_EINVAL, AREG_ENOMEM: `why` names the file and, if possible, the line.
+ */
+enum areg_error allow_file_read(const char *path, struct allow_list **list, char why[CONF_WHY_BYTES]) MUST_USE;
+
+/** Print a list in the format of the file, sorted by name. False: out of memory; nothing was printed. */
+bool allow_file_print(FILE *to, const struct allow_list *list) MUST_USE;
+
+/** All records, also of removed keys, by name and then by key. Ends with a NULL; for free(). NULL: out of memory. */
+const struct allow_record **allow_sort_by_name(const struct allow_list *list);
+/** Print the prefixes as in the file: quoted, escaped, and separated by ", ". */
+void grant_print_prefixes(FILE *to, const struct grant *grant);
+
+#endif

@@ -1,0 +1,54 @@
+/*
+ * Reads libconfig files strictly. Every error names its file and line. An unknown name is an error, too, and the
+ * nearest known name is suggested.
+ *
+ * libconfig misreads numbers that do not fit 32 bits, and reports no error. So sizes and durations are strings with
+ * units, all other numbers have a range, and numbers that are too large are found before libconfig reads the file.
+ * Files cannot include others.
+ */
+#ifndef CORE_CLI_CONF_H
+#define CORE_CLI_CONF_H
+
+#include "core/error.h"
+
+#include <libconfig.h>
+
+enum { CONF_WHY_BYTES = 512 };
+
+/**
+ * Parse a file. After AREG_OK the caller must call config_destroy(), and `path` must stay valid until then.
+ * AREG_EINVAL: `why` is "FILE:LINE: sentence".
+ */
+enum areg_error conf_open(config_t *conf, const char *path, char why[CONF_WHY_BYTES]) MUST_USE;
+
+/** Fill in `why` as "FILE:LINE: sentence" about a setting of an open file; returns AREG_EINVAL. */
+enum areg_error conf_blame(const config_setting_t *setting, char why[CONF_WHY_BYTES], const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/** AREG_EINVAL unless `group` is a group and every name in it is one of `names`, which end with a NULL. */
+enum areg_error conf_check_names(const config_setting_t *group, const char *const *names,
+                                 char why[CONF_WHY_BYTES]) MUST_USE;
+
+/**
+ * Copy the string `name` of `group` into `text`, which has room for `text_bytes_max` bytes and a NUL. A missing setting
+ * yields `fallback`, or AREG_EINVAL if `fallback` is NULL.
+ */
+struct conf_text {
+    const char *name;
+    const char *fallback;
+    size_t text_bytes_max;
+};
+enum areg_error conf_get_text(const config_setting_t *group, struct conf_text wanted, char *text,
+                              char why[CONF_WHY_BYTES]) MUST_USE;
+
+/** The whole number of `name` in `group`, in min..max; `fallback` if it is not there. */
+struct conf_number {
+    const char *name;
+    unsigned fallback;
+    unsigned min;
+    unsigned max;
+};
+enum areg_error conf_get_number(const config_setting_t *group, struct conf_number wanted, unsigned *number,
+                                char why[CONF_WHY_BYTES]) MUST_USE;
+
+#endif

@@ -1,0 +1,39 @@
+#include "core/text/escape.h"
+
+#include "core/text/json.h"
+
+#include <string.h>
+
+bool escape_begins_wide_control(const uint8_t *utf8)
+{
+    return utf8[0] == 0xC2 && utf8[1] < 0xA0;
+}
+
+/* `also` is one more character to escape. Plain text is written in runs, because stderr has no buffer. */
+static void print(FILE *to, const uint8_t *at, size_t bytes, char also)
+{
+    const bool is_text = json_is_utf8(at, bytes);
+    size_t printed_bytes = 0;
+    for (size_t i = 0; i < bytes; i++) {
+        const bool is_printable = at[i] < 0x80 ? at[i] >= 0x20 && at[i] != 0x7F && at[i] != also
+                                               : is_text && !escape_begins_wide_control(at + i) &&
+                                                     !(i > 0 && escape_begins_wide_control(at + i - 1));
+        if (is_printable)
+            continue;
+        fwrite(at + printed_bytes, 1, i - printed_bytes, to);
+        fprintf(to, "\\x%02x", at[i]);
+        printed_bytes = i + 1;
+    }
+    if (printed_bytes < bytes)
+        fwrite(at + printed_bytes, 1, bytes - printed_bytes, to);
+}
+
+void escape_print_bytes(FILE *to, const void *data, size_t bytes)
+{
+    print(to, data, bytes, '\\');
+}
+
+void escape_print_message(FILE *to, const char *message)
+{
+    print(to, (const uint8_t *)message, strlen(message), 0);
+}

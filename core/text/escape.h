@@ -1,0 +1,18 @@
+/*
+ * Prints text from users and peers so that a terminal obeys none of it.
+ */
+#ifndef CORE_TEXT_ESCAPE_H
+#define CORE_TEXT_ESCAPE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+
+/** Whether well-formed UTF-8 begins with one of U+0080 to U+009F, which some terminals obey. */
+bool escape_begins_wide_control(const uint8_t *utf8);
+/** Print control characters and backslashes as \xNN; also all bytes above 127, unless the whole is UTF-8. */
+void escape_print_bytes(FILE *to, const void *data, size_t bytes);
+/** The same, but backslashes stay: parts of a message may be escaped already. */
+void escape_print_message(FILE *to, const char *message);
+
+#endif

@@ -1,0 +1,259 @@
+#include "net/crypto/secret_file.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
+#include <sodium/utils.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+/* The longest ring of value keys takes a third of this. */
+enum { FILE_BYTES_MAX = 64 << 10 };
+
+enum areg_error secret_file_fail(enum areg_error error, char why[SECRET_FILE_WHY_BYTES], const char *path,
+                                 const char *format, ...)
+{
+    const int path_bytes = snprintf(why, SECRET_FILE_WHY_BYTES, "%.200s: ", path);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(why + path_bytes, SECRET_FILE_WHY_BYTES - (size_t)path_bytes, format, arguments);
+    va_end(arguments);
+    for (char *at = why; *at; at++)
+        if ((unsigned char)*at < ' ' || *at == 0x7f)
+            *at = '?';
+    return error;
+}
+
+/* ---------------------------------------------------------------- reading */
+
+/* systemd hands a credential to a service through an access control list, whose mask shows as the group's mode. */
+static bool acl_admits_only_us(int fd)
+{
+    struct {
+        struct posix_acl_xattr_header header;
+        struct posix_acl_xattr_entry entries[16];
+    } acl;
+    const ssize_t bytes = fgetxattr(fd, "system.posix_acl_access", &acl, sizeof acl);
+    if (bytes <= (ssize_t)sizeof acl.header)
+        return false;
+    for (size_t i = 0; i < ((size_t)bytes - sizeof acl.header) / sizeof acl.entries[0]; i++) {
+        const unsigned tag = le16toh(acl.entries[i].e_tag);
+        const bool is_us = tag == ACL_USER && le32toh(acl.entries[i].e_id) == geteuid();
+        if (acl.entries[i].e_perm != 0 && tag != ACL_USER_OBJ && tag != ACL_MASK && !is_us)
+            return false;
+    }
+    return true;
+}
+
+static enum areg_error cannot_read(const char *path, const char *kind, char why[SECRET_FILE_WHY_BYTES])
+{
+    const int cause = errno;
+    const bool is_local = cause == EMFILE || cause == ENFILE || cause == EIO;
+    const enum areg_error error = cause == ENOMEM ? AREG_ENOMEM : is_local ? AREG_EIO : AREG_EACCES;
+    const char *remedy = cause == ENOENT   ? "; check the path, or create the file with areg-reconfig keygen"
+                         : cause == EACCES ? "; it must belong to the user who runs this program"
+                                           : "";
+    return secret_file_fail(error, why, path, "cannot read the %s: %s%s", kind, strerror(cause), remedy);
+}
+
+/* `text` has room for FILE_BYTES_MAX + 1. `*bytes` counts what was written to it, also after an error. */
+static enum areg_error read_text(int fd, const char *path, const char *kind, char *text, size_t *bytes,
+                                 char why[SECRET_FILE_WHY_BYTES])
+{
+    struct stat status;
+    if (fstat(fd, &status) != 0)
+        return cannot_read(path, kind, why);
+    if (!S_ISREG(status.st_mode))
+        return secret_file_fail(AREG_EINVAL, why, path, "the %s must be a regular file", kind);
+    if ((status.st_mode & (S_IRWXG | S_IRWXO)) && !acl_admits_only_us(fd))
+        return secret_file_fail(
+            AREG_EACCES, why, path,
+            "other users have access to this %s (mode %03o), so it is not used; run chmod 600 on it", kind,
+            (unsigned)status.st_mode & 0777);
+    for (ssize_t count = 1; count != 0 && *bytes <= FILE_BYTES_MAX;) {
+        count = read(fd, text + *bytes, FILE_BYTES_MAX + 1 - *bytes);
+        if (count < 0 && errno != EINTR)
+            return cannot_read(path, kind, why);
+        *bytes += count > 0 ? (size_t)count : 0;
+    }
+    if (*bytes > FILE_BYTES_MAX || memchr(text, 0, *bytes))
+        return secret_file_fail(AREG_EINVAL, why, path, "this is not a %s", kind);
+    text[*bytes] = 0;
+    return AREG_OK;
+}
+
+struct cursor {
+    char *at;
+    unsigned line;
+};
+
+/* Skip white space and comments. Returns the next character. */
+static char skip_blanks(struct cursor *cursor)
+{
+    for (;; cursor->at++) {
+        if (*cursor->at == '#' || strncmp(cursor->at, "//", 2) == 0)
+            cursor->at += strcspn(cursor->at, "\n");
+        if (!*cursor->at || !strchr(" \t\r\n", *cursor->at))
+            return *cursor->at;
+        cursor->line += *cursor->at == '\n';
+    }
+}
+
+/* Cut the setting at the cursor out of the text, and pass it on. */
+static const char *parse_setting(struct cursor *cursor, secret_setting_fn *take, void *arg)
+{
+    static const char expected[] = "expected a setting of the form name = \"value\";";
+    const char *name = cursor->at;
+    char *name_end = cursor->at += strspn(name, "abcdefghijklmnopqrstuvwxyz_");
+    if (name_end == name || skip_blanks(cursor) != '=')
+        return expected;
+    cursor->at++;
+    if (skip_blanks(cursor) != '"')
+        return expected;
+    const char *value = ++cursor->at;
+    cursor->at += strcspn(value, "\"\n");
+    if (*cursor->at != '"')
+        return expected;
+    *name_end = *cursor->at++ = 0;
+    const char *problem = take(name, value, arg);
+    if (!problem && skip_blanks(cursor) == ';')
+        cursor->at++;
+    return problem;
+}
+
+static enum areg_error parse_text(char *text, const char *path, const char *kind, secret_setting_fn *take, void *arg,
+                                  char why[SECRET_FILE_WHY_BYTES])
+{
+    static const char byte_order_mark[] = "\xef\xbb\xbf";
+    struct cursor cursor = {text, 1};
+    if (strncmp(text, byte_order_mark, strlen(byte_order_mark)) == 0)
+        cursor.at += strlen(byte_order_mark);
+    while (skip_blanks(&cursor)) {
+        const char *problem = parse_setting(&cursor, take, arg);
+        if (problem)
+            return secret_file_fail(AREG_EINVAL, why, path, "not a valid %s: line %u: %s", kind, cursor.line, problem);
+    }
+    return AREG_OK;
+}
+
+enum areg_error secret_file_read(const char *path, const char *kind, secret_setting_fn *take, void *arg,
+                                 char why[SECRET_FILE_WHY_BYTES])
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK); /* opening a FIFO would block */
+    if (fd < 0)
+        return cannot_read(path, kind, why);
+    char *text = malloc(FILE_BYTES_MAX + 1);
+    size_t bytes = 0;
+    enum areg_error error =
+        text ? read_text(fd, path, kind, text, &bytes, why) : secret_file_fail(AREG_ENOMEM, why, path, "out of memory");
+    close(fd);
+    if (!error)
+        error = parse_text(text, path, kind, take, arg, why);
+    if (text)
+        sodium_memzero(text, bytes);
+    free(text);
+    return error;
+}
+
+/* ---------------------------------------------------------------- writing */
+
+int secret_file_open_directory(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    char directory[PATH_MAX] = ".";
+    if (slash)
+        snprintf(directory, sizeof directory, "%.*s", (int)(slash - path + 1), path);
+    return open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+/* Best effort: not every directory can be opened, and not every file system flushes one. */
+static void flush_name(const char *path)
+{
+    const int fd = secret_file_open_directory(path);
+    if (fd < 0)
+        return;
+    fsync(fd);
+    close(fd);
+}
+
+static bool write_text(int fd, const char *text)
+{
+    while (*text) {
+        const ssize_t count = write(fd, text, strlen(text));
+        if (count < 0 && errno != EINTR)
+            return false;
+        text += count > 0 ? count : 0;
+    }
+    return fsync(fd) == 0;
+}
+
+static enum areg_error cannot_write(const char *path, char why[SECRET_FILE_WHY_BYTES])
+{
+    return secret_file_fail(AREG_EIO, why, path, "cannot write the file: %s", strerror(errno));
+}
+
+enum areg_error secret_file_create(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES])
+{
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    if (fd < 0 && errno == EEXIST)
+        return secret_file_fail(AREG_EBUSY, why, path, "the file exists, and was not changed; choose another name");
+    if (fd < 0)
+        return cannot_write(path, why);
+    const enum areg_error error = write_text(fd, text) ? AREG_OK : cannot_write(path, why);
+    close(fd);
+    if (error)
+        unlink(path);
+    else
+        flush_name(path);
+    return error;
+}
+
+enum areg_error secret_file_replace(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES])
+{
+    char temporary[PATH_MAX + 8];
+    snprintf(temporary, sizeof temporary, "%s.%s", path, "XXXXXX");
+    struct stat old;
+    const int fd = stat(path, &old) == 0 ? mkostemp(temporary, O_CLOEXEC) : -1;
+    if (fd < 0)
+        return cannot_write(path, why);
+    const bool has_owner = old.st_uid == geteuid() || fchown(fd, old.st_uid, old.st_gid) == 0;
+    const bool is_done = has_owner && write_text(fd, text) && rename(temporary, path) == 0;
+    const enum areg_error error = is_done ? AREG_OK : cannot_write(path, why);
+    close(fd);
+    if (error)
+        unlink(temporary);
+    else
+        flush_name(path);
+    return error;
+}
+
+/* ---------------------------------------------------------------- secrets */
+
+bool secret_generate(void *to, size_t bytes)
+{
+    ssize_t count;
+    do
+        count = getrandom(to, bytes, 0);
+    while (count < 0 && errno == EINTR);
+    return count == (ssize_t)bytes;
+}
+
+bool secret_parse(const char *text, uint8_t secret[SECRET_BYTES])
+{
+    return strlen(text) == SECRET_TEXT_BYTES - 1 &&
+           sodium_hex2bin(secret, SECRET_BYTES, text, SECRET_TEXT_BYTES - 1, NULL, NULL, NULL) == 0;
+}
+
+const char *secret_print(const uint8_t secret[SECRET_BYTES], char text[SECRET_TEXT_BYTES])
+{
+    return sodium_bin2hex(text, SECRET_TEXT_BYTES, secret, SECRET_BYTES);
+}

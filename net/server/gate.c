@@ -1,0 +1,396 @@
+#include "net/server/gate.h"
+
+#include "core/check.h"
+#include "net/server/door.h"
+#include "net/server/router.h"
+#include "net/socket/clock.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { EVENTS_MAX = 64 };
+
+struct connection {
+    uint64_t id; /* its slot, and a serial number above the lowest 32 bits */
+    struct stream *stream;
+    struct caller caller;
+    struct grant grant;
+    struct sighting *sighting; /* of an open connection; NULL: none */
+    uint64_t sealed_bytes;     /* its share of the gate's */
+    bool awaits_room;
+};
+
+/** An address that has made open connections. */
+struct sighting {
+    char address[CALLER_ADDRESS_BYTES]; /* "": the place is free */
+    unsigned connection_count;
+    uint64_t left_ms;
+};
+
+/* The id of the wake descriptor's events. */
+enum { WAKE_ID = 0 };
+
+struct gate {
+    struct door *door;
+    int epoll_fd;
+    int wake_fd;
+    refusal_fn *refused;
+    void *arg;
+    struct allow_list *list;
+    struct allow_list *hosts; /* the hosts' keys, as the connections were sent them; NULL: there was no memory */
+
+    struct connection **slots;
+    uint32_t slot_count;
+    uint32_t free_slot; /* no earlier one is free */
+    uint32_t serial;
+    unsigned sealed_count;
+    unsigned open_count;
+    uint64_t sealed_bytes;
+    struct sighting sightings[OPEN_CALLER_COUNT_MAX];
+
+    struct epoll_event events[EVENTS_MAX];
+    unsigned event_count;
+    unsigned event_index;      /* the next one; the inbox holds bytes of its connection only */
+    bool has_more;             /* there may be input beyond these events */
+    struct connection *sender; /* of the last packet; no connection is closed before the next gate_receive() */
+    struct inbox inbox;
+};
+
+/* ---------------------------------------------------------------- connections */
+
+static struct connection *find(const struct gate *gate, uint64_t id)
+{
+    struct connection *connection = (uint32_t)id < gate->slot_count ? gate->slots[(uint32_t)id] : NULL;
+    return connection && connection->id == id ? connection : NULL;
+}
+
+static struct connection *find_peer(const struct gate *gate, const struct peer_id *peer)
+{
+    uint64_t id;
+    memcpy(&id, peer->at, sizeof id);
+    return find(gate, id);
+}
+
+/* The place of this address, or else the one that has been idle longest. NULL: all have connections. */
+static struct sighting *sight(struct gate *gate, const char address[CALLER_ADDRESS_BYTES])
+{
+    struct sighting *idlest = NULL;
+    for (struct sighting *one = gate->sightings; one < gate->sightings + OPEN_CALLER_COUNT_MAX; one++) {
+        if (strcmp(one->address, address) == 0)
+            return one;
+        if (one->connection_count == 0 && (!idlest || one->left_ms < idlest->left_ms))
+            idlest = one;
+    }
+    if (idlest)
+        memcpy(idlest->address, address, CALLER_ADDRESS_BYTES);
+    return idlest;
+}
+
+static void drop(struct gate *gate, struct connection *connection)
+{
+    const uint32_t slot = (uint32_t)connection->id;
+    if (gate->event_index < gate->event_count && gate->events[gate->event_index].data.u64 == connection->id)
+        gate->inbox.begin = gate->inbox.end;
+    if (connection->sighting) {
+        connection->sighting->connection_count--;
+        connection->sighting->left_ms = net_now_ms();
+    }
+    --*(connection->caller.has_key ? &gate->sealed_count : &gate->open_count);
+    gate->sealed_bytes -= connection->sealed_bytes;
+    gate->slots[slot] = NULL;
+    gate->free_slot = slot < gate->free_slot ? slot : gate->free_slot;
+    stream_close(connection->stream);
+    free(connection);
+}
+
+static bool find_free_slot(struct gate *gate)
+{
+    while (gate->free_slot < gate->slot_count && gate->slots[gate->free_slot])
+        gate->free_slot++;
+    if (gate->free_slot < gate->slot_count)
+        return true;
+    const uint32_t count = 2 * gate->slot_count + 16;
+    struct connection **slots = realloc(gate->slots, count * sizeof(struct connection *));
+    if (!slots)
+        return false;
+    gate->slots = slots;
+    while (gate->slot_count < count)
+        slots[gate->slot_count++] = NULL;
+    return true;
+}
+
+/* Takes the arrival's stream. NULL: there is no memory, and the stream is closed. */
+static struct connection *add(struct gate *gate, const struct arrival *arrival)
+{
+    struct connection *connection = find_free_slot(gate) ? malloc(sizeof *connection) : NULL;
+    gate->serial = gate->serial % UINT32_MAX + 1;
+    struct epoll_event event = {.events = EPOLLIN, .data.u64 = (uint64_t)gate->serial << 32 | gate->free_slot};
+    if (!connection || epoll_ctl(gate->epoll_fd, EPOLL_CTL_ADD, stream_fd(arrival->stream), &event) != 0) {
+        stream_close(arrival->stream);
+        free(connection);
+        return NULL;
+    }
+    *connection = (struct connection){
+        .id = event.data.u64, .stream = arrival->stream, .caller = arrival->caller, .grant = arrival->grant};
+    gate->slots[gate->free_slot] = connection;
+    ++*(connection->caller.has_key ? &gate->sealed_count : &gate->open_count);
+    if (!connection->caller.has_key && (connection->sighting = sight(gate, connection->caller.address)))
+        connection->sighting->connection_count++;
+    return connection;
+}
+
+/* ---------------------------------------------------------------- sending */
+
+static void flush(struct gate *gate, struct connection *connection, bool has_room)
+{
+    if (has_room)
+        stream_write(connection->stream);
+    const uint64_t queued_bytes = stream_queued_bytes(connection->stream);
+    if (connection->caller.has_key) {
+        gate->sealed_bytes += queued_bytes - connection->sealed_bytes;
+        connection->sealed_bytes = queued_bytes;
+    }
+    if (connection->awaits_room == (queued_bytes > 0))
+        return;
+    connection->awaits_room = queued_bytes > 0;
+    struct epoll_event event = {.events = queued_bytes > 0 ? EPOLLIN | EPOLLOUT : EPOLLIN, .data.u64 = connection->id};
+    CHECK(epoll_ctl(gate->epoll_fd, EPOLL_CTL_MOD, stream_fd(connection->stream), &event) == 0);
+}
+
+/* Takes the packet. */
+static bool send_to(struct gate *gate, struct connection *connection, struct packet *packet)
+{
+    if (!connection || stream_queued_bytes(connection->stream) + packet_bytes(packet) > PEER_QUEUE_BYTES_MAX) {
+        packet_fini(packet);
+        return false;
+    }
+    const bool is_queued = stream_queue(connection->stream, packet);
+    flush(gate, connection, !connection->awaits_room);
+    return is_queued;
+}
+
+bool gate_send(struct gate *gate, const struct peer_id *to, struct packet *packet)
+{
+    return send_to(gate, find_peer(gate, to), packet);
+}
+
+/* ---------------------------------------------------------------- the list */
+
+/* Close the connection if its grant has changed, or if it lacks the hosts' keys and they cannot be sent. */
+static void review(struct gate *gate, struct connection *connection, bool lacks_keys)
+{
+    enum refusal refusal;
+    const struct grant *grant = door_judge(gate->list, &connection->caller, &refusal);
+    bool may_stay = grant && grant_equal(grant, &connection->grant);
+    if (!grant)
+        gate->refused(refusal, &connection->caller, gate->arg);
+    if (may_stay && lacks_keys && connection->caller.has_key) {
+        struct packet keys = {.payload_count = 1};
+        keys.payloads[0] = gate->hosts ? slice_ref(gate->hosts->encoded) : (struct slice){0};
+        may_stay = gate->hosts && send_to(gate, connection, &keys);
+    }
+    if (!may_stay)
+        drop(gate, connection);
+}
+
+static void apply_list(struct gate *gate)
+{
+    struct allow_list *hosts = NULL;
+    const bool are_same = allow_select_hosts(&hosts, gate->list) == AREG_OK && gate->hosts &&
+                          slice_equal(hosts->encoded, gate->hosts->encoded);
+    allow_unref(gate->hosts);
+    gate->hosts = hosts;
+    for (uint32_t i = 0; i < gate->slot_count; i++)
+        if (gate->slots[i])
+            review(gate, gate->slots[i], !are_same);
+}
+
+static void take_news(struct gate *gate)
+{
+    struct allow_list *before = gate->list;
+    struct arrival *arrivals;
+    if (!door_take_news(gate->door, &gate->list, &arrivals))
+        return;
+    if (gate->list != before || !gate->hosts)
+        apply_list(gate);
+    allow_unref(before);
+    while (arrivals) {
+        struct arrival *arrival = arrivals;
+        struct connection *connection = add(gate, arrival);
+        if (connection)
+            review(gate, connection, true);
+        arrivals = arrival->next;
+        free(arrival);
+    }
+}
+
+void gate_set_list(struct gate *gate, struct allow_list *list, bool is_confirmed)
+{
+    door_set_list(gate->door, list, is_confirmed);
+}
+
+void gate_set_key(struct gate *gate, const struct key_pair *own)
+{
+    door_set_key(gate->door, own);
+}
+
+/* ---------------------------------------------------------------- receiving */
+
+/* Replace the events, which are all handled, and send where there is room. True: the wake descriptor is readable. */
+static bool collect(struct gate *gate, int wait_ms)
+{
+    bool is_woken = false;
+    const int count = epoll_wait(gate->epoll_fd, gate->events, EVENTS_MAX, wait_ms);
+    gate->event_index = gate->event_count = 0;
+    gate->has_more = count == EVENTS_MAX;
+    for (int i = 0; i < count; i++) {
+        const struct epoll_event event = gate->events[i];
+        struct connection *connection = find(gate, event.data.u64);
+        is_woken |= event.data.u64 == WAKE_ID;
+        if (connection && (event.events & EPOLLOUT))
+            flush(gate, connection, true);
+        if (connection && (event.events & ~(uint32_t)EPOLLOUT))
+            gate->events[gate->event_count++] = event;
+    }
+    return is_woken;
+}
+
+void gate_wait(struct gate *gate, int wait_ms)
+{
+    uint64_t wake_count;
+    if (gate->event_index == gate->event_count && collect(gate, wait_ms))
+        (void)!read(gate->wake_fd, &wake_count, sizeof wake_count);
+    gate->has_more = true; /* more may come before the caller receives */
+}
+
+/* Read from the connection of the next event. It gets one read, so that all take turns. */
+static bool receive_next(struct gate *gate, struct packet *packet)
+{
+    struct connection *connection = find(gate, gate->events[gate->event_index].data.u64);
+    const enum stream_news news = connection ? stream_receive(connection->stream, &gate->inbox, packet) : STREAM_QUIET;
+    if (news == STREAM_FORGED)
+        gate->refused(REFUSAL_FORGED, &connection->caller, gate->arg);
+    if (news == STREAM_FORGED || news == STREAM_LOST)
+        drop(gate, connection);
+    else if (connection)
+        gate->has_more |= !stream_is_drained(connection->stream);
+    if (gate->inbox.begin == gate->inbox.end)
+        gate->event_index++;
+    gate->sender = news == STREAM_PACKET ? connection : NULL;
+    return news == STREAM_PACKET;
+}
+
+bool gate_receive(struct gate *gate, struct peer_id *from, struct packet *packet)
+{
+    gate->sender = NULL;
+    if (gate->event_index == gate->event_count && gate->has_more)
+        collect(gate, 0);
+    take_news(gate);
+    while (gate->event_index < gate->event_count) {
+        if (!receive_next(gate, packet))
+            continue;
+        from->bytes = sizeof gate->sender->id;
+        memcpy(from->at, &gate->sender->id, from->bytes);
+        return true;
+    }
+    gate->has_more = true;
+    return false;
+}
+
+const struct caller *gate_caller(const struct gate *gate, const struct grant **grant)
+{
+    *grant = &gate->sender->grant;
+    return &gate->sender->caller;
+}
+
+/* ---------------------------------------------------------------- figures */
+
+uint64_t gate_queued_bytes(const struct gate *gate, const struct peer_id *peer)
+{
+    const struct connection *connection = find_peer(gate, peer);
+    return connection ? stream_queued_bytes(connection->stream) : 0;
+}
+
+uint64_t gate_sealed_bytes(const struct gate *gate)
+{
+    return gate->sealed_bytes;
+}
+
+static int compare_idle(const void *a, const void *b)
+{
+    const struct open_caller *callers[] = {a, b};
+    if (callers[0]->idle_ms != callers[1]->idle_ms)
+        return callers[0]->idle_ms < callers[1]->idle_ms ? -1 : 1;
+    return (int)callers[1]->connection_count - (int)callers[0]->connection_count;
+}
+
+void gate_figures(const struct gate *gate, struct gate_figures *figures)
+{
+    const uint64_t time_ms = net_now_ms();
+    *figures = (struct gate_figures){.sealed_count = gate->sealed_count,
+                                     .open_count = gate->open_count,
+                                     .handshake_count = door_handshake_count(gate->door)};
+    for (const struct sighting *one = gate->sightings; one < gate->sightings + OPEN_CALLER_COUNT_MAX; one++) {
+        if (!one->address[0])
+            continue;
+        struct open_caller *caller = &figures->open_callers[figures->open_caller_count++];
+        memcpy(caller->address, one->address, sizeof caller->address);
+        caller->connection_count = one->connection_count;
+        caller->idle_ms = one->connection_count ? 0 : time_ms - one->left_ms;
+    }
+    qsort(figures->open_callers, figures->open_caller_count, sizeof figures->open_callers[0], compare_idle);
+}
+
+/* ---------------------------------------------------------------- open, close */
+
+enum areg_error gate_open(struct gate **gate, int listen_fd, int wake_fd, const struct gate_options *options)
+{
+    struct gate *made = calloc(1, sizeof *made);
+    struct epoll_event event = {.events = EPOLLIN, .data.u64 = WAKE_ID};
+    if (!made) {
+        close(listen_fd);
+        return AREG_ENOMEM;
+    }
+    made->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    made->wake_fd = wake_fd;
+    made->refused = options->refused;
+    made->arg = options->arg;
+    enum areg_error error = door_open(&made->door, listen_fd, wake_fd, options);
+    if (!error && epoll_ctl(made->epoll_fd, EPOLL_CTL_ADD, wake_fd, &event) != 0)
+        error = AREG_EIO;
+    if (error)
+        gate_close(made, 0);
+    else
+        *gate = made;
+    return error;
+}
+
+/* Close the connections that have sent everything; all if `is_late`. Returns whether any are left. */
+static bool end_connections(struct gate *gate, bool is_late)
+{
+    for (uint32_t i = 0; i < gate->slot_count; i++)
+        if (gate->slots[i] && (is_late || !gate->slots[i]->awaits_room))
+            drop(gate, gate->slots[i]);
+    return gate->sealed_count + gate->open_count > 0;
+}
+
+void gate_close(struct gate *gate, uint32_t linger_ms)
+{
+    if (!gate)
+        return;
+    door_close(gate->door);
+    const uint64_t until_ms = net_now_ms() + linger_ms;
+    while (end_connections(gate, net_now_ms() >= until_ms)) {
+        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+        collect(gate, 0);
+    }
+    if (gate->epoll_fd >= 0)
+        close(gate->epoll_fd);
+    allow_unref(gate->list);
+    allow_unref(gate->hosts);
+    free(gate->slots);
+    free(gate);
+}

@@ -1,0 +1,96 @@
+/*
+ * The socket of a host that has a key. It serves sealed connections, and open ones while the cluster is not closed, all
+ * on one port. net/server/router.h creates it, and moves the packets.
+ *
+ * ZeroMQ is not used here: it buffers whatever a stranger sends, and cannot close a single connection. Strangers meet
+ * only the door (net/server/door.h), which has a thread of its own.
+ *
+ * The functions belong to the router's thread, unless they say otherwise.
+ */
+#ifndef NET_SERVER_GATE_H
+#define NET_SERVER_GATE_H
+
+#include "core/allow.h"
+#include "core/config.h"
+#include "net/crypto/key_file.h"
+
+struct gate;
+struct packet;
+struct peer_id;
+
+/** Room for a numeric IP address, without a port. */
+enum { CALLER_ADDRESS_BYTES = 46 };
+
+/** The other end of a connection. */
+struct caller {
+    char address[CALLER_ADDRESS_BYTES];
+    bool has_key; /* it has proved `key` */
+    struct public_key key;
+    char name[HOST_ID_BYTES_MAX + 1]; /* of the key in the allow-list; "": none */
+};
+
+/** Why a connection was refused or closed. */
+enum refusal {
+    REFUSAL_UNLISTED,
+    REFUSAL_REMOVED,
+    REFUSAL_OPEN,      /* no key, and the cluster is closed */
+    REFUSAL_HANDSHAKE, /* malformed, forged or replayed */
+    REFUSAL_FORGED,    /* a sealed packet was changed, invented or replayed */
+    REFUSAL_COUNT,
+};
+/** Runs on the router's thread or on the door's, possibly on both at once. */
+typedef void refusal_fn(enum refusal refusal, const struct caller *caller, void *arg);
+
+struct gate_options {
+    struct host_id host;
+    const struct key_pair *own; /* copied */
+    struct allow_list *list;    /* referenced; not confirmed yet */
+    refusal_fn *refused;
+    void *arg;
+};
+
+/**
+ * Judge all connections by this list from now on; any thread. A connection whose key was removed or has another grant
+ * is closed, and so are open ones if the list is closed. The others are sent the hosts' keys.
+ *
+ * @is_confirmed  False: the list may be out of date. Only listed admins and hosts get in; other connections are closed
+ *                without a verdict, so to them the host is down.
+ */
+void gate_set_list(struct gate *gate, struct allow_list *list, bool is_confirmed);
+/** Prove another key on new connections; any thread. */
+void gate_set_key(struct gate *gate, const struct key_pair *own);
+
+/** The sender of the last packet, and its grant; lent until the next router_receive(). */
+const struct caller *gate_caller(const struct gate *gate, const struct grant **grant);
+
+/** Bytes queued for one peer. */
+uint64_t gate_queued_bytes(const struct gate *gate, const struct peer_id *peer);
+/** Sealed bytes queued for all peers. Their payloads were released when they were sealed. */
+uint64_t gate_sealed_bytes(const struct gate *gate);
+
+/** An address that has made open connections. */
+struct open_caller {
+    char address[CALLER_ADDRESS_BYTES];
+    unsigned connection_count; /* at present */
+    uint64_t idle_ms;          /* since its last connection ended; 0 while it has one */
+};
+
+struct gate_figures {
+    unsigned sealed_count; /* connections at present */
+    unsigned open_count;
+    unsigned handshake_count;
+    unsigned open_caller_count;
+    struct open_caller open_callers[OPEN_CALLER_COUNT_MAX]; /* those with connections, then the latest others */
+};
+void gate_figures(const struct gate *gate, struct gate_figures *figures);
+
+/* ---------------------------------------------------------------- for the router, whose functions these mirror */
+
+/** Takes `listen_fd`, also after an error. The eventfd `wake_fd` ends gate_wait(). AREG_ENOMEM, AREG_EIO. */
+enum areg_error gate_open(struct gate **gate, int listen_fd, int wake_fd, const struct gate_options *options) MUST_USE;
+void gate_close(struct gate *gate, uint32_t linger_ms);
+bool gate_receive(struct gate *gate, struct peer_id *from, struct packet *packet);
+bool gate_send(struct gate *gate, const struct peer_id *to, struct packet *packet);
+void gate_wait(struct gate *gate, int wait_ms);
+
+#endif

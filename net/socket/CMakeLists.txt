@@ -1,0 +1,1 @@
+areg_folder(LIBRARIES areg_net_crypto areg_core_os)

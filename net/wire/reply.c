@@ -1,0 +1,395 @@
+#include "net/wire/reply.h"
+
+#include "core/check.h"
+#include "net/wire/ballot.h"
+#include "net/wire/entry.h"
+#include "net/wire/seal.h"
+
+enum { REPLY_HEAD_FIELD_COUNT = 7 };
+
+/* ---------------------------------------------------------------- the bodies: validate, encode, decode */
+
+static const char *hello_problem(const struct reply *reply)
+{
+    struct host_id parsed;
+    return host_id_parse(reply->hello.host.text, &parsed) ? NULL : "the host's id is invalid";
+}
+
+static void put_hello(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_text(writer, reply->hello.host.text);
+    field_put_number(writer, reply->hello.incarnation);
+    field_put_number(writer, reply->hello.version_min);
+    field_put_number(writer, reply->hello.version_max);
+}
+
+static void get_hello(struct field_reader *reader, struct reply *reply)
+{
+    struct hello_reply *hello = &reply->hello;
+    hello->host = field_get_host_id(reader);
+    hello->incarnation = field_get_number(reader, UINT64_MAX, "the incarnation is not a number");
+    hello->version_min = (uint32_t)field_get_number(reader, UINT32_MAX, "the lowest version is not a 32-bit number");
+    hello->version_max = (uint32_t)field_get_number(reader, UINT32_MAX, "the highest version is not a 32-bit number");
+}
+
+static void put_tag(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_tag(writer, reply->tag.newest);
+    field_put_bool(writer, reply->tag.is_full);
+}
+
+static void get_tag(struct field_reader *reader, struct reply *reply)
+{
+    reply->tag.newest = field_get_tag(reader, "the newest tag is malformed");
+    reply->tag.is_full = field_get_bool(reader, "`is full` is not a boolean");
+}
+
+static const char *data_problem(const struct reply *reply)
+{
+    const struct data_reply *data = &reply->data;
+    if (data->entry_count > ENTRY_COUNT_MAX)
+        return "too many entries";
+    for (unsigned i = 0; i < data->entry_count; i++) {
+        const char *problem = entry_problem(&data->entries[i]);
+        if (problem)
+            return problem;
+        if (i > 0 && tag_compare(data->entries[i - 1].tag, data->entries[i].tag) >= 0)
+            return "the entries are not in the order of their tags";
+    }
+    return !data->has_fragment && reply->payload.bytes > 0 ? "a fragment without a tag" : NULL;
+}
+
+static void put_data(struct bytes_writer *writer, const struct reply *reply)
+{
+    const struct data_reply *data = &reply->data;
+    field_put_tag(writer, data->trimmed);
+    field_put_tag(writer, data->confirmed);
+    field_put_array(writer, data->entry_count);
+    for (unsigned i = 0; i < data->entry_count; i++)
+        entry_put(writer, &data->entries[i]);
+    if (data->has_fragment)
+        field_put_tag(writer, data->fragment_tag);
+    else
+        field_put_nil(writer);
+    if (!tag_is_zero(data->promised))
+        field_put_tag(writer, data->promised);
+}
+
+static void get_data(struct field_reader *reader, struct reply *reply)
+{
+    struct data_reply *data = &reply->data;
+    data->trimmed = field_get_tag(reader, "the trimmed tag is malformed");
+    data->confirmed = field_get_tag(reader, "the confirmed tag is malformed");
+    data->entry_count = field_open_array(reader, "the entries are not an array");
+    if (data->entry_count > ENTRY_COUNT_MAX)
+        field_fail(reader, "too many entries");
+    for (unsigned i = 0; !reader->why && i < data->entry_count; i++)
+        entry_get(reader, &data->entries[i]);
+    field_close_array(reader);
+    data->has_fragment = !field_take_nil(reader);
+    if (data->has_fragment)
+        data->fragment_tag = field_get_tag(reader, "the fragment's tag is malformed");
+    if (field_has_more(reader) && !field_take_nil(reader))
+        data->promised = field_get_tag(reader, "the promised tag is malformed");
+}
+
+static void put_keys(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_bool(writer, reply->keys.has_more);
+}
+
+static void get_keys(struct field_reader *reader, struct reply *reply)
+{
+    reply->keys.has_more = field_get_bool(reader, "`has more` is not a boolean");
+}
+
+/* Of PREPARE and ACCEPT. */
+static const char *consensus_problem(const struct reply *reply)
+{
+    const struct consensus_reply *consensus = &reply->consensus;
+    if (consensus->descriptor.bytes > CONFIG_ENCODED_BYTES_MAX)
+        return "the accepted descriptor is too long";
+    return ballot_is_none(consensus->accepted) != (consensus->descriptor.bytes == 0)
+               ? "an accepted descriptor without a ballot, or an accepted ballot without a descriptor"
+               : NULL;
+}
+
+static void put_consensus(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_bool(writer, reply->consensus.is_granted);
+    ballot_put(writer, reply->consensus.promised);
+    ballot_put(writer, reply->consensus.accepted);
+    field_put_bin_or_nil(writer, reply->consensus.descriptor);
+}
+
+static void get_consensus(struct field_reader *reader, struct reply *reply)
+{
+    struct consensus_reply *consensus = &reply->consensus;
+    consensus->is_granted = field_get_bool(reader, "`is granted` is not a boolean");
+    consensus->promised = ballot_get(reader, "the promised ballot is malformed");
+    consensus->accepted = ballot_get(reader, "the accepted ballot is malformed");
+    consensus->descriptor =
+        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the accepted descriptor is malformed or too long");
+}
+
+static void put_adopt(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_bool(writer, reply->adopt.is_adopted);
+}
+
+static void get_adopt(struct field_reader *reader, struct reply *reply)
+{
+    reply->adopt.is_adopted = field_get_bool(reader, "`is adopted` is not a boolean");
+}
+
+static void put_transfer(struct bytes_writer *writer, const struct reply *reply)
+{
+    const struct transfer_progress *progress = &reply->transfer;
+    field_put_number(writer, progress->parts_given);
+    field_put_number(writer, progress->parts_moved);
+    field_put_number(writer, progress->register_count);
+    field_put_number(writer, progress->bytes);
+    field_put_bool(writer, progress->is_paused);
+    field_put_number(writer, progress->bytes_per_s);
+    field_put_number(writer, progress->stuck_count);
+}
+
+static void get_transfer(struct field_reader *reader, struct reply *reply)
+{
+    struct transfer_progress *progress = &reply->transfer;
+    progress->parts_given =
+        (uint32_t)field_get_number(reader, UINT32_MAX, "the slices that were given are not a 32-bit number");
+    progress->parts_moved =
+        (uint32_t)field_get_number(reader, UINT32_MAX, "the slices that were moved are not a 32-bit number");
+    progress->register_count = field_get_number(reader, UINT64_MAX, "the count of registers is not a number");
+    progress->bytes = field_get_number(reader, UINT64_MAX, "the bytes that were moved are not a number");
+    progress->is_paused = field_get_bool(reader, "`is paused` is not a boolean");
+    progress->bytes_per_s = field_get_number(reader, UINT64_MAX, "the rate limit is not a number");
+    progress->stuck_count =
+        (uint32_t)field_get_number(reader, UINT32_MAX, "the count of stuck registers is not a 32-bit number");
+}
+
+static const char *settle_problem(const struct reply *reply)
+{
+    const struct settle_reply *settle = &reply->settle;
+    if (settle->result > SETTLED_ABSENT)
+        return "the result of a settle is invalid";
+    if (settle->value_bytes > (settle->result == SETTLED_OTHER ? AREG_VALUE_BYTES_MAX : 0))
+        return "the size of the settled value is out of range";
+    return reply->payload.bytes == 0 || reply->payload.bytes == settle->value_bytes
+               ? NULL
+               : "the settled value is not of the announced size";
+}
+
+static void put_settle(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_number(writer, reply->settle.result);
+    field_put_tag(writer, reply->settle.tag);
+    field_put_number(writer, reply->settle.value_bytes);
+}
+
+static void get_settle(struct field_reader *reader, struct reply *reply)
+{
+    struct settle_reply *settle = &reply->settle;
+    settle->result = (enum settle_result)field_get_number(reader, SETTLED_ABSENT, "the result of a settle is invalid");
+    settle->tag = field_get_tag(reader, "the settled tag is malformed");
+    settle->value_bytes = (uint32_t)field_get_number(reader, UINT32_MAX, "a size that is not a 32-bit number");
+}
+
+static void put_allow(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_bool(writer, reply->allow.is_fresh);
+}
+
+static void get_allow(struct field_reader *reader, struct reply *reply)
+{
+    reply->allow.is_fresh = field_get_bool(reader, "`is fresh` is not a boolean");
+}
+
+static void put_denial(struct bytes_writer *writer, const struct reply *reply)
+{
+    field_put_number(writer, reply->denial);
+}
+
+/* Older releases send no reason. One that only a later release knows is reported as a matter of the role. */
+static void get_denial(struct field_reader *reader, struct reply *reply)
+{
+    if (!field_has_more(reader))
+        return;
+    const uint64_t number = field_get_number(reader, UINT64_MAX, "the reason of a denial is not a number");
+    reply->denial = number <= DENIAL_MAX ? (enum denial)number : DENIAL_ROLE;
+}
+
+/* ---------------------------------------------------------------- the kinds */
+
+struct reply_kind {
+    uint32_t payload_bytes_max;
+    bool has_payload_seal; /* which is one more field, after those of the body */
+    uint32_t body_field_count;
+    const char *(*problem)(const struct reply *reply); /* NULL: any body is good */
+    void (*put_body)(struct bytes_writer *writer, const struct reply *reply);
+    void (*get_body)(struct field_reader *reader, struct reply *reply);
+};
+
+/* The formats of OK replies, indexed by kind from 1, without gaps. */
+static const struct reply_kind kinds[] = {
+    [MESSAGE_HELLO] = {CLUSTER_ENCODED_BYTES_MAX, true, 4, hello_problem, put_hello, get_hello},
+    [MESSAGE_GET_TAG] = {0, false, 2, NULL, put_tag, get_tag},
+    [MESSAGE_GET_DATA] = {AREG_VALUE_BYTES_MAX, false, 4, data_problem, put_data, get_data},
+    [MESSAGE_PUT_DATA] = {0},
+    [MESSAGE_CONFIRM] = {0},
+    [MESSAGE_LIST_KEYS] = {KEY_PAGE_BYTES_MAX, true, 1, NULL, put_keys, get_keys},
+    [MESSAGE_STATUS] = {STATUS_BYTES_MAX, true, 0, NULL, NULL, NULL},
+    [MESSAGE_READ_CONFIG] = {0},
+    [MESSAGE_WRITE_CONFIG] = {0},
+    [MESSAGE_PREPARE] = {0, false, 4, consensus_problem, put_consensus, get_consensus},
+    [MESSAGE_ACCEPT] = {0, false, 4, consensus_problem, put_consensus, get_consensus},
+    [MESSAGE_JOIN] = {0},
+    [MESSAGE_FINALIZE] = {0},
+    [MESSAGE_HINT] = {0},
+    [MESSAGE_ADOPT] = {0, false, 1, NULL, put_adopt, get_adopt},
+    [MESSAGE_TRANSFER] = {0, false, 7, NULL, put_transfer, get_transfer},
+    [MESSAGE_REGISTER] = {0},
+    [MESSAGE_CLAIM] = {0, false, 4, data_problem, put_data, get_data},
+    [MESSAGE_SETTLE] = {AREG_VALUE_BYTES_MAX, true, 3, settle_problem, put_settle, get_settle},
+    [MESSAGE_ALLOW] = {ALLOW_ENCODED_BYTES_MAX, true, 1, NULL, put_allow, get_allow},
+    [MESSAGE_SCRUB] = {0},
+    [MESSAGE_READ_HISTORY] = {HISTORY_PAGE_BYTES_MAX, true, 0, NULL, NULL, NULL},
+    [MESSAGE_WRITE_HISTORY] = {0},
+};
+
+/* The formats of replies with any other status. */
+static const struct reply_kind version_kind = {0, false, 4, hello_problem, put_hello, get_hello};
+static const struct reply_kind denial_kind = {0, false, 1, NULL, put_denial, get_denial};
+static const struct reply_kind refusal_kind = {0};
+
+static const struct reply_kind *kind_of(uint64_t number, enum reply_status status)
+{
+    if (number < 1 || number >= sizeof kinds / sizeof kinds[0])
+        return NULL;
+    if (status == REPLY_OK)
+        return &kinds[number];
+    if (status == REPLY_DENIED)
+        return &denial_kind;
+    return status == REPLY_VERSION ? &version_kind : &refusal_kind;
+}
+
+/* Check that the status of `next` fits the reply. The descriptor's content is not checked. */
+static const char *next_problem(const struct reply *reply)
+{
+    const struct link *next = &reply->next;
+    if (next->status > LINK_FINALIZED)
+        return "the successor's status is unknown";
+    if (next->descriptor.bytes > CONFIG_ENCODED_BYTES_MAX)
+        return "the successor's descriptor is too long";
+    if ((next->status == LINK_NONE) != (next->descriptor.bytes == 0))
+        return "the successor's status and descriptor do not match";
+    if (reply->status == REPLY_RETIRED && next->status != LINK_FINALIZED)
+        return "a RETIRED reply lacks the finalized configuration";
+    if (reply->status == REPLY_UNKNOWN_CONFIG && next->status == LINK_PENDING)
+        return "an UNKNOWN_CONFIG reply names a pending successor";
+    if (reply->status != REPLY_OK)
+        return NULL;
+    if (reply->kind == MESSAGE_HINT)
+        return next->status == LINK_FINALIZED ? NULL : "a hint without a finalized configuration";
+    return next->status == LINK_FINALIZED ? "an OK reply names a finalized successor" : NULL;
+}
+
+/* Why the reply is invalid, as a static text; NULL: it is valid. Used before encoding and after decoding. */
+static const char *reply_problem(const struct reply *reply)
+{
+    const struct reply_kind *kind = kind_of(reply->kind, reply->status);
+    if (!kind)
+        return "an unknown kind of reply";
+    if (reply->status > REPLY_OVERTAKEN)
+        return "an unknown status";
+    const char *problem = next_problem(reply);
+    if (problem)
+        return problem;
+    if (reply->payload.bytes > kind->payload_bytes_max)
+        return "the payload is too large, or does not belong there";
+    return kind->problem ? kind->problem(reply) : NULL;
+}
+
+/* These replies may end with the state of the fence, and a HELLO then with numbers. Older releases skip both. */
+static bool may_show_fence(const struct reply *reply)
+{
+    return reply->status == REPLY_OK ? reply->kind == MESSAGE_HELLO
+                                     : reply->status == REPLY_BUSY || reply->status == REPLY_UNKNOWN_CONFIG;
+}
+
+static unsigned fence_field_count(const struct reply *reply)
+{
+    if (!may_show_fence(reply))
+        return 0;
+    return reply->status == REPLY_OK && reply->hello.numbers.bytes > 0 ? 2 : reply->fence != FENCE_NONE;
+}
+
+static void get_fence(struct field_reader *reader, struct reply *reply)
+{
+    if (!may_show_fence(reply) || !field_has_more(reader))
+        return;
+    /* A state of a later release is one in which the host does not vote. */
+    const uint64_t state = field_get_number(reader, UINT64_MAX, "the state of the fence is not a number");
+    reply->fence = state <= FENCE_OUTVOTED ? (enum fence_state)state : FENCE_WAITING;
+    if (reply->status == REPLY_OK && field_has_more(reader))
+        reply->hello.numbers =
+            field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");
+}
+
+void reply_put(struct bytes_writer *writer, const struct reply *reply)
+{
+    CHECK(reply_problem(reply) == NULL);
+    const struct reply_kind *kind = kind_of(reply->kind, reply->status);
+    const bool has_promise = kind->put_body == put_data && !tag_is_zero(reply->data.promised);
+    const unsigned fence_count = fence_field_count(reply);
+    field_put_array(writer, REPLY_HEAD_FIELD_COUNT + kind->body_field_count + has_promise + kind->has_payload_seal +
+                                fence_count);
+    field_put_number(writer, reply->kind);
+    field_put_number(writer, reply->op);
+    field_put_number(writer, reply->phase);
+    field_put_number(writer, reply->status);
+    field_put_number(writer, reply->next.status);
+    field_put_bin_or_nil(writer, reply->next.descriptor);
+    field_put_size_or_nil(writer, reply->payload.bytes);
+    if (kind->put_body)
+        kind->put_body(writer, reply);
+    if (kind->has_payload_seal)
+        field_put_number(writer, seal_of(reply->payload));
+    if (fence_count > 0)
+        field_put_number(writer, reply->fence);
+    if (fence_count > 1)
+        field_put_bin(writer, reply->hello.numbers);
+}
+
+void reply_get(struct field_reader *reader, struct reply *reply, struct payload_seal *payload_seal)
+{
+    *reply = (struct reply){0};
+    *payload_seal = (struct payload_seal){0};
+    field_open_array(reader, "a reply is not an array");
+    const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a reply is not a number");
+    reply->op = field_get_number(reader, UINT64_MAX, "the operation is not a number");
+    reply->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is not a 32-bit number");
+    reply->status = (enum reply_status)field_get_number(reader, REPLY_OVERTAKEN, "an unknown status");
+    reply->next.status =
+        (enum link_status)field_get_number(reader, LINK_FINALIZED, "the successor's status is unknown");
+    reply->next.descriptor =
+        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the successor's descriptor is malformed or too long");
+    reply->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
+    const struct reply_kind *kind = kind_of(number, reply->status);
+    if (!kind) {
+        field_fail(reader, "an unknown kind of reply");
+        return;
+    }
+    reply->kind = (enum message_kind)number;
+    if (kind->get_body)
+        kind->get_body(reader, reply);
+    payload_seal->is_there = kind->has_payload_seal;
+    if (payload_seal->is_there)
+        payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
+    get_fence(reader, reply);
+    field_close_array(reader);
+    const char *problem = reader->why ? NULL : reply_problem(reply);
+    if (problem)
+        field_fail(reader, problem);
+}

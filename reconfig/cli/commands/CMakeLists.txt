@@ -1,0 +1,1 @@
+areg_folder(PROGRAM areg-reconfig LIBRARIES areg_reconfig_cli)

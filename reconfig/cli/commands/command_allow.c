@@ -1,0 +1,391 @@
+/* areg-reconfig allow: adds, removes and lists the keys that the cluster, or an allow file, admits. */
+#include "core/cli/allow_file.h"
+#include "core/cli/table.h"
+#include "core/text/json.h"
+#include "core/text/suggest.h"
+#include "reconfig/cli/allow_edit.h"
+#include "reconfig/cli/allow_place.h"
+#include "reconfig/cli/print.h"
+
+#include <assert.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static_assert((int)FLAG_TEXT_COUNT_MAX <= (int)GRANT_PREFIX_COUNT_MAX, "a grant has room for every --prefix");
+
+struct allow_flags {
+    const char *role;
+    struct flag_texts prefixes;
+    const char *file;
+    bool takes_all;
+    bool is_forced;
+    bool exports;
+};
+
+/* ---------------------------------------------------------------- arguments */
+
+/* Errors never repeat a KEY, or a word in its place: it may be a secret. */
+
+static bool has_key_suffix(const char *word)
+{
+    const char *suffix = strrchr(word, '.');
+    return suffix && strcmp(suffix, ".secret") == 0;
+}
+
+static bool has_secret(const char *path, const struct public_key *key)
+{
+    struct key_pair pair;
+    char why[KEY_FILE_WHY_BYTES];
+    if (!path || key_file_read(path, &pair, why) != AREG_OK)
+        return false;
+    const bool is_same = memcmp(pair.secret, key->bytes, sizeof pair.secret) == 0;
+    key_pair_wipe(&pair);
+    return is_same;
+}
+
+/* A secret looks like a public key, so it is recognized only if its file is at hand. */
+static bool is_known_secret(const struct call *call, const struct public_key *key)
+{
+    glob_t found = {0};
+    bool is_secret = has_secret(call->flags.secret, key) || has_secret(getenv("AREG_SECURITY_SECRET"), key);
+    if (glob("*.secret", 0, NULL, &found) == 0)
+        for (size_t i = 0; i < found.gl_pathc && !is_secret; i++)
+            is_secret = has_secret(found.gl_pathv[i], key);
+    globfree(&found);
+    return is_secret;
+}
+
+/* A public key, or the path of a key file, of which only the public key is used. */
+static enum exit_code parse_key(const struct call *call, const char *word, struct public_key *key)
+{
+    if (public_key_parse(word, key) && is_known_secret(call, key))
+        return call_fail_usage(call, "KEY is the secret of a key file, not its public key; nothing was sent or "
+                                     "written. Your shell's history may now hold the secret, so make a new key");
+    if (public_key_parse(word, key))
+        return EXIT_CODE_OK;
+    if (!has_key_suffix(word) && access(word, F_OK) != 0)
+        return call_fail_usage(call, "KEY must be 64 hexadecimal digits, as printed by areg-reconfig keygen, or the "
+                                     "path of a key file");
+    struct key_pair pair;
+    char why[KEY_FILE_WHY_BYTES];
+    const enum areg_error error = key_file_read(word, &pair, why);
+    if (error)
+        return call_fail_error(call, error, "%s", make_printable(why));
+    *key = pair.public;
+    key_pair_wipe(&pair);
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code parse_grant(const struct call *call, const struct allow_flags *flags, struct grant *grant)
+{
+    static const char *const roles[] = {"read", "write", "admin", "host", NULL};
+    if (!flags->role || !role_parse(flags->role, &grant->role)) {
+        const char *near = flags->role ? text_suggest(flags->role, roles) : NULL;
+        return call_fail_usage(call, "give --role read, write, admin or host%s%s%s", near ? " (did you mean " : "",
+                               near ? near : "", near ? "?)" : "");
+    }
+    if (flags->prefixes.count > 0 && grant->role > ROLE_WRITE)
+        return call_fail_usage(call, "only the roles read and write can have a --prefix");
+    for (unsigned i = 0; i < flags->prefixes.count; i++) {
+        const char *prefix = flags->prefixes.at[i];
+        if (!prefix[0] || strlen(prefix) > GRANT_PREFIX_BYTES_MAX)
+            return call_fail_usage(call, "--prefix takes 1 to %d bytes; leave it out to allow all registers",
+                                   GRANT_PREFIX_BYTES_MAX);
+        memcpy(grant->prefixes[grant->prefix_count++], prefix, strlen(prefix) + 1);
+    }
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code parse_add(const struct call *call, const struct allow_flags *flags, struct allow_edit *edit)
+{
+    if (call->word_count != 3 || flags->takes_all || flags->exports)
+        return call_fail_usage(call, "usage: areg-reconfig allow add NAME KEY --role ROLE [--prefix PREFIX]...");
+    if (!name_is_valid(call->words[1], HOST_ID_BYTES_MAX))
+        return call_fail_usage(call,
+                               "NAME comes before KEY; it must have 1 to %d letters, digits, '-', '_' and '.', and "
+                               "begin with a letter or digit",
+                               HOST_ID_BYTES_MAX);
+    edit->kind = EDIT_ADD;
+    snprintf(edit->record.name, sizeof edit->record.name, "%s", call->words[1]);
+    const enum exit_code code = parse_grant(call, flags, &edit->record.grant);
+    return code ? code : parse_key(call, call->words[2], &edit->record.key);
+}
+
+static enum exit_code parse_del(const struct call *call, const struct allow_flags *flags, struct allow_edit *edit)
+{
+    if (call->word_count != 2 || flags->role || flags->prefixes.count > 0 || flags->exports)
+        return call_fail_usage(call, "usage: areg-reconfig allow del KEY | NAME [--all]");
+    const bool is_key_file = has_key_suffix(call->words[1]) && access(call->words[1], F_OK) == 0;
+    if (name_is_valid(call->words[1], HOST_ID_BYTES_MAX) && !is_key_file) {
+        edit->kind = flags->takes_all ? EDIT_REMOVE_ALL : EDIT_REMOVE_NAME;
+        snprintf(edit->record.name, sizeof edit->record.name, "%s", call->words[1]);
+        return EXIT_CODE_OK;
+    }
+    if (flags->takes_all)
+        return call_fail_usage(call, "--all removes all keys of a NAME, so give a name");
+    edit->kind = EDIT_REMOVE_KEY;
+    return parse_key(call, call->words[1], &edit->record.key);
+}
+
+/* ---------------------------------------------------------------- printing */
+
+static void print_record_json(const struct allow_record *record)
+{
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    printf("{\"name\":\"%s\",\"key\":\"%s\",\"role\":\"%s\",\"prefixes\":[", record->name,
+           public_key_print(&record->key, key), role_name(record->grant.role));
+    for (unsigned i = 0; i < record->grant.prefix_count; i++) {
+        const char *prefix = record->grant.prefixes[i];
+        fputs(i > 0 ? "," : "", stdout);
+        if (json_is_utf8(prefix, strlen(prefix))) {
+            json_print_string(stdout, prefix, strlen(prefix));
+            continue;
+        }
+        putchar('{');
+        json_print_member(stdout, "prefix", prefix, strlen(prefix));
+        putchar('}');
+    }
+    fputs("]}", stdout);
+}
+
+static void print_records_json(const char *name, const struct allow_record **sorted, bool are_removed)
+{
+    printf(",\"%s\":[", name);
+    for (unsigned i = 0, count = 0; sorted[i]; i++)
+        if (sorted[i]->is_removed == are_removed) {
+            fputs(count++ ? "," : "", stdout);
+            print_record_json(sorted[i]);
+        }
+    putchar(']');
+}
+
+struct peer_row {
+    char name[HOST_ID_BYTES_MAX + 1];
+    char role[sizeof "removed"];
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    char prefixes[GRANT_PREFIX_COUNT_MAX * (4 * GRANT_PREFIX_BYTES_MAX + 4)]; /* enough if every byte is escaped */
+};
+
+static void fill_row(const struct allow_record *record, struct peer_row *row)
+{
+    snprintf(row->name, sizeof row->name, "%s", record->name);
+    snprintf(row->role, sizeof row->role, "%s", record->is_removed ? "removed" : role_name(record->grant.role));
+    public_key_print(&record->key, row->key);
+    snprintf(row->prefixes, sizeof row->prefixes, "%s", record->grant.prefix_count > 0 ? "?" : "");
+    FILE *to = record->grant.prefix_count > 0 ? fmemopen(row->prefixes, sizeof row->prefixes, "w") : NULL;
+    if (to) {
+        grant_print_prefixes(to, &record->grant);
+        fclose(to);
+    }
+}
+
+static void print_table(const struct call *call, const struct allow_record **sorted)
+{
+    struct column columns[] = {{"name", -4, offsetof(struct peer_row, name)},
+                               {"role", -5, offsetof(struct peer_row, role)},
+                               {"key", -(PUBLIC_KEY_TEXT_BYTES - 1), offsetof(struct peer_row, key)},
+                               {"prefixes", -8, offsetof(struct peer_row, prefixes)},
+                               {0}};
+    struct peer_row row;
+    for (unsigned i = 0; sorted[i]; i++)
+        if (!sorted[i]->is_removed || call->flags.verbose) {
+            fill_row(sorted[i], &row);
+            table_fit(columns, &row);
+        }
+    table_print(columns, NULL, stdout);
+    for (unsigned i = 0; sorted[i]; i++)
+        if (!sorted[i]->is_removed || call->flags.verbose) {
+            fill_row(sorted[i], &row);
+            table_print(columns, &row, stdout);
+        }
+}
+
+static enum exit_code print_list(const struct call *call, const struct allow_flags *flags,
+                                 const struct allow_list *list)
+{
+    if (flags->exports && allow_file_print(stdout, list))
+        return EXIT_CODE_OK;
+    const struct allow_record **sorted = flags->exports ? NULL : allow_sort_by_name(list);
+    if (!sorted)
+        return call_fail(call, EXIT_CODE_ERROR, "%s", areg_strerror(AREG_ENOMEM));
+    if (call->flags.json) {
+        printf("{\"v\":1,\"closed\":%s", list->closing.is_closed ? "true" : "false");
+        print_records_json("peers", sorted, false);
+        print_records_json("removed", sorted, true);
+        puts("}");
+    } else {
+        print_table(call, sorted);
+        if (!list->closing.is_closed)
+            call_say(call,
+                     "the list is not closed, so clients without a key have full access; see areg-reconfig secure");
+    }
+    free(sorted);
+    return EXIT_CODE_OK;
+}
+
+static const char *outcome_of(const struct allow_record *old, const struct allow_record *changed)
+{
+    if (!old || old->is_removed != changed->is_removed)
+        return changed->is_removed ? "removed" : "added";
+    return grant_equal(&old->grant, &changed->grant) && strcmp(old->name, changed->name) == 0 ? "unchanged" : "updated";
+}
+
+static void print_grant(const struct allow_record *record)
+{
+    printf("%s, role %s", record->name, role_name(record->grant.role));
+    if (record->grant.role <= ROLE_WRITE)
+        fputs(record->grant.prefix_count > 0 ? ", prefix " : ", all registers", stdout);
+    grant_print_prefixes(stdout, &record->grant);
+}
+
+static void print_change(const struct allow_record *old, const struct allow_record *changed)
+{
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    const char *outcome = outcome_of(old, changed);
+    printf("%s: ", old && old->is_removed && changed->is_removed ? "already removed" : outcome);
+    print_grant(changed);
+    printf(", key %s", public_key_print(&changed->key, key));
+    if (old && strcmp(outcome, "updated") == 0) {
+        fputs(" (before: ", stdout);
+        print_grant(old);
+        putchar(')');
+    }
+    puts(old && old->is_removed && !changed->is_removed ? " (it had been removed)" : "");
+}
+
+static void print_changes(const struct allow_place *place, const struct allow_list *changes)
+{
+    const struct call *call = place->admin->call;
+    const struct allow_record *first = &changes->records[0];
+    if (call->flags.json) {
+        printf("{\"v\":1,\"outcome\":\"%s\",\"peers\":[", outcome_of(allow_find(place->view.list, &first->key), first));
+        for (unsigned i = 0; i < changes->record_count; i++) {
+            fputs(i > 0 ? "," : "", stdout);
+            print_record_json(&changes->records[i]);
+        }
+        putchar(']');
+        allow_place_print_json(place);
+        puts("}");
+    }
+    for (unsigned i = 0; i < changes->record_count && !call->flags.json; i++)
+        print_change(allow_find(place->view.list, &changes->records[i].key), &changes->records[i]);
+    if (place->path && first->is_removed)
+        call_say(call,
+                 "hosts that have read this file still admit the key; to revoke it, run allow del without --file");
+    else if (first->is_removed && first->grant.role >= ROLE_ADMIN)
+        call_say(call,
+                 "also delete the key from the hosts' allow files: a host with a new disk trusts its file at first");
+}
+
+/* ---------------------------------------------------------------- the command */
+
+static bool check_changes(const struct allow_place *place, const struct allow_flags *flags,
+                          const struct allow_list *changes, enum exit_code *code)
+{
+    struct allow_list *after = allow_place_merge(place, changes, code);
+    if (!after)
+        return false;
+    struct public_key own;
+    char why[EDIT_WHY_BYTES];
+    const struct key_users users = {.own = admin_own_key(place->admin, &own) ? &own : NULL,
+                                    .hosts = place->view.hosts,
+                                    .host_count = place->view.host_count};
+    const bool is_allowed = flags->is_forced || allow_edit_is_safe(place->view.list, after, users, why);
+    allow_unref(after);
+    if (!is_allowed)
+        *code = call_fail(place->admin->call, EXIT_CODE_REFUSED, "%s, or use --force; nothing was changed", why);
+    return is_allowed;
+}
+
+static enum exit_code carry_out(struct allow_place *place, const struct allow_flags *flags,
+                                const struct allow_edit *edit)
+{
+    struct allow_list *changes;
+    char why[EDIT_WHY_BYTES];
+    enum exit_code code = allow_edit_changes(edit, place->view.list, &changes, why);
+    if (code)
+        return call_fail(place->admin->call, code, "%s", why);
+    if (check_changes(place, flags, changes, &code))
+        code = allow_place_store(place, changes);
+    if (code == EXIT_CODE_OK)
+        print_changes(place, changes);
+    allow_unref(changes);
+    return code;
+}
+
+static enum exit_code parse_action(const struct call *call, const struct allow_flags *flags, struct allow_edit *edit)
+{
+    static const char *const actions[] = {"add", "del", "list", NULL};
+    const char *action = call->words[0];
+    if (strcmp(action, "add") == 0)
+        return parse_add(call, flags, edit);
+    if (strcmp(action, "del") == 0)
+        return parse_del(call, flags, edit);
+    if (strcmp(action, "list") != 0) {
+        const char *near = text_suggest(action, actions);
+        return call_fail_usage(call, "the first word must be add, del or list%s%s%s", near ? " (did you mean " : "",
+                               near ? near : "", near ? "?)" : "");
+    }
+    if (call->word_count > 1 || flags->role || flags->prefixes.count > 0 || flags->takes_all ||
+        (flags->exports && call->flags.json))
+        return call_fail_usage(call, "usage: areg-reconfig allow list [--verbose | --json | --export]");
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code run_allow(struct call *call)
+{
+    struct allow_flags given = {0};
+    const struct flag flags[] = {
+        {"role", 0, FLAG_TEXT, &given.role, "ROLE", "add: read, write, admin or host", 0, 0},
+        {"prefix", 0, FLAG_TEXTS, &given.prefixes, "PREFIX",
+         "add: only registers that begin with PREFIX; up to 8 times (default: all)", 0, 0},
+        {"all", 0, FLAG_SWITCH, &given.takes_all, NULL, "del: remove all keys of NAME", 0, 0},
+        {"export", 0, FLAG_SWITCH, &given.exports, NULL, "list: print the list as an allow file", 0, 0},
+        {"file", 0, FLAG_TEXT, &given.file, "FILE", "work on this allow file instead of the cluster", 0, 0},
+        {"force", 0, FLAG_SWITCH, &given.is_forced, NULL,
+         "allow locking out an admin or a member; del: go on without a majority", 0, 0},
+        {0}};
+    enum exit_code code;
+    struct allow_edit edit = {0};
+    if (!call_parse(call, flags, &code))
+        return code;
+    code = parse_action(call, &given, &edit);
+    struct allow_place place = {
+        .admin = call->own, .path = given.file, .may_create = strcmp(call->words[0], "add") == 0};
+    if (code || !allow_place_open(&place, VIEW_ALL_QUICK, &code))
+        return code;
+    /* A stolen key must be removable from the healthy shards while another shard has no majority. */
+    const bool is_urgent = given.is_forced && strcmp(call->words[0], "del") == 0 && place.view.list;
+    if (is_urgent || allow_place_check(&place, &code))
+        code = strcmp(call->words[0], "list") == 0 ? print_list(call, &given, place.view.list)
+                                                   : carry_out(&place, &given, &edit);
+    allow_place_close(&place);
+    return code;
+}
+
+const struct command command_allow = {
+    .name = "allow",
+    .synopsis = "allow [FLAG...] add NAME KEY --role ROLE | del NAME | del KEY | list",
+    .summary = "add, remove and list the keys that the cluster admits",
+    .text =
+        "Change or show the allow-list. This needs an admin's key, and a majority of every shard's members.\n"
+        "  add NAME KEY  admit a key, or replace its name, role and prefixes. KEY is a public key, or the path of a "
+        "key\n"
+        "                file, whose secret is never sent. A NAME may have several keys; a host's NAME is its id\n"
+        "  del NAME|KEY  remove a key; its connections are closed\n"
+        "  list          show the keys; with --verbose also the removed ones\n\n"
+        "With --file, work on the file that hosts read as security.allow; add creates it. The file is written anew,\n"
+        "without its comments. Changes in the cluster override the file.\n\n"
+        "Exit code: 0 done, 3 no such name or key, 4 no majority (nothing was changed), 5 another admin's change\n"
+        "overrides this one, 6 outcome unknown (repeat the command), 7 no admin's key, 9 refused as unsafe.",
+    .examples = "  areg-reconfig allow add web $(areg-reconfig keygen web) --role write --prefix app/\n"
+                "  areg-reconfig allow add ops ops.secret --role admin --file allow.conf\n"
+                "  areg-reconfig allow del web\n"
+                "  areg-reconfig allow list --export >allow.conf\n",
+    .word_count_min = 1,
+    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .timeout_ms = TIMEOUT_MS_QUICK,
+    .run = run_allow,
+};

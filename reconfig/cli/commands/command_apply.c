@@ -1,0 +1,275 @@
+/* areg-reconfig apply and undo: plan a change, check it, and carry it out until it is finalized. */
+#include "core/text/json.h"
+#include "reconfig/cli/kept.h"
+#include "reconfig/cli/print.h"
+#include "reconfig/cli/rate.h"
+#include "reconfig/cli/watch.h"
+
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+/* One run of apply or undo. */
+struct apply {
+    struct admin *admin;
+    bool is_forced;
+    const char *reason;
+    const char *rate;
+    uint64_t bytes_per_s;
+    const char *plan_id; /* NULL: the change was described on the command line */
+    struct kept_plan kept;
+    struct change change;
+};
+
+/* ---------------------------------------------------------------- arguments */
+
+/* "root@build7", cut to fit a descriptor. */
+static void name_author(char author[HOST_ID_BYTES_MAX + 1])
+{
+    const struct passwd *user = getpwuid(geteuid());
+    const char *name = user ? user->pw_name : getenv("USER");
+    char host[256] = "";
+    if (gethostname(host, sizeof host - 1) != 0)
+        host[0] = 0;
+    snprintf(author, HOST_ID_BYTES_MAX + 1, "%s%s%s", name ? name : "?", host[0] ? "@" : "", host);
+}
+
+static bool validate_flags(struct apply *apply, enum exit_code *code)
+{
+    const struct call *call = apply->admin->call;
+    if (strlen(apply->reason) > REASON_BYTES_MAX)
+        *code = call_fail_usage(call, "--message takes up to %d bytes", REASON_BYTES_MAX);
+    else if (!json_is_utf8(apply->reason, strlen(apply->reason)))
+        *code = call_fail_usage(call, "--message takes UTF-8");
+    else if (apply->rate && rate_parse(apply->rate, &apply->bytes_per_s) != AREG_OK)
+        *code = call_fail_usage(call, "--rate takes a rate like \"20 MiB/s\", or none, not \"%s\"", apply->rate);
+    else
+        return true;
+    return false;
+}
+
+/* Parse the change from the arguments, or from the saved plan if the only argument is a plan id. */
+static bool read_words(struct apply *apply, enum exit_code *code)
+{
+    struct admin *admin = apply->admin;
+    const char *const *words = admin->call->words;
+    unsigned word_count = admin->call->word_count;
+    char why[KEPT_WHY_BYTES];
+    if (word_count == 1 && plan_id_is_valid(words[0])) {
+        const enum areg_error error = kept_plan_read(admin, words[0], &apply->kept, why);
+        if (error == AREG_ENOTFOUND)
+            *code = call_fail(admin->call, EXIT_CODE_NOT_FOUND,
+                              "no such plan on this machine (%s); describe the change instead", why);
+        else if (error)
+            *code = call_fail(admin->call, EXIT_CODE_ERROR, "%s", why);
+        if (error)
+            return false;
+        apply->plan_id = words[0];
+        apply->is_forced |= apply->kept.is_forced;
+        words = apply->kept.words;
+        word_count = apply->kept.word_count;
+        if (admin->pool_name && strcmp(admin->pool_name, apply->kept.pool) != 0) {
+            *code = call_fail_usage(admin->call, "%s was made for %s%s", apply->plan_id,
+                                    apply->kept.pool[0] ? "pool " : "all pools", apply->kept.pool);
+            return false;
+        }
+        admin->pool_name = apply->kept.pool[0] ? apply->kept.pool : NULL;
+    }
+    char change_why[CHANGE_WHY_BYTES];
+    if (change_parse(words, word_count, &apply->change, change_why) != AREG_OK) {
+        *code = call_fail_usage(admin->call, "%s", change_why);
+        return false;
+    }
+    apply->change.is_forced = apply->is_forced;
+    return true;
+}
+
+/* A saved plan is valid only while the shards still have the configurations that it was made for. */
+static bool check_kept(const struct apply *apply, const struct shards *shards, enum exit_code *code)
+{
+    const struct admin *admin = apply->admin;
+    if (!apply->plan_id)
+        return true;
+    if (!config_id_equal(apply->kept.cluster, admin->cluster->digest)) {
+        *code = call_fail(admin->call, EXIT_CODE_CONFLICT, "%s was made for another cluster", apply->plan_id);
+        return false;
+    }
+    for (unsigned i = 0; i < apply->kept.base_count; i++) {
+        const struct kept_base *base = &apply->kept.bases[i];
+        const struct shard *shard = base->shard < shards->count ? &shards->at[base->shard] : NULL;
+        char code_text[CODE_TEXT_BYTES];
+        char time_text[TIME_TEXT_BYTES];
+        if (!shard || !shard->has_current || config_id_equal(shard->current.id, base->id))
+            continue;
+        *code = call_fail(admin->call, EXIT_CODE_CONFLICT,
+                          "%s is outdated: it was made for c%u of shard %u, which has c%u now (%s, %u members, by %s "
+                          "at %s); make a new plan",
+                          apply->plan_id, base->index, base->shard, shard->current.index,
+                          code_print(shard->current.code, code_text), shard->current.member_count,
+                          shard->current.author[0] ? shard->current.author : "unknown",
+                          print_time(shard->current.time_ns, time_text));
+        return false;
+    }
+    return true;
+}
+
+/* ---------------------------------------------------------------- carrying it out */
+
+/* Print the problems that prevent the change; false if there are any. */
+static bool check_problems(struct apply *apply, const struct shards *shards, struct proposal *proposal,
+                           enum exit_code *code)
+{
+    struct problems problems;
+    if (!proposal_check(apply->admin, shards, proposal, &problems, code))
+        return false;
+    if (problems.count == 0)
+        return true;
+    for (unsigned i = 1; i < problems.count; i++)
+        call_warn(apply->admin->call, "%s", problems.texts[i]);
+    *code = call_fail(apply->admin->call, problems.code, "%s; nothing was changed", problems.texts[0]);
+    return false;
+}
+
+static void hand_over_history(const struct admin *admin, const struct shards *shards, const struct proposal *proposal)
+{
+    const struct config *next[SHARD_COUNT_MAX];
+    for (unsigned i = 0; i < proposal->plan_count; i++)
+        next[i] = &proposal->plans[i].wanted;
+    past_hand_over(admin, shards, next, proposal->plan_count, proposal->hosts, proposal->host_count);
+}
+
+static enum exit_code carry_out(struct apply *apply, struct shards *shards, struct proposal *proposal)
+{
+    enum exit_code code = EXIT_CODE_OK;
+    if (!check_problems(apply, shards, proposal, &code))
+        return code;
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    char author[HOST_ID_BYTES_MAX + 1];
+    name_author(author);
+    proposal_sign(proposal, author, apply->reason, (uint64_t)now.tv_sec * UINT64_C(1000000000) + (uint64_t)now.tv_nsec);
+    if (!apply->admin->call->flags.quiet && !apply->admin->call->flags.json)
+        proposal_print(shards, proposal, stderr);
+    hand_over_history(apply->admin, shards, proposal);
+    struct runs runs;
+    if (!runs_init(&runs, apply->admin, proposal->plan_count, &code))
+        return code;
+    runs.bytes_per_s = apply->bytes_per_s;
+    for (unsigned i = 0; i < proposal->plan_count; i++)
+        runs_add(&runs, &shards->at[proposal->plans[i].base.shard], &proposal->plans[i]);
+    code = watch_runs(apply->admin, shards, &runs, proposal, proposal->register_count);
+    kept_configs_add(apply->admin, shards);
+    runs_fini(&runs);
+    return code;
+}
+
+static bool plan_undo(const struct apply *apply, const struct shards *shards, struct proposal *proposal,
+                      enum exit_code *code)
+{
+    struct past past;
+    if (!past_gather(&past, apply->admin, shards, code))
+        return false;
+    const bool is_made = proposal_undo(apply->admin, &past, apply->is_forced, proposal, code);
+    past_fini(&past);
+    return is_made;
+}
+
+static enum exit_code run(struct apply *apply, bool is_undo)
+{
+    enum exit_code code;
+    if (!admin_open(apply->admin, &code))
+        return code;
+    struct shards shards;
+    if (shards_look(apply->admin, &shards, &code)) {
+        kept_configs_add(apply->admin, &shards);
+        struct proposal proposal;
+        const bool is_made = shards_check_admin(apply->admin, &shards, &code) &&
+                             (is_undo ? plan_undo(apply, &shards, &proposal, &code)
+                                      : check_kept(apply, &shards, &code) &&
+                                            proposal_make(apply->admin, &shards, &apply->change, &proposal, &code));
+        if (is_made) {
+            code = carry_out(apply, &shards, &proposal);
+            proposal_fini(&proposal);
+        }
+        shards_fini(&shards);
+    }
+    admin_close(apply->admin);
+    return code;
+}
+
+#define APPLY_FLAGS(apply)                                                                                             \
+    {"message", 'm', FLAG_TEXT, &(apply)->reason, "WHY", "a note for areg-reconfig history", 0, 0},                    \
+        {"rate",    0,                                                                                                 \
+         FLAG_TEXT, &(apply)->rate,                                                                                    \
+         "RATE",    "limit each host's transfer rate, as in \"20 MiB/s\" (default: no limit)",                         \
+         0,         0},                                                                                                \
+        {"force",     0,                                                                                               \
+         FLAG_SWITCH, &(apply)->is_forced,                                                                             \
+         NULL,        "allow a code that tolerates no failure, and hosts without enough free space",                   \
+         0,           0},                                                                                              \
+    {                                                                                                                  \
+        0                                                                                                              \
+    }
+
+static enum exit_code run_apply(struct call *call)
+{
+    struct apply apply = {.admin = call->own, .reason = ""};
+    const struct flag flags[] = {APPLY_FLAGS(&apply)};
+    enum exit_code code;
+    if (call_parse(call, flags, &code) && validate_flags(&apply, &code) && read_words(&apply, &code))
+        code = run(&apply, false);
+    kept_plan_fini(&apply.kept);
+    return code;
+}
+
+static enum exit_code run_undo(struct call *call)
+{
+    struct apply apply = {.admin = call->own, .reason = "undo"};
+    const struct flag flags[] = {APPLY_FLAGS(&apply)};
+    enum exit_code code;
+    if (call_parse(call, flags, &code) && validate_flags(&apply, &code))
+        code = run(&apply, true);
+    return code;
+}
+
+const struct command command_apply = {
+    .name = "apply",
+    .synopsis = "apply [FLAG...] PLAN-ID | CHANGE...",
+    .summary = "carry out a plan or a change",
+    .text =
+        "Carry out a saved plan, or a CHANGE (see areg-reconfig plan --help), while clients go on reading and\n"
+        "writing. Prints when the change is decided, the progress of the transfer, when the change is finalized, and\n"
+        "which hosts can be decommissioned.\n\n"
+        "A decided change stays decided: if this program or its terminal dies, no data is lost, hosts go on moving\n"
+        "the registers assigned to them, and any admin can complete the change with areg-reconfig resume.\n\n"
+        "Exit code: 0 finalized, 3 no such plan, 4 hosts do not answer (nothing was changed), 5 conflict (the\n"
+        "configuration changed after the plan was made), 6 interrupted (the change is decided, or may be), 7 no "
+        "admin's\n"
+        "key, 9 refused as unsafe.",
+    .examples = "  areg-reconfig apply replace s2 s6@tcp://10.0.0.6:7600 -m \"s2 has a bad disk\"\n"
+                "  areg-reconfig apply p-4f2a91c0de --rate \"50 MiB/s\"\n"
+                "  areg-reconfig apply --pool meta recode repl:5 add s4 add s5\n",
+    .word_count_min = 1,
+    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_apply,
+};
+
+const struct command command_undo = {
+    .name = "undo",
+    .synopsis = "undo [FLAG...]",
+    .summary = "return to the configuration before the last change",
+    .text =
+        "Change the members, the code and delta back to what they were before the last change. This is a new change:\n"
+        "removed hosts have to be up again, with or without data, and values keep what was written meanwhile.\n"
+        "The switch to a decided pool cannot be undone.\n\n"
+        "Exit code: as for apply; 3 if the previous configuration is not in the history.",
+    .examples = "  areg-reconfig undo\n"
+                "  areg-reconfig undo --pool default -m \"rs:9,5 is too slow\"\n",
+    .word_count_min = 0,
+    .word_count_max = 0,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_undo,
+};

@@ -1,0 +1,409 @@
+/* areg-reconfig scrub and repair: make hosts check and rebuild their fragments now, and wait for the result. */
+#include "reconfig/cli/scrubs.h"
+
+#include "core/cli/table.h"
+#include "core/text/units.h"
+#include "reconfig/cli/census.h"
+#include "reconfig/cli/findings.h"
+#include "reconfig/cli/settle.h"
+#include "reconfig/cli/signals.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define LOOK_NS_FIRST UINT64_C(5000000)
+#define LOOK_NS_MAX UINT64_C(250000000)
+
+/** One run of either command. */
+struct scrubbing {
+    struct admin *admin;
+    struct scrub request;
+    bool is_detached; /* --no-wait */
+    bool was_interrupted;
+    uint64_t timeout_ns; /* for a host's progress */
+    unsigned run_count;
+    struct scrub_run *runs;
+    struct host_asked *queries; /* room for one for each run */
+};
+
+/* ---------------------------------------------------------------- waiting */
+
+static bool is_awaited(const struct scrubbing *scrubbing, const struct scrub_run *run)
+{
+    return scrubbing->is_detached ? run->state == SCRUB_ASKING : scrub_run_is_active(run);
+}
+
+static unsigned count_awaited(const struct scrubbing *scrubbing)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < scrubbing->run_count; i++)
+        count += is_awaited(scrubbing, &scrubbing->runs[i]);
+    return count;
+}
+
+static enum areg_error take_turn(struct scrubbing *scrubbing)
+{
+    const struct admin *admin = scrubbing->admin;
+    unsigned count = 0;
+    for (unsigned i = 0; i < scrubbing->run_count; i++)
+        if (is_awaited(scrubbing, &scrubbing->runs[i]))
+            scrubbing->queries[count++] = scrub_run_query(&scrubbing->runs[i]);
+    const enum areg_error error = hosts_ask(admin->client->keyring, scrubbing->queries, count, admin_answer_ns(admin));
+    hosts_take_facts(scrubbing->queries, count);
+    for (unsigned i = 0, next = 0; i < scrubbing->run_count && !error; i++)
+        if (is_awaited(scrubbing, &scrubbing->runs[i]))
+            scrub_run_hear(&scrubbing->runs[i], &scrubbing->queries[next++], handle_now_ns(), scrubbing->timeout_ns);
+    hosts_fini(scrubbing->queries, count);
+    return error;
+}
+
+static void show_progress(const struct scrubbing *scrubbing)
+{
+    struct scrub_run sum = {0};
+    uint64_t total_count = 0;
+    unsigned host_count = 0;
+    char bytes[UNITS_TEXT_BYTES];
+    for (const struct scrub_run *run = scrubbing->runs; run < scrubbing->runs + scrubbing->run_count; run++) {
+        uint64_t count;
+        if (run->state > SCRUB_FINISHED)
+            continue;
+        host_count++;
+        total_count += host_number(run->host, FIGURE_REGISTER_COUNT, &count) ? count : 0;
+        sum.register_count += run->register_count;
+        sum.bytes += run->bytes;
+        sum.damaged_count += run->damaged_count;
+        sum.rebuilt_count += run->rebuilt_count;
+    }
+    const double share = (double)sum.register_count / ((double)total_count + 1);
+    fprintf(stderr, "\r\033[K%u of %u hosts done, ", host_count - count_awaited(scrubbing), host_count);
+    if (scrubbing->request.reads_fragments)
+        fprintf(stderr, "%.0f %% read (%s), %" PRIu64 " damaged, ", share < 1 ? 100 * share : 100,
+                units_print_bytes(sum.bytes, bytes), sum.damaged_count);
+    fprintf(stderr, "%" PRIu64 " rebuilt", sum.rebuilt_count);
+}
+
+static enum areg_error await_runs(struct scrubbing *scrubbing)
+{
+    const bool is_shown = stream_is_lively(stderr) && !scrubbing->admin->call->flags.quiet;
+    const int signal_fd = signals_open();
+    enum areg_error error = take_turn(scrubbing);
+    for (uint64_t pause_ns = LOOK_NS_FIRST; !error && count_awaited(scrubbing) > 0;) {
+        if (is_shown)
+            show_progress(scrubbing);
+        admin_pause(scrubbing->admin, pause_ns);
+        scrubbing->was_interrupted = signals_take(signal_fd);
+        if (scrubbing->was_interrupted)
+            break;
+        error = take_turn(scrubbing);
+        pause_ns = 2 * pause_ns < LOOK_NS_MAX ? 2 * pause_ns : LOOK_NS_MAX;
+    }
+    if (is_shown)
+        fputs("\r\033[K", stderr);
+    signals_close(signal_fd);
+    return error;
+}
+
+/* ---------------------------------------------------------------- results */
+
+/* Say why a host has not finished, if it has not. */
+static enum exit_code explain_run(const struct scrubbing *scrubbing, const struct cluster_view *view,
+                                  const struct scrub_run *run)
+{
+    const struct admin *admin = scrubbing->admin;
+    const char *id = run->host->id.text;
+    const struct host_asked *host = hosts_find(view->hosts, view->host_count, &run->host->id);
+    const enum member_state state = host ? findings_of_host(view, host).state : MEMBER_UP;
+    char text[STATE_TEXT_BYTES];
+    switch (run->state) {
+    case SCRUB_ASKING:
+    case SCRUB_RUNNING:
+    case SCRUB_FINISHED:
+        break;
+    case SCRUB_STALLED:
+        call_warn(admin->call, "%s has %s for %s; it continues by itself when it can: see areg-reconfig status", id,
+                  run->is_away ? "not served" : "made no progress", units_print_duration(scrubbing->timeout_ns, text));
+        return EXIT_CODE_UNAVAILABLE;
+    case SCRUB_NOT_SERVING:
+        call_warn(admin->call, "%s was not checked: %s", id,
+                  state == MEMBER_UP ? "it did not take the request; try again"
+                                     : findings_state_text(state, host, text));
+        return EXIT_CODE_UNAVAILABLE;
+    case SCRUB_UNSUPPORTED:
+        call_warn(admin->call, "%s was not checked: its release has no scrub and no repair; upgrade it", id);
+        return EXIT_CODE_VERSION;
+    case SCRUB_DENIED:
+        call_warn(admin->call, "%s was not checked: access denied; this command needs an admin's key that it lists",
+                  id);
+        return EXIT_CODE_DENIED;
+    }
+    return EXIT_CODE_OK;
+}
+
+static struct lack find_remainder(const struct cluster_view *view, const struct scrub_run *run)
+{
+    const struct host_asked *host = hosts_find(view->hosts, view->host_count, &run->host->id);
+    return host ? findings_lack(view, host) : (struct lack){0};
+}
+
+static bool has_begun(const struct scrub_run *run)
+{
+    return run->state != SCRUB_ASKING && run->state <= SCRUB_STALLED;
+}
+
+struct run_row {
+    char id[HOST_ID_BYTES_MAX + 1];
+    char registers[UNITS_TEXT_BYTES];
+    char bytes[UNITS_TEXT_BYTES];
+    char damaged[UNITS_TEXT_BYTES];
+    char rebuilt[UNITS_TEXT_BYTES];
+    char remaining[LACK_TEXT_BYTES];
+};
+
+static void fill_row(const struct cluster_view *view, const struct scrub_run *run, struct run_row *row)
+{
+    snprintf(row->id, sizeof row->id, "%s", run->host->id.text);
+    snprintf(row->registers, sizeof row->registers, "%" PRIu64, run->register_count);
+    units_print_bytes(run->bytes, row->bytes);
+    snprintf(row->damaged, sizeof row->damaged, "%" PRIu64, run->damaged_count);
+    snprintf(row->rebuilt, sizeof row->rebuilt, "%" PRIu64, run->rebuilt_count);
+    lack_print(find_remainder(view, run), row->remaining);
+    if (run->state != SCRUB_FINISHED)
+        snprintf(row->remaining, sizeof row->remaining, "not finished");
+}
+
+static void print_table(const struct scrubbing *scrubbing, const struct cluster_view *view)
+{
+    struct column scrub_columns[] = {{"host", -4, offsetof(struct run_row, id)},
+                                     {"registers", 9, offsetof(struct run_row, registers)},
+                                     {"read", 10, offsetof(struct run_row, bytes)},
+                                     {"damaged", 7, offsetof(struct run_row, damaged)},
+                                     {"rebuilt", 7, offsetof(struct run_row, rebuilt)},
+                                     {"remaining", -9, offsetof(struct run_row, remaining)},
+                                     {0}};
+    struct column repair_columns[] = {scrub_columns[0], scrub_columns[4], scrub_columns[5], {0}};
+    struct column *columns = scrubbing->request.reads_fragments ? scrub_columns : repair_columns;
+    struct run_row row;
+    for (unsigned i = 0; i < scrubbing->run_count; i++) {
+        fill_row(view, &scrubbing->runs[i], &row);
+        table_fit(columns, &row);
+    }
+    for (unsigned i = 0, count = 0; i < scrubbing->run_count; i++) {
+        if (!has_begun(&scrubbing->runs[i]))
+            continue;
+        if (count++ == 0)
+            table_print(columns, NULL, stdout);
+        fill_row(view, &scrubbing->runs[i], &row);
+        table_print(columns, &row, stdout);
+    }
+}
+
+/* Print all of the document except its end. */
+static void begin_json(const struct scrubbing *scrubbing, const struct cluster_view *view)
+{
+    static const char *const outcomes[] = {
+        [SCRUB_ASKING] = "not_begun", [SCRUB_RUNNING] = "running",         [SCRUB_FINISHED] = "finished",
+        [SCRUB_STALLED] = "stalled",  [SCRUB_NOT_SERVING] = "not_serving", [SCRUB_UNSUPPORTED] = "unsupported",
+        [SCRUB_DENIED] = "denied",
+    };
+    fputs("{\"v\":1,\"hosts\":[", stdout);
+    for (const struct scrub_run *run = scrubbing->runs; run < scrubbing->runs + scrubbing->run_count; run++) {
+        printf("%s{\"id\":\"%s\",\"outcome\":\"%s\",\"registers\":%" PRIu64 ",\"bytes\":%" PRIu64
+               ",\"damaged\":%" PRIu64 ",\"rebuilt\":%" PRIu64 ",\"lacks\":",
+               run > scrubbing->runs ? "," : "", run->host->id.text, outcomes[run->state], run->register_count,
+               run->bytes, run->damaged_count, run->rebuilt_count);
+        if (run->state == SCRUB_FINISHED)
+            lack_print_json(stdout, find_remainder(view, run));
+        else
+            fputs("null", stdout);
+        putchar('}');
+    }
+    putchar(']');
+}
+
+static enum exit_code explain_runs(const struct scrubbing *scrubbing, const struct cluster_view *view)
+{
+    enum exit_code code = EXIT_CODE_OK;
+    fflush(stdout);
+    for (unsigned i = 0; i < scrubbing->run_count; i++) {
+        const enum exit_code run_code = explain_run(scrubbing, view, &scrubbing->runs[i]);
+        code = code ? code : run_code;
+    }
+    return code;
+}
+
+/* After --no-wait or Ctrl-C, or if no host could begin. */
+static enum exit_code report_start(const struct scrubbing *scrubbing, const struct cluster_view *view)
+{
+    const struct call *call = scrubbing->admin->call;
+    unsigned count = 0;
+    if (call->flags.json) {
+        begin_json(scrubbing, view);
+        puts("}");
+    }
+    for (unsigned i = 0; i < scrubbing->run_count && !call->flags.json; i++)
+        if (scrubbing->runs[i].state == SCRUB_RUNNING)
+            printf("%s %s", count++ ? "" : "running on:", scrubbing->runs[i].host->id.text);
+    if (count > 0)
+        putchar('\n');
+    const enum exit_code code = explain_runs(scrubbing, view);
+    if (!scrubbing->was_interrupted)
+        return code;
+    call_warn(call, "interrupted; the hosts continue: for the result see areg-reconfig status");
+    return exit_code_of(AREG_ECANCELED);
+}
+
+/* Lacking fragments take precedence over hosts that have not finished. */
+static enum exit_code report_end(const struct scrubbing *scrubbing, struct cluster_view *view)
+{
+    const struct admin *admin = scrubbing->admin;
+    bool is_whole = true;
+    settle_view(admin, view);
+    for (const struct scrub_run *run = scrubbing->runs; run < scrubbing->runs + scrubbing->run_count; run++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &run->host->id);
+        if (!host || run->state != SCRUB_FINISHED)
+            continue;
+        view->hosts[host - view->hosts].facts.has_repaired = true;
+        const struct lack lack = findings_lack(view, host);
+        is_whole &= !lack_is_open(lack) && lack.lost_count == 0;
+    }
+    struct census census;
+    census_take(view, &census);
+    const enum health health = findings_worst_health(view);
+    if (admin->call->flags.json) {
+        begin_json(scrubbing, view);
+        printf(",\"health\":\"%s\",", health_json_name(health));
+        census_print_json(stdout, view, &census);
+        puts("}");
+    } else {
+        print_table(scrubbing, view);
+        putchar('\n');
+        findings_print_warnings(stdout, admin->cluster, view);
+        census_print(stdout, view, &census, admin->call->flags.verbose);
+    }
+    const enum exit_code code = explain_runs(scrubbing, view);
+    return is_whole ? code : health_exit_code(health > HEALTH_DEGRADED ? health : HEALTH_DEGRADED);
+}
+
+/* ---------------------------------------------------------------- the commands */
+
+static bool is_chosen(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
+                      const struct host_asked *host)
+{
+    for (unsigned i = 0; i < admin->call->word_count; i++)
+        if (host_id_equal(&ids[i], &host->id))
+            return true;
+    return admin->call->word_count == 0 && findings_of_host(view, host).is_member;
+}
+
+static enum exit_code scrub_hosts(struct scrubbing *scrubbing, struct cluster_view *view, const struct host_id *ids)
+{
+    struct admin *admin = scrubbing->admin;
+    hosts_take_facts(view->hosts, view->host_count);
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (is_chosen(admin, view, ids, host))
+            scrubbing->runs[scrubbing->run_count++] =
+                scrub_run_begin(host, findings_of_host(view, host).state, scrubbing->request, handle_now_ns());
+    const bool has_work = count_awaited(scrubbing) > 0;
+    const enum areg_error error = await_runs(scrubbing);
+    if (error)
+        return call_fail_error(admin->call, error, "%s", areg_strerror(error));
+    if (!has_work || scrubbing->is_detached || scrubbing->was_interrupted)
+        return report_start(scrubbing, view);
+    struct cluster_view after; /* A scrub may take hours, and configurations may change meanwhile. */
+    enum exit_code code;
+    if (view_take(admin, VIEW_MEMBERS, &after, &code)) {
+        code = report_end(scrubbing, &after);
+        view_drop(&after);
+    }
+    return code;
+}
+
+static bool check_view(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
+                       enum exit_code *code)
+{
+    const enum role role = hosts_role(view->hosts, view->host_count);
+    if (!shards_are_permitted(admin, &view->shards, code) ||
+        (role != ROLE_OPEN && !admin_check_role(admin, role, code)))
+        return false;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        if (shard->is_selected && !shard->has_current) {
+            *code = call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: its members are unknown: %s",
+                              shard->pool->name, shard->shard, shard->detail);
+            return false;
+        }
+    return view_check_members(admin, view, ids, code);
+}
+
+static enum exit_code run_either(struct call *call, struct scrub request)
+{
+    struct scrubbing scrubbing = {.admin = call->own, .request = request};
+    struct admin *admin = call->own;
+    const struct flag flags[] = {
+        {"no-wait", 0, FLAG_SWITCH, &scrubbing.is_detached, NULL, "exit as soon as the hosts have begun", 0, 0}, {0}};
+    struct host_id ids[ADMIN_WORD_COUNT_MAX];
+    struct cluster_view view;
+    enum exit_code code;
+    if (!call_parse(call, flags, &code) || !admin_parse_hosts(admin, ids, &code))
+        return code;
+    scrubbing.timeout_ns = call->flags.timeout_ms * UINT64_C(1000000);
+    if (!call->flags.is_timeout_given)
+        call->flags.timeout_ms = TIMEOUT_MS_QUICK; /* Wait for quorums only as long as status does. */
+    if (!admin_open(admin, &code))
+        return code;
+    if (view_take(admin, VIEW_MEMBERS, &view, &code)) {
+        scrubbing.runs = calloc(view.host_count + 1, sizeof *scrubbing.runs);
+        scrubbing.queries = calloc(view.host_count + 1, sizeof *scrubbing.queries);
+        if (!scrubbing.runs || !scrubbing.queries)
+            code = call_fail_error(call, AREG_ENOMEM, "%s", areg_strerror(AREG_ENOMEM));
+        else if (check_view(admin, &view, ids, &code))
+            code = scrub_hosts(&scrubbing, &view, ids);
+        free(scrubbing.runs);
+        free(scrubbing.queries);
+        view_drop(&view);
+    }
+    admin_close(admin);
+    return code;
+}
+
+static enum exit_code run_scrub(struct call *call)
+{
+    return run_either(call, (struct scrub){.reads_fragments = true});
+}
+
+static enum exit_code run_repair(struct call *call)
+{
+    return run_either(call, (struct scrub){.reads_fragments = false});
+}
+
+#define EXIT_CODES_TEXT                                                                                                \
+    "Exit code: 0 the hosts have all their fragments; 10, 11 or 12 as for status, if some still lack any; 3 a host\n"  \
+    "is not a member, 4 a host does not serve or makes no progress, 7 no admin's key, 8 a host has an older release."
+
+const struct command command_scrub = {
+    .name = "scrub",
+    .synopsis = "scrub [FLAG...] [HOST...]",
+    .summary = "make hosts read all their fragments now, and rebuild the bad ones",
+    .text = "Make these hosts (default: all members) read all their fragments, at the rate of their setting\n"
+            "scrub.rate, and rebuild those that are damaged or missing. A scrub that is running begins again. The\n"
+            "hosts continue after Ctrl-C, and after a restart.\n\n" EXIT_CODES_TEXT,
+    .examples = "  areg-reconfig scrub\n"
+                "  areg-reconfig scrub s2 --no-wait\n",
+    .word_count_min = 0,
+    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_scrub,
+};
+
+const struct command command_repair = {
+    .name = "repair",
+    .synopsis = "repair [FLAG...] [HOST...]",
+    .summary = "make hosts rebuild now the fragments that they are known to lack",
+    .text = "Make these hosts (default: all members) compare their registers with the other members, and rebuild the\n"
+            "fragments that are missing or known to be damaged. Hosts also do this by themselves. Unlike scrub, it\n"
+            "does not look for new damage. The hosts continue after Ctrl-C.\n\n" EXIT_CODES_TEXT,
+    .examples = "  areg-reconfig repair s3 && areg-reconfig ok-to-stop s4\n",
+    .word_count_min = 0,
+    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_repair,
+};

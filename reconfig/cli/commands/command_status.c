@@ -1,0 +1,455 @@
+/* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
+#include "reconfig/cli/health.h"
+
+#include "core/cli/table.h"
+#include "core/text/json.h"
+#include "core/text/units.h"
+#include "reconfig/cli/census.h"
+#include "reconfig/cli/exposure.h"
+#include "reconfig/cli/findings.h"
+#include "reconfig/cli/print.h"
+#include "reconfig/cli/settle.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Hosts compare their allow-lists once a second, so a difference that lasts this long does not heal by itself. */
+#define DRIFT_NS UINT64_C(3000000000)
+#define DRIFT_LOOK_NS UINT64_C(200000000)
+
+static struct shard_health health_of(const struct cluster_view *view, const struct shard *shard)
+{
+    return shard_health(shard, view->hosts, view->host_count, NULL, 0);
+}
+
+/* ---------------------------------------------------------------- security */
+
+/* The hosts whose allow-lists stay different or unconfirmed. */
+struct drift {
+    unsigned count;
+    struct host_id ids[HOST_COUNT_MAX];
+};
+
+static void note_drift(const struct host_asked *hosts, unsigned host_count, struct drift *drift)
+{
+    drift->count = 0;
+    for (unsigned i = 0; i < host_count && drift->count < HOST_COUNT_MAX; i++)
+        if (host_is_adrift(hosts, host_count, &hosts[i]))
+            drift->ids[drift->count++] = hosts[i].id;
+}
+
+static void find_drift(const struct admin *admin, const struct cluster_view *view, struct drift *drift)
+{
+    const uint64_t until_ns = handle_now_ns() + DRIFT_NS;
+    const uint64_t deadline_ns = admin_deadline_ns(admin);
+    note_drift(view->hosts, view->host_count, drift);
+    while (drift->count > 0 && handle_now_ns() < until_ns && handle_now_ns() < deadline_ns) {
+        unsigned host_count;
+        struct host_asked *hosts = view_list_up(view, &host_count);
+        handle_run(admin->client, handle_now_ns() + DRIFT_LOOK_NS);
+        if (hosts && hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin)) == AREG_OK)
+            note_drift(hosts, host_count, drift);
+        hosts_fini(hosts, host_count);
+        free(hosts);
+    }
+}
+
+/* Whether this is the first host key with its name, and no member has that name. */
+static bool is_spare_host(const struct cluster_view *view, unsigned index)
+{
+    const struct allow_record *records = view->list->records;
+    struct host_id id;
+    if (records[index].is_removed || records[index].grant.role != ROLE_HOST || view->shards.unknown_count > 0)
+        return false;
+    for (unsigned i = 0; i < index; i++)
+        if (!records[i].is_removed && records[i].grant.role == ROLE_HOST &&
+            strcmp(records[i].name, records[index].name) == 0)
+            return false;
+    return host_id_parse(records[index].name, &id) && !shards_have_host(&view->shards, &id);
+}
+
+static void print_security(const struct cluster_view *view, const struct drift *drift)
+{
+    printf("security: %s\n", exposure_sentence(exposure_of(view->hosts, view->host_count)));
+    for (unsigned i = 0; i < drift->count; i++)
+        printf("  warning: the allow-list of %s differs from the others or is not confirmed; check that the host "
+               "reaches them\n",
+               drift->ids[i].text);
+    for (unsigned i = 0; view->list && i < view->list->record_count; i++)
+        if (is_spare_host(view, i))
+            printf("  warning: %s is no member, but its key has full access; if it is retired: areg-reconfig allow del "
+                   "%s\n",
+                   view->list->records[i].name, view->list->records[i].name);
+}
+
+static void print_security_json(const struct cluster_view *view, const struct drift *drift)
+{
+    fputs("\"security\":{", stdout);
+    exposure_print_json(exposure_of(view->hosts, view->host_count));
+    fputs(",\"lists_differ\":[", stdout);
+    for (unsigned i = 0; i < drift->count; i++)
+        printf("%s\"%s\"", i > 0 ? "," : "", drift->ids[i].text);
+    fputs("],\"listed_non_members\":[", stdout);
+    for (unsigned i = 0, count = 0; view->list && i < view->list->record_count; i++)
+        if (is_spare_host(view, i))
+            printf("%s\"%s\"", count++ ? "," : "", view->list->records[i].name);
+    fputs("]}", stdout);
+}
+
+/* ---------------------------------------------------------------- text */
+
+struct host_row {
+    char id[HOST_ID_BYTES_MAX + 1];
+    char address[ADDRESS_BYTES_MAX + 1];
+    char used[UNITS_TEXT_BYTES];
+    char free[UNITS_TEXT_BYTES];
+    char state[STATE_TEXT_BYTES + 48];
+};
+
+static void fill_row(const struct cluster_view *view, const struct host_asked *host, struct host_row *row)
+{
+    const struct host_findings findings = findings_of_host(view, host);
+    const bool is_red = (findings.state != MEMBER_UP || findings.is_full) && stream_is_lively(stdout);
+    char state_text[STATE_TEXT_BYTES];
+    uint64_t bytes;
+    *row = (struct host_row){0};
+    snprintf(row->id, sizeof row->id, "%s", host->id.text);
+    snprintf(row->address, sizeof row->address, "%s", host->address);
+    if (host_number(host, FIGURE_USED_BYTES, &bytes))
+        units_print_bytes(bytes, row->used);
+    if (host->facts.has_free_bytes)
+        units_print_bytes(host->facts.free_bytes, row->free);
+    snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s", is_red ? "\033[31m" : "",
+             findings_state_text(findings.state, host, state_text), findings.is_full ? ", full" : "",
+             findings_lack(view, host).is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "",
+             host_says(host, FIGURE_SYNC, "none") ? ", sync none" : "");
+}
+
+static void print_hosts(const struct cluster_view *view)
+{
+    struct column columns[] = {
+        {"host", -4, offsetof(struct host_row, id)},     {"address", -7, offsetof(struct host_row, address)},
+        {"used", -10, offsetof(struct host_row, used)},  {"free", -10, offsetof(struct host_row, free)},
+        {"state", -5, offsetof(struct host_row, state)}, {0}};
+    struct host_row row;
+    for (unsigned i = 0; i < view->host_count; i++) {
+        fill_row(view, &view->hosts[i], &row);
+        table_fit(columns, &row);
+    }
+    table_print(columns, NULL, stdout);
+    for (unsigned i = 0; i < view->host_count; i++) {
+        if (!findings_of_host(view, &view->hosts[i]).is_member)
+            continue;
+        fill_row(view, &view->hosts[i], &row);
+        table_print(columns, &row, stdout);
+    }
+}
+
+static bool are_members_alike(struct config_health a, struct config_health b)
+{
+    return a.up.bits == b.up.bits && a.lacking.bits == b.lacking.bits && a.silent.bits == b.silent.bits &&
+           !a.losing.bits == !b.losing.bits;
+}
+
+/* Whether two shards would be printed alike, apart from their numbers. */
+static bool reads_the_same(const struct cluster_view *view, const struct shard *a, const struct shard *b)
+{
+    if (a->pool != b->pool || !a->has_current || !b->has_current || a->has_pending || b->has_pending || a->error ||
+        b->error)
+        return false;
+    return configs_are_alike(&a->current, &b->current) &&
+           are_members_alike(health_of(view, a).current, health_of(view, b).current);
+}
+
+static void print_shards(const struct cluster_view *view, unsigned first, unsigned last)
+{
+    const struct shard *shard = &view->shards.at[first];
+    const struct shard_health health = health_of(view, shard);
+    printf("pool %s, shard%s %u", shard->pool->name, last > first ? "s" : "", first);
+    if (last > first)
+        printf("..%u", last);
+    fputs(": ", stdout);
+    if (!shard->has_current) {
+        printf("unavailable: %s\n", shard->detail[0] ? shard->detail : areg_strerror(shard->error));
+        return;
+    }
+    print_config(stdout, &shard->current);
+    printf(", delta %u\n  ", shard->current.delta);
+    findings_print_shard(stdout, shard, &health);
+    putchar('\n');
+    if (shard->has_pending) {
+        fputs("  pending: ", stdout);
+        print_config(stdout, &shard->pending);
+        printf("; %s\n", findings_change_sentence(health.change));
+    }
+}
+
+static void print_text_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
+{
+    print_hosts(view);
+    putchar('\n');
+    unsigned next;
+    for (unsigned i = 0; i < view->shards.count; i = next) {
+        next = i + 1;
+        if (!view->shards.at[i].is_selected)
+            continue;
+        while (next < view->shards.count && reads_the_same(view, &view->shards.at[i], &view->shards.at[next]))
+            next++;
+        print_shards(view, i, next - 1);
+    }
+    putchar('\n');
+    findings_print_warnings(stdout, admin->cluster, view);
+    struct census census;
+    census_take(view, &census);
+    census_print(stdout, view, &census, admin->call->flags.verbose);
+    census_print_scrubs(stdout, view);
+    print_security(view, drift);
+    printf("%s %s: %s\n", admin->pool ? "pool" : "cluster", admin->pool ? admin->pool->name : admin->cluster->name,
+           health_name(findings_worst_health(view)));
+}
+
+/* ---------------------------------------------------------------- JSON */
+
+static void print_facts_json(const struct cluster_view *view, const struct host_asked *host,
+                             const struct host_findings *findings)
+{
+    if (host->facts.has_free_bytes)
+        printf("\"free_bytes\":%" PRIu64, host->facts.free_bytes);
+    else
+        fputs("\"free_bytes\":null", stdout);
+    printf(",\"full\":%s,\"other_cluster\":%s,\"damaged\":%" PRIu64 ",\"cannot_reach\":[",
+           findings->is_full ? "true" : "false", findings->state == MEMBER_FOREIGN ? "true" : "false",
+           host->facts.damaged_count);
+    for (unsigned i = 0, count = 0; i < view->host_count; i++)
+        if (findings_is_cut(view, host, &view->hosts[i]))
+            printf("%s\"%s\"", count++ ? "," : "", view->hosts[i].id.text);
+    printf("],\"fenced\":%s,\"waiting\":%s,\"lacks\":", findings->state == MEMBER_FENCED ? "true" : "false",
+           findings->state == MEMBER_WAITING ? "true" : "false");
+    if (host->facts.checks_data)
+        lack_print_json(stdout, findings_lack(view, host));
+    else
+        fputs("null", stdout);
+}
+
+static void print_host_json(const struct cluster_view *view, const struct host_asked *host)
+{
+    static const char *const names[] = {
+        [MEMBER_UP] = "up",          [MEMBER_DOWN] = "down",     [MEMBER_STRANGER] = "stranger",
+        [MEMBER_SILENT] = "silent",  [MEMBER_DENIED] = "denied", [MEMBER_FOREIGN] = "silent",
+        [MEMBER_WAITING] = "silent", [MEMBER_FENCED] = "silent",
+    };
+    const struct host_findings findings = findings_of_host(view, host);
+    printf("{\"id\":\"%s\",\"address\":\"%s\",\"state\":\"%s\",\"round_trip_us\":%" PRIu32 ",", host->id.text,
+           host->address, names[findings.state], host->round_trip_us);
+    print_facts_json(view, host, &findings);
+    /* A host's status is copied unparsed into our document, so check that it looks like a JSON object. */
+    const size_t bytes = host->text ? strlen(host->text) : 0;
+    const bool is_object =
+        bytes >= 2 && host->text[0] == '{' && host->text[bytes - 1] == '}' && json_is_utf8(host->text, bytes);
+    printf(",\"status\":%s}", is_object ? host->text : "null");
+}
+
+static void print_shard_json(const struct cluster_view *view, const struct shard *shard)
+{
+    static const char *const changes[] = {
+        [CHANGE_NONE] = "none",     [CHANGE_IDLE] = "idle",     [CHANGE_UNKNOWN] = "unknown",
+        [CHANGE_MOVING] = "moving", [CHANGE_PAUSED] = "paused", [CHANGE_BLOCKED] = "blocked",
+        [CHANGE_STUCK] = "stuck",
+    };
+    const struct shard_health health = health_of(view, shard);
+    printf("{\"shard\":%" PRIu32 ",\"pool\":\"%s\",\"health\":\"%s\",\"up\":%u,\"tolerance_now\":%d,\"config\":",
+           shard->shard, shard->pool->name, health_json_name(health.health), voters_count(health.current.up),
+           health.spare_count);
+    if (shard->has_current)
+        print_config_json(stdout, &shard->current);
+    else
+        fputs("null", stdout);
+    fputs(",\"pending\":", stdout);
+    if (shard->has_pending)
+        print_config_json(stdout, &shard->pending);
+    else
+        fputs("null", stdout);
+    printf(",\"can_read\":%s,\"can_write\":%s,\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"",
+           health.read_spare_count >= 0 ? "true" : "false", health.write_spare_count >= 0 ? "true" : "false",
+           health.read_spare_count, health.write_spare_count, changes[health.change]);
+    printf(",\"has_lost_values\":%s,\"lacking\":", health.has_lost_values ? "true" : "false");
+    print_members_json(stdout, &shard->current, health.current.lacking);
+    putchar('}');
+}
+
+static void print_json_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
+{
+    printf("{\"v\":1,\"cluster\":\"%s\",\"health\":\"%s\",\"hosts\":[", admin->cluster->name,
+           health_json_name(findings_worst_health(view)));
+    const char *before = "";
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (findings_of_host(view, &view->hosts[i]).is_member) {
+            fputs(before, stdout);
+            print_host_json(view, &view->hosts[i]);
+            before = ",";
+        }
+    fputs("],\"shards\":[", stdout);
+    before = "";
+    for (unsigned i = 0; i < view->shards.count; i++)
+        if (view->shards.at[i].is_selected) {
+            fputs(before, stdout);
+            print_shard_json(view, &view->shards.at[i]);
+            before = ",";
+        }
+    fputs("],", stdout);
+    struct census census;
+    census_take(view, &census);
+    census_print_json(stdout, view, &census);
+    putchar(',');
+    print_security_json(view, drift);
+    char digest[CONFIG_ID_TEXT_BYTES];
+    printf(",\"genesis\":\"%s\"}\n", config_id_print(admin->cluster->digest, digest));
+}
+
+static enum exit_code show_status(const struct admin *admin, struct cluster_view *view)
+{
+    enum exit_code code;
+    struct drift drift;
+    if (!shards_are_permitted(admin, &view->shards, &code))
+        return code;
+    settle_view(admin, view);
+    find_drift(admin, view, &drift);
+    if (admin->call->flags.json)
+        print_json_status(admin, view, &drift);
+    else
+        print_text_status(admin, view, &drift);
+    return health_exit_code(findings_worst_health(view));
+}
+
+static enum exit_code run_status(struct call *call)
+{
+    struct admin *admin = call->own;
+    enum exit_code code;
+    if (!call_parse(call, NULL, &code))
+        return code;
+    if (admin->call->word_count > 0)
+        admin->pool_name = admin->call->words[0];
+    if (!admin_open(admin, &code))
+        return code;
+    struct cluster_view view;
+    if (view_take(admin, VIEW_MEMBERS_LIST, &view, &code)) {
+        code = show_status(admin, &view);
+        view_drop(&view);
+    }
+    admin_close(admin);
+    return code;
+}
+
+const struct command command_status = {
+    .name = "status",
+    .synopsis = "status [FLAG...] [POOL]",
+    .summary = "show hosts, configurations, and how many more hosts may fail",
+    .text =
+        "Show every host and, for each shard, its current configuration, a pending change, which members are up, and\n"
+        "how many more may fail, for reads and for writes. Full and fenced hosts count, hosts that cannot reach each\n"
+        "other, and fragments that hosts have found to be damaged or missing. Also show lost values (with --verbose\n"
+        "also others that lack fragments), the last scrub, and whether the cluster is open to everybody.\n\n"
+        "Exit code: 0 healthy, 10 degraded (tolerates fewer failures than the code, or lacks fragments), 11 at risk\n"
+        "(the next failure may stop reads or writes, or lose a value), 12 unavailable (something cannot be read or\n"
+        "written now, lost values included). For all others see areg-reconfig --help.",
+    .examples = "  areg-reconfig status\n"
+                "  areg-reconfig status meta\n"
+                "  areg-reconfig status --json | jq '.shards[] | select(.pending) | .shard'\n",
+    .word_count_min = 0,
+    .word_count_max = 1,
+    .timeout_ms = TIMEOUT_MS_QUICK,
+    .run = run_status,
+};
+
+/* ---------------------------------------------------------------- ok-to-stop */
+
+static enum exit_code refuse_stop(const struct admin *admin, const struct shard *shard,
+                                  const struct shard_health *health, enum shortage shortage)
+{
+    char why[2 * MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) + 256] = "";
+    if (!shard->has_current)
+        return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
+                         shard->detail);
+    FILE *text = fmemopen(why, sizeof why, "w");
+    if (text) {
+        findings_print_refusal(text, shard, health, shortage);
+        fclose(text);
+    }
+    return call_fail(admin->call, EXIT_CODE_REFUSED, "no: pool %s, shard %u %s", shard->pool->name, shard->shard, why);
+}
+
+/* The judgement assumes that all lacking members lack the same value, and knows nothing of older hosts' fragments. */
+static void warn_of_doubts(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids)
+{
+    unsigned lacking_count = 0;
+    bool is_one_stopped = false;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        const bool is_lacking = lack_is_open(findings_lack(view, host));
+        lacking_count += is_lacking;
+        for (unsigned i = 0; i < admin->call->word_count; i++)
+            is_one_stopped |= is_lacking && host_id_equal(&host->id, &ids[i]);
+        if (host->facts.damaged_count > 0 && !host->facts.checks_data)
+            call_warn(admin->call, "%s has met damaged fragments: their values may need the hosts that you stop",
+                      host->id.text);
+    }
+    if (is_one_stopped && lacking_count > admin->call->word_count)
+        call_warn(admin->call, "other hosts lack fragments, too: their values may need the hosts that you stop; if "
+                               "you can, first run: areg-reconfig repair");
+}
+
+static enum exit_code check_stop(const struct admin *admin, struct cluster_view *view, const struct host_id *ids)
+{
+    const unsigned id_count = admin->call->word_count;
+    settle_view(admin, view);
+    enum health worst = findings_worst_health(view); /* A host that stops no longer reports its lost values. */
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (!shard->is_selected)
+            continue;
+        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, ids, id_count);
+        const enum shortage shortage = shard_shortage(shard, view->hosts, view->host_count, ids, id_count);
+        if (shortage)
+            return refuse_stop(admin, shard, &health, shortage);
+        worst = health.health > worst ? health.health : worst;
+    }
+    warn_of_doubts(admin, view, ids);
+    if (admin->call->flags.json)
+        printf("{\"v\":1,\"ok\":true,\"health\":\"%s\"}\n", health_json_name(worst));
+    else if (worst == HEALTH_STOPPED)
+        puts("yes: something is unavailable already (see areg-reconfig status), and no shard loses what it needs");
+    else
+        printf("yes: all shards stay available; meanwhile the cluster is %s\n", health_name(worst));
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code run_ok_to_stop(struct call *call)
+{
+    struct admin *admin = call->own;
+    enum exit_code code;
+    struct host_id ids[ADMIN_WORD_COUNT_MAX];
+    if (!call_parse(call, NULL, &code) || !admin_parse_hosts(admin, ids, &code) || !admin_open(admin, &code))
+        return code;
+    struct cluster_view view;
+    if (view_take(admin, VIEW_MEMBERS, &view, &code)) {
+        if (shards_are_permitted(admin, &view.shards, &code) && view_check_members(admin, &view, ids, &code))
+            code = check_stop(admin, &view, ids);
+        view_drop(&view);
+    }
+    admin_close(admin);
+    return code;
+}
+
+const struct command command_ok_to_stop = {
+    .name = "ok-to-stop",
+    .synopsis = "ok-to-stop [FLAG...] HOST...",
+    .summary = "check whether hosts may be stopped for a while",
+    .text = "Check whether every shard can still read and write while these hosts are stopped, besides those that are\n"
+            "down, fenced, full or cut off from others, and whether every value keeps enough fragments. Values that\n"
+            "are lost already do not count. A host that is full or lacks fragments may stop while a quorum remains.\n\n"
+            "Exit code: 0 yes, 9 no (the shard that would become unavailable is named), 3 a host is not a member.",
+    .examples = "  areg-reconfig ok-to-stop s2 && ssh s2 systemctl restart aregd\n",
+    .word_count_min = 1,
+    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .timeout_ms = TIMEOUT_MS_QUICK,
+    .run = run_ok_to_stop,
+};

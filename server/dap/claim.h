@@ -1,0 +1,18 @@
+/*
+ * What a member of a decided configuration does besides its DAP: it gives and keeps promises
+ * (docs/internals/protocol.md, "Decided pools"). `reply->next` must be filled in already, since a member that knows a
+ * successor is closed. The functions fail only with errors of the store.
+ */
+#ifndef SERVER_DAP_CLAIM_H
+#define SERVER_DAP_CLAIM_H
+
+#include "server/dap/answer.h"
+
+/** The register's promise. Storing a tag also promises it. */
+struct tag claim_promised(const struct stored_register *held);
+/** Give the promise if the rules allow it. Unless `reply->status` changes, the caller then answers with the list. */
+enum areg_error claim_promise(const struct seat *seat, const struct request *request, struct reply *reply) MUST_USE;
+/** Set `reply->status` to REPLY_OVERTAKEN if this put-data must not be stored. */
+enum areg_error claim_guard_put(const struct seat *seat, const struct request *request, struct reply *reply) MUST_USE;
+
+#endif

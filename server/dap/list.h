@@ -1,0 +1,22 @@
+/* Shared code of the answering halves of the DAPs whose members keep a list of entries for each register. */
+#ifndef SERVER_DAP_LIST_H
+#define SERVER_DAP_LIST_H
+
+#include "server/dap/answer.h"
+
+/** The largest tag that the register has or had. */
+struct tag list_newest(const struct stored_register *held);
+enum areg_error list_get_tag(const struct seat *seat, struct slice key, struct tag *newest);
+enum areg_error list_get_data(const struct seat *seat, struct slice key, const struct get_data *asked,
+                              struct data_reply *reply, struct slice *payload);
+/** Whether an entry is one that a client may put. */
+bool list_entry_fits(const struct entry *entry);
+bool list_fragment_fits(const struct seat *seat, const struct entry *entry, struct slice fragment);
+/** Whether there is room for a fragment. A delete is always accepted, because it eventually frees space. */
+bool list_has_room(const struct seat *seat, const struct entry *entry, struct slice fragment);
+/** Insert an entry, and trim the list as TREAS does. */
+enum areg_error list_put_data(const struct seat *seat, struct slice key, const struct entry *entry,
+                              struct slice fragment, struct answer_effect *effect);
+enum areg_error list_sweep(const struct seat *seat, struct slice key, struct tag tag, struct answer_effect *effect);
+
+#endif

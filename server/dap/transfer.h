@@ -1,0 +1,38 @@
+/*
+ * The answering half of a transfer: how a member of the new configuration handles transfer messages inside a store
+ * transaction [ARES, update-config]. The host's worker (server/tasks/worker.h) moves the registers; this file stores
+ * its job and progress.
+ *
+ * Errors come from the store, and produce no reply. The rules of config_answer.h apply.
+ */
+#ifndef SERVER_DAP_TRANSFER_H
+#define SERVER_DAP_TRANSFER_H
+
+#include "server/dap/answer.h"
+
+#define TRANSFER_PARTS_ALL UINT32_MAX
+
+/** TRANSFER: assign parts to the worker, set its rate limit, and report its progress. `*is_news`: the job changed. */
+enum areg_error transfer_answer(const struct seat *seat, const struct request *request, struct reply *reply,
+                                bool *is_news) MUST_USE;
+/**
+ * TRANSFERRED: record the worker's progress. `*is_news` is false if the report does not match the job and is ignored.
+ */
+enum areg_error transfer_note(const struct seat *seat, const struct transferred *note, bool *is_news) MUST_USE;
+/** Mark all parts as moved, because this configuration or a later one is finalized. */
+enum areg_error transfer_end(const struct seat *seat, bool *is_news) MUST_USE;
+
+/** The side effects of an adoption. */
+struct adopt_effect {
+    struct answer_effect put;
+    unsigned damaged_count; /* fragments found with a wrong checksum */
+};
+/**
+ * ADOPT: copy this entry's fragment from the previous configuration, if it is intact there and identical in both: the
+ * same k and position, or a whole copy. `parent` is the seat there; NULL: the host was not a member. A fragment that is
+ * already here and intact counts as adopted.
+ */
+enum areg_error transfer_adopt(const struct seat *seat, const struct seat *parent, const struct request *request,
+                               struct reply *reply, struct adopt_effect *effect) MUST_USE;
+
+#endif

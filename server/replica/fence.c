@@ -1,0 +1,747 @@
+#include "server/replica/fence.h"
+
+#include "core/check.h"
+#include "core/plant.h"
+#include "server/replica/numbers.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The name of the verdict in the store. The value is empty after fence_accept(). */
+static const char VERDICT_NAME[] = "fenced";
+
+/* After a commit that was asked for has failed, or has left something out. */
+#define STORE_AGAIN_NS UINT64_C(1000000000)
+
+/* Commits of several hours; see fence_accept(). */
+#define ACCEPT_LEAP_COUNT (UINT64_C(1) << 24)
+
+/** Another member, at one address. */
+struct contact {
+    struct host_id id;
+    char address[ADDRESS_BYTES_MAX + 1]; /* "": the place is free */
+    bool is_wanted;                      /* by a configuration of the running fence_load() */
+    bool has_answered;                   /* since this host's start */
+    bool is_due;                         /* for a greeting */
+    bool is_urgent;                      /* its vote waits: greet it when its number is stored */
+    bool has_urgent_run;                 /* the same, once its reply has shown that number: see is_unproved() */
+    bool is_silent;                      /* it has sent no reply since the last greeting */
+    uint64_t awaited_op;                 /* of the last greeting; 0: that has its reply */
+    uint64_t told_count;                 /* this host's, in that greeting */
+    uint64_t stored_count;               /* this host's, on the contact's disk; UINT64_MAX: it is an older release */
+};
+
+/** The last vote that the host has granted in a configuration. */
+struct vote {
+    enum message_kind kind;
+    struct ballot ballot;
+    uint64_t count; /* of its commit; 0: there is none */
+};
+
+enum { CONTACT_SELF = DEALER_COUNT_MAX, CONTACT_NONE };
+
+/** A configuration that this host is a member of, and that is not retired. */
+struct group {
+    struct config_id id;
+    struct code code;
+    bool is_open;       /* the host has been judged for it */
+    bool has_successor; /* on the disk, at the last fence_load() */
+    struct vote vote;
+    uint16_t contacts[MEMBER_COUNT_MAX]; /* by member */
+};
+
+/** The proof that the directory has gone back. */
+struct verdict {
+    struct host_id witness; /* empty: there is no proof */
+    uint64_t count;         /* of a commit that the witness knows, and the directory lacks */
+};
+
+struct fence {
+    struct fence_options with;
+    enum fence_state state;
+    struct verdict verdict;
+    uint64_t patience_end_ns; /* UINT64_MAX: that has passed */
+    uint64_t tell_ns;         /* of the next round of greetings */
+    uint64_t last_op;
+    struct past past;
+    struct commit_number told; /* the latest number of this host that has left it */
+    uint64_t vote_count;       /* of the commit with the last vote */
+
+    bool needs_load;
+    unsigned group_count;
+    unsigned closed_count; /* of groups */
+    struct group *groups;
+    unsigned contact_count; /* places that were ever used */
+
+    bool has_news;     /* numbers or the verdict wait for a transaction */
+    uint64_t store_ns; /* when to make one for them; UINT64_MAX: there is no need */
+    struct {
+        bool is_numbered;
+        bool has_vote;
+        bool has_hearsay;
+        bool has_verdict;
+        bool changes_groups;
+    } txn; /* the open write transaction */
+
+    struct contact contacts[DEALER_COUNT_MAX];
+    struct hearsay hearsay;
+    uint8_t room[REPORT_BYTES_MAX];
+};
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* ---------------------------------------------------------------- judging */
+
+static bool has_all_answers(const struct fence *fence)
+{
+    for (unsigned i = 0; i < fence->contact_count; i++)
+        if (fence->contacts[i].address[0] && !fence->contacts[i].has_answered)
+            return false;
+    return true;
+}
+
+static bool has_quorum(const struct fence *fence, const struct group *group)
+{
+    struct voters answered = {0};
+    for (unsigned i = 0; i < group->code.n; i++) {
+        const unsigned index = group->contacts[i];
+        if (index == CONTACT_SELF || (index != CONTACT_NONE && fence->contacts[index].has_answered))
+            voters_add(&answered, i);
+    }
+    return code_is_quorum(group->code, QUORUM_READ, answered);
+}
+
+/* Each configuration is opened by itself, so that a shard without a quorum does not keep the host from its others. */
+static void judge(struct fence *fence)
+{
+    if (fence->state == FENCE_WENT_BACK || fence_admits_all(fence))
+        return;
+    const bool has_all = has_all_answers(fence);
+    const bool has_waited = fence->patience_end_ns == UINT64_MAX;
+    fence->closed_count = 0;
+    for (struct group *group = fence->groups; group < fence->groups + fence->group_count; group++) {
+        group->is_open |= has_all || (has_waited && has_quorum(fence, group));
+        fence->closed_count += !group->is_open;
+    }
+    if ((has_all || fence->closed_count < fence->group_count) && !fence->needs_load)
+        fence->state = FENCE_NONE;
+}
+
+static void store_by(struct fence *fence, uint64_t due_ns)
+{
+    fence->has_news = true;
+    fence->store_ns = smaller(fence->store_ns, due_ns);
+}
+
+/*
+ * Nobody can know more of this run than the host has told. That finds a machine that was set back with its memory, also
+ * if it has made more commits since than it has lost.
+ */
+static void check_own(struct fence *fence, const struct host_id *witness, struct commit_number number)
+{
+    const bool is_untold = number.run == fence->with.run && number.count > fence->told.count;
+    if (fence->state == FENCE_WENT_BACK || (past_has(&fence->past, number) && !is_untold))
+        return;
+    fence->state = FENCE_WENT_BACK;
+    fence->verdict = (struct verdict){.witness = *witness, .count = number.count};
+    store_by(fence, 0);
+}
+
+enum fence_state fence_state(const struct fence *fence)
+{
+    return fence->state;
+}
+
+bool fence_admits_all(const struct fence *fence)
+{
+    return fence->state == FENCE_NONE && fence->closed_count == 0;
+}
+
+static struct group *find_group(const struct fence *fence, struct config_id id)
+{
+    for (unsigned i = 0; i < fence->group_count; i++)
+        if (config_id_equal(fence->groups[i].id, id))
+            return &fence->groups[i];
+    return NULL;
+}
+
+bool fence_admits(const struct fence *fence, const struct request *request)
+{
+    const enum message_kind kind = request->kind;
+    if (fence_admits_all(fence) || kind == MESSAGE_HELLO || kind == MESSAGE_STATUS)
+        return true;
+    if (fence->state == FENCE_WENT_BACK)
+        return false;
+    /* Hosts need these to find each other, and to trust each other's keys. */
+    if (kind == MESSAGE_HINT || kind == MESSAGE_ALLOW || PLANTED(PLANT_SERVES_UNJUDGED))
+        return true;
+    /*
+     * The members that it waits for may have left for good. These requests are no votes, and let it get out of that.
+     * A stored successor is decided, however old the directory is.
+     */
+    const struct group *group = find_group(fence, request->config);
+    const bool is_about_successor = kind == MESSAGE_READ_CONFIG || kind == MESSAGE_WRITE_CONFIG;
+    if (kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE || (is_about_successor && group && group->has_successor))
+        return fence->state == FENCE_NONE || fence->patience_end_ns == UINT64_MAX;
+    if (fence->state == FENCE_WAITING)
+        return false;
+    return !group || group->is_open || message_is_note(kind);
+}
+
+/* To older clients, a fenced host looks like one with an empty disk. They soon repeat a request after BUSY. */
+struct reply fence_refusal(enum fence_state state, const struct request *request)
+{
+    const bool is_fenced = state == FENCE_WENT_BACK || state == FENCE_DAMAGED;
+    return (struct reply){.kind = request->kind,
+                          .op = request->op,
+                          .phase = request->phase,
+                          .status = is_fenced ? REPLY_UNKNOWN_CONFIG : REPLY_BUSY,
+                          .fence = is_fenced ? state : FENCE_WAITING};
+}
+
+bool fence_lacks_quorum(const struct fence *fence)
+{
+    bool lacks_quorum = fence->state == FENCE_WAITING;
+    for (unsigned i = 0; i < fence->group_count && lacks_quorum; i++)
+        lacks_quorum = !has_quorum(fence, &fence->groups[i]);
+    return lacks_quorum;
+}
+
+void fence_print_why(const struct fence *fence, char why[FENCE_WHY_BYTES])
+{
+    why[0] = 0;
+    if (fence->state == FENCE_WENT_BACK)
+        snprintf(why, FENCE_WHY_BYTES,
+                 "its data directory went back in time: %s knows its commit %" PRIu64 ", which the directory lacks",
+                 fence->verdict.witness.text, fence->verdict.count);
+    if (fence->state != FENCE_WAITING)
+        return;
+    int used_bytes = snprintf(why, FENCE_WHY_BYTES, "other members must confirm that its data directory is current");
+    const char *separator = "; no answer from ";
+    for (unsigned i = 0; i < fence->contact_count && used_bytes < FENCE_WHY_BYTES; i++) {
+        const struct contact *contact = &fence->contacts[i];
+        if (!contact->address[0] || contact->has_answered)
+            continue;
+        used_bytes +=
+            snprintf(why + used_bytes, (size_t)(FENCE_WHY_BYTES - used_bytes), "%s%s", separator, contact->id.text);
+        separator = ", ";
+    }
+}
+
+/* ---------------------------------------------------------------- contacts */
+
+static bool is_contact(const struct fence *fence, const struct host_id *id)
+{
+    for (unsigned i = 0; i < fence->contact_count; i++)
+        if (host_id_equal(&fence->contacts[i].id, id))
+            return true;
+    return false;
+}
+
+/* Find or add the contact of a member. Hosts above the limit count as silent. */
+static uint16_t want_contact(struct fence *fence, const struct member *member)
+{
+    if (host_id_equal(&member->id, &fence->with.self.host))
+        return CONTACT_SELF;
+    unsigned free_index = fence->contact_count;
+    for (unsigned i = fence->contact_count; i-- > 0;) {
+        struct contact *contact = &fence->contacts[i];
+        if (!contact->address[0]) {
+            free_index = i;
+        } else if (host_id_equal(&contact->id, &member->id) && strcmp(contact->address, member->address) == 0) {
+            contact->is_wanted = true;
+            return (uint16_t)i;
+        }
+    }
+    if (free_index == DEALER_COUNT_MAX)
+        return CONTACT_NONE;
+    fence->contacts[free_index] = (struct contact){.id = member->id, .is_wanted = true, .is_due = true};
+    memcpy(fence->contacts[free_index].address, member->address, sizeof member->address);
+    fence->contact_count += free_index == fence->contact_count;
+    return (uint16_t)free_index;
+}
+
+/* The first configuration from `*slot` on that is not retired. */
+static enum areg_error next_config(struct store_txn *txn, uint32_t *slot, struct config *config, bool *has_successor)
+{
+    for (;; ++*slot) {
+        struct link link;
+        struct slice descriptor;
+        enum areg_error error = store_config_next(txn, slot, &descriptor);
+        if (error == AREG_OK)
+            error = store_link_get(txn, *slot, &link);
+        if (error != AREG_OK)
+            return error;
+        *has_successor = link.status == LINK_PENDING;
+        if (link.status != LINK_FINALIZED)
+            return config_decode(descriptor, config) == AREG_OK ? AREG_OK : AREG_ECORRUPT;
+    }
+}
+
+/* Fill `groups`, and add the contacts that they need. */
+static enum areg_error load_groups(struct fence *fence, struct store_txn *txn, struct group **groups, unsigned *count)
+{
+    struct config config;
+    bool has_successor;
+    enum areg_error error;
+    unsigned room_count = 0;
+    for (uint32_t slot = 1; (error = next_config(txn, &slot, &config, &has_successor)) == AREG_OK; slot++) {
+        if (*count == room_count) {
+            room_count = 2 * room_count + 4;
+            struct group *grown = realloc(*groups, room_count * sizeof *grown);
+            if (!grown)
+                return AREG_ENOMEM;
+            *groups = grown;
+        }
+        const struct group *known = find_group(fence, config.id);
+        struct group *group = &(*groups)[(*count)++];
+        *group = known ? *known
+                       : (struct group){.id = config.id, .code = config.code, .is_open = fence->state == FENCE_NONE};
+        group->has_successor = has_successor;
+        for (unsigned i = 0; i < config.member_count; i++)
+            group->contacts[i] = want_contact(fence, &config.members[i]);
+    }
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
+enum areg_error fence_load(struct fence *fence, struct store_txn *txn)
+{
+    struct group *groups = NULL;
+    unsigned group_count = 0;
+    for (unsigned i = 0; i < fence->contact_count; i++)
+        fence->contacts[i].is_wanted = false;
+    const enum areg_error error = load_groups(fence, txn, &groups, &group_count);
+    if (error != AREG_OK) {
+        free(groups);
+        return error;
+    }
+    free(fence->groups);
+    fence->groups = groups;
+    fence->group_count = group_count;
+    fence->needs_load = false;
+    for (unsigned i = 0; i < fence->contact_count; i++)
+        if (!fence->contacts[i].is_wanted)
+            fence->contacts[i] = (struct contact){0};
+    for (unsigned i = 0; i < fence->hearsay.count; i++)
+        fence->hearsay.items[i].is_of_contact = is_contact(fence, &fence->hearsay.items[i].of.host);
+    judge(fence);
+    return AREG_OK;
+}
+
+bool fence_needs_load(const struct fence *fence)
+{
+    return fence->needs_load;
+}
+
+unsigned fence_contact_count(const struct fence *fence)
+{
+    return fence->contact_count;
+}
+
+const char *fence_contact_address(const struct fence *fence, unsigned contact_index)
+{
+    CHECK(contact_index < fence->contact_count);
+    return fence->contacts[contact_index].address;
+}
+
+const struct host_id *fence_contact_id(const struct fence *fence, unsigned contact_index)
+{
+    CHECK(contact_index < fence->contact_count);
+    return &fence->contacts[contact_index].id;
+}
+
+void fence_greet(struct fence *fence, unsigned contact_index)
+{
+    CHECK(contact_index < fence->contact_count);
+    fence->contacts[contact_index].is_due = fence->contacts[contact_index].address[0] != 0;
+}
+
+bool fence_awaits(const struct fence *fence, unsigned contact_index)
+{
+    CHECK(contact_index < fence->contact_count);
+    return fence->contacts[contact_index].is_due || fence->contacts[contact_index].awaited_op != 0;
+}
+
+void fence_greet_all(struct fence *fence)
+{
+    for (unsigned i = 0; i < fence->contact_count; i++)
+        fence_greet(fence, i);
+}
+
+/* ---------------------------------------------------------------- telling */
+
+static struct slice make_report(struct fence *fence, const struct host_id *receiver, bool is_urgent)
+{
+    const struct report_head head = {
+        .cluster = fence->with.cluster, .sender = fence->with.self, .is_urgent = is_urgent};
+    return report_encode(&head, fence->told, &fence->hearsay, receiver, fence->room);
+}
+
+/* Call it only when another host has just had its say about what was told so far: see check_own(). */
+static void tell_last(struct fence *fence)
+{
+    if (!PLANTED(PLANT_NUMBERS_AT_START))
+        fence->told = fence->past.last;
+}
+
+bool fence_has_untold(const struct fence *fence)
+{
+    return fence->told.count < fence->past.last.count;
+}
+
+bool fence_next_greeting(struct fence *fence, unsigned *contact_index, struct request *request)
+{
+    unsigned index = 0;
+    while (index < fence->contact_count && !fence->contacts[index].is_due)
+        index++;
+    if (index == fence->contact_count)
+        return false;
+    struct contact *contact = &fence->contacts[index];
+    if (!contact->is_silent)
+        tell_last(fence);
+    contact->is_due = false;
+    contact->is_silent = true;
+    contact->awaited_op = ++fence->last_op;
+    contact->told_count = fence->told.count;
+    for (struct heard *heard = fence->hearsay.items; heard < fence->hearsay.items + fence->hearsay.count; heard++)
+        if (heard->shown_op == 0 && host_id_equal(&heard->of.host, &contact->id))
+            heard->shown_op = contact->awaited_op;
+    *contact_index = index;
+    *request = (struct request){
+        .kind = MESSAGE_HELLO,
+        .op = contact->awaited_op,
+        .hello.numbers = make_report(fence, &contact->id, contact->stored_count < fence->vote_count),
+    };
+    return true;
+}
+
+void fence_tick(struct fence *fence, uint64_t now_ns)
+{
+    if (now_ns >= fence->patience_end_ns) {
+        fence->patience_end_ns = UINT64_MAX;
+        judge(fence);
+    }
+    if (now_ns >= fence->tell_ns) {
+        fence->tell_ns = now_ns + FENCE_TELL_NS;
+        fence_greet_all(fence);
+    }
+}
+
+/* A host stores nothing that it hears before it is judged. */
+static uint64_t commit_ns(const struct fence *fence)
+{
+    return fence->state == FENCE_WAITING ? UINT64_MAX : fence->store_ns;
+}
+
+uint64_t fence_wake_ns(const struct fence *fence)
+{
+    for (unsigned i = 0; i < fence->contact_count; i++)
+        if (fence->contacts[i].is_due)
+            return 0;
+    return smaller(smaller(fence->tell_ns, fence->patience_end_ns), commit_ns(fence));
+}
+
+/* ---------------------------------------------------------------- hearing */
+
+static void take_item(struct fence *fence, uint64_t now_ns, const struct report_item *item)
+{
+    struct heard *heard = hearsay_find(&fence->hearsay, &item->of);
+    if (!heard && is_contact(fence, &item->of.host))
+        heard = hearsay_add(&fence->hearsay, &item->of);
+    if (heard && heard_raise(heard, item->number) && fence->state != FENCE_WENT_BACK)
+        store_by(fence, now_ns + FENCE_STORE_NS);
+}
+
+/*
+ * A request may come from a copy of its sender that runs elsewhere, such as a backup that is tried out. Its numbers
+ * would fence the original. So a new run counts only when a reply from the member's own address has shown it.
+ */
+static bool is_unproved(struct fence *fence, const struct report_item *item, bool is_urgent)
+{
+    const struct heard *heard = hearsay_find(&fence->hearsay, &item->of);
+    if (heard && (heard->latest.run == item->number.run || heard->latest.count >= item->number.count))
+        return false;
+    for (struct contact *contact = fence->contacts; contact < fence->contacts + fence->contact_count; contact++) {
+        if (item->number.count == 0 || !host_id_equal(&contact->id, &item->of.host))
+            continue;
+        contact->is_due = true;
+        contact->has_urgent_run |= is_urgent;
+    }
+    return true;
+}
+
+/* Returns the count of this host that the sender has stored. */
+static uint64_t take_items(struct fence *fence, uint64_t now_ns, struct report *report, bool is_request)
+{
+    const struct registration *self = &fence->with.self;
+    struct report_item item;
+    uint64_t stored_count = 0;
+    while (report_next(report, &item)) {
+        if (!host_id_equal(&item.of.host, &self->host)) {
+            const bool is_claim = is_request && host_id_equal(&item.of.host, &report->head.sender.host);
+            if (!is_claim || !is_unproved(fence, &item, report->head.is_urgent))
+                take_item(fence, now_ns, &item);
+        } else if (item.of.incarnation == self->incarnation) {
+            check_own(fence, &report->head.sender.host, item.number);
+            stored_count = larger(stored_count, item.stored_count);
+        }
+    }
+    return stored_count;
+}
+
+/* Any message of a host is its answer, since it was made after this host had started. */
+static void note_answer(struct fence *fence, const struct host_id *from, uint64_t stored_count, bool is_urgent)
+{
+    for (struct contact *contact = fence->contacts; contact < fence->contacts + fence->contact_count; contact++) {
+        if (!host_id_equal(&contact->id, from))
+            continue;
+        contact->has_answered = true;
+        contact->stored_count = stored_count;
+        contact->is_urgent |= is_urgent;
+    }
+    judge(fence);
+}
+
+/* `asked` is the contact whose reply it is; NULL: it is a request. False: it is malformed, or from another cluster. */
+static bool take_report(struct fence *fence, uint64_t now_ns, struct slice encoded, struct contact *asked,
+                        struct report_head *head)
+{
+    struct report report;
+    if (!report_open(&report, encoded) || !config_id_equal(report.head.cluster, fence->with.cluster))
+        return false;
+    *head = report.head;
+    if (asked) {
+        head->is_urgent = asked->has_urgent_run;
+        asked->has_urgent_run = false;
+    }
+    const uint64_t stored_count = take_items(fence, now_ns, &report, !asked);
+    const struct heard *heard = hearsay_find(&fence->hearsay, &head->sender);
+    const bool is_urgent = head->is_urgent && heard && heard->stored_count < heard->latest.count;
+    if (is_urgent && fence->state != FENCE_WENT_BACK)
+        store_by(fence, now_ns);
+    note_answer(fence, &head->sender.host, stored_count, is_urgent);
+    return true;
+}
+
+void fence_hear(struct fence *fence, uint64_t now_ns, unsigned contact_index, const struct reply *reply)
+{
+    struct report_head head;
+    CHECK(contact_index < fence->contact_count);
+    struct contact *contact = &fence->contacts[contact_index];
+    if (reply->kind != MESSAGE_HELLO || reply->status != REPLY_OK)
+        return;
+    if (reply->hello.numbers.bytes == 0) {
+        note_answer(fence, &reply->hello.host, reply->fence == FENCE_NONE ? UINT64_MAX : 0, false);
+    } else if (take_report(fence, now_ns, reply->hello.numbers, contact, &head) && reply->fence != FENCE_WENT_BACK) {
+        struct heard *heard = hearsay_find(&fence->hearsay, &head.sender);
+        if (heard && heard->shown_op != 0 && heard->shown_op <= reply->op)
+            heard->replaced = (struct commit_number){0};
+    }
+    contact->is_silent = false;
+    if (contact->awaited_op == reply->op)
+        contact->awaited_op = 0;
+    if (contact->told_count < fence->vote_count && !PLANTED(PLANT_NUMBERS_AT_START))
+        fence_greet(fence, contact_index);
+}
+
+void fence_answer(struct fence *fence, uint64_t now_ns, enum role role, const struct request *request,
+                  struct reply *reply)
+{
+    struct report_head head = {0};
+    if (request->hello.numbers.bytes > 0 && (role == ROLE_HOST || role == ROLE_OPEN)) {
+        if (take_report(fence, now_ns, request->hello.numbers, NULL, &head))
+            tell_last(fence);
+        reply->hello.numbers = make_report(fence, &head.sender.host, false);
+    }
+    reply->fence = fence->state;
+}
+
+/* ---------------------------------------------------------------- commits */
+
+bool fence_take_commit(struct fence *fence, uint64_t now_ns)
+{
+    if (now_ns < commit_ns(fence))
+        return false;
+    fence->store_ns = now_ns + STORE_AGAIN_NS;
+    return true;
+}
+
+/* Whether a deciding quorum, with this host, has the number of the last vote on its disks. */
+static bool is_vote_known(const struct fence *fence, const struct group *group)
+{
+    struct voters knowing = {0};
+    for (unsigned i = 0; i < group->code.n; i++) {
+        const unsigned index = group->contacts[i];
+        if (index == CONTACT_SELF ||
+            (index != CONTACT_NONE && fence->contacts[index].stored_count >= group->vote.count))
+            voters_add(&knowing, i);
+    }
+    return code_is_quorum(group->code, QUORUM_DECIDE, knowing);
+}
+
+/* Returns whether the reply may be sent. The same kind and ballot make the same vote, which changes nothing. */
+static bool note_vote(struct fence *fence, const struct request *request)
+{
+    struct group *group = find_group(fence, request->config);
+    const struct ballot ballot = request->kind == MESSAGE_PREPARE ? request->prepare.ballot : request->accept.ballot;
+    if (!group)
+        return false; /* The host has joined it a moment ago. */
+    const struct vote *last = &group->vote;
+    fence->txn.has_vote = true;
+    if (last->count == 0 || last->kind != request->kind || last->ballot.round != ballot.round ||
+        last->ballot.proposer != ballot.proposer)
+        group->vote = (struct vote){.kind = request->kind, .ballot = ballot, .count = fence->past.last.count + 1};
+    return is_vote_known(fence, group) || PLANTED(PLANT_VOTES_UNTOLD);
+}
+
+/*
+ * To forget a confirmation, a sweep, what a scrub has found or the numbers of others breaks no promise, so such commits
+ * get no number. Hosts that counted the last would keep each other writing for ever.
+ */
+void fence_note_write(struct fence *fence, const struct request *request, struct reply *reply)
+{
+    const enum message_kind kind = request->kind;
+    fence->txn.is_numbered |= kind != MESSAGE_CONFIRM && kind != MESSAGE_MARK && kind != MESSAGE_SCRUBBED;
+    fence->txn.changes_groups |= kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;
+    if ((kind == MESSAGE_PREPARE || kind == MESSAGE_ACCEPT) && reply->status == REPLY_OK &&
+        reply->consensus.is_granted && !note_vote(fence, request))
+        *reply = (struct reply){.kind = kind, .op = request->op, .phase = request->phase, .status = REPLY_BUSY};
+}
+
+static enum areg_error put_verdict(struct store_txn *txn, const struct verdict *verdict)
+{
+    uint8_t room[REPORT_ITEM_BYTES_MAX];
+    struct bytes_writer writer = bytes_writer_on(room, sizeof room);
+    bytes_put_text(&writer, verdict->witness.text, strlen(verdict->witness.text));
+    bytes_put_u64(&writer, verdict->count);
+    return store_meta_put(txn, VERDICT_NAME, slice_borrow(room, writer.used_bytes));
+}
+
+enum areg_error fence_record(struct fence *fence, struct store_txn *txn, bool has_room)
+{
+    fence->txn.has_verdict = fence->has_news && fence->state == FENCE_WENT_BACK;
+    fence->txn.has_hearsay = fence->has_news && fence->state == FENCE_NONE && has_room;
+    enum areg_error error = fence->txn.is_numbered ? past_put_next(&fence->past, txn, fence->with.run) : AREG_OK;
+    if (fence->txn.is_numbered && PLANTED(PLANT_NUMBER_BEFORE_COMMIT))
+        past_advance(&fence->past, fence->with.run);
+    if (!fence->txn.has_verdict && !fence->txn.has_hearsay)
+        return error;
+    fence->has_news = false;
+    fence->store_ns = UINT64_MAX;
+    if (error != AREG_OK)
+        return error;
+    return fence->txn.has_verdict ? put_verdict(txn, &fence->verdict) : hearsay_put(&fence->hearsay, txn, fence->room);
+}
+
+static void settle_votes(struct fence *fence, bool is_committed)
+{
+    for (struct group *group = fence->groups; group < fence->groups + fence->group_count; group++) {
+        if (group->vote.count <= fence->past.last.count)
+            continue;
+        if (!is_committed) {
+            group->vote.count = 0;
+            continue;
+        }
+        fence->vote_count = group->vote.count;
+        for (unsigned i = 0; i < group->code.n; i++)
+            if (group->contacts[i] < DEALER_COUNT_MAX)
+                fence_greet(fence, group->contacts[i]);
+    }
+}
+
+void fence_settle(struct fence *fence, uint64_t now_ns, bool is_committed)
+{
+    if (fence->txn.has_vote)
+        settle_votes(fence, is_committed);
+    if (is_committed && fence->txn.is_numbered && !PLANTED(PLANT_NUMBER_BEFORE_COMMIT))
+        past_advance(&fence->past, fence->with.run);
+    if (is_committed && fence->txn.has_hearsay) {
+        hearsay_note_stored(&fence->hearsay);
+        for (struct contact *contact = fence->contacts; contact < fence->contacts + fence->contact_count; contact++) {
+            contact->is_due |= contact->is_urgent;
+            contact->is_urgent &= fence->has_news;
+        }
+    }
+    if (!is_committed && (fence->txn.has_hearsay || fence->txn.has_verdict))
+        store_by(fence, now_ns + STORE_AGAIN_NS);
+    fence->needs_load |= is_committed && fence->txn.changes_groups;
+    memset(&fence->txn, 0, sizeof fence->txn);
+}
+
+/* ---------------------------------------------------------------- creation */
+
+static enum areg_error load_verdict(struct store_txn *txn, struct verdict *verdict)
+{
+    struct slice record;
+    *verdict = (struct verdict){0};
+    const enum areg_error error = store_meta_get(txn, VERDICT_NAME, &record);
+    if (error != AREG_OK || record.bytes == 0)
+        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    struct bytes_reader reader = bytes_reader_on(record.at, record.bytes);
+    bytes_get_string(&reader, verdict->witness.text, HOST_ID_BYTES_MAX);
+    verdict->count = bytes_get_u64(&reader);
+    return reader.failed || !name_is_valid(verdict->witness.text, HOST_ID_BYTES_MAX) ? AREG_ECORRUPT : AREG_OK;
+}
+
+enum areg_error fence_create(struct fence **fence, const struct fence_options *options, struct store_txn *txn,
+                             uint64_t now_ns)
+{
+    CHECK(options->run != 0);
+    struct fence *made = calloc(1, sizeof *made);
+    if (!made)
+        return AREG_ENOMEM;
+    made->with = *options;
+    made->patience_end_ns = now_ns + FENCE_PATIENCE_NS;
+    made->tell_ns = now_ns + FENCE_TELL_NS;
+    made->store_ns = UINT64_MAX;
+    enum areg_error error = past_load(&made->past, txn);
+    if (error == AREG_OK)
+        error = hearsay_load(&made->hearsay, txn);
+    if (error == AREG_OK)
+        error = load_verdict(txn, &made->verdict);
+    made->told = made->past.last;
+    made->state = made->verdict.witness.text[0] ? FENCE_WENT_BACK : options->is_new ? FENCE_NONE : FENCE_WAITING;
+    if (error == AREG_OK)
+        error = fence_load(made, txn);
+    if (error == AREG_OK)
+        *fence = made;
+    else
+        fence_destroy(made);
+    return error;
+}
+
+void fence_destroy(struct fence *fence)
+{
+    if (!fence)
+        return;
+    free(fence->groups);
+    free(fence);
+}
+
+/*
+ * The count leaps over all that hosts may know, also those that are down. No host commits once a microsecond, so the
+ * time is above the counts of a copy that was accepted earlier. The leap is for a clock that was set back.
+ */
+enum areg_error fence_accept(struct store_txn *txn, uint64_t wall_us, bool *was_fenced)
+{
+    struct past past;
+    struct verdict verdict;
+    enum areg_error error = past_load(&past, txn);
+    if (error == AREG_OK)
+        error = load_verdict(txn, &verdict);
+    if (error != AREG_OK)
+        return error;
+    *was_fenced = verdict.witness.text[0] != 0;
+    error = past_put_all(txn, larger(wall_us, larger(past.last.count, verdict.count) + ACCEPT_LEAP_COUNT));
+    return error ? error : store_meta_put(txn, VERDICT_NAME, (struct slice){0});
+}

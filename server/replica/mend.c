@@ -1,0 +1,90 @@
+/*
+ * Records which fragments are damaged, and stores the ones that the mender has rebuilt (docs/internals/protocol.md,
+ * "Repair").
+ */
+#include "core/plant.h"
+#include "server/replica/engine.h"
+
+bool replica_damage_note(const struct request *request, const struct reply *reply, struct request *note)
+{
+    if (request->kind != MESSAGE_GET_DATA || reply->status != REPLY_OK)
+        return false;
+    for (unsigned i = reply->data.entry_count; i-- > 0;) {
+        if (!(reply->data.entries[i].flags & ENTRY_DAMAGED))
+            continue;
+        *note = (struct request){.kind = MESSAGE_MARK,
+                                 .shard = request->shard,
+                                 .config = request->config,
+                                 .key = request->key,
+                                 .mark = {.tag = reply->data.entries[i].tag, .is_damaged = true}};
+        return true;
+    }
+    return false;
+}
+
+static struct stored_entry *find_entry(struct stored_register *held, struct tag tag)
+{
+    for (unsigned i = 0; i < held->entry_count; i++)
+        if (tag_equal(held->entries[i].entry.tag, tag))
+            return &held->entries[i];
+    return NULL;
+}
+
+/* Only a new mark calls the mender. Otherwise the hosts' own reads of a lost value would call each other for ever. */
+static enum areg_error mark(struct replica *replica, const struct seat *seat, const struct request *note,
+                            struct stored_register *held)
+{
+    struct stored_entry *stored = find_entry(held, note->mark.tag);
+    if (!stored || ((stored->entry.flags & ENTRY_DAMAGED) != 0) == note->mark.is_damaged)
+        return AREG_OK;
+    stored->entry.flags ^= ENTRY_DAMAGED;
+    if (note->mark.is_damaged)
+        suspects_add(&replica->suspects, seat->slot, note->key);
+    return store_register_put(seat->txn, seat->slot, note->key, held);
+}
+
+/* The new fragment takes the place of the old one, so it needs no room within the quota. */
+static enum areg_error replace(const struct seat *seat, const struct request *note, struct stored_register *held,
+                               struct stored_entry *stored)
+{
+    if (!(stored->entry.flags & ENTRY_DAMAGED))
+        return AREG_OK;
+    *stored = (struct stored_entry){
+        .entry = note->mend.entry, .fragment_bytes = (uint32_t)note->payload.bytes, .payload = note->payload};
+    return store_register_put(seat->txn, seat->slot, note->key, held);
+}
+
+/* Like a put-data that arrives late. In a decided configuration it ignores promises, so its tag must be complete. */
+static enum areg_error add(struct replica *replica, const struct membership *membership, const struct seat *seat,
+                           uint64_t now_ns, const struct request *note)
+{
+    const struct mend *mend = &note->mend;
+    struct answer_effect effect;
+    if (membership->config.is_decided && !mend->is_complete)
+        return AREG_OK;
+    const enum areg_error error = membership->answer->put_data(seat, note->key, &mend->entry, note->payload, &effect);
+    if (error != AREG_OK || effect.is_refused)
+        return error;
+    upkeep_count_trims(replica, &effect);
+    const struct tag confirmed = tag_max(effect.superseded, mend->is_complete ? mend->entry.tag : TAG_ZERO);
+    if (!tag_is_zero(confirmed))
+        upkeep_plan_sweep(replica, membership, note->key, confirmed, now_ns);
+    return AREG_OK;
+}
+
+enum areg_error mend_take_note(struct replica *replica, const struct membership *membership, struct store_txn *txn,
+                               uint64_t now_ns, const struct request *note)
+{
+    struct seat seat = seat_of(membership, txn);
+    struct stored_register held;
+    const enum areg_error error = store_register_get(txn, seat.slot, note->key, &held);
+    if (error != AREG_OK && error != AREG_ENOTFOUND)
+        return error;
+    if (note->kind == MESSAGE_MARK)
+        return mark(replica, &seat, note, &held);
+    if (!membership->answer->fragment_fits(&seat, &note->mend.entry, note->payload))
+        return AREG_OK;
+    struct stored_entry *stored = find_entry(&held, note->mend.entry.tag);
+    seat.confirmed = sweep_confirmed(&replica->sweep, membership->index, note->key);
+    return stored ? replace(&seat, note, &held, stored) : add(replica, membership, &seat, now_ns, note);
+}

@@ -1,0 +1,123 @@
+/*
+ * The replica: a host's half of the protocol as a pure state machine (docs/internals/architecture.md, "One protocol,
+ * several drivers").
+ *
+ * It works inside store transactions that its driver opens, and keeps almost no state in memory: everything that a
+ * reply reveals or promises is in the transaction. The driver passes read-only messages (message_is_read_only) to
+ * replica_read() in a read transaction. It may send those replies at once, since a read transaction shows only
+ * committed state. It passes batches of mutating messages to replica_write() in a write transaction, and sends the
+ * replies after the commit. If the commit fails, it calls replica_settle(false), and drops the messages or answers
+ * FULL.
+ *
+ * Memberships change at run time: JOIN adds one, and FINALIZE retires the older ones, whose data replica_tick() then
+ * deletes. The record of a retired configuration is deleted by the first replica_create() after its data is gone.
+ *
+ * replica_read() may run on one thread while the writer thread changes the replica (see memberships.h).
+ * replica_create() and replica_destroy() must run alone.
+ */
+#ifndef SERVER_REPLICA_REPLICA_H
+#define SERVER_REPLICA_REPLICA_H
+
+#include "core/cluster.h"
+#include "core/message.h"
+#include "server/replica/suspects.h"
+#include "server/store/store.h"
+
+struct replica;
+
+struct replica_options {
+    struct host_id host;
+    uint64_t incarnation; /* random, drawn at the first start of the data directory */
+    /*
+     * Do not serve a genesis configuration, which names no incarnations, until the worker has registered this host
+     * there (docs/internals/protocol.md, "Who may answer"). False only in tests without a worker.
+     */
+    bool must_register;
+    const struct cluster *cluster; /* borrowed for the life of the replica */
+    uint64_t grace_ns;             /* how long superseded entries stay for slow readers; 0: REPLICA_GRACE_NS */
+};
+
+#define REPLICA_GRACE_NS UINT64_C(500000000)
+
+/**
+ * Create the replica from the store, in a write transaction that the caller commits before using the replica. The first
+ * start records c0 of every shard that genesis assigns to this host. A host in no configuration is fine: it may join
+ * one later. Errors: AREG_ENOMEM and those of the store; AREG_ECORRUPT if a stored configuration belongs to another
+ * host or cluster; AREG_EVERSION if this release does not support its code.
+ */
+enum areg_error replica_create(struct replica **replica, const struct replica_options *options,
+                               struct store_txn *txn) MUST_USE;
+void replica_destroy(struct replica *replica);
+
+/**
+ * Answer a read-only message, except STATUS, ALLOW and SCRUB, which the driver answers. An invalid request gets
+ * REPLY_INVALID. The caller releases the counted `reply->payload`; the slices of `reply->next` are lent until the
+ * transaction ends.
+ *
+ * Fails only with errors of the store, and then there is no reply. AREG_EIO and AREG_ENOMEM affect the whole host.
+ */
+enum areg_error replica_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
+                             struct reply *reply) MUST_USE;
+
+/**
+ * Handle a mutating message. `*has_reply` tells whether there is a reply, to be sent after the commit.
+ *
+ * Returns AREG_EFULL when the transaction outgrew the store: abort it, replica_settle(false), and answer FULL. Other
+ * errors as replica_read(). May be repeated in a new transaction after an abort.
+ * The reply's slices are lent until the transaction is used again.
+ *
+ * The host's own notes (message_is_note) are also handled here; they have no reply.
+ */
+enum areg_error replica_write(struct replica *replica, struct store_txn *txn, uint64_t now_ns,
+                              const struct request *request, struct reply *reply, bool *has_reply) MUST_USE;
+
+/**
+ * Delete a bounded amount of superseded entries whose grace time is over, and of data of retired configurations. Errors
+ * as for replica_write().
+ */
+enum areg_error replica_tick(struct replica *replica, struct store_txn *txn, uint64_t now_ns) MUST_USE;
+/** When replica_tick() has something to do; UINT64_MAX: not before another message. */
+uint64_t replica_wake_ns(const struct replica *replica);
+
+/**
+ * Report whether the transaction of replica_write() and replica_tick() was committed. Call it exactly once for each
+ * transaction, before sending the replies.
+ */
+void replica_settle(struct replica *replica, bool is_committed);
+/**
+ * Whether the worker and the mender should reload their jobs, in a read transaction of their own: the last transaction
+ * changed them, or the host has just started.
+ */
+bool replica_has_news_for_worker(const struct replica *replica);
+
+/** If a reply shows a damaged fragment, make the note that the driver hands to the writer. Its key is the request's. */
+bool replica_damage_note(const struct request *request, const struct reply *reply, struct request *note);
+/** What the mender should look at. Lent for the life of the replica. After a commit, wake the mender if there is any.
+ */
+struct suspects *replica_suspects(struct replica *replica);
+
+/** The name under which the store keeps the payload of MESSAGE_SCRUBBED. */
+#define REPLICA_SCRUB_NAME "scrub"
+
+/** Counters for status, of committed transactions; any thread may read them while the replica works. */
+struct replica_counters {
+    uint64_t puts;
+    uint64_t put_bytes;  /* of their fragments */
+    uint64_t puts_stale; /* acknowledged without being stored: at or below `trimmed`, or already there */
+    uint64_t confirms;
+    uint64_t trims;        /* entries dropped */
+    uint64_t trims_forced; /* of these, at or above `confirmed`, at the hard limit */
+    uint64_t damaged;      /* fragments found with a wrong checksum */
+    uint64_t full;         /* "no room" answers, to get-tag (also repeated ones) and to put-data */
+    uint64_t invalid;
+    uint64_t memberships;        /* at present: configurations of which it is a member */
+    uint64_t retired;            /* of these, those that are retired */
+    uint64_t registers_deleted;  /* of retired configurations */
+    uint64_t successors_refused; /* attempts to give a configuration a second successor: a bug (I1) */
+    uint64_t adoptions;          /* fragments copied from the previous configuration */
+};
+void replica_counters(const struct replica *replica, struct replica_counters *counters);
+/** The damaged fragments that replica_write() has found in the open transaction. */
+uint64_t replica_uncommitted_damage(const struct replica *replica);
+
+#endif

@@ -1,0 +1,40 @@
+/*
+ * The queue in which the replica tells the mender what may need a repair. One thread adds and publishes, and one other
+ * thread takes, without locks. All zero is an empty queue.
+ */
+#ifndef SERVER_REPLICA_SUSPECTS_H
+#define SERVER_REPLICA_SUSPECTS_H
+
+#include "core/buffer.h"
+#include "core/limits.h"
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+struct suspect {
+    uint32_t slot;    /* of the configuration; 0: any, because the queue has overflowed */
+    struct slice key; /* counted; a register with a newly marked fragment. Empty: the host has missed some write */
+};
+
+struct suspects {
+    struct suspect items[SUSPECT_COUNT_MAX]; /* a ring */
+    uint32_t added_end;                      /* these two are the adding thread's */
+    bool has_dropped;
+    _Atomic uint32_t first;
+    _Atomic uint32_t published_end;
+    atomic_bool has_overflowed;
+};
+
+void suspects_fini(struct suspects *suspects);
+
+/** The key is copied. */
+void suspects_add(struct suspects *suspects, uint32_t slot, struct slice key);
+/** Let the other thread see what was added, once the store shows it, too. */
+void suspects_publish(struct suspects *suspects);
+
+/** Any thread. */
+bool suspects_are_waiting(const struct suspects *suspects);
+/** The caller takes the key's reference. */
+bool suspects_take(struct suspects *suspects, struct suspect *suspect);
+
+#endif

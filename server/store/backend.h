@@ -1,0 +1,111 @@
+/*
+ * The store's backend: transactions over two ordered tables and a heap of numbered fragments. store_lmdb.c keeps them
+ * on disk, store_memory.c in memory. Registers, entries, counts and quotas are implemented once, above this interface,
+ * so the simulator runs the same code as a real host.
+ */
+#ifndef SERVER_STORE_BACKEND_H
+#define SERVER_STORE_BACKEND_H
+
+#include "server/store/store.h"
+
+#include <stdatomic.h>
+
+enum table {
+    TABLE_HOST,      /* state of the store, host-wide values, configurations (store.c) */
+    TABLE_REGISTERS, /* slot and sorted form of the key -> register record (register.c) */
+    TABLE_FRAGMENTS, /* private to the backend: fragment number -> its location */
+    TABLE_COUNT,
+};
+
+/* Keys of TABLE_HOST: a kind, followed by a name, id or slot. */
+enum host_key_kind {
+    HOST_KEY_STATE = 1,
+    HOST_KEY_META = 2,
+    HOST_KEY_SLOT = 3, /* by configuration id */
+    HOST_KEY_DESCRIPTOR = 4,
+    HOST_KEY_LINK = 5,
+    HOST_KEY_ACCEPTOR = 6,
+    HOST_KEY_TRANSFER = 7,
+    HOST_KEY_INCARNATIONS = 8,
+    HOST_KEY_SUMS = 9, /* private to the backend (store_lmdb_index.h) */
+};
+
+/* LMDB's limit. */
+enum { TABLE_KEY_BYTES_MAX = 511 };
+
+struct usage {
+    uint64_t used_bytes;      /* of the store's files, without what can be reused */
+    uint64_t file_bytes;      /* of the store's files */
+    uint64_t reusable_bytes;  /* free space inside the files */
+    uint64_t disk_free_bytes; /* of the file system, for this process */
+    uint64_t growth_bytes;    /* by which the files may grow, however large the disk is */
+};
+
+/** Errors are those of store.h. Slices found are lent until the transaction's next change or end. */
+struct backend {
+    void (*close)(struct store *store);
+    enum areg_error (*begin)(struct store *store, enum store_mode mode, struct store_txn **txn);
+    enum areg_error (*commit)(struct store_txn *txn);
+    void (*abort)(struct store_txn *txn);
+    enum areg_error (*get)(struct store_txn *txn, enum table table, struct slice key, struct slice *value);
+    /** Insert or replace; `*room` has `value_bytes` bytes, to be filled before the next call. */
+    enum areg_error (*put)(struct store_txn *txn, enum table table, struct slice key, size_t value_bytes,
+                           uint8_t **room);
+    enum areg_error (*del)(struct store_txn *txn, enum table table, struct slice key);
+    /** The first key that is >= `from`. */
+    enum areg_error (*seek)(struct store_txn *txn, enum table table, struct slice from, struct slice *key,
+                            struct slice *value);
+    /** A new fragment, of 1 byte or more, under a number that was never used. */
+    enum areg_error (*fragment_put)(struct store_txn *txn, uint64_t number, struct slice fragment);
+    /** AREG_ECORRUPT: the fragment is missing or has another size. The caller verifies the checksum. */
+    enum areg_error (*fragment_get)(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes);
+    /** The checksum of the fragment as the disk has it; errors as for fragment_get. */
+    enum areg_error (*fragment_checksum)(struct store_txn *txn, uint64_t number, size_t fragment_bytes,
+                                         uint32_t *checksum);
+    /** Set `is_intact` where it can. NULL: that would be no cheaper than fragment_checksum. */
+    void (*fragments_probe)(struct store_txn *txn, struct fragment_probe *probes, unsigned count);
+    /** AREG_OK also if there is none. */
+    enum areg_error (*fragment_del)(struct store_txn *txn, uint64_t number);
+    enum areg_error (*usage)(struct store_txn *txn, struct usage *usage);
+    /** NULL if the index cannot be damaged. */
+    enum areg_error (*index_verify)(struct store *store);
+};
+
+/* Each backend's own structs begin with these. */
+
+struct store {
+    const struct backend *backend;
+    _Atomic uint64_t quota_bytes;
+    _Atomic uint64_t reserve_bytes;
+};
+
+/** The store's counters, kept so that no scan is needed. One small record, written by every commit that changes it. */
+struct state {
+    uint64_t fragment_next; /* fragments are numbered from 1, and a number is never used again */
+    uint32_t slot_next;
+    uint64_t register_count;
+    uint64_t entry_count;
+    uint64_t fragment_bytes;
+};
+
+struct store_txn {
+    struct store *store;
+    enum store_mode mode;
+    enum areg_error failed; /* the first error that left a change half-done: the transaction can only be aborted */
+    bool state_changed;
+    struct state state; /* write transactions only */
+};
+
+/** From the body of its record. AREG_ECORRUPT, AREG_EVERSION. */
+enum areg_error state_decode(struct slice body, struct state *state) MUST_USE;
+/** For the open functions: make a new store, or check the one that is there. */
+enum areg_error store_state_settle(struct store *store) MUST_USE;
+/** Keys of TABLE_FRAGMENTS: big-endian, so that they are only ever appended. */
+enum { FRAGMENT_KEY_BYTES = 8 };
+struct slice fragment_key(uint64_t number, uint8_t at[FRAGMENT_KEY_BYTES]);
+
+/** In a write transaction of the memory store, flip one bit of a fragment: see store_memory_rot(). */
+enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice key, struct tag tag,
+                             uint64_t bit_index) MUST_USE;
+
+#endif

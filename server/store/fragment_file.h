@@ -1,0 +1,90 @@
+/*
+ * The file that holds the large fragments, in blocks that blocks.h gives out. The tables in LMDB record which
+ * blocks each fragment uses. Writes go only to blocks that no commit refers to.
+ *
+ * So a crash leaves nothing to clean up: blocks that were written by a transaction that did not commit are free again
+ * when the file is opened. Blocks of deleted fragments may still be read by transactions that began before: they are
+ * given out again only when the last of those has ended.
+ *
+ * Only the writer thread calls these functions, except for those that read.
+ */
+#ifndef SERVER_STORE_FRAGMENT_FILE_H
+#define SERVER_STORE_FRAGMENT_FILE_H
+
+#include "core/buffer.h"
+#include "server/store/blocks.h"
+#include "server/store/disk_batch.h"
+#include "server/store/store.h"
+
+#include <stdatomic.h>
+
+/** After so many bytes of large fragments were written and none was read, more of them bypass the page cache. */
+enum { STREAM_BYTES_MIN = 64 << 20 };
+
+struct dropped_extent {
+    struct extent extent;
+    uint64_t commit; /* the first commit that no longer uses the extent */
+};
+
+struct fragment_file {
+    int descriptor;
+    int direct_descriptor;             /* the same file with O_DIRECT; -1: all writes use the page cache */
+    atomic_uint_fast64_t unread_bytes; /* of large fragments, written since the last read of one */
+    struct blocks blocks;
+    struct disk_batch batch;
+
+    /* Of the open transaction: to be freed if it does not commit. */
+    struct extent *written;
+    uint32_t written_count;
+    uint32_t written_room;
+
+    /* In the order of commits; those from dropped_committed on are the open transaction's. */
+    struct dropped_extent *dropped;
+    uint64_t dropped_count;
+    uint64_t dropped_committed;
+    uint64_t dropped_room;
+    uint64_t dropped_blocks;
+
+    /* For any thread: blocks in use but not dropped, and the end of the file. */
+    atomic_uint_fast64_t used_count;
+    atomic_uint_fast64_t end_count;
+};
+
+/** What the errno of a write or a flush means: AREG_EFULL (the disk, a quota, or the limit on the size of a file),
+ * AREG_ENOMEM, or else AREG_EIO. */
+enum areg_error disk_error(int code) MUST_USE;
+/** Read all of a range of a file. Returns 0 or an errno: ENODATA if the file ends before. */
+int disk_read(int descriptor, uint64_t offset, uint8_t *to, size_t bytes) MUST_USE;
+
+/** Open or make the file "fragments" of a directory. AREG_EFULL, AREG_EIO. */
+enum areg_error fragment_file_open(struct fragment_file *file, int directory) MUST_USE;
+/** Let streams of large fragments bypass the page cache, if the file system allows it. Such writes wait for the disk,
+ * so this suits only a store that flushes its commits. */
+void fragment_file_allow_direct(struct fragment_file *file, int directory);
+void fragment_file_close(struct fragment_file *file);
+/** Before the first transaction: mark a stored fragment's blocks as used. AREG_ECORRUPT: they already are. */
+enum areg_error fragment_file_claim(struct fragment_file *file, struct extent extent) MUST_USE;
+
+/** A write transaction begins, and all readers that are open see `commit_seen` or later. */
+void fragment_file_begin(struct fragment_file *file, uint64_t commit_seen);
+/** Write a fragment of 1 byte or more to free blocks. AREG_EFULL, AREG_EIO, AREG_ENOMEM. */
+enum areg_error fragment_file_write(struct fragment_file *file, struct slice fragment,
+                                    struct extent extents[EXTENT_COUNT_MAX], uint32_t *extent_count) MUST_USE;
+/** Give blocks back when commit number `commit`, which is this transaction's, is durable. AREG_ENOMEM. */
+enum areg_error fragment_file_drop(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
+                                   uint64_t commit) MUST_USE;
+/** Make what the transaction wrote durable. AREG_EFULL, AREG_EIO, AREG_ENOMEM. */
+enum areg_error fragment_file_flush(struct fragment_file *file) MUST_USE;
+void fragment_file_end(struct fragment_file *file, bool is_committed);
+
+/** Any thread, in a transaction that sees the fragment. AREG_ECORRUPT: the bytes are not there, or cannot be read. */
+enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
+                                   uint8_t *to, size_t bytes) MUST_USE;
+/** Likewise, but only the checksum, and past the page cache if that is allowed. It ends no stream. AREG_ENOMEM. */
+enum areg_error fragment_file_checksum(const struct fragment_file *file, const struct extent *extents,
+                                       uint32_t extent_count, size_t bytes, uint32_t *checksum) MUST_USE;
+/** store_fragments_probe() for fragments that have one extent each. An empty extent stands for any other fragment. */
+void fragment_file_probe(struct fragment_file *file, const struct extent *extents, struct fragment_probe *probes,
+                         unsigned count);
+
+#endif

@@ -1,0 +1,239 @@
+/*
+ * What a host keeps on disk: per configuration its descriptor, its `next`, its acceptor and its registers.
+ *
+ * Everything happens inside transactions: any number of concurrent readers, each on the snapshot that was committed
+ * when it began, and one writer. A commit that returns AREG_OK is durable. Transactions are short: none stays open
+ * while anybody waits for the network.
+ *
+ * Configurations are known by slots: small numbers that the store gives out, so that register records need not repeat
+ * 16-byte ids. All register functions take a slot.
+ */
+#ifndef SERVER_STORE_STORE_H
+#define SERVER_STORE_STORE_H
+
+#include "core/config.h"
+#include "core/error.h"
+#include "core/key.h"
+#include "core/message.h"
+#include "core/tag.h"
+
+#include <stdbool.h>
+
+struct store;
+struct store_txn;
+
+enum { STORE_FORMAT = 1 };
+
+/* ---------------------------------------------------------------- open, close */
+
+struct store_options {
+    const char *path;       /* an existing directory; locked against a second process while the store is open */
+    uint64_t quota_bytes;   /* limit for store_stats.used_bytes; 0: no limit */
+    uint64_t reserve_bytes; /* keep this much of the file system free, and at least 4 MiB */
+    bool sync;              /* false: commits are not durable, for experiments */
+};
+
+enum { STORE_WHY_BYTES = 256 };
+
+/**
+ * Open the LMDB store of a directory, or make one there.
+ * Returns AREG_EBUSY (another process has it), AREG_EVERSION (a format that this program does not read), AREG_EIO,
+ * AREG_ENOMEM, or AREG_ECORRUPT: the index, all of which is checked, is damaged, and no file was changed. `why` is a
+ * sentence with the path.
+ */
+enum areg_error store_lmdb_open(struct store **store, const struct store_options *options,
+                                char why[STORE_WHY_BYTES]) MUST_USE;
+/** Open a store in memory, for tests and the simulator. Of the options, `quota_bytes` and `sync` matter. */
+enum areg_error store_memory_open(struct store **store, const struct store_options *options) MUST_USE;
+/** No transaction may be open. */
+void store_close(struct store *store);
+/** Change the limits of an open store (thread-safe). */
+void store_set_quota(struct store *store, uint64_t quota_bytes, uint64_t reserve_bytes);
+
+/* ---------------------------------------------------------------- damage of the index */
+
+typedef void store_stop_fn(const char *why);
+/**
+ * For the whole process: what to do when the index of an open store turns out to be damaged. The store writes a marker,
+ * so that store_lmdb_open() returns AREG_ECORRUPT from then on, and calls `stop`: on any thread, perhaps on several,
+ * perhaps from a signal handler. `stop` must be async-signal-safe, and must not return.
+ *
+ * This installs handlers for SIGSEGV and SIGBUS, which no thread that uses a store may block. Other faults go to the
+ * handlers that were there before. Without this call, errors are AREG_ECORRUPT, and signals end the process.
+ */
+void store_on_damage(store_stop_fn *stop);
+/**
+ * Check the whole index of an open store, as store_lmdb_open() does. Any thread may call this, outside a transaction,
+ * while others read and write. It holds one read transaction while it reads the index (docs/internals/store.md has the
+ * times). Damage is reported as store_on_damage() says. AREG_ECORRUPT; AREG_ENOMEM, AREG_EBUSY, AREG_EIO: not checked.
+ */
+enum areg_error store_index_verify(struct store *store) MUST_USE;
+
+/* ---------------------------------------------------------------- transactions */
+
+enum store_mode { STORE_READ, STORE_WRITE };
+
+/** Any thread may begin a transaction; it then belongs to that thread. A second writer waits. */
+enum areg_error store_begin(struct store *store, enum store_mode mode, struct store_txn **txn) MUST_USE;
+/**
+ * End a write transaction by making it durable, all of it or nothing. Whatever is returned, the transaction is over.
+ * Returns AREG_EFULL: no room on the disk, nothing changed, and the store goes on. AREG_EIO: the disk failed; the
+ * process must answer nothing from now on and stop.
+ */
+enum areg_error store_commit(struct store_txn *txn) MUST_USE;
+/** End a transaction without effect; NULL is allowed. */
+void store_abort(struct store_txn *txn);
+
+/**
+ * Whether `more_bytes` more would stay within quota and reserve; cheap enough for every put. The caller must check
+ * this: the writing functions ignore the quota, so that deletes always work.
+ */
+bool store_has_room(struct store_txn *txn, uint64_t more_bytes);
+
+/*
+ * All functions below return AREG_ENOTFOUND when the thing is not there, AREG_EFULL when the transaction has outgrown
+ * the room (then it can only be aborted), AREG_ECORRUPT when a record does not decode, AREG_EIO, AREG_ENOMEM.
+ */
+
+/* ---------------------------------------------------------------- host-wide values */
+
+/** Values by short names ("incarnation", "genesis"), up to CLUSTER_ENCODED_BYTES_MAX. The slice is lent until the
+ * transaction's next change or end; the one that is put must not be lent by this transaction. */
+enum areg_error store_meta_get(struct store_txn *txn, const char *name, struct slice *value) MUST_USE;
+enum areg_error store_meta_put(struct store_txn *txn, const char *name, struct slice value) MUST_USE;
+
+/* ---------------------------------------------------------------- configurations */
+
+/** Find the slot of a configuration. Slots count from 1. */
+enum areg_error store_config_find(struct store_txn *txn, struct config_id id, uint32_t *slot) MUST_USE;
+/** Record a descriptor (a canonical encoding with this id); one that is there already keeps its slot and state. */
+enum areg_error store_config_put(struct store_txn *txn, struct config_id id, struct slice descriptor,
+                                 uint32_t *slot) MUST_USE;
+/** Visit slots in ascending order: the first one that is >= `*slot`. The descriptor is lent like a meta value. */
+enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct slice *descriptor) MUST_USE;
+
+/** The configuration's `next`; LINK_NONE if there is none. The descriptor is lent like a meta value. */
+enum areg_error store_link_get(struct store_txn *txn, uint32_t slot, struct link *link) MUST_USE;
+enum areg_error store_link_put(struct store_txn *txn, uint32_t slot, const struct link *link) MUST_USE;
+
+/** Paxos acceptor of one configuration; all zero before the first promise. */
+struct acceptor {
+    struct ballot promised;
+    struct ballot accepted;
+    struct slice descriptor; /* accepted one; lent like a meta value */
+};
+enum areg_error store_acceptor_get(struct store_txn *txn, uint32_t slot, struct acceptor *acceptor) MUST_USE;
+enum areg_error store_acceptor_put(struct store_txn *txn, uint32_t slot, const struct acceptor *acceptor) MUST_USE;
+
+/** The job and progress of this host's worker for a transfer into one configuration. */
+struct stored_transfer {
+    struct transfer_progress progress;
+    uint32_t parts_at_work; /* the parts that `after` refers to; other assigned parts follow later */
+    struct slice after;     /* of these, registers up to this key have been moved; empty: none yet; lent */
+    struct slice source;    /* the configuration before, canonical encoding; lent */
+};
+/** AREG_OK with all zero if there is none. */
+enum areg_error store_transfer_get(struct store_txn *txn, uint32_t slot, struct stored_transfer *transfer) MUST_USE;
+enum areg_error store_transfer_put(struct store_txn *txn, uint32_t slot,
+                                   const struct stored_transfer *transfer) MUST_USE;
+/** The first slot >= `*slot` that has one. */
+enum areg_error store_transfer_next(struct store_txn *txn, uint32_t *slot, struct stored_transfer *transfer) MUST_USE;
+
+/** The incarnation of each member that has registered, by its position; zeroes for the others. */
+enum areg_error store_incarnations_get(struct store_txn *txn, uint32_t slot,
+                                       uint64_t incarnations[MEMBER_COUNT_MAX]) MUST_USE;
+enum areg_error store_incarnations_put(struct store_txn *txn, uint32_t slot,
+                                       const uint64_t incarnations[MEMBER_COUNT_MAX]) MUST_USE;
+
+/** Delete a configuration whose registers have been deleted, with all that is kept of it; its slot is never given out
+ * again. AREG_OK also if there is none. */
+enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, uint32_t slot) MUST_USE;
+
+/* ---------------------------------------------------------------- registers */
+
+/** One entry of a register, and where its fragment is. */
+struct stored_entry {
+    struct entry entry;
+    uint32_t fragment_bytes; /* not stored yet: payload.bytes */
+    uint64_t place;          /* private to the store; 0 for an entry that is not stored yet */
+    struct slice payload;    /* not stored yet: the fragment, borrowed; else ignored */
+};
+
+struct stored_register {
+    struct tag trimmed;
+    struct tag confirmed;
+    struct tag promised;  /* the last claim that was granted; zero: none */
+    uint32_t entry_count; /* ascending by tag */
+    struct stored_entry entries[ENTRY_COUNT_MAX];
+};
+
+/** The register without fragments. AREG_ENOTFOUND: `*found` is made empty. Only entries below entry_count are written.
+ * Their lineages are lent like a meta value. */
+enum areg_error store_register_get(struct store_txn *txn, uint32_t slot, struct slice key,
+                                   struct stored_register *found) MUST_USE;
+/**
+ * Replace the register. Entries from store_register_get() in this transaction keep their fragments, entries with place
+ * 0 are stored with their payload, and the fragments of removed entries are deleted.
+ */
+enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct slice key,
+                                   const struct stored_register *now) MUST_USE;
+/**
+ * Delete a register and its fragments; AREG_OK also if there is none. To delete all of a slot, scan it in transactions
+ * of bounded size and delete what is found.
+ */
+enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, struct slice key) MUST_USE;
+/**
+ * The fragment of an entry that store_register_get() gave in this transaction, as a counted copy that outlives it (one
+ * reference, for the caller to drop; empty for a fragment of no bytes). AREG_ECORRUPT: its checksum does not match.
+ */
+enum areg_error store_fragment_get(struct store_txn *txn, uint32_t slot, struct slice key,
+                                   const struct stored_entry *entry, struct slice *fragment) MUST_USE;
+/**
+ * Like store_fragment_get() without a result, for the scrub. AREG_ECORRUPT: the checksum does not match, or the disk
+ * cannot read the fragment. Large fragments come from the disk itself, past the page cache, where that is possible.
+ */
+enum areg_error store_fragment_verify(struct store_txn *txn, uint32_t slot, struct slice key,
+                                      const struct stored_entry *entry) MUST_USE;
+
+/** Fields of a struct stored_entry of this transaction. */
+struct fragment_probe {
+    uint64_t place;
+    uint32_t fragment_bytes;
+    uint32_t checksum;
+    bool is_intact; /* the result; false: not known, so ask store_fragment_verify() */
+};
+enum { FRAGMENT_PROBE_COUNT_MAX = 128 };
+/** Verify fragments together, which is cheaper. It needs memory for all of them. For one thread at a time. */
+void store_fragments_probe(struct store_txn *txn, struct fragment_probe *probes, unsigned count);
+
+/**
+ * Called for each register in the order of core/key.h; returning false stops the scan. `found` is NULL for a corrupt
+ * record. In a write transaction the callback may change or delete this register. The arguments are lent until it does
+ * so, or returns.
+ */
+typedef bool store_scan_fn(struct slice key, const struct stored_register *found, void *arg);
+/** Visit the registers of a slot whose key has `prefix` and sorts after `after` (empty: from the start). AREG_ECORRUPT:
+ * a record does not decode, and its key is a long one that is damaged, too. */
+enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct slice prefix, struct slice after,
+                                    store_scan_fn *each, void *arg) MUST_USE;
+
+/* ---------------------------------------------------------------- figures */
+
+/** What bounds the free space. */
+enum store_limit { STORE_LIMIT_DISK, STORE_LIMIT_QUOTA, STORE_LIMIT_FILE_SIZE };
+
+struct store_stats {
+    uint64_t register_count;
+    uint64_t entry_count;
+    uint64_t fragment_bytes; /* of all entries */
+    uint64_t used_bytes;     /* of the store's files, without what can be reused */
+    uint64_t file_bytes;     /* of the store's files */
+    uint64_t quota_bytes;
+    uint64_t disk_free_bytes; /* of the file system, as far as the store's files may grow */
+    uint64_t free_bytes;      /* the most for which store_has_room() is true */
+    enum store_limit limit;
+    bool is_full; /* there is no room for even one more byte */
+};
+enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats) MUST_USE;
+
+#endif

@@ -1,0 +1,117 @@
+#include "server/store/store_lmdb_directory.h"
+
+#include "server/store/fragment_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { LOCK_TEXT_BYTES = 32 };
+
+/* ---------------------------------------------------------------- the lock */
+
+enum areg_error directory_open(struct directory *directory, const char *path, char why[STORE_WHY_BYTES])
+{
+    *directory = (struct directory){.descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .lock_file = -1};
+    if (directory->descriptor >= 0)
+        directory->lock_file = openat(directory->descriptor, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (directory->lock_file < 0) {
+        snprintf(why, STORE_WHY_BYTES, "%s: cannot open the data directory: %s", path, strerror(errno));
+        return AREG_EIO;
+    }
+    if (flock(directory->lock_file, LOCK_EX | LOCK_NB) == 0)
+        return AREG_OK;
+    if (errno != EWOULDBLOCK) {
+        snprintf(why, STORE_WHY_BYTES, "%s: cannot lock the data directory: %s", path, strerror(errno));
+        return AREG_EIO;
+    }
+    char text[LOCK_TEXT_BYTES] = {0};
+    const bool has_text = pread(directory->lock_file, text, sizeof text - 1, 0) > 0;
+    snprintf(why, STORE_WHY_BYTES, "%s: in use by another process (pid %ld)", path,
+             has_text ? strtol(text, NULL, 10) : 0L);
+    return AREG_EBUSY;
+}
+
+void directory_close(struct directory *directory)
+{
+    if (directory->lock_file >= 0)
+        close(directory->lock_file); /* releases the lock */
+    if (directory->descriptor >= 0)
+        close(directory->descriptor);
+}
+
+enum areg_error directory_sign(const struct directory *directory, const char *path, char why[STORE_WHY_BYTES])
+{
+    char text[LOCK_TEXT_BYTES];
+    /* Overwrite, then truncate: on a full disk, a file that was emptied first would stay empty. */
+    const int text_bytes = snprintf(text, sizeof text, "%ld\n", (long)getpid());
+    if (pwrite(directory->lock_file, text, (size_t)text_bytes, 0) == text_bytes &&
+        ftruncate(directory->lock_file, text_bytes) == 0)
+        return AREG_OK;
+    snprintf(why, STORE_WHY_BYTES, "%s: cannot write the lock file: %s", path, strerror(errno));
+    return disk_error(errno);
+}
+
+/* ---------------------------------------------------------------- the index */
+
+/** The file `fragments` and the pid in the lock file are made only after the index is durable. */
+static bool has_had_index(const struct directory *directory)
+{
+    struct stat status;
+    return fstatat(directory->descriptor, "fragments", &status, AT_SYMLINK_NOFOLLOW) == 0 ||
+           (fstat(directory->lock_file, &status) == 0 && status.st_size > 0);
+}
+
+static enum areg_error file_check(int file, bool is_expected, const struct guard *guard, struct index_summary *summary,
+                                  char why[STORE_WHY_BYTES])
+{
+    struct pages pages;
+    enum areg_error error = pages_init(&pages, file);
+    if (error == AREG_OK)
+        error = index_check(&pages, summary);
+    if (error == AREG_OK && is_expected && summary->state_offset == 0)
+        error = pages_refuse(&pages, "the state of the store is missing");
+    pages_fini(&pages);
+    if (error == AREG_ECORRUPT)
+        guard_explain(guard, pages.problem, why);
+    else if (error == AREG_EVERSION)
+        snprintf(why, STORE_WHY_BYTES, "%.200s: not in the format %d that this program reads", guard->path,
+                 STORE_FORMAT);
+    else if (error)
+        snprintf(why, STORE_WHY_BYTES, "%.200s: cannot check the database: out of memory", guard->path);
+    return error;
+}
+
+enum areg_error directory_check(const struct directory *directory, const struct guard *guard,
+                                struct index_summary *summary, char why[STORE_WHY_BYTES])
+{
+    *summary = (struct index_summary){0};
+    enum areg_error error = guard_check_marker(guard, why);
+    if (error)
+        return error;
+    const bool is_expected = has_had_index(directory);
+    const int file = openat(directory->descriptor, "data.mdb", O_RDWR | O_CLOEXEC);
+    int code = file < 0 ? errno : 0;
+    if (code == ENOENT && !is_expected)
+        return AREG_OK;
+    if (code == ENOENT || code == EIO) {
+        guard_explain(guard, code == ENOENT ? "the file is missing" : "the file cannot be read", why);
+        return AREG_ECORRUPT;
+    }
+    if (code == 0) {
+        /* LMDB makes a new database only in an empty file. */
+        if (is_expected || !pages_are_blank(file))
+            error = file_check(file, is_expected, guard, summary, why);
+        else if (ftruncate(file, 0) != 0)
+            code = errno;
+        close(file);
+    }
+    if (code)
+        snprintf(why, STORE_WHY_BYTES, "%.150s: cannot open the database: %.60s", guard->path, strerror(code));
+    return code ? disk_error(code) : error;
+}

@@ -1,0 +1,28 @@
+/*
+ * A data directory before LMDB opens it: the lock that gives it to one process at a time, and whether it is new,
+ * intact or damaged. A store that has lost its index must never pass for a new one.
+ */
+#ifndef SERVER_STORE_STORE_LMDB_DIRECTORY_H
+#define SERVER_STORE_STORE_LMDB_DIRECTORY_H
+
+#include "server/store/store_lmdb_guard.h"
+#include "server/store/store_lmdb_index.h"
+
+struct directory {
+    int descriptor;
+    int lock_file;
+};
+
+/** Open and lock it. The lock ends with the process. AREG_EBUSY, AREG_EIO. Call directory_close() in any case. */
+enum areg_error directory_open(struct directory *directory, const char *path, char why[STORE_WHY_BYTES]) MUST_USE;
+void directory_close(struct directory *directory);
+/**
+ * Check the marker and the index. The summary has no state if the store is yet to be made, or to be completed.
+ * AREG_ECORRUPT, AREG_EVERSION, AREG_EIO, AREG_ENOMEM.
+ */
+enum areg_error directory_check(const struct directory *directory, const struct guard *guard,
+                                struct index_summary *summary, char why[STORE_WHY_BYTES]) MUST_USE;
+/** Write the pid into the lock file, once the store is complete. AREG_EFULL, AREG_EIO. */
+enum areg_error directory_sign(const struct directory *directory, const char *path, char why[STORE_WHY_BYTES]) MUST_USE;
+
+#endif

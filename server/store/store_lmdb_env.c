@@ -1,0 +1,120 @@
+#include "server/store/store_lmdb_env.h"
+
+#include "server/store/backend.h"
+#include "server/store/fragment_file.h"
+#include "server/store/store_lmdb_pages.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <lmdb.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* The map size to try first. It is halved until the system accepts it (valgrind, address-space limits). */
+static const size_t MAP_BYTES_MAX = (size_t)8 << 40;
+static const size_t MAP_BYTES_MIN = (size_t)1 << 30;
+
+enum { READER_COUNT_MAX = 126 };
+
+/** When this returns, LMDB prints the claim and aborts. */
+static void on_assertion(MDB_env *env, const char *claim)
+{
+    guard_report(mdb_env_get_userctx(env), claim);
+}
+
+static int env_open_with_map(MDB_env **env, const struct store_options *options, struct guard *guard, size_t map_bytes)
+{
+    int code = mdb_env_create(env);
+    if (code) {
+        *env = NULL;
+        return code;
+    }
+    const unsigned flags = MDB_NOTLS | (options->sync ? 0 : MDB_NOSYNC);
+    code = mdb_env_set_mapsize(*env, map_bytes);
+    if (code == MDB_SUCCESS)
+        code = mdb_env_set_maxdbs(*env, TABLE_COUNT);
+    if (code == MDB_SUCCESS)
+        code = mdb_env_set_maxreaders(*env, READER_COUNT_MAX);
+    if (code == MDB_SUCCESS)
+        code = mdb_env_set_userctx(*env, guard);
+    if (code == MDB_SUCCESS)
+        code = mdb_env_set_assert(*env, on_assertion);
+    if (code == MDB_SUCCESS)
+        code = mdb_env_open(*env, options->path, flags, 0600);
+    if (code) {
+        mdb_env_close(*env);
+        *env = NULL;
+    }
+    return code;
+}
+
+int env_open(MDB_env **env, const struct store_options *options, struct guard *guard)
+{
+    size_t map_bytes = MAP_BYTES_MAX;
+    int code;
+    do {
+        code = env_open_with_map(env, options, guard, map_bytes);
+        map_bytes /= 2;
+    } while ((code == ENOMEM || code == EINVAL || code == EOVERFLOW) && map_bytes >= MAP_BYTES_MIN);
+    return code;
+}
+
+/**
+ * Preallocate an unused range of a file. Returns 0 or an errno. Without fallocate() (NFS before 4.2, many FUSE file
+ * systems), write zeroes and flush them, since some report a full disk only then.
+ */
+static int space_take(int file, uint64_t from, uint64_t bytes)
+{
+    static const uint8_t zeroes[64 << 10];
+    if (fallocate(file, 0, (off_t)from, (off_t)bytes) == 0)
+        return 0;
+    if (errno != EOPNOTSUPP && errno != ENOSYS)
+        return errno;
+    for (uint64_t offset = 0; offset < bytes;) {
+        const uint64_t left_bytes = bytes - offset;
+        const size_t part_bytes = left_bytes < sizeof zeroes ? left_bytes : sizeof zeroes;
+        const ssize_t written = pwrite(file, zeroes, part_bytes, (off_t)(from + offset));
+        if (written < 0 && errno != EINTR)
+            return errno;
+        offset += written > 0 ? (uint64_t)written : 0;
+    }
+    return fdatasync(file) == 0 ? 0 : errno;
+}
+
+void env_keep_headroom(MDB_env *env, uint64_t *allocated_bytes)
+{
+    MDB_envinfo info;
+    MDB_stat stat;
+    int data_file;
+    if (mdb_env_info(env, &info) || mdb_env_stat(env, &stat))
+        return;
+    const uint64_t end_bytes = (info.me_last_pgno + 1) * (uint64_t)stat.ms_psize;
+    if (*allocated_bytes >= end_bytes + HEADROOM_BYTES / 2 || mdb_env_get_fd(env, &data_file))
+        return;
+    const uint64_t from = *allocated_bytes > end_bytes ? *allocated_bytes : end_bytes;
+    if (space_take(data_file, from, end_bytes + HEADROOM_BYTES - from) == 0)
+        *allocated_bytes = end_bytes + HEADROOM_BYTES;
+}
+
+bool env_disk_is_full(MDB_env *env, uint64_t bytes)
+{
+    struct stat file;
+    int data_file;
+    if (mdb_env_get_fd(env, &data_file) || fstat(data_file, &file))
+        return false;
+    const int code = space_take(data_file, (uint64_t)file.st_size, bytes);
+    return code && disk_error(code) == AREG_EFULL;
+}
+
+/* LMDB refuses all further transactions if it was the meta page that failed. */
+void env_withdraw_commit(MDB_env *env, size_t commit)
+{
+    MDB_txn *probe;
+    MDB_stat stat;
+    int data_file;
+    const int code = mdb_txn_begin(env, NULL, 0, &probe);
+    if (code == MDB_SUCCESS)
+        mdb_txn_abort(probe);
+    if (code == MDB_PANIC && !mdb_env_stat(env, &stat) && !mdb_env_get_fd(env, &data_file))
+        pages_withdraw_commit(data_file, stat.ms_psize, commit);
+}

@@ -1,0 +1,29 @@
+/*
+ * LMDB's environment as a whole: how it is opened, and the disk space of its file. Results are LMDB's codes.
+ */
+#ifndef SERVER_STORE_STORE_LMDB_ENV_H
+#define SERVER_STORE_STORE_LMDB_ENV_H
+
+#include "server/store/store_lmdb_guard.h"
+
+struct MDB_env;
+
+/*
+ * Disk space preallocated beyond LMDB's last page. A delete needs new pages before it frees old ones, and must work
+ * even if another program has filled the disk.
+ */
+enum { HEADROOM_BYTES = 4 << 20 };
+
+/** LMDB's assertions go to `guard`, which is borrowed while the environment is open. `*env` is NULL after an error. */
+int env_open(struct MDB_env **env, const struct store_options *options, struct guard *guard) MUST_USE;
+/** Preallocate the headroom, beyond `*allocated_bytes`. A failure only leaves less of it, and is ignored. */
+void env_keep_headroom(struct MDB_env *env, uint64_t *allocated_bytes);
+/**
+ * Whether the disk has no room for `bytes` more. LMDB reports a write that was cut short by a full disk as EIO; a
+ * request for as much space tells the two apart.
+ */
+bool env_disk_is_full(struct MDB_env *env, uint64_t bytes);
+/** After a commit has failed: leave nothing of it that looks like damage. */
+void env_withdraw_commit(struct MDB_env *env, size_t commit);
+
+#endif

@@ -1,0 +1,177 @@
+#include "server/store/store_lmdb_index.h"
+
+#include "codec/checksum.h"
+#include "core/bytes.h"
+
+#include <string.h>
+
+/* ---------------------------------------------------------------- sums */
+
+uint64_t index_key_hash(enum table table, struct slice key)
+{
+    return checksum_value(key) * (2 * (uint64_t)table + 1);
+}
+
+static uint32_t seal_hash(uint64_t key_hash, struct slice record)
+{
+    uint8_t both[sizeof key_hash + RECORD_SEAL_BYTES] = {0};
+    memcpy(both, &key_hash, sizeof key_hash);
+    if (record.bytes >= RECORD_SEAL_BYTES)
+        memcpy(both + sizeof key_hash, record.at, RECORD_SEAL_BYTES);
+    return (uint32_t)checksum_value(slice_borrow(both, sizeof both));
+}
+
+void index_sums_add(struct index_sums *sums, uint64_t key_hash, struct slice record)
+{
+    sums->keys += key_hash;
+    sums->seals[key_hash % INDEX_SEAL_SUM_COUNT] += seal_hash(key_hash, record);
+}
+
+void index_sums_remove(struct index_sums *sums, uint64_t key_hash, struct slice record)
+{
+    sums->keys -= key_hash;
+    sums->seals[key_hash % INDEX_SEAL_SUM_COUNT] -= seal_hash(key_hash, record);
+}
+
+void index_sums_encode(const struct index_sums *sums, uint64_t commit, uint8_t to[INDEX_SUMS_RECORD_BYTES])
+{
+    struct bytes_writer writer = bytes_writer_on(to + RECORD_SEAL_BYTES, INDEX_SUMS_RECORD_BYTES - RECORD_SEAL_BYTES);
+    bytes_put_u64(&writer, commit);
+    bytes_put_u64(&writer, sums->keys);
+    for (unsigned i = 0; i < INDEX_SEAL_SUM_COUNT; i++)
+        bytes_put_u32(&writer, sums->seals[i]);
+    record_seal(to, writer.used_bytes);
+}
+
+/* ---------------------------------------------------------------- records */
+
+struct census {
+    /* What the main table says. */
+    struct pages_tree trees[TABLE_COUNT];
+    unsigned tree_count;
+    struct state state;
+    uint64_t state_offset;
+    struct index_sums sums;
+    bool has_sums;
+
+    /* What is there. */
+    struct index_sums found_sums;
+    uint64_t entry_count;
+    uint64_t fragment_bytes;
+    bool has_bad_register;
+    bool is_sum_void[INDEX_SEAL_SUM_COUNT];
+};
+
+static bool key_is(struct slice key, const char *name)
+{
+    return slice_equal(key, slice_borrow(name, strlen(name)));
+}
+
+static enum areg_error visit_tree(struct pages *pages, const struct pages_record *record, struct census *census)
+{
+    const bool is_registers = key_is(record->key, INDEX_REGISTERS_NAME);
+    if (!is_registers && !key_is(record->key, INDEX_FRAGMENTS_NAME))
+        return pages_refuse(pages, "it has an unknown table");
+    memcpy(&census->trees[is_registers ? TABLE_REGISTERS : TABLE_FRAGMENTS], record->value.at, record->value.bytes);
+    census->tree_count++;
+    return AREG_OK;
+}
+
+static enum areg_error visit_host(struct pages *pages, const struct pages_record *record, void *arg)
+{
+    struct census *const census = arg;
+    struct slice body;
+    if (record->is_tree)
+        return visit_tree(pages, record, census);
+    const bool is_state = record->key.bytes == 1 && record->key.at[0] == HOST_KEY_STATE;
+    enum areg_error error = record_unseal(record->value, &body);
+    if (error == AREG_OK && is_state) {
+        error = state_decode(body, &census->state);
+        census->state_offset = record->value_offset;
+    }
+    if (error == AREG_ECORRUPT)
+        return pages_refuse(pages, "%s is corrupt",
+                            is_state ? "the state of the store" : "a record of the host or of a configuration");
+    if (error)
+        return error;
+    if (record->key.bytes != 1 || record->key.at[0] != HOST_KEY_SUMS) {
+        index_sums_add(&census->found_sums, index_key_hash(TABLE_HOST, record->key), record->value);
+        return AREG_OK;
+    }
+    struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
+    const uint64_t commit = bytes_get_u64(&reader);
+    census->sums.keys = bytes_get_u64(&reader);
+    for (unsigned i = 0; i < INDEX_SEAL_SUM_COUNT; i++)
+        census->sums.seals[i] = bytes_get_u32(&reader);
+    census->has_sums = !reader.failed && commit == pages->newer.commit;
+    return AREG_OK;
+}
+
+static enum areg_error visit_register(struct pages *pages, const struct pages_record *record, void *arg)
+{
+    (void)pages;
+    struct census *const census = arg;
+    struct stored_register found;
+    struct slice key_kept;
+    const uint64_t key_hash = index_key_hash(TABLE_REGISTERS, record->key);
+    index_sums_add(&census->found_sums, key_hash, record->value);
+    if (register_decode(record->value, &key_kept, &found) != AREG_OK) {
+        census->has_bad_register = census->is_sum_void[key_hash % INDEX_SEAL_SUM_COUNT] = true;
+        return AREG_OK;
+    }
+    census->entry_count += found.entry_count;
+    for (uint32_t i = 0; i < found.entry_count; i++)
+        census->fragment_bytes += found.entries[i].fragment_bytes;
+    return AREG_OK;
+}
+
+static enum areg_error visit_fragment(struct pages *pages, const struct pages_record *record, void *arg)
+{
+    struct census *const census = arg;
+    struct extent extents[EXTENT_COUNT_MAX];
+    uint32_t extent_count;
+    uint8_t next[FRAGMENT_KEY_BYTES];
+    index_sums_add(&census->found_sums, index_key_hash(TABLE_FRAGMENTS, record->key), record->value);
+    if (record->key.bytes != FRAGMENT_KEY_BYTES ||
+        slice_compare(record->key, fragment_key(census->state.fragment_next, next)) >= 0 ||
+        extents_decode(record->value, extents, &extent_count) != AREG_OK)
+        return pages_refuse(pages, "a record in the table of fragments is corrupt");
+    return AREG_OK;
+}
+
+static enum areg_error census_judge(struct pages *pages, const struct census *census)
+{
+    if (census->state.register_count != census->trees[TABLE_REGISTERS].record_count)
+        return pages_refuse(pages, "the number of registers does not match the state of the store");
+    if (census->has_sums && census->sums.keys != census->found_sums.keys)
+        return pages_refuse(pages, "a key has changed");
+    for (unsigned i = 0; i < INDEX_SEAL_SUM_COUNT && census->has_sums; i++) {
+        if (!census->is_sum_void[i] && census->sums.seals[i] != census->found_sums.seals[i])
+            return pages_refuse(pages, "a record is not the one that was last written");
+    }
+    /* A corrupt register costs only itself, and what it added to the other totals is unknown. */
+    if (census->has_bad_register)
+        return AREG_OK;
+    if (census->state.entry_count != census->entry_count || census->state.fragment_bytes != census->fragment_bytes)
+        return pages_refuse(pages, "the entries of the registers do not match the state of the store");
+    return AREG_OK;
+}
+
+enum areg_error index_check(struct pages *pages, struct index_summary *summary)
+{
+    struct census census = {0};
+    enum areg_error error = pages_check_commit(pages);
+    if (error == AREG_OK)
+        error = pages_walk(pages, &pages->newer.main, visit_host, &census);
+    if (error)
+        return error;
+    /* The first commit makes the tables, the second one the state. */
+    if (census.tree_count != TABLE_COUNT - 1 || (census.state_offset == 0 && pages->newer.commit > 1))
+        return pages_refuse(pages, "a table or the state of the store is missing");
+    error = pages_walk(pages, &census.trees[TABLE_REGISTERS], visit_register, &census);
+    if (error == AREG_OK)
+        error = pages_walk(pages, &census.trees[TABLE_FRAGMENTS], visit_fragment, &census);
+    *summary = (struct index_summary){.sums = census.has_sums ? census.sums : census.found_sums,
+                                      .state_offset = census.state_offset};
+    return error ? error : census_judge(pages, &census);
+}

@@ -1,0 +1,43 @@
+/*
+ * Checks that data.mdb holds exactly the records that were committed; store_lmdb_pages.h checks its structure.
+ *
+ * A record's seal covers neither its key nor its age. So each commit also writes sums over all records, with its
+ * own number. Older releases leave that record alone, and it is void after their first commit.
+ */
+#ifndef SERVER_STORE_STORE_LMDB_INDEX_H
+#define SERVER_STORE_STORE_LMDB_INDEX_H
+
+#include "server/store/backend.h"
+#include "server/store/record.h"
+#include "server/store/store_lmdb_pages.h"
+
+/** In LMDB's main table, beside the records of TABLE_HOST, which begin with a small byte. */
+#define INDEX_REGISTERS_NAME "registers"
+#define INDEX_FRAGMENTS_NAME "fragments"
+
+/* The seal of a corrupt register is unknown, and voids a sum. So there are many, and the key's hash chooses one. */
+enum { INDEX_SEAL_SUM_COUNT = 64 };
+
+struct index_sums {
+    uint64_t keys;                        /* of the hashes of all keys */
+    uint32_t seals[INDEX_SEAL_SUM_COUNT]; /* of the hashes of each key with its record's seal */
+};
+
+/** What one record adds to the sums comes in two steps, because its seal is written later than its key. */
+uint64_t index_key_hash(enum table table, struct slice key);
+void index_sums_add(struct index_sums *sums, uint64_t key_hash, struct slice record);
+void index_sums_remove(struct index_sums *sums, uint64_t key_hash, struct slice record);
+
+/** The record under HOST_KEY_SUMS, which is not part of the sums. */
+enum { INDEX_SUMS_RECORD_BYTES = RECORD_SEAL_BYTES + 2 * 8 + INDEX_SEAL_SUM_COUNT * 4 };
+void index_sums_encode(const struct index_sums *sums, uint64_t commit, uint8_t to[INDEX_SUMS_RECORD_BYTES]);
+
+struct index_summary {
+    struct index_sums sums;
+    uint64_t state_offset; /* of the state record in the file; 0: the store's creation was interrupted before it */
+};
+
+/** Read all that `pages` has, after pages_init(). AREG_ECORRUPT with `pages->problem`, AREG_EVERSION, AREG_ENOMEM. */
+enum areg_error index_check(struct pages *pages, struct index_summary *summary) MUST_USE;
+
+#endif

@@ -1,0 +1,222 @@
+#include "server/tasks/repair.h"
+
+#include "codec/codec.h"
+
+/* The timeout of an operation, and the slowest link over which a value still arrives in time. */
+#define PATIENCE_NS UINT64_C(10000000000)
+enum { SLOWEST_BYTES_PER_S = 16 << 10 };
+/* A note that has had no effect after this time was dropped, for example because the disk is full. */
+#define STORE_NS UINT64_C(5000000000)
+
+static const struct stored_entry *find_entry(const struct stored_register *held, struct tag tag)
+{
+    for (unsigned i = 0; i < held->entry_count; i++)
+        if (tag_equal(held->entries[i].entry.tag, tag))
+            return &held->entries[i];
+    return NULL;
+}
+
+bool post_covers(const struct post *post, const struct stored_register *held, struct tag tag)
+{
+    if (find_entry(held, tag) || tag_compare(tag, held->trimmed) <= 0 || tag_compare(tag, held->confirmed) < 0)
+        return true;
+    /* Where each value replaces the one before it, an older one cannot be stored. */
+    return code_speaks(post->code) == DAP_ABD && held->entry_count > 0 &&
+           tag_compare(tag, held->entries[0].entry.tag) < 0;
+}
+
+const struct stored_entry *register_marked(const struct stored_register *held)
+{
+    for (unsigned i = held->entry_count; i-- > 0;)
+        if (held->entries[i].entry.flags & ENTRY_DAMAGED)
+            return &held->entries[i];
+    return NULL;
+}
+
+void repair_init(struct repair *repair, const struct post *post, struct slice key, enum lack lack)
+{
+    *repair = (struct repair){.state = REPAIR_DUE, .step = REPAIR_LOOK, .post = post, .key = key, .lack = lack};
+}
+
+static void drop_result(struct repair *repair)
+{
+    slice_unref(&repair->fragment);
+    slice_unref(&repair->mend.entry.lineage);
+}
+
+void repair_fini(struct repair *repair)
+{
+    drop_result(repair);
+    slice_unref(&repair->key);
+    slice_unref(&repair->successor);
+    repair->state = REPAIR_FREE;
+}
+
+uint32_t repair_busy_bytes(const struct repair *repair)
+{
+    const bool is_fetching =
+        (repair->step == REPAIR_FETCH && repair->state != REPAIR_DUE) || repair->step == REPAIR_SUCCESSOR;
+    const bool is_storing = repair->step == REPAIR_STORE && !repair->is_unmarking;
+    return repair->state != REPAIR_FREE && (is_fetching || is_storing) ? repair->mend.entry.value_bytes : 0;
+}
+
+static void go_on(struct repair *repair, enum repair_step step)
+{
+    repair->step = step;
+    repair->state = REPAIR_DUE;
+}
+
+static void end(struct repair *repair, enum lack lack)
+{
+    repair->lack = lack;
+    repair->state = REPAIR_ENDED;
+}
+
+/* ---------------------------------------------------------------- the other members */
+
+bool repair_submit(struct repair *repair, struct client *client, uint64_t now_ns)
+{
+    const uint64_t transit_ns = repair->mend.entry.value_bytes * UINT64_C(1000000000) / SLOWEST_BYTES_PER_S;
+    struct client_op op = {.kind = CLIENT_STAT, .key = repair->key, .deadline_ns = now_ns + PATIENCE_NS + transit_ns};
+    if (repair->step != REPAIR_COMPLETE) {
+        op.kind = CLIENT_REBUILD;
+        op.source = repair->step == REPAIR_SUCCESSOR ? repair->successor : repair->post->descriptor;
+        op.registration = *repair->post->self;
+        op.wants_fragment = repair->step == REPAIR_FETCH;
+    }
+    if (client_submit(client, now_ns, &op, &repair->id) != AREG_OK)
+        return false;
+    repair->state = REPAIR_RUNNING;
+    return true;
+}
+
+void repair_done(struct repair *repair, struct client_done *done)
+{
+    if (repair->step == REPAIR_COMPLETE) {
+        repair->has_completed = true;
+        go_on(repair, REPAIR_LOOK);
+        return;
+    }
+    if (repair->step == REPAIR_SUCCESSOR) {
+        const bool is_there = done->error == AREG_OK && done->is_complete && !tag_is_zero(done->entry.tag) &&
+                              tag_compare(done->entry.tag, repair->mend.entry.tag) >= 0;
+        end(repair, is_there ? LACK_NOTHING : LACK_LOST);
+        return;
+    }
+    if (done->error == AREG_ECORRUPT) {
+        repair->lack = LACK_LOST;
+        repair->state = REPAIR_ANSWERED;
+        return;
+    }
+    if (done->error != AREG_OK) {
+        end(repair, repair->lack);
+        return;
+    }
+    drop_result(repair);
+    repair->mend = (struct mend){.entry = done->entry, .is_complete = done->is_complete};
+    repair->fragment = slice_ref(done->pieces[0]);
+    repair->mend.entry.lineage = slice_ref(done->pieces[1]);
+    repair->state = REPAIR_ANSWERED;
+}
+
+/* ---------------------------------------------------------------- the store */
+
+static enum lack lack_of(const struct repair *repair, const struct stored_register *held)
+{
+    const struct tag tag = repair->mend.entry.tag;
+    const struct stored_entry *stored = find_entry(held, tag);
+    if (stored)
+        return stored->entry.flags & ENTRY_DAMAGED ? LACK_DAMAGED : LACK_NOTHING;
+    return post_covers(repair->post, held, tag) ? LACK_NOTHING : LACK_MISSING;
+}
+
+/* The host has the value. A damaged entry is then superseded or abandoned, and not worth another look. */
+static void unmark_other(struct repair *repair, const struct stored_register *held)
+{
+    const struct stored_entry *marked = register_marked(held);
+    if (!marked) {
+        end(repair, LACK_NOTHING);
+        return;
+    }
+    repair->is_unmarking = true;
+    repair->mend.entry.tag = marked->entry.tag;
+    go_on(repair, REPAIR_STORE);
+}
+
+static bool has_room(const struct repair *repair, struct store_txn *txn)
+{
+    const struct entry *entry = &repair->mend.entry;
+    const size_t bytes = repair->post->is_holder ? codec_fragment_bytes(entry->value_bytes, repair->post->code.k) : 0;
+    return (entry->flags & ENTRY_TOMBSTONE) || store_has_room(txn, bytes);
+}
+
+static void choose_step(struct repair *repair, struct store_txn *txn, const struct stored_register *held)
+{
+    const bool is_missing = repair->lack == LACK_MISSING;
+    const bool must_complete = is_missing && repair->post->is_decided && !repair->mend.is_complete;
+    if (repair->lack == LACK_NOTHING)
+        unmark_other(repair, held);
+    else if ((is_missing && !has_room(repair, txn)) || (must_complete && repair->has_completed))
+        end(repair, LACK_MISSING);
+    else if (must_complete)
+        go_on(repair, REPAIR_COMPLETE);
+    else
+        go_on(repair, repair->step == REPAIR_LOOK ? REPAIR_FETCH : REPAIR_STORE);
+}
+
+static void look_in_successor(struct repair *repair, struct store_txn *txn)
+{
+    struct link link;
+    if (store_link_get(txn, repair->post->slot, &link) == AREG_OK && link.status == LINK_PENDING)
+        repair->successor = slice_copy(link.descriptor);
+    if (repair->successor.owner)
+        go_on(repair, REPAIR_SUCCESSOR);
+    else
+        end(repair, LACK_LOST);
+}
+
+void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_ns)
+{
+    const bool is_storing = repair->step == REPAIR_STORE && repair->state == REPAIR_RUNNING;
+    if (repair->state != REPAIR_ANSWERED && !is_storing)
+        return;
+    if (repair->lack == LACK_LOST) {
+        look_in_successor(repair, txn);
+        return;
+    }
+    struct stored_register held;
+    const enum areg_error error = store_register_get(txn, repair->post->slot, repair->key, &held);
+    if (error != AREG_OK && error != AREG_ENOTFOUND) {
+        end(repair, error == AREG_ECORRUPT ? LACK_BAD_RECORD : repair->lack);
+        return;
+    }
+    const enum lack lack = lack_of(repair, &held);
+    if (!is_storing) {
+        repair->lack = lack;
+        choose_step(repair, txn, &held);
+        return;
+    }
+    drop_result(repair);
+    repair->has_stored = lack == LACK_NOTHING && !repair->is_unmarking;
+    if (lack == LACK_NOTHING || now_ns >= repair->until_ns)
+        end(repair, repair->is_unmarking ? LACK_NOTHING : lack);
+}
+
+bool repair_take_note(struct repair *repair, uint64_t now_ns, struct request *note)
+{
+    if (repair->step != REPAIR_STORE || repair->state != REPAIR_DUE)
+        return false;
+    repair->state = REPAIR_RUNNING;
+    repair->until_ns = now_ns + STORE_NS;
+    repair->stored_bytes = (uint32_t)repair->fragment.bytes;
+    *note = (struct request){.shard = repair->post->shard, .config = repair->post->id, .key = repair->key};
+    if (repair->is_unmarking) {
+        note->kind = MESSAGE_MARK;
+        note->mark = (struct mark){.tag = repair->mend.entry.tag};
+    } else {
+        note->kind = MESSAGE_MEND;
+        note->mend = repair->mend;
+        note->payload = repair->fragment;
+    }
+    return true;
+}

@@ -1,0 +1,81 @@
+/*
+ * The repair of one register on this host (docs/internals/protocol.md, "Repair"). It is part of the mender (mender.h).
+ *
+ *   LOOK --> FETCH --> STORE --> the end      LOOK finds the value's tag, and FETCH its fragment
+ *    | ^`---------------^                     the host has that fragment: only a mark on another entry is removed
+ *    v |
+ *   COMPLETE                                  a stat, once: a decided configuration takes only complete values
+ *
+ * If the value is lost and a change is pending, SUCCESSOR looks there: clients' new values go to the successor only.
+ * Each step is DUE, then RUNNING, then ANSWERED. STORE runs until the store shows the result.
+ */
+#ifndef SERVER_TASKS_REPAIR_H
+#define SERVER_TASKS_REPAIR_H
+
+#include "client/engine/client.h"
+#include "server/store/store.h"
+
+/** What a host lacks of a register. Later constants are worse. */
+enum lack {
+    LACK_NOTHING,
+    LACK_MISSING,    /* it does not have the value's entry */
+    LACK_DAMAGED,    /* its fragment fails the checksum */
+    LACK_BAD_RECORD, /* the record is corrupt, and only a change of the configuration may replace it */
+    LACK_LOST,       /* missing or damaged, and the members that serve have too few intact fragments */
+    LACK_COUNT,
+};
+
+/** A configuration in which this host serves. */
+struct post {
+    uint32_t slot;
+    uint32_t shard;
+    struct config_id id;
+    struct code code;
+    bool is_decided;
+    bool is_holder;          /* it stores fragments of values, not their locations */
+    struct slice descriptor; /* counted */
+    const struct registration *self;
+};
+
+/** Whether the host has this tag, or needs it no more. */
+bool post_covers(const struct post *post, const struct stored_register *held, struct tag tag);
+/** The newest entry that is marked as damaged; NULL: none. */
+const struct stored_entry *register_marked(const struct stored_register *held);
+
+enum repair_step { REPAIR_LOOK, REPAIR_COMPLETE, REPAIR_FETCH, REPAIR_SUCCESSOR, REPAIR_STORE };
+enum repair_state { REPAIR_FREE, REPAIR_DUE, REPAIR_RUNNING, REPAIR_ANSWERED, REPAIR_ENDED };
+
+struct repair {
+    enum repair_state state;
+    enum repair_step step;
+    const struct post *post; /* borrowed */
+    struct slice key;        /* counted */
+    struct slice successor;  /* counted; SUCCESSOR: its descriptor */
+    enum lack lack;          /* as far as is known; at the end: what remains */
+    bool has_completed;      /* the step COMPLETE is over */
+    bool is_unmarking;       /* STORE removes the mark of `entry` */
+    uint64_t id;             /* RUNNING: of the engine's operation */
+    uint64_t until_ns;       /* STORE: give up then */
+    struct mend mend;        /* the entry's lineage is counted */
+    struct slice fragment;   /* counted, until it is handed to the writer */
+    uint32_t stored_bytes;
+    bool has_stored;
+};
+
+/** Takes the key's reference. */
+void repair_init(struct repair *repair, const struct post *post, struct slice key, enum lack lack);
+/** Make it FREE again. */
+void repair_fini(struct repair *repair);
+/** The size of the value that it fetches or stores now; 0 in other steps, and before FETCH is submitted. */
+uint32_t repair_busy_bytes(const struct repair *repair);
+
+/** Submit the operation of a step that is DUE, except STORE. False: the engine has no room for it now. */
+bool repair_submit(struct repair *repair, struct client *client, uint64_t now_ns);
+/** Take the outcome of that operation. */
+void repair_done(struct repair *repair, struct client_done *done);
+/** Compare with the store, and choose the next step. Does nothing if the repair waits for something else. */
+void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_ns);
+/** The note of a STORE that is DUE. Its slices are lent until repair_inspect(). */
+bool repair_take_note(struct repair *repair, uint64_t now_ns, struct request *note);
+
+#endif

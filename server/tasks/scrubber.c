@@ -1,0 +1,352 @@
+#include "server/tasks/scrubber.h"
+
+#include "core/bytes.h"
+#include "server/replica/replica.h"
+#include "server/store/record.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define SECOND_NS UINT64_C(1000000000)
+/* One step reads what the rate allows in this time. Longer steps cost less CPU, but hold their snapshot longer. */
+#define STEP_NS UINT64_C(50000000)
+enum { STEP_BYTES_MAX = 4 << 20 };
+/*
+ * While clients write, a read from the disk counts as at least this much. Smaller ones cost the disk and the CPU about
+ * the same, and 2,000 of them a second would make each put a tenth dearer.
+ */
+enum { BUSY_READ_BYTES_MIN = 64 << 10, BUSY_PUTS_PER_S = 50 };
+/* How often the position is stored, and how often the end is, until the store shows it. */
+#define SAVE_NS (30 * SECOND_NS)
+#define END_AGAIN_NS SECOND_NS
+#define END_POLL_NS UINT64_C(10000000)
+/* While it waits for the next scrub, it looks at the wall clock this often, since that clock may jump. */
+enum { WAIT_S_MAX = 60 };
+
+/* The stored progress: 1, is_running, the figures, the slot, the key. Later releases may append to it. */
+enum { PROGRESS_BYTES_MAX = 2 + 5 * 8 + 4 + 2 + AREG_KEY_BYTES_MAX };
+
+struct pending_mark {
+    uint32_t shard;
+    struct config_id config;
+    struct tag tag;
+    struct slice key; /* counted */
+};
+
+struct scrubber {
+    struct scrub_pace pace;
+    bool is_asked;
+    bool is_ending; /* all is read, and the store does not show that yet */
+    struct scrub_figures figures;
+    uint32_t slot; /* the scrub goes on in the first configuration from this slot on, */
+    size_t after_bytes;
+    uint8_t after[AREG_KEY_BYTES_MAX]; /* after this key */
+    bool is_host_busy;
+    uint64_t put_count; /* of the host, at the last step */
+    uint64_t step_ns;
+    uint64_t wake_ns;
+    uint64_t save_ns;
+    struct slice progress; /* counted; as it was last handed out */
+    bool has_progress_note;
+    unsigned mark_count;
+    unsigned told_count;
+    struct pending_mark marks[FRAGMENT_PROBE_COUNT_MAX];
+};
+
+static void drop_marks(struct scrubber *scrubber)
+{
+    while (scrubber->mark_count > 0)
+        slice_unref(&scrubber->marks[--scrubber->mark_count].key);
+    scrubber->told_count = 0;
+}
+
+void scrubber_destroy(struct scrubber *scrubber)
+{
+    if (!scrubber)
+        return;
+    drop_marks(scrubber);
+    slice_unref(&scrubber->progress);
+    free(scrubber);
+}
+
+void scrubber_set_pace(struct scrubber *scrubber, struct scrub_pace pace)
+{
+    scrubber->pace = pace;
+    scrubber->wake_ns = 0;
+}
+
+void scrubber_ask(struct scrubber *scrubber)
+{
+    scrubber->is_asked = true;
+    scrubber->wake_ns = 0;
+}
+
+/* ---------------------------------------------------------------- the stored progress */
+
+static void save(struct scrubber *scrubber, uint64_t now_ns)
+{
+    const struct scrub_figures *figures = &scrubber->figures;
+    uint8_t encoded[PROGRESS_BYTES_MAX];
+    struct bytes_writer writer = bytes_writer_on(encoded, sizeof encoded);
+    bytes_put_u8(&writer, 1);
+    bytes_put_u8(&writer, !scrubber->is_ending);
+    bytes_put_u64(&writer, figures->began_s);
+    bytes_put_u64(&writer, figures->ended_s);
+    bytes_put_u64(&writer, figures->register_count);
+    bytes_put_u64(&writer, figures->bytes);
+    bytes_put_u64(&writer, figures->damaged_count);
+    bytes_put_u32(&writer, scrubber->slot);
+    bytes_put_text(&writer, scrubber->after, scrubber->after_bytes);
+    slice_unref(&scrubber->progress);
+    scrubber->progress = slice_copy(slice_borrow(encoded, writer.used_bytes));
+    scrubber->has_progress_note = scrubber->progress.owner != NULL;
+    scrubber->save_ns = now_ns + (scrubber->is_ending ? END_AGAIN_NS : SAVE_NS);
+}
+
+/* Without a progress that can be read, there has never been a scrub. */
+static void load(struct scrubber *scrubber, struct store_txn *txn)
+{
+    struct slice stored;
+    struct scrub_figures figures;
+    if (store_meta_get(txn, REPLICA_SCRUB_NAME, &stored) != AREG_OK)
+        return;
+    struct bytes_reader reader = bytes_reader_on(stored.at, stored.bytes);
+    const uint8_t version = bytes_get_u8(&reader);
+    figures.is_running = bytes_get_u8(&reader) != 0;
+    figures.began_s = bytes_get_u64(&reader);
+    figures.ended_s = bytes_get_u64(&reader);
+    figures.register_count = bytes_get_u64(&reader);
+    figures.bytes = bytes_get_u64(&reader);
+    figures.damaged_count = bytes_get_u64(&reader);
+    const uint32_t slot = bytes_get_u32(&reader);
+    const struct slice after = bytes_get_text(&reader);
+    if (reader.failed || version != 1 || after.bytes > sizeof scrubber->after)
+        return;
+    scrubber->figures = figures;
+    scrubber->slot = slot;
+    scrubber->after_bytes = after.bytes;
+    if (after.bytes > 0)
+        memcpy(scrubber->after, after.at, after.bytes);
+}
+
+struct scrubber *scrubber_create(struct scrub_pace pace, struct store_txn *txn)
+{
+    struct scrubber *scrubber = calloc(1, sizeof *scrubber);
+    if (!scrubber)
+        return NULL;
+    scrubber->pace = pace;
+    load(scrubber, txn);
+    return scrubber;
+}
+
+/* ---------------------------------------------------------------- reading */
+
+/* One step. In each configuration, a first scan chooses the registers, and a second takes the results. */
+struct visit {
+    struct scrubber *scrubber;
+    struct store_txn *txn;
+    struct config config;
+    uint64_t register_count;
+    uint64_t bytes;
+    uint64_t padding_bytes; /* up to BUSY_READ_BYTES_MIN */
+    bool has_stopped;
+    unsigned chosen_count; /* registers that the second scan has yet to visit */
+    unsigned probe_count;
+    unsigned probe_index; /* of the second scan */
+    struct fragment_probe probes[FRAGMENT_PROBE_COUNT_MAX];
+};
+_Static_assert((int)ENTRY_COUNT_MAX <= FRAGMENT_PROBE_COUNT_MAX, "every register must fit a step");
+
+/* The time that the step's reads take at the rate limits. */
+static uint64_t paced_ns(const struct visit *visit)
+{
+    const uint64_t bytes_ns = (visit->bytes + visit->padding_bytes) * SECOND_NS / visit->scrubber->pace.bytes_per_s;
+    const uint64_t registers_ns = visit->register_count * (SECOND_NS / SCRUB_REGISTERS_PER_S);
+    return bytes_ns > registers_ns ? bytes_ns : registers_ns;
+}
+
+static bool choose_register(struct slice key, const struct stored_register *found, void *arg)
+{
+    (void)key;
+    struct visit *visit = arg;
+    const unsigned entry_count = found ? found->entry_count : 0;
+    visit->has_stopped = paced_ns(visit) >= STEP_NS || visit->bytes >= STEP_BYTES_MAX ||
+                         visit->probe_count + entry_count > FRAGMENT_PROBE_COUNT_MAX;
+    if (visit->has_stopped)
+        return false;
+    for (unsigned i = 0; i < entry_count; i++) {
+        const struct stored_entry *stored = &found->entries[i];
+        const bool fits = visit->bytes + stored->fragment_bytes <= STEP_BYTES_MAX; /* the others are read one by one */
+        visit->probes[visit->probe_count++] =
+            (struct fragment_probe){.place = stored->place,
+                                    .fragment_bytes = fits ? stored->fragment_bytes : 0,
+                                    .checksum = stored->entry.fragment_checksum};
+        visit->bytes += stored->fragment_bytes;
+        if (visit->scrubber->is_host_busy && stored->fragment_bytes > FRAGMENT_INLINE_BYTES_MAX &&
+            stored->fragment_bytes < BUSY_READ_BYTES_MIN)
+            visit->padding_bytes += BUSY_READ_BYTES_MIN - stored->fragment_bytes;
+    }
+    visit->register_count++;
+    visit->chosen_count++;
+    return true;
+}
+
+/* False if memory has run out. */
+static bool check_entry(struct visit *visit, struct slice key, const struct stored_entry *stored)
+{
+    struct scrubber *scrubber = visit->scrubber;
+    if (visit->probes[visit->probe_index++].is_intact)
+        return true;
+    const enum areg_error error = store_fragment_verify(visit->txn, scrubber->slot, key, stored);
+    if (error != AREG_ECORRUPT)
+        return error != AREG_ENOMEM;
+    const struct slice copy = slice_copy(key);
+    if (!copy.owner)
+        return false;
+    scrubber->figures.damaged_count++;
+    scrubber->marks[scrubber->mark_count++] = (struct pending_mark){
+        .shard = visit->config.shard, .config = visit->config.id, .tag = stored->entry.tag, .key = copy};
+    return true;
+}
+
+static bool check_register(struct slice key, const struct stored_register *found, void *arg)
+{
+    struct visit *visit = arg;
+    struct scrubber *scrubber = visit->scrubber;
+    for (unsigned i = 0; found && i < found->entry_count; i++)
+        if (!check_entry(visit, key, &found->entries[i]))
+            return false;
+    scrubber->figures.damaged_count += !found; /* The survey after the scrub reports it. */
+    memcpy(scrubber->after, key.at, key.bytes);
+    scrubber->after_bytes = key.bytes;
+    return --visit->chosen_count > 0;
+}
+
+/* Read on in the present configuration, unless it is retired. Returns whether it has more registers. */
+static bool read_config(struct visit *visit, struct slice descriptor)
+{
+    struct scrubber *scrubber = visit->scrubber;
+    uint8_t copy[AREG_KEY_BYTES_MAX];
+    struct link link;
+    if (store_link_get(visit->txn, scrubber->slot, &link) != AREG_OK || link.status == LINK_FINALIZED ||
+        config_decode(descriptor, &visit->config) != AREG_OK)
+        return false;
+    const struct slice after = slice_borrow(memcpy(copy, scrubber->after, sizeof copy), scrubber->after_bytes);
+    enum areg_error error =
+        store_register_scan(visit->txn, scrubber->slot, (struct slice){0}, after, choose_register, visit);
+    scrubber->figures.damaged_count += error == AREG_ECORRUPT;
+    store_fragments_probe(visit->txn, visit->probes + visit->probe_index, visit->probe_count - visit->probe_index);
+    if (error != AREG_ENOMEM && visit->chosen_count > 0)
+        error = store_register_scan(visit->txn, scrubber->slot, (struct slice){0}, after, check_register, visit);
+    return visit->has_stopped || visit->chosen_count > 0 || error == AREG_ENOMEM;
+}
+
+/* Returns whether there is more to read. */
+static bool read_some(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns)
+{
+    struct visit visit = {.scrubber = scrubber, .txn = txn};
+    struct slice descriptor;
+    enum areg_error error;
+    for (uint32_t slot = scrubber->slot; (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK; slot++) {
+        if (slot != scrubber->slot)
+            scrubber->after_bytes = 0;
+        scrubber->slot = slot;
+        if (read_config(&visit, descriptor))
+            break;
+    }
+    scrubber->figures.register_count += visit.register_count;
+    scrubber->figures.bytes += visit.bytes;
+    scrubber->wake_ns = now_ns + (visit.register_count > 0 ? paced_ns(&visit) : STEP_NS);
+    return error != AREG_ENOTFOUND;
+}
+
+/* ---------------------------------------------------------------- steps */
+
+/* Seconds until the next scrub is due. A last one in the future means that the clock was wrong. */
+static uint64_t wait_s_of(const struct scrubber *scrubber, uint64_t wall_s)
+{
+    const uint64_t began_s = scrubber->figures.began_s;
+    if (scrubber->pace.every_s == 0)
+        return UINT64_MAX;
+    const uint64_t since_s = began_s == 0 || began_s > wall_s + WAIT_S_MAX ? UINT64_MAX
+                             : began_s > wall_s                            ? 0
+                                                                           : wall_s - began_s;
+    return since_s < scrubber->pace.every_s ? scrubber->pace.every_s - since_s : 0;
+}
+
+static void begin(struct scrubber *scrubber, uint64_t wall_s)
+{
+    scrubber->figures =
+        (struct scrub_figures){.is_running = true, .began_s = wall_s, .ended_s = scrubber->figures.ended_s};
+    scrubber->is_asked = scrubber->is_ending = false;
+    scrubber->slot = 0;
+    scrubber->after_bytes = 0;
+    scrubber->save_ns = 0;
+}
+
+/* The last note follows all marks, so they are stored when it is. */
+static bool await_end(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns)
+{
+    struct slice stored;
+    scrubber->wake_ns = now_ns + END_POLL_NS;
+    if (store_meta_get(txn, REPLICA_SCRUB_NAME, &stored) == AREG_OK && slice_equal(stored, scrubber->progress))
+        scrubber->figures.is_running = scrubber->is_ending = false;
+    else if (now_ns >= scrubber->save_ns)
+        save(scrubber, now_ns);
+    return !scrubber->is_ending;
+}
+
+bool scrubber_step(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns, uint64_t wall_s,
+                   uint64_t put_count)
+{
+    drop_marks(scrubber);
+    scrubber->is_host_busy =
+        put_count - scrubber->put_count > (now_ns - scrubber->step_ns) / (SECOND_NS / BUSY_PUTS_PER_S);
+    scrubber->put_count = put_count;
+    scrubber->step_ns = now_ns;
+    const uint64_t wait_s = wait_s_of(scrubber, wall_s);
+    if (scrubber->is_asked || (!scrubber->figures.is_running && wait_s == 0))
+        begin(scrubber, wall_s);
+    if (!scrubber->figures.is_running) {
+        scrubber->wake_ns = now_ns + (wait_s < WAIT_S_MAX ? wait_s : WAIT_S_MAX) * SECOND_NS;
+        return false;
+    }
+    if (scrubber->is_ending)
+        return await_end(scrubber, txn, now_ns);
+    scrubber->is_ending = !read_some(scrubber, txn, now_ns);
+    if (scrubber->is_ending)
+        scrubber->figures.ended_s = wall_s;
+    if (scrubber->is_ending || now_ns >= scrubber->save_ns)
+        save(scrubber, now_ns);
+    return false;
+}
+
+bool scrubber_next_note(struct scrubber *scrubber, struct request *note)
+{
+    if (scrubber->told_count < scrubber->mark_count) {
+        const struct pending_mark *mark = &scrubber->marks[scrubber->told_count++];
+        *note = (struct request){.kind = MESSAGE_MARK,
+                                 .shard = mark->shard,
+                                 .config = mark->config,
+                                 .key = mark->key,
+                                 .mark = {.tag = mark->tag, .is_damaged = true}};
+        return true;
+    }
+    if (!scrubber->has_progress_note)
+        return false;
+    scrubber->has_progress_note = false;
+    *note = (struct request){.kind = MESSAGE_SCRUBBED, .payload = scrubber->progress};
+    return true;
+}
+
+uint64_t scrubber_wake_ns(const struct scrubber *scrubber)
+{
+    return scrubber->wake_ns;
+}
+
+struct scrub_figures scrubber_figures(const struct scrubber *scrubber)
+{
+    struct scrub_figures figures = scrubber->figures;
+    figures.is_running |= scrubber->is_asked;
+    return figures;
+}

@@ -1,0 +1,124 @@
+#include "server/tasks/survey.h"
+
+#include <string.h>
+
+void survey_begin(struct survey *survey)
+{
+    *survey = (struct survey){.state = SURVEY_DUE, .is_counting = true};
+}
+
+static void drop_pages(struct survey *survey)
+{
+    while (survey->page_count > 0)
+        slice_unref(&survey->pages[--survey->page_count]);
+    slice_unref(&survey->page_end);
+}
+
+void survey_fini(struct survey *survey)
+{
+    drop_pages(survey);
+    slice_unref(&survey->after);
+    slice_unref(&survey->first_after);
+    *survey = (struct survey){0};
+}
+
+bool survey_submit(struct survey *survey, const struct post *post, struct client *client, uint64_t now_ns,
+                   uint64_t patience_ns)
+{
+    const struct client_op op = {.kind = CLIENT_LIST,
+                                 .source = post->descriptor,
+                                 .shard = post->shard,
+                                 .after = survey->after,
+                                 .key_count_max = KEY_PAGE_COUNT_MAX,
+                                 .deadline_ns = now_ns + patience_ns};
+    if (client_submit(client, now_ns, &op, &survey->id) != AREG_OK)
+        return false;
+    survey->state = SURVEY_LISTING;
+    return true;
+}
+
+static void add_page(struct survey *survey, struct slice page)
+{
+    survey->readers[survey->page_count] = bytes_reader_on(page.at, page.bytes);
+    survey->pages[survey->page_count++] = slice_ref(page);
+}
+
+void survey_done(struct survey *survey, const struct client_done *done)
+{
+    survey->state = done->error == AREG_OK ? SURVEY_READING : SURVEY_FAILED;
+    if (done->error != AREG_OK)
+        return;
+    survey->has_more = done->has_more;
+    survey->page_end = slice_ref(done->more_after);
+    add_page(survey, done->page);
+    /* The merged page shows only the newest tag, which may be that of an abandoned write. Most pages are equal. */
+    for (unsigned i = 0; i < done->piece_count; i++)
+        if (!slice_equal(done->pieces[i], done->page))
+            add_page(survey, done->pieces[i]);
+}
+
+static void turn_page(struct survey *survey)
+{
+    const bool begins_repairs = !survey->has_more && survey->is_counting && survey->has_found;
+    slice_unref(&survey->after);
+    survey->after = slice_ref(begins_repairs ? survey->first_after : survey->page_end);
+    survey->is_counting &= !begins_repairs;
+    survey->state = survey->has_more || begins_repairs ? SURVEY_DUE : SURVEY_ENDED;
+    if (survey->state == SURVEY_ENDED)
+        memset(survey->ahead_counts, 0, sizeof survey->ahead_counts);
+    drop_pages(survey);
+}
+
+static struct tag stored_tag_of(const struct listed_key *listed)
+{
+    return tag_is_zero(listed->stored_tag) ? listed->tag : listed->stored_tag;
+}
+
+/* Whether any page shows a tag of this register that the host does not cover. Takes the key off the members' pages. */
+static bool misses_tag(struct survey *survey, const struct post *post, const struct listed_key *merged,
+                       const struct stored_register *held)
+{
+    bool misses = !post_covers(post, held, stored_tag_of(merged));
+    for (unsigned i = 1; i < survey->page_count; i++) {
+        struct bytes_reader next = survey->readers[i];
+        struct listed_key listed;
+        if (key_page_get(&next, &listed) != AREG_OK || !slice_equal(listed.key, merged->key))
+            continue;
+        survey->readers[i] = next;
+        misses |= !post_covers(post, held, stored_tag_of(&listed));
+    }
+    return misses;
+}
+
+enum lack survey_read(struct survey *survey, const struct post *post, struct store_txn *txn, struct slice *key)
+{
+    struct listed_key merged;
+    struct stored_register held;
+    if (key_page_get(&survey->readers[0], &merged) != AREG_OK) {
+        turn_page(survey);
+        return LACK_NOTHING;
+    }
+    *key = merged.key;
+    survey->key_count++;
+    const enum areg_error error = store_register_get(txn, post->slot, merged.key, &held);
+    if (error != AREG_OK && error != AREG_ENOTFOUND && error != AREG_ECORRUPT) {
+        survey->state = SURVEY_FAILED;
+        return LACK_NOTHING;
+    }
+    const bool misses = misses_tag(survey, post, &merged, &held);
+    const enum lack lack = error == AREG_ECORRUPT   ? LACK_BAD_RECORD
+                           : register_marked(&held) ? LACK_DAMAGED
+                           : misses                 ? LACK_MISSING
+                                                    : LACK_NOTHING;
+    if (lack == LACK_NOTHING)
+        return lack;
+    if (!survey->is_counting) {
+        survey->ahead_counts[lack] -= survey->ahead_counts[lack] > 0;
+        return lack;
+    }
+    if (!survey->has_found)
+        survey->first_after = slice_ref(survey->after);
+    survey->has_found = true;
+    survey->ahead_counts[lack]++;
+    return LACK_NOTHING;
+}

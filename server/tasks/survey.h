@@ -1,0 +1,55 @@
+/*
+ * A survey finds the registers that a host lacks in one configuration. It lists them on a quorum of the members, page
+ * by page, and looks each up in the host's own store. It is part of the mender (mender.h).
+ *
+ * The first walk over the keys only counts, so that the figures are complete long before the repairs are. If it finds
+ * anything, a second walk hands the registers out for repair.
+ */
+#ifndef SERVER_TASKS_SURVEY_H
+#define SERVER_TASKS_SURVEY_H
+
+#include "server/tasks/repair.h"
+
+enum survey_state {
+    SURVEY_OFF,
+    SURVEY_DUE, /* the next page is to be listed */
+    SURVEY_LISTING,
+    SURVEY_READING,
+    SURVEY_ENDED,
+    SURVEY_FAILED,
+};
+
+/** All zero is SURVEY_OFF. */
+struct survey {
+    enum survey_state state;
+    bool is_counting;
+    uint64_t id;                       /* LISTING: of the engine's operation */
+    uint64_t key_count;                /* looked up in both walks */
+    uint64_t ahead_counts[LACK_COUNT]; /* counted, and not handed out yet */
+    /* All slices are counted. */
+    struct slice after;       /* the page begins after this key */
+    struct slice first_after; /* the same, of the first page in which the count has found something */
+    bool has_found;
+    bool has_more;
+    struct slice page_end;
+    unsigned page_count;
+    struct slice pages[1 + MEMBER_COUNT_MAX]; /* all keys, and then the members' own pages */
+    struct bytes_reader readers[1 + MEMBER_COUNT_MAX];
+};
+
+void survey_begin(struct survey *survey);
+/** Make it SURVEY_OFF again. */
+void survey_fini(struct survey *survey);
+
+/** List the page that is DUE. False: the engine has no room for that now. */
+bool survey_submit(struct survey *survey, const struct post *post, struct client *client, uint64_t now_ns,
+                   uint64_t patience_ns);
+/** Take the outcome of that operation. */
+void survey_done(struct survey *survey, const struct client_done *done);
+/**
+ * READING: look up one register, or turn the page. Returns what the host seems to lack of the register, which is
+ * nothing in the first walk. The key is lent until the next call.
+ */
+enum lack survey_read(struct survey *survey, const struct post *post, struct store_txn *txn, struct slice *key);
+
+#endif

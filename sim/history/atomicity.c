@@ -1,0 +1,228 @@
+#include "sim/history/atomicity.h"
+
+#include "core/check.h"
+#include "core/key.h"
+#include "sim/history/value_order.h"
+#include "sim/history/version_order.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct atomicity {
+    struct history_op *ops;
+    uint32_t *key_indices; /* for each operation, the index of its key */
+    size_t op_count;
+    size_t op_room;
+    size_t key_index_room;
+    /* Keys in order of first use, and a hash table that holds their indices plus 1 (0: empty slot). */
+    struct slice *keys;
+    size_t key_count;
+    size_t key_room;
+    uint32_t *table;
+    size_t table_room; /* a power of two */
+    struct atomicity_counts counts;
+};
+
+struct atomicity *atomicity_create(void)
+{
+    return calloc(1, sizeof(struct atomicity));
+}
+
+void atomicity_destroy(struct atomicity *atomicity)
+{
+    if (!atomicity)
+        return;
+    for (size_t i = 0; i < atomicity->key_count; i++)
+        slice_unref(&atomicity->keys[i]);
+    free(atomicity->keys);
+    free(atomicity->table);
+    free(atomicity->key_indices);
+    free(atomicity->ops);
+    free(atomicity);
+}
+
+const struct history_op *atomicity_op(const struct atomicity *atomicity, uint32_t op_index)
+{
+    CHECK(op_index < atomicity->op_count);
+    return &atomicity->ops[op_index];
+}
+
+const struct atomicity_counts *atomicity_counts(const struct atomicity *atomicity)
+{
+    return &atomicity->counts;
+}
+
+/* ---------------------------------------------------------------- adding operations */
+
+/* Make room for one more element. Returns false if out of memory. */
+static bool grow(void **elements, size_t count, size_t *room, size_t element_bytes)
+{
+    if (count < *room)
+        return true;
+    const size_t new_room = *room ? *room * 2 : 1024;
+    void *moved = realloc(*elements, new_room * element_bytes);
+    if (!moved)
+        return false;
+    *elements = moved;
+    *room = new_room;
+    return true;
+}
+
+/* The table slot that holds the key, or the empty slot where it belongs. */
+static size_t find_slot(const struct atomicity *atomicity, struct slice key)
+{
+    size_t slot = key_hash(key) & (atomicity->table_room - 1);
+    while (atomicity->table[slot] && !slice_equal(atomicity->keys[atomicity->table[slot] - 1], key))
+        slot = (slot + 1) & (atomicity->table_room - 1);
+    return slot;
+}
+
+/* Keep the table at most half full. */
+static bool grow_table(struct atomicity *atomicity)
+{
+    if (atomicity->key_count * 2 < atomicity->table_room)
+        return true;
+    const size_t new_room = atomicity->table_room ? atomicity->table_room * 2 : 1024;
+    uint32_t *table = calloc(new_room, sizeof *table);
+    if (!table)
+        return false;
+    free(atomicity->table);
+    atomicity->table = table;
+    atomicity->table_room = new_room;
+    for (size_t i = 0; i < atomicity->key_count; i++)
+        table[find_slot(atomicity, atomicity->keys[i])] = (uint32_t)i + 1;
+    return true;
+}
+
+static bool find_or_add_key(struct atomicity *atomicity, struct slice key, uint32_t *key_index)
+{
+    if (!grow_table(atomicity))
+        return false;
+    const size_t slot = find_slot(atomicity, key);
+    if (atomicity->table[slot] == 0) {
+        if (!grow((void **)&atomicity->keys, atomicity->key_count, &atomicity->key_room, sizeof *atomicity->keys))
+            return false;
+        const struct slice copy = slice_copy(key);
+        if (!copy.owner)
+            return false;
+        atomicity->keys[atomicity->key_count++] = copy;
+        atomicity->table[slot] = (uint32_t)atomicity->key_count;
+    }
+    *key_index = atomicity->table[slot] - 1;
+    return true;
+}
+
+enum areg_error atomicity_add(struct atomicity *atomicity, const struct history_op *op, struct slice key)
+{
+    CHECK(key.bytes > 0);
+    if (atomicity->op_count == UINT32_MAX - 1)
+        return AREG_EBUSY;
+    uint32_t key_index;
+    if (!grow((void **)&atomicity->ops, atomicity->op_count, &atomicity->op_room, sizeof *atomicity->ops) ||
+        !grow((void **)&atomicity->key_indices, atomicity->op_count, &atomicity->key_index_room,
+              sizeof *atomicity->key_indices) ||
+        !find_or_add_key(atomicity, key, &key_index))
+        return AREG_ENOMEM;
+    atomicity->key_indices[atomicity->op_count] = key_index;
+    atomicity->ops[atomicity->op_count++] = *op;
+    struct atomicity_counts *counts = &atomicity->counts;
+    if (counts->ops == 0 || op->start_ns < counts->start_ns)
+        counts->start_ns = op->start_ns;
+    counts->ops++;
+    counts->registers = atomicity->key_count;
+    counts->by_kind[op->kind]++;
+    counts->by_status[op->status]++;
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- checking */
+
+/* Group the operation indices by register, keeping their order. `ends` receives the end of each group. */
+static void sort_by_register(const struct atomicity *atomicity, uint32_t *op_indices, uint32_t *ends)
+{
+    for (size_t i = 0; i < atomicity->op_count; i++)
+        ends[atomicity->key_indices[i]]++;
+    uint32_t begin = 0;
+    for (size_t i = 0; i < atomicity->key_count; i++) {
+        const uint32_t count = ends[i];
+        ends[i] = begin;
+        begin += count;
+    }
+    for (size_t i = 0; i < atomicity->op_count; i++)
+        op_indices[ends[atomicity->key_indices[i]]++] = (uint32_t)i;
+}
+
+static void take_finding(struct opinion *opinion, const struct register_finding *finding, struct slice key)
+{
+    if (finding->violation.kind == VIOLATION_NONE) {
+        if (opinion->ops_left_out == 0)
+            memcpy(opinion->left_out, finding->left_out, sizeof opinion->left_out);
+        opinion->ops_left_out += finding->left_out_count;
+        opinion->registers_passed += finding->left_out_count == 0;
+    } else if (opinion->registers_violated++ == 0) {
+        opinion->violation = finding->violation;
+        opinion->violated_key = key;
+    }
+}
+
+/* A base is a version, so values alone cannot show whether it was respected. */
+static void leave_out_bases(const struct register_history *history, struct register_finding *finding)
+{
+    for (size_t i = 0; i < history->op_count; i++) {
+        const struct history_op *op = &history->ops[history->op_indices[i]];
+        if (op->has_base && (op->status != HISTORY_FAIL || op->is_refused))
+            register_finding_leave_out(finding, 1, history->op_indices[i], history->op_indices[i]);
+    }
+}
+
+static enum areg_error check_register(const struct register_history *history, unsigned flags, struct slice key,
+                                      struct verdict *verdict)
+{
+    enum areg_error (*const checkers[])(const struct register_history *, struct register_finding *) = {
+        [CHECKER_VERSIONS] = version_order_check, [CHECKER_VALUES] = value_order_check};
+    bool is_violated = false;
+    bool is_passed = false;
+    for (unsigned i = 0; i < CHECKER_COUNT; i++) {
+        if (!(flags & 1u << i))
+            continue;
+        struct register_finding finding;
+        const enum areg_error error = checkers[i](history, &finding);
+        if (error)
+            return error;
+        if (i == CHECKER_VALUES)
+            leave_out_bases(history, &finding);
+        take_finding(&verdict->opinions[i], &finding, key);
+        is_violated = is_violated || finding.violation.kind;
+        is_passed = is_passed || (!finding.violation.kind && finding.left_out_count == 0);
+    }
+    verdict->registers_violated += is_violated;
+    verdict->registers_open += !is_violated && !is_passed;
+    return AREG_OK;
+}
+
+enum areg_error atomicity_check(const struct atomicity *atomicity, unsigned flags, struct verdict *verdict)
+{
+    CHECK(flags & (ATOMICITY_BY_VERSIONS | ATOMICITY_BY_VALUES));
+    *verdict = (struct verdict){0};
+    if (atomicity->op_count == 0)
+        return AREG_OK;
+    uint32_t *op_indices = malloc(atomicity->op_count * sizeof *op_indices);
+    uint32_t *ends = calloc(atomicity->key_count, sizeof *ends);
+    enum areg_error error = op_indices && ends ? AREG_OK : AREG_ENOMEM;
+    if (!error)
+        sort_by_register(atomicity, op_indices, ends);
+    uint32_t begin = 0;
+    for (size_t i = 0; !error && i < atomicity->key_count; i++) {
+        const struct register_history history = {
+            .ops = atomicity->ops,
+            .op_indices = op_indices + begin,
+            .op_count = ends[i] - begin,
+            .is_partial = flags & ATOMICITY_PARTIAL,
+        };
+        error = check_register(&history, flags, atomicity->keys[i], verdict);
+        begin = ends[i];
+    }
+    free(op_indices);
+    free(ends);
+    return error;
+}

@@ -1,0 +1,69 @@
+/*
+ * Checks whether every register in a history was atomic. Groups the recorded operations by register and runs two
+ * checkers: one by versions (sim/history/version_order.h) and one by values alone (sim/history/value_order.h). The
+ * checkers are independent of each other and of the protocol.
+ */
+#ifndef SIM_HISTORY_ATOMICITY_H
+#define SIM_HISTORY_ATOMICITY_H
+
+#include "core/buffer.h"
+#include "sim/history/register_history.h"
+
+struct atomicity;
+
+/** Returns NULL if out of memory. */
+struct atomicity *atomicity_create(void);
+void atomicity_destroy(struct atomicity *atomicity);
+
+/**
+ * Add one operation; copies it and the key. Operations are numbered from 0 in the order in which they are added.
+ * Returns AREG_ENOMEM, or AREG_EBUSY if the numbers no longer fit into 32 bits.
+ */
+enum areg_error atomicity_add(struct atomicity *atomicity, const struct history_op *op, struct slice key) MUST_USE;
+/** The operation with this number; lent until the next atomicity_add(). */
+const struct history_op *atomicity_op(const struct atomicity *atomicity, uint32_t op_index);
+
+struct atomicity_counts {
+    uint64_t ops;
+    uint64_t registers;
+    uint64_t by_kind[3];   /* indexed by enum history_kind */
+    uint64_t by_status[3]; /* indexed by enum history_status */
+    uint64_t start_ns;     /* earliest start of an operation; 0 if the history is empty */
+};
+
+const struct atomicity_counts *atomicity_counts(const struct atomicity *atomicity);
+
+enum checker {
+    CHECKER_VERSIONS,
+    CHECKER_VALUES,
+    CHECKER_COUNT,
+};
+
+enum {
+    ATOMICITY_BY_VERSIONS = 1 << CHECKER_VERSIONS,
+    ATOMICITY_BY_VALUES = 1 << CHECKER_VALUES,
+    /* The registers existed before the history began, so reads may return values that it does not write. */
+    ATOMICITY_PARTIAL = 1 << 8,
+};
+
+/** One checker's result for all registers. */
+struct opinion {
+    uint64_t registers_passed; /* fully checked and linearizable */
+    uint64_t registers_violated;
+    uint64_t ops_left_out; /* operations that could not be checked, in registers without a violation */
+    uint32_t left_out[2];  /* an example from the first such register; see struct register_finding */
+    /* The violation in the first register that has one. Its kind is VIOLATION_NONE if there is no violation. */
+    struct violation violation;
+    struct slice violated_key; /* lent by the history */
+};
+
+struct verdict {
+    struct opinion opinions[CHECKER_COUNT]; /* all zero for a checker that did not run */
+    uint64_t registers_violated;            /* by any checker */
+    uint64_t registers_open;                /* no violation was found, but no checker could check them in full */
+};
+
+/** Check all operations added so far. `flags` must select at least one checker. May return AREG_ENOMEM. */
+enum areg_error atomicity_check(const struct atomicity *atomicity, unsigned flags, struct verdict *verdict) MUST_USE;
+
+#endif

@@ -1,6 +1,0 @@
-foreach(test atomicity bases history timeline value_order version_order)
-    areg_unit_test(history ${test} LIBRARIES areg_history)
-endforeach()
-foreach(test atomicity bases timeline value_order version_order)
-    target_sources(test_history_${test} PRIVATE search.c)
-endforeach()

@@ -1,8 +1,0 @@
-areg_unit_test(link window LIBRARIES areg_link)
-foreach(test link pings talk throttle)
-    areg_unit_test(link ${test} LIBRARIES areg_link)
-    target_sources(test_link_${test} PRIVATE pipe.c)
-endforeach()
-foreach(test link pings throttle)
-    target_sources(test_link_${test} PRIVATE fixture.c)
-endforeach()

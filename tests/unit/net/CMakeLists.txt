@@ -1,7 +1,0 @@
-areg_unit_test(net zmtp LIBRARIES areg_net)
-areg_unit_test(net dealers LIBRARIES areg_router)
-target_link_options(test_net_dealers PRIVATE -Wl,--wrap=getaddrinfo)
-areg_unit_test(net router LIBRARIES areg_router)
-areg_unit_test(net lookup LIBRARIES areg_router)
-areg_unit_test(net handshake LIBRARIES areg_net)
-areg_unit_test(net gate LIBRARIES areg_router)

@@ -1,0 +1,7 @@
+areg_unit_tests(LIBRARIES areg_net_link)
+foreach(test link pings talk throttle)
+    target_sources(test_net_link_${test} PRIVATE pipe.c)
+endforeach()
+foreach(test link pings throttle)
+    target_sources(test_net_link_${test} PRIVATE fixture.c)
+endforeach()

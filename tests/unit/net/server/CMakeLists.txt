@@ -1,0 +1,1 @@
+areg_unit_tests(THREADS LIBRARIES areg_net_server)

@@ -1,0 +1,2 @@
+areg_unit_tests(THREADS LIBRARIES areg_net_server)
+target_link_options(test_net_socket_dealers PRIVATE -Wl,--wrap=getaddrinfo)

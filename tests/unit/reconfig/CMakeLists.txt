@@ -1,6 +1,0 @@
-areg_unit_test(reconfig config_answer LIBRARIES areg_reconfig)
-areg_unit_test(reconfig transfer_answer LIBRARIES areg_reconfig)
-foreach(test config_ask transfer_ask)
-    areg_unit_test(reconfig ${test} LIBRARIES areg_reconfig)
-    target_sources(test_reconfig_${test} PRIVATE asked_members.c)
-endforeach()

@@ -1,8 +1,0 @@
-areg_unit_test(secure cipher THREADS LIBRARIES areg_secure)
-target_link_options(test_secure_cipher PRIVATE -Wl,--export-dynamic-symbol=CRYPTO_zalloc)
-areg_unit_test(secure key_file LIBRARIES areg_secure)
-areg_unit_test(secure value_keys LIBRARIES areg_secure)
-areg_unit_test(secure envelope LIBRARIES areg_secure)
-areg_unit_test(secure noise LIBRARIES areg_secure)
-areg_unit_test(secure sealed LIBRARIES areg_secure)
-target_link_options(test_secure_sealed PRIVATE -Wl,--wrap=lane_seal,--wrap=lane_open)

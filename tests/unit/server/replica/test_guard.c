@@ -1,0 +1,84 @@
+/* The guard's table of roles, and prefixes. */
+#include "server/replica/guard.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static struct slice text(const char *string)
+{
+    return slice_borrow(string, strlen(string));
+}
+
+static void every_role_may_send_exactly_its_kinds(void **state)
+{
+    (void)state;
+    /* By the first letter: open, read, write, admin, host. Other kinds are denied to all. */
+    static const char *const allowed[256] = {
+        [MESSAGE_HELLO] = "orwah",        [MESSAGE_GET_TAG] = "owah",      [MESSAGE_GET_DATA] = "orwah",
+        [MESSAGE_PUT_DATA] = "owah",      [MESSAGE_CONFIRM] = "owah",      [MESSAGE_LIST_KEYS] = "orwah",
+        [MESSAGE_STATUS] = "orwah",       [MESSAGE_READ_CONFIG] = "orwah", [MESSAGE_WRITE_CONFIG] = "oah",
+        [MESSAGE_PREPARE] = "oah",        [MESSAGE_ACCEPT] = "oah",        [MESSAGE_JOIN] = "oah",
+        [MESSAGE_FINALIZE] = "oah",       [MESSAGE_HINT] = "orwah",        [MESSAGE_ADOPT] = "oh",
+        [MESSAGE_TRANSFER] = "oah",       [MESSAGE_REGISTER] = "oh",       [MESSAGE_CLAIM] = "owah",
+        [MESSAGE_SETTLE] = "orwah",       [MESSAGE_ALLOW] = "ah",          [MESSAGE_SCRUB] = "oah",
+        [MESSAGE_READ_HISTORY] = "orwah", [MESSAGE_WRITE_HISTORY] = "oah",
+    };
+    for (unsigned kind = 0; kind < 256; kind++) {
+        for (enum role role = ROLE_OPEN; role <= ROLE_HOST; role++) {
+            const struct request request = {.kind = (enum message_kind)kind, .key = text("k")};
+            const bool is_allowed = allowed[kind] && strchr(allowed[kind], role_name(role)[0]);
+            assert_int_equal(guard_judge(&(struct grant){.role = role}, &request),
+                             is_allowed ? DENIAL_NONE : DENIAL_ROLE);
+        }
+    }
+}
+
+static void keys_and_listings_must_begin_with_one_of_the_prefixes(void **state)
+{
+    (void)state;
+    const struct grant grant = {.role = ROLE_WRITE, .prefix_count = 2, .prefixes = {"app/", "b", "unused"}};
+    static const struct {
+        const char *key;
+        enum denial denial;
+    } cases[] = {{"app/", DENIAL_NONE}, {"app/x", DENIAL_NONE},   {"bx", DENIAL_NONE},      {"app", DENIAL_PREFIX},
+                 {"", DENIAL_PREFIX},   {"App/x", DENIAL_PREFIX}, {"xapp/", DENIAL_PREFIX}, {"unused", DENIAL_PREFIX}};
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct slice key = text(cases[i].key);
+        const struct request requests[] = {
+            {.kind = MESSAGE_GET_TAG, .key = key},
+            {.kind = MESSAGE_GET_DATA, .key = key},
+            {.kind = MESSAGE_PUT_DATA, .key = key},
+            {.kind = MESSAGE_CONFIRM, .key = key},
+            {.kind = MESSAGE_CLAIM, .key = key},
+            {.kind = MESSAGE_SETTLE, .key = key, .settle.goal = SETTLE_TAG},
+            {.kind = MESSAGE_SETTLE, .key = key, .settle.goal = SETTLE_VALUE},
+            {.kind = MESSAGE_LIST_KEYS, .list_keys = {.prefix = key, .after = text("app/")}},
+        };
+        for (unsigned j = 0; j < sizeof requests / sizeof requests[0]; j++)
+            assert_int_equal(guard_judge(&grant, &requests[j]), cases[i].denial);
+    }
+}
+
+static void prefixes_do_not_limit_requests_without_a_key(void **state)
+{
+    (void)state;
+    const struct grant grant = {.role = ROLE_READ, .prefix_count = 1, .prefixes = {"app/"}};
+    static const enum message_kind kinds[] = {MESSAGE_HELLO, MESSAGE_STATUS, MESSAGE_READ_CONFIG, MESSAGE_HINT,
+                                              MESSAGE_SETTLE};
+    for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        assert_int_equal(guard_judge(&grant, &(struct request){.kind = kinds[i]}), DENIAL_NONE);
+    assert_int_equal(guard_judge(&grant, &(struct request){.kind = MESSAGE_GET_TAG, .key = text("x")}), DENIAL_ROLE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_role_may_send_exactly_its_kinds),
+        cmocka_unit_test(keys_and_listings_must_begin_with_one_of_the_prefixes),
+        cmocka_unit_test(prefixes_do_not_limit_requests_without_a_key),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,290 @@
+/* Configurations that are retired on a host: what they answer, and how their data is deleted. */
+#include "changing_host.h"
+
+#include "server/replica/replica.h"
+#include "tests/unit/seed.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static void tick(struct host *host, bool commits)
+{
+    struct store_txn *txn;
+    CHECK(store_begin(host->store, STORE_WRITE, &txn) == AREG_OK);
+    CHECK(replica_tick(host->replica, txn, host->now_ns) == AREG_OK);
+    if (commits)
+        CHECK(store_commit(txn) == AREG_OK);
+    else
+        store_abort(txn);
+    replica_settle(host->replica, commits);
+}
+
+/* Ticks come when they are wanted, until none is. */
+static unsigned rest(struct host *host)
+{
+    unsigned ticks = 0;
+    for (; replica_wake_ns(host->replica) != UINT64_MAX; ticks++) {
+        if (replica_wake_ns(host->replica) > host->now_ns)
+            host->now_ns = replica_wake_ns(host->replica);
+        tick(host, true);
+        CHECK(ticks < 100000);
+    }
+    return ticks;
+}
+
+static uint64_t register_count(struct host *host)
+{
+    struct store_stats stats;
+    struct store_txn *txn;
+    CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
+    CHECK(store_stats_get(txn, &stats) == AREG_OK);
+    store_abort(txn);
+    return stats.register_count;
+}
+
+static void fill(struct host *host, const struct described *c, unsigned count)
+{
+    char keys[100][8];
+    struct request requests[100];
+    for (unsigned done = 0; done < count;) {
+        unsigned batch = 0;
+        for (; batch < 100 && done < count; batch++, done++) {
+            snprintf(keys[batch], sizeof keys[batch], "%u", done);
+            requests[batch] = put_of(c, keys[batch], 1 + done);
+        }
+        assert_int_equal(write_all(host, requests, batch, true), REPLY_OK);
+    }
+}
+
+/* ---------------------------------------------------------------- retiring */
+
+/* Send every kind of request about the configuration, and expect RETIRED. */
+static void expect_retired(struct host *host, const struct described *c, const struct described *final)
+{
+    static struct described d;
+    describe_next(&d, &c->config, "rs:3,1", HOSTS, 77);
+    for (enum message_kind kind = MESSAGE_GET_TAG; kind <= MESSAGE_REGISTER; kind++) {
+        if (kind == MESSAGE_STATUS || kind == MESSAGE_HINT || kind == MESSAGE_FINALIZE)
+            continue;
+        struct request request = kind == MESSAGE_PUT_DATA ? put_of(c, "1", 100) : request_of(kind, c);
+        request.descriptor = kind == MESSAGE_JOIN ? descriptor_of(c) : descriptor_of(&d);
+        if (kind == MESSAGE_LIST_KEYS)
+            request.list_keys.key_count_max = 10;
+        if (message_is_read_only(kind))
+            read_one(host, request);
+        else
+            write_one(host, request);
+        if (kind == MESSAGE_CONFIRM)
+            continue;
+        assert_int_equal(reply.status, REPLY_RETIRED);
+        expect_next(LINK_FINALIZED, final);
+    }
+}
+
+static void a_retired_configuration_answers_nothing_but_where_to_go(void **state)
+{
+    (void)state;
+    static struct described d, e;
+    struct host host;
+    open_host(&host, 1);
+    describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
+    describe_next(&e, &d.config, "rs:3,1", HOSTS, 0);
+    fill(&host, &genesis[0], 10);
+    write_one(&host, request_with(MESSAGE_WRITE_CONFIG, &genesis[0], &d));
+    assert_int_equal(join(&host, &d), REPLY_OK);
+    assert_int_equal(finalize(&host, &d), REPLY_OK);
+    expect_next(LINK_NONE, NULL);
+    expect_retired(&host, &genesis[0], &d);
+    rest(&host);
+    expect_retired(&host, &genesis[0], &d);
+    assert_int_equal(join(&host, &e), REPLY_OK);
+    assert_int_equal(finalize(&host, &e), REPLY_OK);
+    expect_retired(&host, &genesis[0], &e);
+    expect_retired(&host, &d, &e);
+    /* An older one is no news. */
+    assert_int_equal(finalize(&host, &d), REPLY_OK);
+    expect_retired(&host, &genesis[0], &e);
+    assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &e)), REPLY_OK);
+    expect_next(LINK_NONE, NULL);
+    assert_int_equal(read_one(&host, request_of(MESSAGE_HINT, &e)), REPLY_OK);
+    expect_next(LINK_FINALIZED, &e);
+    assert_int_equal(counters_of(&host).retired, 2);
+    assert_int_equal(counters_of(&host).memberships, 4);
+    assert_int_equal(register_count(&host), 0);
+    close_host(&host);
+}
+
+static void what_has_not_been_committed_has_not_been_retired(void **state)
+{
+    (void)state;
+    static struct described d;
+    struct host host;
+    open_host(&host, 1);
+    rest(&host);
+    describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
+    fill(&host, &genesis[0], 10);
+    const struct request request = request_with(MESSAGE_FINALIZE, &d, &d);
+    assert_int_equal(write_all(&host, &request, 1, false), REPLY_OK);
+    assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &genesis[0])), REPLY_OK);
+    expect_next(LINK_NONE, NULL);
+    assert_true(replica_wake_ns(host.replica) == UINT64_MAX);
+    assert_int_equal(counters_of(&host).retired, 0);
+    crash(&host);
+    rest(&host);
+    assert_int_equal(register_count(&host), 10);
+    close_host(&host);
+}
+
+static void a_configuration_is_retired_in_the_transaction_in_which_it_was_joined(void **state)
+{
+    (void)state;
+    static struct described d[2], e, f;
+    struct host host;
+    open_host(&host, 1);
+    describe_next(&d[0], &genesis[0].config, "rs:3,1", HOSTS, 0);
+    describe_next(&d[1], &genesis[1].config, "rs:3,1", HOSTS, 0);
+    describe_next(&e, &d[0].config, "rs:3,1", OTHERS, 0);
+    describe_next(&f, &d[1].config, "rs:3,1", HOSTS, 0);
+    const struct request requests[] = {request_with(MESSAGE_JOIN, &d[0], &d[0]),
+                                       request_with(MESSAGE_JOIN, &d[1], &d[1]), request_with(MESSAGE_JOIN, &f, &f),
+                                       request_with(MESSAGE_FINALIZE, &e, &e)};
+    assert_int_equal(write_all(&host, requests, 4, true), REPLY_OK);
+    expect_retired(&host, &d[0], &e);
+    expect_retired(&host, &genesis[0], &e);
+    /* The other shard is not concerned. */
+    assert_int_equal(read_one(&host, request_of(MESSAGE_READ_CONFIG, &d[1])), REPLY_OK);
+    expect_next(LINK_NONE, NULL);
+    assert_int_equal(read_one(&host, request_of(MESSAGE_READ_CONFIG, &f)), REPLY_OK);
+    assert_int_equal(counters_of(&host).retired, 2);
+    close_host(&host);
+}
+
+static void a_host_that_is_no_member_learns_what_is_finalized(void **state)
+{
+    (void)state;
+    static struct described d;
+    struct host host;
+    open_host(&host, 9);
+    describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
+    assert_int_equal(finalize(&host, &d), REPLY_OK);
+    crash(&host);
+    assert_int_equal(read_one(&host, request_of(MESSAGE_HINT, &d)), REPLY_OK);
+    expect_next(LINK_FINALIZED, &d);
+    assert_int_equal(write_one(&host, put_of(&genesis[0], "k", 1)), REPLY_UNKNOWN_CONFIG);
+    expect_next(LINK_FINALIZED, &d);
+    assert_int_equal(read_one(&host, request_of(MESSAGE_HINT, &genesis[1])), REPLY_UNKNOWN_CONFIG);
+    close_host(&host);
+}
+
+/* ---------------------------------------------------------------- deleting */
+
+enum { MANY = 1000, DELETED_AT_ONCE_MAX = 300 };
+
+static void data_of_a_retired_configuration_is_deleted_in_small_steps(void **state)
+{
+    (void)state;
+    for (unsigned crashes = 0; crashes <= 1; crashes++) {
+        static struct described d;
+        struct host host;
+        struct random_source random = test_random();
+        open_host(&host, 1);
+        describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
+        fill(&host, &genesis[0], MANY);
+        fill(&host, &genesis[1], MANY);
+        assert_int_equal(join(&host, &d), REPLY_OK);
+        fill(&host, &d, MANY);
+        assert_int_equal(finalize(&host, &d), REPLY_OK);
+        uint64_t left = 3 * MANY;
+        unsigned ticks = 0;
+        for (; replica_wake_ns(host.replica) != UINT64_MAX; ticks++) {
+            host.now_ns += GRACE_NS;
+            tick(&host, false);
+            assert_int_equal(register_count(&host), left);
+            host.now_ns += GRACE_NS;
+            tick(&host, true);
+            const uint64_t now_left = register_count(&host);
+            assert_true(now_left <= left && left - now_left <= DELETED_AT_ONCE_MAX);
+            left = now_left;
+            if (crashes && random_below(&random, 8) == 0)
+                crash(&host);
+            assert_true(ticks < 1000);
+        }
+        assert_true(ticks >= MANY / DELETED_AT_ONCE_MAX);
+        assert_int_equal(left, 2 * MANY);
+        if (!crashes)
+            assert_int_equal(counters_of(&host).registers_deleted, MANY);
+        assert_int_equal(read_one(&host, request_of(MESSAGE_LIST_KEYS, &d)), REPLY_OK);
+        close_host(&host);
+    }
+}
+
+static void what_is_left_of_a_retired_configuration_goes_with_the_next_start(void **state)
+{
+    (void)state;
+    static struct described d;
+    struct host host;
+    open_host(&host, 1);
+    describe_next(&d, &genesis[0].config, "rs:3,1", OTHERS, 0);
+    fill(&host, &genesis[0], MANY);
+    finalize(&host, &d);
+    /* With data it stays, and so does the pointer. */
+    crash(&host);
+    expect_retired(&host, &genesis[0], &d);
+    rest(&host);
+    expect_retired(&host, &genesis[0], &d);
+    for (unsigned i = 0; i < 3; i++) {
+        crash(&host);
+        rest(&host);
+        /* Genesis does not recreate it either: that would be a member that has lost its data. */
+        assert_int_equal(write_one(&host, put_of(&genesis[0], "k", 1)), REPLY_UNKNOWN_CONFIG);
+        expect_next(LINK_FINALIZED, &d);
+        assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &genesis[0])), REPLY_UNKNOWN_CONFIG);
+        expect_next(LINK_FINALIZED, &d);
+        assert_int_equal(join(&host, &genesis[0]), REPLY_RETIRED);
+        struct request prepare = request_of(MESSAGE_PREPARE, &genesis[0]);
+        prepare.prepare.ballot.round = 9;
+        assert_int_equal(write_one(&host, prepare), REPLY_UNKNOWN_CONFIG);
+        assert_int_equal(counters_of(&host).memberships, 1);
+    }
+    close_host(&host);
+}
+
+static void confirmations_of_what_was_retired_meanwhile_do_no_harm(void **state)
+{
+    (void)state;
+    static struct described d;
+    struct host host;
+    open_host(&host, 1);
+    describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
+    join(&host, &d);
+    for (unsigned i = 0; i < 2; i++) {
+        const struct described *c = i == 0 ? &genesis[0] : &d;
+        for (uint64_t z = 1; z <= 3; z++)
+            write_one(&host, put_of(c, "k", z));
+        struct request confirm = request_of(MESSAGE_CONFIRM, c);
+        confirm.confirm.tag = (struct tag){3, 1};
+        write_one(&host, confirm);
+    }
+    finalize(&host, &d);
+    rest(&host);
+    assert_int_equal(register_count(&host), 1);
+    assert_int_equal(counters_of(&host).trims, 2); /* in the new one */
+    assert_int_equal(counters_of(&host).registers_deleted, 1);
+    close_host(&host);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_retired_configuration_answers_nothing_but_where_to_go),
+        cmocka_unit_test(what_has_not_been_committed_has_not_been_retired),
+        cmocka_unit_test(a_configuration_is_retired_in_the_transaction_in_which_it_was_joined),
+        cmocka_unit_test(a_host_that_is_no_member_learns_what_is_finalized),
+        cmocka_unit_test(data_of_a_retired_configuration_is_deleted_in_small_steps),
+        cmocka_unit_test(what_is_left_of_a_retired_configuration_goes_with_the_next_start),
+        cmocka_unit_test(confirmations_of_what_was_retired_meanwhile_do_no_harm),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,261 @@
+/* Transfers that others have finished first, registration of incarnations, and missed finalizations. */
+#include "working_host.h"
+
+#include "server/tasks/worker.h"
+
+#include "server/dap/config.h"
+#include "tests/unit/client/engine/stand_in.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+/* ---------------------------------------------------------------- others were faster */
+
+static void what_is_finished_by_others_is_given_up(void **state)
+{
+    (void)state;
+    for (unsigned are_gone = 0; are_gone <= 1; are_gone++) {
+        open_worker("repl:3", "repl:3");
+        hold(300, 10);
+        give(UINT32_MAX, false, 2000);
+        run_for(500 * MS);
+        assert_true(moved_count(300) < 300);
+        world_finalize(target, "01234567");
+        for (unsigned i = 0; i < 3; i++)
+            world.hosts[i].is_silent = are_gone;
+        run_for(20000 * MS);
+        assert_int_equal(client_room(world.client), 256); /* nothing is under way */
+        world_clear_log();
+        run_for(20000 * MS);
+        assert_int_equal(world.log_count, 0);
+        assert_int_equal(finalized_count, 1); /* which this host would have missed */
+        close_worker();
+    }
+}
+
+/* The store's record says that all is moved, by whomever. */
+static void mark_done(uint32_t of_slot)
+{
+    struct stored_transfer stored;
+    struct store_txn *txn = begin(STORE_WRITE);
+    assert_int_equal(store_transfer_get(txn, of_slot, &stored), AREG_OK);
+    stored.progress.parts_moved = UINT32_MAX;
+    stored.parts_at_work = 0;
+    stored.after = (struct slice){0};
+    assert_int_equal(store_transfer_put(txn, of_slot, &stored), AREG_OK);
+    assert_int_equal(store_commit(txn), AREG_OK);
+}
+
+static void jobs_that_are_done_make_room_for_others(void **state)
+{
+    (void)state;
+    enum { MORE = 70 };
+    open_worker("repl:3", "repl:3");
+    hold(20, 10);
+    /* Many transfers that are paused; only the last one is not. */
+    uint32_t slots[MORE];
+    struct store_txn *txn = begin(STORE_WRITE);
+    for (unsigned i = 0; i < MORE; i++) {
+        struct config config = world.configs[target];
+        uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
+        config.time_ns = 1 + i;
+        const size_t bytes = config_encode(&config, encoded, sizeof encoded);
+        assert_int_equal(store_config_put(txn, config.id, slice_borrow(encoded, bytes), &slots[i]), AREG_OK);
+        const struct stored_transfer stored = {.source = world.descriptors[0],
+                                               .progress = {.parts_given = 1, .is_paused = true}};
+        assert_int_equal(store_transfer_put(txn, slots[i], &stored), AREG_OK);
+    }
+    assert_int_equal(store_commit(txn), AREG_OK);
+    /* The one that is at work comes after all of them, so to say: it is not known to the worker yet. */
+    stop_worker();
+    start_worker();
+    for (unsigned i = 0; i < MORE; i++)
+        mark_done(slots[i]);
+    give(UINT32_MAX, false, 0);
+    run(FOREVER);
+    assert_moved(UINT32_MAX, 20, 10);
+    close_worker();
+}
+
+static void a_job_that_is_gone_is_forgotten(void **state)
+{
+    (void)state;
+    open_worker("repl:3", "repl:3");
+    hold(300, 10);
+    give(UINT32_MAX, false, 2000);
+    run_for(300 * MS);
+    struct store_txn *txn = begin(STORE_WRITE);
+    assert_int_equal(store_config_delete(txn, world.configs[target].id, slot), AREG_OK);
+    assert_int_equal(store_commit(txn), AREG_OK);
+    load();
+    records = false;
+    run_for(2000 * MS);
+    assert_int_equal(client_room(world.client), 256);
+    const unsigned moved = moved_count(300);
+    run_for(5000 * MS);
+    assert_int_equal(moved_count(300), moved);
+    close_worker();
+}
+
+/* ---------------------------------------------------------------- registration */
+
+static void open_genesis_host(unsigned host_index)
+{
+    const struct store_options options = {.path = "", .sync = true};
+    world_open("repl:5", "01234");
+    assert_int_equal(store_memory_open(&store, &options), AREG_OK);
+    struct store_txn *txn = begin(STORE_WRITE);
+    assert_int_equal(store_config_put(txn, world.configs[0].id, world.descriptors[0], &slot), AREG_OK);
+    assert_int_equal(config_final_put(txn, 0, world.descriptors[0]), AREG_OK);
+    assert_int_equal(store_commit(txn), AREG_OK);
+    finalized_count = 0;
+    const struct registration self = {.host = world.cluster.hosts[host_index].id, .incarnation = 4711};
+    worker = worker_create(&self);
+    assert_non_null(worker);
+    records = false;
+    load();
+}
+
+static void a_host_registers_with_a_majority_of_the_others(void **state)
+{
+    (void)state;
+    open_genesis_host(1);
+    struct request note;
+    struct config refused;
+    world.hosts[0].is_silent = world.hosts[2].is_silent = true;
+    run_for(1000 * MS);
+    assert_int_equal(world_sent(0, MESSAGE_REGISTER, 0).bits, 0x1d); /* all but itself */
+    /* Two of the four others know it: that is no majority of them. */
+    assert_false(worker_next_note(worker, &note));
+    world.hosts[0].is_silent = false;
+    run_for(10000 * MS);
+    assert_true(worker_next_note(worker, &note));
+    assert_int_equal(note.kind, MESSAGE_REGISTERED);
+    assert_true(config_id_equal(note.config, world.configs[0].id));
+    assert_false(worker_next_note(worker, &note));
+    assert_false(worker_next_refusal(worker, &refused));
+    assert_int_equal(world.hosts[3].seats[0].registered[1], 4711);
+    /* Once is enough. */
+    const unsigned from = world.log_count;
+    load();
+    run_for(10000 * MS);
+    assert_int_equal(world_count(from, MESSAGE_REGISTER, -1), 0);
+    close_worker();
+}
+
+static void one_that_others_know_under_another_incarnation_is_refused(void **state)
+{
+    (void)state;
+    open_genesis_host(1);
+    struct request note;
+    struct config refused;
+    world.hosts[0].seats[0].registered[1] = world.hosts[3].seats[0].registered[1] = 1;
+    run_for(10000 * MS);
+    assert_false(worker_next_note(worker, &note));
+    assert_true(worker_next_refusal(worker, &refused));
+    assert_true(config_id_equal(refused.id, world.configs[0].id));
+    assert_false(worker_next_refusal(worker, &refused));
+    close_worker();
+}
+
+static void one_whose_key_is_refused_registers_when_the_key_is_listed(void **state)
+{
+    (void)state;
+    open_genesis_host(1);
+    struct request note;
+    struct config refused;
+    for (unsigned i = 0; i < client_peer_count(world.client); i++)
+        client_peer_down(world.client, world.now_ns, i);
+    for (unsigned attempt = 0; attempt < 5; attempt++) {
+        run_for(1000 * MS);
+        for (unsigned i = 0; i < client_peer_count(world.client); i++)
+            client_peer_refused(world.client, world.now_ns, i, DENIAL_UNLISTED);
+    }
+    world.told_count = 0; /* All peers come up. */
+    run_for(1000 * MS);
+    assert_false(worker_next_refusal(worker, &refused));
+    assert_true(worker_next_note(worker, &note));
+    assert_int_equal(note.kind, MESSAGE_REGISTERED);
+    close_worker();
+}
+
+/* The host has lost its disk, and its configuration is retired. Clients that have missed this may still ask it. */
+static void one_that_comes_after_the_end_tells_its_host_and_stays_silent(void **state)
+{
+    (void)state;
+    open_genesis_host(1);
+    struct request note;
+    world.hosts[3].is_silent = world.hosts[4].is_silent = true;
+    target = world_describe(0, "repl:3", "567");
+    world_install(target, "012");
+    world_finalize(target, "02567");
+    run_for(1000 * MS);
+    assert_int_not_equal(world_sent(0, MESSAGE_REGISTER, 0).bits, 0);
+    /* The host must not learn it from others alone, who may lose their disks as well. */
+    assert_true(worker_next_note(worker, &note));
+    assert_int_equal(note.kind, MESSAGE_FINALIZE);
+    assert_true(config_id_equal(note.config, world.configs[target].id));
+    assert_false(worker_next_note(worker, &note));
+    load(); /* there is news of something else */
+    run_for(500 * MS);
+    assert_false(worker_next_note(worker, &note));
+    close_worker();
+}
+
+/* ---------------------------------------------------------------- the lookout */
+
+static void what_a_host_has_missed_it_learns_within_a_minute_or_after_a_start(void **state)
+{
+    (void)state;
+    open_genesis_host(1);
+    records = true;
+    run_for(3000 * MS);
+    assert_int_equal(finalized_count, 0); /* c0 it knows */
+    target = world_describe(0, "repl:3", "567");
+    world_install(target, "01234");
+    world_finalize(target, "01234567");
+    run_for(70000 * MS);
+    assert_int_equal(finalized_count, 1);
+    run_for(200000 * MS);
+    assert_int_equal(finalized_count, 1);
+    close_worker();
+}
+
+static void one_that_has_lost_its_disk_after_the_first_change_is_told_so_once(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        const bool is_same = i == 1;
+        struct config refused;
+        open_genesis_host(1);
+        records = true;
+        world.hosts[1].incarnation = is_same ? 4711 : 1; /* which the configuration names */
+        target = world_describe(0, "repl:3", "156");
+        world_install(target, "01234");
+        world_finalize(target, "0123456");
+        run_for(10000 * MS);
+        assert_int_equal(worker_next_refusal(worker, &refused), !is_same);
+        assert_true(is_same || config_id_equal(refused.id, world.configs[target].id));
+        run_for(200000 * MS);
+        assert_false(worker_next_refusal(worker, &refused));
+        close_worker();
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_that_has_lost_its_disk_after_the_first_change_is_told_so_once),
+        cmocka_unit_test(what_a_host_has_missed_it_learns_within_a_minute_or_after_a_start),
+        cmocka_unit_test(what_is_finished_by_others_is_given_up),
+        cmocka_unit_test(jobs_that_are_done_make_room_for_others),
+        cmocka_unit_test(a_job_that_is_gone_is_forgotten),
+        cmocka_unit_test(a_host_registers_with_a_majority_of_the_others),
+        cmocka_unit_test(one_that_others_know_under_another_incarnation_is_refused),
+        cmocka_unit_test(one_whose_key_is_refused_registers_when_the_key_is_listed),
+        cmocka_unit_test(one_that_comes_after_the_end_tells_its_host_and_stays_silent),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

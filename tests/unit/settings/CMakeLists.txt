@@ -1,1 +1,0 @@
-areg_unit_test(settings where LIBRARIES areg_settings)

@@ -1,8 +1,0 @@
-# Debian calls the C library `msgpack`, later releases of it call themselves `msgpack-c`.
-pkg_search_module(MSGPACK REQUIRED IMPORTED_TARGET msgpack-c msgpack)
-pkg_check_modules(XXHASH REQUIRED libxxhash>=0.8.0) # XXH3 is stable since then; its header only: see seal.c
-
-areg_folder(wire
-    SOURCES ballot.c entry.c field.c line.c packet.c reply.c request.c seal.c
-    LIBRARIES areg_core PkgConfig::MSGPACK)
-target_include_directories(areg_wire SYSTEM PRIVATE ${XXHASH_INCLUDE_DIRS})
