@@ -2,6 +2,7 @@
 
 #include "codec/tables.h"
 #include "core/check.h"
+#include "core/minmax.h"
 
 #include <isa-l/erasure_code.h>
 #include <stdlib.h>
@@ -42,11 +43,6 @@ size_t codec_fragment_bytes(size_t value_bytes, unsigned k)
 {
     CHECK(k >= 1);
     return value_bytes / k + (value_bytes % k != 0);
-}
-
-static size_t size_min(size_t a, size_t b)
-{
-    return a < b ? a : b;
 }
 
 static void empty_all(struct slice *slices, unsigned count)
@@ -145,8 +141,8 @@ static struct buffer *pad(struct slice value, struct voters which, size_t fragme
         if (!voters_has(which, i))
             continue;
         uint8_t *to = buffer_at(padding) + (data[i].at - buffer_at(padding));
-        const size_t offset = size_min(i * fragment_bytes, value.bytes);
-        const size_t copied_bytes = size_min(fragment_bytes, value.bytes - offset);
+        const size_t offset = u64_min(i * fragment_bytes, value.bytes);
+        const size_t copied_bytes = u64_min(fragment_bytes, value.bytes - offset);
         memcpy(to, value.at + offset, copied_bytes);
         memset(to + copied_bytes, 0, fragment_bytes - copied_bytes);
     }
@@ -223,7 +219,7 @@ enum areg_error codec_decode(struct codec *codec, const struct slice *fragments,
         return error;
     for (unsigned i = 0; i < needed_count; i++) {
         pieces[i] = voters_has(missing, i) ? computed[i] : slice_ref(fragments[i]);
-        pieces[i].bytes = size_min(fragment_bytes, value_bytes - i * fragment_bytes);
+        pieces[i].bytes = u64_min(fragment_bytes, value_bytes - i * fragment_bytes);
     }
     return AREG_OK;
 }

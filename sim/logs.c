@@ -1,6 +1,7 @@
 #include "sim/logs.h"
 
 #include "client/log/log.h"
+#include "core/minmax.h"
 #include "sim/inside.h"
 
 #include <inttypes.h>
@@ -74,11 +75,6 @@ void logs_destroy(struct sim_logs *logs)
     free(logs);
 }
 
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* ---------------------------------------------------------------- records */
 
 /* 0: the record has none. */
@@ -140,7 +136,7 @@ static void learn(struct sim *sim, struct sim_append *append, uint64_t position)
         broken(sim, "L2", "a record is at %" PRIu64 ", but %" PRIu64 " was known before its append began", position,
                append->floor);
     append->position = position;
-    logs->last = larger(logs->last, last);
+    logs->last = u64_max(logs->last, last);
     for (uint32_t i = 0; i < logs->append_count; i++)
         if (logs->appends[i].position >= position && logs->appends[i].after < last)
             check_condition(sim, &logs->appends[i]);
@@ -189,7 +185,7 @@ static void check_record(struct sim *sim, struct log_call *call, const struct ar
                position);
     check_gap(sim, call, is_forward ? call->cursor : position + 1, is_forward ? position - 1 : upper_end(call));
     call->cursor = is_forward ? position + 1 : position - 1;
-    call->floor = larger(call->floor, position);
+    call->floor = u64_max(call->floor, position);
 }
 
 static bool may_be_stale(const struct sim_logs *logs, const struct log_call *call)
@@ -247,10 +243,10 @@ static void check_success(struct sim *sim, const struct log_call *call, const st
         if (step->position < call->floor)
             broken(sim, "L2", "the log ends at %" PRIu64 ", but %" PRIu64 " was known before", step->position,
                    call->floor);
-        logs->last = larger(logs->last, step->position);
+        logs->last = u64_max(logs->last, step->position);
         break;
     case LOG_TRIM:
-        logs->trim_done = larger(logs->trim_done, call->request.position);
+        logs->trim_done = u64_max(logs->trim_done, call->request.position);
         sim->report->decided.trims++;
         break;
     }
@@ -423,7 +419,7 @@ bool logs_try_next(struct sim *sim, uint32_t client_index)
         request->position = AREG_LOG_END;
     if (request->kind == LOG_TRIM) {
         request->position += random_below(&sim->random, 2);
-        logs->trim_begun = larger(logs->trim_begun, request->position);
+        logs->trim_begun = u64_max(logs->trim_begun, request->position);
     }
     begin(sim, client_index);
     return true;

@@ -3,6 +3,7 @@
 #include "client/cli/cluster_choice.h"
 #include "core/check.h"
 #include "core/cli/standard_fds.h"
+#include "core/os/clock.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/suggest.h"
@@ -11,7 +12,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 enum { COMMAND_COUNT_MAX = 32, FLAG_COUNT_MAX = 64, MESSAGE_BYTES = 16 << 10 };
 
@@ -290,9 +290,7 @@ int program_main(struct call *call, int argc, char **argv)
         print_program_help(call->program, stderr);
         return EXIT_CODE_USAGE;
     }
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    call->begin_ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+    call->begin_ns = clock_now_ns();
     call->argc = argc - 1;
     call->argv = argv + 1;
     const enum exit_code code = run(call);

@@ -1,6 +1,8 @@
 #include "client/lib/call.h"
 
 #include "client/lib/value.h"
+#include "core/minmax.h"
+#include "core/os/clock.h"
 
 #include <sys/random.h>
 
@@ -12,11 +14,6 @@ enum {
     /* A waiting client looks again after 1 to 2 ms at first, and after 32 to 64 ms in the end. */
     POLL_DOUBLINGS_MAX = 5,
 };
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 enum areg_error call_init(struct call *call, struct areg_client *client, const struct areg_op_options *options)
 {
@@ -30,7 +27,7 @@ enum areg_error call_init(struct call *call, struct areg_client *client, const s
     client->call_depth++;
     call->client = client;
     call->timeout_ms = options ? options->timeout_ms : 0;
-    call->begin_ns = handle_now_ns();
+    call->begin_ns = clock_now_ns();
     call_extend(call);
     return AREG_OK;
 }
@@ -44,7 +41,7 @@ void call_fini(struct call *call)
 void call_extend(struct call *call)
 {
     call->deadline_ns = handle_deadline_ns(call->client, call->timeout_ms);
-    call->try_ns = handle_now_ns();
+    call->try_ns = clock_now_ns();
 }
 
 /* A callback may have forked. An interrupt ends the whole call, even if the operation that met it has succeeded. */
@@ -62,7 +59,7 @@ enum areg_error call_run(struct call *call, struct client_op op, struct tag *tag
     enum areg_error error = may_go_on(call);
     if (error)
         return error;
-    if (handle_now_ns() >= call->deadline_ns)
+    if (clock_now_ns() >= call->deadline_ns)
         return handle_detail(call->client, AREG_EUNAVAIL, "the timeout ended before the call was complete");
     op.needs_decided = true;
     op.deadline_ns = call->deadline_ns;
@@ -80,23 +77,23 @@ enum areg_error call_run(struct call *call, struct client_op op, struct tag *tag
 static enum areg_error pause_until(struct call *call, uint64_t until_ns)
 {
     enum areg_error error;
-    while ((error = may_go_on(call)) == AREG_OK && handle_now_ns() < until_ns)
+    while ((error = may_go_on(call)) == AREG_OK && clock_now_ns() < until_ns)
         handle_run(call->client, until_ns);
     if (!hub_is_inherited(call->client))
         handle_rest(call->client);
-    call->try_ns = handle_now_ns();
+    call->try_ns = clock_now_ns();
     return error;
 }
 
 enum areg_error call_back_off(struct call *call, unsigned conflict_count)
 {
-    const uint64_t now_ns = handle_now_ns();
-    const uint64_t try_ns = smaller(now_ns - call->try_ns, TRY_NS_USUAL_MAX);
+    const uint64_t now_ns = clock_now_ns();
+    const uint64_t try_ns = u64_min(now_ns - call->try_ns, TRY_NS_USUAL_MAX);
     /* A write that begins just before the deadline would end with an unknown outcome. */
     if (now_ns + 4 * try_ns >= call->deadline_ns)
         return handle_detail(call->client, AREG_EUNAVAIL, "other writers kept changing the register until the timeout");
     const uint64_t spread_ns =
-        smaller(try_ns << smaller(conflict_count, BACKOFF_DOUBLINGS_MAX), (call->deadline_ns - now_ns) / 16);
+        u64_min(try_ns << u64_min(conflict_count, BACKOFF_DOUBLINGS_MAX), (call->deadline_ns - now_ns) / 16);
     return pause_until(call, now_ns + random_below(&call->random, spread_ns + 1));
 }
 
@@ -107,14 +104,14 @@ static uint64_t wait_end_ns(const struct call *call, uint32_t wait_ms)
 
 bool call_may_wait(const struct call *call, uint32_t wait_ms)
 {
-    return handle_now_ns() < wait_end_ns(call, wait_ms);
+    return clock_now_ns() < wait_end_ns(call, wait_ms);
 }
 
 enum areg_error call_wait(struct call *call, uint32_t wait_ms)
 {
-    const uint64_t pause_ns = (uint64_t)NS_PER_MS << smaller(call->poll_count++, POLL_DOUBLINGS_MAX);
-    const uint64_t until_ns = handle_now_ns() + pause_ns + random_below(&call->random, pause_ns);
-    const enum areg_error error = pause_until(call, smaller(until_ns, wait_end_ns(call, wait_ms)));
+    const uint64_t pause_ns = (uint64_t)NS_PER_MS << u64_min(call->poll_count++, POLL_DOUBLINGS_MAX);
+    const uint64_t until_ns = clock_now_ns() + pause_ns + random_below(&call->random, pause_ns);
+    const enum areg_error error = pause_until(call, u64_min(until_ns, wait_end_ns(call, wait_ms)));
     call_extend(call);
     return error;
 }

@@ -5,16 +5,9 @@
 #include "client/lib/handle.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 
 #include <stdio.h>
-#include <time.h>
-
-uint64_t handle_now_ns(void)
-{
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec + 1;
-}
 
 /* If hosts seem silent because this process is at a limit, report the limit, not the hosts that did not answer. */
 static void blame_limits(const struct areg_client *client, struct client_done *done)
@@ -76,7 +69,7 @@ size_t handle_run(struct areg_client *client, uint64_t until_ns)
     for (;;) {
         const size_t done_count = handle_turn(client);
         const bool is_idle = until_ns == UINT64_MAX && ticket_under_way(client) == 0;
-        if (done_count > 0 || is_idle || hub_is_inherited(client) || handle_now_ns() >= until_ns)
+        if (done_count > 0 || is_idle || hub_is_inherited(client) || clock_now_ns() >= until_ns)
             return done_count;
         hub_lock(client);
         hub_sleep(client, until_ns);
@@ -94,7 +87,7 @@ const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t 
     hub_work(client);
     client->seat.is_curious = true;
     while (!client_cluster(client->engine) && !client_seeds_denial(client->engine) && !hub_is_interrupted(client) &&
-           handle_now_ns() < until_ns)
+           clock_now_ns() < until_ns)
         hub_sleep(client, until_ns);
     client->seat.is_curious = false;
     const struct cluster *cluster = client_cluster(client->engine);

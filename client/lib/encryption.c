@@ -2,6 +2,7 @@
 
 #include "client/lib/envelope.h"
 #include "client/lib/handle.h"
+#include "core/os/clock.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -40,7 +41,7 @@ enum areg_error encryption_open(struct encryption **encryption, const char *path
     if (!error)
         error = cipher_load(why);
     if (!error) {
-        made->reload_ns = handle_now_ns() + RELOAD_NS;
+        made->reload_ns = clock_now_ns() + RELOAD_NS;
         made->path = absolute_path(path);
         made->cipher = cipher_create((const uint8_t[CIPHER_KEY_BYTES]){0});
         error = made->path && made->cipher ? AREG_OK : AREG_ENOMEM;
@@ -70,13 +71,13 @@ static void reload(struct encryption *encryption)
     if (value_keys_read(encryption->path, &keys, encryption->reload_problem) == AREG_OK)
         encryption->keys = keys;
     value_keys_wipe(&keys);
-    encryption->reload_ns = handle_now_ns() + RELOAD_NS;
+    encryption->reload_ns = clock_now_ns() + RELOAD_NS;
     pthread_setcancelstate(cancel_state, NULL);
 }
 
 static void reload_if_due(struct encryption *encryption)
 {
-    if (handle_now_ns() >= encryption->reload_ns)
+    if (clock_now_ns() >= encryption->reload_ns)
         reload(encryption);
 }
 

@@ -5,6 +5,7 @@
 #include "client/lib/where.h"
 #include "codec/codec.h"
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "net/crypto/cipher.h"
 
 #include <pthread.h>
@@ -44,7 +45,7 @@ static enum areg_error make_engine(struct areg_client *client, const struct wher
     };
     if (getrandom(&options.random_seed, sizeof options.random_seed, 0) != sizeof options.random_seed)
         return AREG_EIO;
-    client->engine = client_create(&options, handle_now_ns());
+    client->engine = client_create(&options, clock_now_ns());
     return client->engine ? AREG_OK : AREG_ENOMEM;
 }
 
@@ -217,12 +218,12 @@ enum areg_error handle_open_sealed(struct areg_client **client, const char *cons
 static void end_operations(struct areg_client *client)
 {
     hub_lock(client);
-    client_cancel_all(client->engine, handle_now_ns());
+    client_cancel_all(client->engine, clock_now_ns());
     hub_unlock(client);
     while (ticket_under_way(client) > 0)
         CHECK(handle_turn(client) > 0);
     hub_lock(client);
-    client_flush(client->engine, handle_now_ns());
+    client_flush(client->engine, clock_now_ns());
     hub_unlock(client);
     handle_turn(client);
 }
@@ -264,7 +265,7 @@ uint64_t handle_deadline_ns(const struct areg_client *client, uint32_t timeout_m
 {
     if (timeout_ms == 0)
         timeout_ms = client->timeout_ms;
-    return timeout_ms == AREG_FOREVER ? UINT64_MAX : handle_now_ns() + (uint64_t)timeout_ms * 1000000;
+    return timeout_ms == AREG_FOREVER ? UINT64_MAX : clock_now_ns() + (uint64_t)timeout_ms * 1000000;
 }
 
 enum areg_error handle_detail(struct areg_client *client, enum areg_error error, const char *detail)

@@ -86,8 +86,6 @@ enum areg_error handle_open(struct areg_client **client, const char *const *seed
 /** The same with sealed connections; the keyring is referenced. NULL: open ones. */
 enum areg_error handle_open_sealed(struct areg_client **client, const char *const *seeds, unsigned seed_count,
                                    struct keyring *keyring) MUST_USE;
-/** CLOCK_MONOTONIC in nanoseconds; never 0. */
-uint64_t handle_now_ns(void);
 /** The deadline of an operation that begins now with this timeout. */
 uint64_t handle_deadline_ns(const struct areg_client *client, uint32_t timeout_ms);
 /** Store the text for areg_detail(); returns `error`. */

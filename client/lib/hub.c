@@ -2,6 +2,8 @@
 
 #include "client/lib/value.h"
 #include "core/check.h"
+#include "core/minmax.h"
+#include "core/os/clock.h"
 #include "core/os/descriptor.h"
 
 #include <errno.h>
@@ -190,7 +192,7 @@ void hub_leave(struct areg_client *client, uint32_t linger_ms)
     if (!hub)
         return;
     if (!hub->is_inherited)
-        drain(client, handle_now_ns() + UINT64_C(1000000) * linger_ms);
+        drain(client, clock_now_ns() + UINT64_C(1000000) * linger_ms);
     if (hub->is_inherited ? --hub->client_count == 0 : leave(client))
         hub_destroy(hub, linger_ms);
     if (seat->watched_fd >= 0)
@@ -378,7 +380,7 @@ void hub_work(struct areg_client *client)
     if (hub->is_inherited) /* a callback has forked, and returned */
         return;
     /* Otherwise the work is left to the driver, which is awake, or to the thread that is being woken to become it. */
-    if (hub->driver ? hub->is_asleep : handle_now_ns() >= hub->relief_ns)
+    if (hub->driver ? hub->is_asleep : clock_now_ns() >= hub->relief_ns)
         check_sleep(hub, work(client));
 }
 
@@ -391,16 +393,11 @@ void hub_look(struct areg_client *client)
     hub_work(client);
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Make the sockets' descriptor readable at `wake_ns`. A timer that is already set to an earlier time stays: waking up
  * too early does no harm, and costs less than setting the timer each time. */
 static void set_timer(struct hub *hub, uint64_t wake_ns)
 {
-    if (hub->timer_ns <= wake_ns && hub->timer_ns > handle_now_ns())
+    if (hub->timer_ns <= wake_ns && hub->timer_ns > clock_now_ns())
         return;
     hub->timer_ns = wake_ns;
     dealers_set_timer(hub->dealers, wake_ns);
@@ -410,7 +407,7 @@ static void set_timer(struct hub *hub, uint64_t wake_ns)
 static void arm(struct hub *hub)
 {
     set_timer(hub, hub->wake_ns);
-    dealers_arm(hub->dealers, hub->wake_ns <= handle_now_ns());
+    dealers_arm(hub->dealers, hub->wake_ns <= clock_now_ns());
 }
 
 static void resign(struct hub *hub);
@@ -471,11 +468,11 @@ static void follow(struct areg_client *client, uint64_t until_ns)
 /* Let the threads that are being woken make their next requests, which then leave in one packet. */
 static void gather(struct hub *hub)
 {
-    const uint64_t until_ns = handle_now_ns() + TOGETHER_NS;
+    const uint64_t until_ns = clock_now_ns() + TOGETHER_NS;
     unlock(hub);
     do
         sched_yield();
-    while (atomic_load(&hub->waking_count) > 0 && handle_now_ns() < until_ns);
+    while (atomic_load(&hub->waking_count) > 0 && clock_now_ns() < until_ns);
     sched_yield();
     pthread_mutex_lock(&hub->lock);
     hub->has_gathered = true;
@@ -513,7 +510,7 @@ static void drive(struct areg_client *client, uint64_t until_ns)
     if (hub->woken || (!hub->has_gathered && atomic_load(&hub->waking_count) > 0)) {
         gather(hub);
     } else if (hub->due_count == 0 && dealers_is_quiet(hub->dealers)) {
-        hub->sleep_until_ns = earlier(until_ns, hub->wake_ns);
+        hub->sleep_until_ns = u64_min(until_ns, hub->wake_ns);
         set_timer(hub, hub->sleep_until_ns);
         hub->is_asleep = true;
         struct dealers_news news;
@@ -529,7 +526,7 @@ static void resign(struct hub *hub)
 {
     hub->driver = NULL;
     /* Several threads are being woken. Their next requests are left to the next driver, which sends them together. */
-    hub->relief_ns = hub->woken && hub->waiting ? handle_now_ns() + TOGETHER_NS : 0;
+    hub->relief_ns = hub->woken && hub->waiting ? clock_now_ns() + TOGETHER_NS : 0;
     if (hub->client_count > 1 && hub->relief_ns == 0)
         hub_flush(hub);
     /* The thread that is woken becomes the next driver, unless another one begins to wait before it is awake. */
@@ -571,11 +568,11 @@ static void drain(struct areg_client *client, uint64_t until_ns)
     struct hub *hub = client->seat.hub;
     hub_lock(client);
     hub_flush(hub);
-    while (has_unsent(client) && handle_now_ns() < until_ns) {
+    while (has_unsent(client) && clock_now_ns() < until_ns) {
         if (value_has_held()) {
             give_back(client);
         } else if (hub->driver) {
-            follow(client, earlier(until_ns, handle_now_ns() + DRAIN_LOOK_NS));
+            follow(client, u64_min(until_ns, clock_now_ns() + DRAIN_LOOK_NS));
         } else {
             hub->driver = client;
             drive(client, until_ns);
@@ -593,7 +590,7 @@ void hub_sleep(struct areg_client *client, uint64_t until_ns)
     if (hub->is_inherited)
         return;
     client->seat.has_news = client_has_done(client->engine);
-    while (!client->seat.has_news && !hub_is_interrupted(client) && handle_now_ns() < until_ns) {
+    while (!client->seat.has_news && !hub_is_interrupted(client) && clock_now_ns() < until_ns) {
         if (value_has_held()) {
             give_back(client); /* news may have come in the meantime */
         } else if (hub->driver && hub->driver != client) {
@@ -615,13 +612,13 @@ bool hub_is_starved(const struct areg_client *client)
 
 void hub_note_failed_allocation(void)
 {
-    atomic_store(&failed_allocation_ns, handle_now_ns());
+    atomic_store(&failed_allocation_ns, clock_now_ns());
 }
 
 bool hub_lacked_memory(const struct areg_client *client)
 {
     const struct hub_seat *seat = &client->seat;
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     const uint64_t since_ns = now_ns > LACKED_NS ? now_ns - LACKED_NS : 0;
     if (atomic_load(&failed_allocation_ns) > since_ns)
         return true;

@@ -5,6 +5,7 @@
 #include "client/lib/hub_inside.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -81,7 +82,7 @@ static void tell_up(struct areg_client *client, unsigned line_index)
 {
     const struct proof proof = dealers_proof(client->seat.hub->dealers, line_index);
     client_peer_proved(client->engine, client->seat.peers[line_index], &proof.host, proof.role);
-    client_peer_up(client->engine, handle_now_ns(), client->seat.peers[line_index]);
+    client_peer_up(client->engine, clock_now_ns(), client->seat.peers[line_index]);
 }
 
 /* If there is no descriptor or memory for a connection, this host and all after it are tried again later. */
@@ -108,7 +109,7 @@ static void send_parcels(struct hub *hub, uint16_t line_index)
 {
     struct line *line = &hub->lines[line_index];
     struct packet parcel;
-    while (link_next_parcel(line->link, handle_now_ns(), &parcel)) {
+    while (link_next_parcel(line->link, clock_now_ns(), &parcel)) {
         const size_t header_bytes = parcel.header.bytes;
         if (dealers_queue(hub->dealers, line_index, &parcel) && line->opener) {
             line->opener->seat.packets_sent++;
@@ -139,7 +140,7 @@ static bool post(struct areg_client *client, uint16_t line_index, uint64_t now_n
 
 bool hub_ask(struct areg_client *client, uint16_t line, const struct request *request)
 {
-    return post(client, line, handle_now_ns(), request);
+    return post(client, line, clock_now_ns(), request);
 }
 
 void hub_post(struct areg_client *client)
@@ -148,7 +149,7 @@ void hub_post(struct areg_client *client)
     if (seat->hub->is_inherited)
         return;
     connect_peers(client);
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     struct client_send send;
     while (client_next_send(client->engine, now_ns, &send))
         if (send.peer_index < seat->line_count)
@@ -194,11 +195,11 @@ static void tell_all(struct hub *hub, unsigned line_index, enum line_event event
         if (event == LINE_UP)
             tell_up(client, line_index);
         else if (event == LINE_DOWN)
-            client_peer_down(client->engine, handle_now_ns(), peer_index);
+            client_peer_down(client->engine, clock_now_ns(), peer_index);
         else if (event == LINE_REFUSED)
-            client_peer_refused(client->engine, handle_now_ns(), peer_index, denial);
+            client_peer_refused(client->engine, clock_now_ns(), peer_index, denial);
         else
-            client_peer_speaks_other_version(client->engine, handle_now_ns(), peer_index);
+            client_peer_speaks_other_version(client->engine, clock_now_ns(), peer_index);
         touch(hub, client);
     }
 }
@@ -210,7 +211,7 @@ static void deliver(struct hub *hub, unsigned line_index, struct areg_client *cl
     if (reply->kind == MESSAGE_STATUS || reply->status == REPLY_VERSION)
         ping_hear(client, line_index, reply);
     else if (client->seat.peers[line_index] != LINE_NONE)
-        client_receive(client->engine, handle_now_ns(), client->seat.peers[line_index], reply);
+        client_receive(client->engine, clock_now_ns(), client->seat.peers[line_index], reply);
     touch(hub, client);
 }
 
@@ -246,7 +247,7 @@ static void read_packet(struct hub *hub, unsigned line_index, const struct packe
 static void take_packet(struct hub *hub, uint16_t line_index, struct packet *packet)
 {
     struct peer_link *link = hub->lines[line_index].link;
-    const enum areg_error error = link_receive(link, handle_now_ns(), packet);
+    const enum areg_error error = link_receive(link, clock_now_ns(), packet);
     dealers_offer(hub->dealers, line_index, link_next_place(link));
     if (error == AREG_OK) {
         read_packet(hub, line_index, packet);
@@ -260,7 +261,7 @@ static void take_packet(struct hub *hub, uint16_t line_index, struct packet *pac
 static void take_change(struct hub *hub, unsigned line_index, bool is_up)
 {
     if (is_up)
-        link_connect(hub->lines[line_index].link, handle_now_ns());
+        link_connect(hub->lines[line_index].link, clock_now_ns());
     tell_all(hub, line_index, is_up ? LINE_UP : LINE_DOWN, DENIAL_NONE);
     if (is_up)
         send_parcels(hub, (uint16_t)line_index);
@@ -292,7 +293,7 @@ bool hub_take_events(struct hub *hub)
     while (dealers_next_refusal(hub->dealers, &line_index, &denial))
         tell_all(hub, line_index, LINE_REFUSED, denial);
     const uint64_t begin_bytes = moved_bytes(hub);
-    const uint64_t bytes_max = turn_bytes(hub, handle_now_ns());
+    const uint64_t bytes_max = turn_bytes(hub, clock_now_ns());
     bool has_more = true;
     for (unsigned i = 0; has_more && i < TURN_PACKET_COUNT_MAX && moved_bytes(hub) - begin_bytes < bytes_max; i++) {
         struct packet packet;
@@ -300,7 +301,7 @@ bool hub_take_events(struct hub *hub)
         if (has_more)
             take_packet(hub, (uint16_t)line_index, &packet);
     }
-    hub->turn_end_ns = handle_now_ns();
+    hub->turn_end_ns = clock_now_ns();
     return has_more;
 }
 
@@ -334,7 +335,7 @@ static void tell_lost(struct hub *hub, unsigned line_index, uint64_t before_ns)
         struct areg_client *client = find_client(hub, i);
         if (!client || client->seat.peers[line_index] == LINE_NONE)
             continue;
-        client_peer_lost(client->engine, handle_now_ns(), client->seat.peers[line_index], before_ns);
+        client_peer_lost(client->engine, clock_now_ns(), client->seat.peers[line_index], before_ns);
         touch(hub, client);
     }
 }
@@ -404,7 +405,7 @@ void hub_note_deadline(struct areg_client *client, uint64_t now_ns, uint64_t dea
 void hub_note_latency(struct areg_client *client, const struct client_done *done)
 {
     struct hub *hub = client->seat.hub;
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     if (hub->is_inherited || !client_note_latency(&hub->throttle, done, now_ns) || !client->may_throttle)
         return;
     uint64_t hurry_ns = UINT64_MAX;
@@ -418,7 +419,7 @@ void hub_note_latency(struct areg_client *client, const struct client_done *done
 
 void hub_tick(struct hub *hub)
 {
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     if (now_ns < hub->wake_ns)
         return;
     hub->wake_ns = UINT64_MAX;

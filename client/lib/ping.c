@@ -4,6 +4,7 @@
 #include "client/lib/handle.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,7 +38,7 @@ static bool ask_hosts(struct areg_client *client, struct ping *ping)
         if (host->asked_ns != 0 || host->line == LINE_NONE || !hub_line_is_up(client, host->line) ||
             !hub_ask(client, host->line, &request))
             continue;
-        host->asked_ns = handle_now_ns();
+        host->asked_ns = clock_now_ns();
         has_asked = true;
     }
     return has_asked;
@@ -51,7 +52,7 @@ void ping_hear(struct areg_client *client, unsigned line, const struct reply *re
         struct pinged *host = &ping->hosts[i];
         if (host->line != line || host->has_answered || host->asked_ns == 0)
             continue;
-        const uint64_t now_ns = handle_now_ns();
+        const uint64_t now_ns = clock_now_ns();
         const uint64_t round_trip_us = (now_ns - host->asked_ns) / 1000;
         host->has_answered = true;
         host->round_trip_us = round_trip_us < UINT32_MAX ? (uint32_t)round_trip_us : UINT32_MAX;
@@ -100,7 +101,7 @@ static void ask_all(struct areg_client *client, struct ping *ping)
     for (unsigned i = 0; i < ping->cluster->host_count; i++)
         ping->hosts[i].line = hub_take_line(client, ping->cluster->hosts[i].address);
     while (ping->answer_count < ping->cluster->host_count && !hub_is_interrupted(client) &&
-           handle_now_ns() < ping->until_ns) {
+           clock_now_ns() < ping->until_ns) {
         hub_work(client);
         if (ping->answer_count < ping->cluster->host_count && !ask_hosts(client, ping))
             hub_sleep(client, ping->until_ns);

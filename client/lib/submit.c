@@ -7,6 +7,7 @@
 #include "client/lib/value.h"
 #include "codec/codec.h"
 #include "core/check.h"
+#include "core/os/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,7 +39,7 @@ enum areg_error ticket_begin(struct areg_client *client, const struct client_op 
     with_context.context = ticket;
     uint64_t engine_id;
     hub_lock(client);
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     hub_note_deadline(client, now_ns, op->deadline_ns);
     const enum areg_error error = client_submit(client->engine, now_ns, &with_context, &engine_id);
     hub_unlock(client);
@@ -299,7 +300,7 @@ static enum areg_error submit_one(struct areg_client *client, const struct areg_
 static enum areg_error cancel(struct areg_client *client, const struct ticket *ticket)
 {
     hub_lock(client);
-    const enum areg_error error = client_cancel(client->engine, handle_now_ns(), ticket->engine_id);
+    const enum areg_error error = client_cancel(client->engine, clock_now_ns(), ticket->engine_id);
     hub_rest(client, true);
     hub_unlock(client);
     return error;

@@ -8,8 +8,7 @@
 #include "client/lib/value.h"
 #include "core/check.h"
 #include "core/key.h"
-
-#include <time.h>
+#include "core/os/clock.h"
 
 /* ---------------------------------------------------------------- for edits */
 
@@ -37,9 +36,7 @@ uint64_t edit_next_token(const struct edit *edit, uint64_t last)
 
 uint64_t wall_clock_ms(void)
 {
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return clock_wall_ns() / 1000000;
 }
 
 void value_drop(struct areg_value **value)

@@ -1,5 +1,6 @@
 #include "lab/cluster/local_hosts.h"
 
+#include "core/os/clock.h"
 #include "lab/cluster/local_keys.h"
 
 #include <errno.h>
@@ -9,15 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static void log_path(const struct local_cluster *cluster, unsigned host_index, char path[LOCAL_PATH_BYTES])
 {
@@ -89,7 +82,7 @@ static enum areg_error await_ready(struct local_cluster *cluster, unsigned host_
 {
     const struct local_host *host = &cluster->hosts[host_index];
     struct pollfd fds[2] = {{.fd = ready_fd, .events = POLLIN}, {.fd = interrupt_fd, .events = POLLIN}};
-    const uint64_t now = now_ms();
+    const uint64_t now = clock_now_ms();
     const int count = poll(fds, 2, now < deadline_ms ? (int)(deadline_ms - now) : 0);
     if (count > 0 && fds[1].revents) {
         snprintf(why, LOCAL_WHY_BYTES, "interrupted");
@@ -147,7 +140,7 @@ enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wan
     }
     const enum areg_error save_error = local_cluster_save(cluster, error ? (char[LOCAL_WHY_BYTES]){0} : why);
     error = error ? error : save_error;
-    const uint64_t deadline_ms = now_ms() + wait_ms;
+    const uint64_t deadline_ms = clock_now_ms() + wait_ms;
     for (unsigned i = 0; i < cluster->host_count; i++) {
         if (!is_started[i])
             continue;
@@ -198,11 +191,11 @@ enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait
             return AREG_EIO;
         }
     }
-    const uint64_t deadline_ms = now_ms() + wait_ms;
+    const uint64_t deadline_ms = clock_now_ms() + wait_ms;
     enum areg_error error = AREG_OK;
     for (unsigned i = 0; i < cluster->host_count; i++) {
         struct local_host *host = &cluster->hosts[i];
-        const uint64_t now = now_ms();
+        const uint64_t now = clock_now_ms();
         if (!process_await_end(host->process, now < deadline_ms ? (uint32_t)(deadline_ms - now) : 0)) {
             ++*killed_count;
             enum { KILLED_WAIT_MS = 5000 };

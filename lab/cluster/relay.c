@@ -1,6 +1,7 @@
 #include "lab/cluster/relay.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "core/random.h"
 
 #include <arpa/inet.h>
@@ -105,13 +106,6 @@ struct relay {
     pthread_t thread;
     bool has_thread;
 };
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
 
 /* ---------------------------------------------------------------- flows by time */
 
@@ -435,7 +429,7 @@ static void accept_one(struct relay *relay, unsigned route_index)
     relay->connections = connection;
     if (++relay->connection_count == RELAY_CONNECTION_COUNT_MAX)
         set_accepting(relay, false);
-    const uint64_t now = now_ns();
+    const uint64_t now = clock_now_ns();
     for (unsigned side = 0; side < SIDE_COUNT; side++)
         settle(relay, &connection->flows[side], now);
 }
@@ -479,7 +473,7 @@ static void *run(void *arg)
     struct epoll_event events[EVENT_COUNT_MAX];
     prctl(PR_SET_TIMERSLACK, 1UL);
     for (;;) {
-        uint64_t now = now_ns();
+        uint64_t now = clock_now_ns();
         /* Bound this loop, so that flows that keep becoming due cannot starve the sockets. */
         for (unsigned left = relay->heap_count; left > 0 && relay->heap_count > 0; left--) {
             if (relay->heap[0]->wake_ns > now)
@@ -487,7 +481,7 @@ static void *run(void *arg)
             wake(relay, relay->heap[0], now);
         }
         bury_dead(relay);
-        now = now_ns();
+        now = clock_now_ns();
         const uint64_t wake_ns = relay->heap_count > 0 ? relay->heap[0]->wake_ns : UINT64_MAX;
         const uint64_t wait_ns = wake_ns > now ? wake_ns - now : 0;
         const struct timespec wait = {(time_t)(wait_ns / 1000000000), (long)(wait_ns % 1000000000)};
@@ -498,7 +492,7 @@ static void *run(void *arg)
         if (!fds[0].revents)
             continue;
         const int event_count = epoll_wait(relay->epoll_fd, events, EVENT_COUNT_MAX, 0);
-        now = now_ns();
+        now = clock_now_ns();
         for (int i = 0; i < event_count; i++)
             handle_event(relay, events[i].data.ptr, events[i].events, now);
         bury_dead(relay);

@@ -1,6 +1,7 @@
 #include "lab/experiment/run.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "core/text/units.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/program.h"
@@ -35,7 +36,7 @@ static void print_left(const struct running *running, char text[UNITS_TEXT_BYTES
     text[0] = 0;
     if (done_now == 0 || left == 0)
         return;
-    const uint64_t left_ns = (load_now_ns() - running->begun_ns) / done_now * left;
+    const uint64_t left_ns = (clock_now_ns() - running->begun_ns) / done_now * left;
     char time[UNITS_TEXT_BYTES];
     snprintf(text, UNITS_TEXT_BYTES + 16, ", about %s left",
              units_print_duration((left_ns / 1000000000 + 1) * 1000000000, time));
@@ -313,7 +314,7 @@ enum areg_error experiment_run(const struct experiment_order *order, struct expe
         return error;
     }
     running.begun_with = running.dir.done_count;
-    running.begun_ns = load_now_ns();
+    running.begun_ns = clock_now_ns();
     snprintf(outcome->dir, sizeof outcome->dir, "%s", running.dir.path);
     error = run_and_report(&running, outcome);
     run_dir_close(&running.dir);

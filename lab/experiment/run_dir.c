@@ -1,6 +1,7 @@
 #include "lab/experiment/run_dir.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "lab/cluster/local_cluster.h"
 #include "lab/experiment/checks.h"
 #include "lab/experiment/manifest.h"
@@ -39,13 +40,6 @@ void run_dir_print_time(bool for_names, char text[32])
     struct tm utc;
     gmtime_r(&now, &utc);
     strftime(text, 32, for_names ? "%Y%m%dT%H%M%SZ" : "%Y-%m-%dT%H:%M:%SZ", &utc);
-}
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
 /* ---------------------------------------------------------------- whole files */
@@ -450,7 +444,7 @@ static enum areg_error settle(struct run_dir *dir, char why[RUN_WHY_BYTES])
 enum areg_error run_dir_open(struct run_dir *dir, const char *path, const struct run_request *request,
                              char why[RUN_WHY_BYTES])
 {
-    *dir = (struct run_dir){.fd = -1, .request = request, .begun_ns = now_ns()};
+    *dir = (struct run_dir){.fd = -1, .request = request, .begun_ns = clock_now_ns()};
     snprintf(why, RUN_WHY_BYTES, "out of memory");
     dir->done = calloc(trial_count(dir), sizeof *dir->done);
     enum areg_error error = dir->done ? open_fd(dir, path, why) : AREG_ENOMEM;
@@ -489,7 +483,7 @@ enum areg_error run_dir_count_failed(const struct run_dir *dir, unsigned *failed
 
 static double seconds_so_far(const struct run_dir *dir)
 {
-    return dir->seconds_before + (double)(now_ns() - dir->begun_ns) / 1e9;
+    return dir->seconds_before + (double)(clock_now_ns() - dir->begun_ns) / 1e9;
 }
 
 enum areg_error run_dir_complete(struct run_dir *dir, char why[RUN_WHY_BYTES])

@@ -4,6 +4,7 @@
  * it ends.
  */
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/relay.h"
 #include "lab/experiment/columns.h"
@@ -210,7 +211,7 @@ static enum areg_error start_load(struct local_trial *run)
 
 static uint64_t since_begin_ns(const struct local_trial *run)
 {
-    return load_now_ns() - run->begin_ns;
+    return clock_now_ns() - run->begin_ns;
 }
 
 static struct trial_note *begin_note(struct local_trial *run, const struct trial_event *event)
@@ -375,7 +376,7 @@ static enum areg_error direct(struct local_trial *run)
 {
     bool is_loaded = true;
     uint64_t deadline_ns = UINT64_MAX;
-    while (is_loaded || (run->change_fd >= 0 && load_now_ns() < deadline_ns)) {
+    while (is_loaded || (run->change_fd >= 0 && clock_now_ns() < deadline_ns)) {
         const struct trial_event *event = is_loaded ? next_event(run) : NULL;
         const uint64_t now_ns = since_begin_ns(run);
         struct pollfd fds[3] = {{.fd = is_loaded ? load_fd(run->load) : -1, .events = POLLIN},
@@ -392,7 +393,7 @@ static enum areg_error direct(struct local_trial *run)
             is_loaded = false;
             run->result->seconds = (double)since_begin_ns(run) / 1e9;
             trial_watch_end(run->watch);
-            deadline_ns = load_now_ns() + CHANGE_WAIT_MS * MS;
+            deadline_ns = clock_now_ns() + CHANGE_WAIT_MS * MS;
             continue;
         }
         if (event && since_begin_ns(run) >= event->at_ns) {
@@ -474,7 +475,7 @@ static enum areg_error await_rest(struct local_trial *run)
 {
     const double all_bytes = (double)run->trial->value_bytes * (double)run->trial->key_count;
     const double aim_bytes = 1.001 * all_bytes * code_costs(run->trial->code, 0).sent;
-    const uint64_t begin_ns = load_now_ns();
+    const uint64_t begin_ns = clock_now_ns();
     uint64_t still_since_ns = begin_ns;
     uint64_t least_bytes = UINT64_MAX;
     const unsigned host_count = run->cluster.host_count - (unsigned)__builtin_popcountll(run->silent_hosts);
@@ -482,7 +483,7 @@ static enum areg_error await_rest(struct local_trial *run)
     for (;;) {
         store = trial_watch_look(run->watch, REST_LOOK_MS);
         const bool is_whole = store.answer_count >= host_count;
-        const uint64_t now_ns = load_now_ns();
+        const uint64_t now_ns = clock_now_ns();
         if (is_whole && store.bytes < least_bytes) {
             least_bytes = store.bytes;
             still_since_ns = now_ns;
@@ -509,7 +510,7 @@ static enum areg_error measure(struct local_trial *run)
     sum_groups(run, run->counters_before);
     run->client_cpu_before_ns = client_cpu_ns(run);
     run->hosts_cpu_before_ns = hosts_cpu_ns(run);
-    run->begin_ns = load_now_ns();
+    run->begin_ns = clock_now_ns();
     load_begin(run->load);
     error = trial_watch_begin(run->watch, run->load, run->trial->duration_ns, result);
     if (error)

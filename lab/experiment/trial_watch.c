@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/figures.h"
+#include "core/os/clock.h"
 #include "core/text/json_reader.h"
 
 #include <areg.h>
@@ -81,7 +82,7 @@ static void *take_windows(void *arg)
     struct trial_watch *watch = arg;
     for (uint64_t count = 1; !atomic_load(&watch->is_over); count++) {
         const uint64_t until_ns = watch->begin_ns + count * watch->result->window_ns;
-        for (uint64_t now_ns; (now_ns = load_now_ns()) < until_ns && !atomic_load(&watch->is_over);)
+        for (uint64_t now_ns; (now_ns = clock_now_ns()) < until_ns && !atomic_load(&watch->is_over);)
             sleep_until(until_ns - now_ns < LOOK_PAUSE_MS * MS ? until_ns : now_ns + LOOK_PAUSE_MS * MS);
         if (!atomic_load(&watch->is_over))
             take_window(watch);
@@ -119,7 +120,7 @@ static void *look_at_stores(void *arg)
     struct trial_watch *watch = arg;
     while (!atomic_load(&watch->is_over)) {
         trial_watch_look(watch, LOOK_WAIT_MS);
-        sleep_until(load_now_ns() + LOOK_PAUSE_MS * MS);
+        sleep_until(clock_now_ns() + LOOK_PAUSE_MS * MS);
     }
     return NULL;
 }
@@ -142,7 +143,7 @@ enum areg_error trial_watch_begin(struct trial_watch *watch, struct load *load, 
     static void *(*const runs[])(void *) = {take_windows, look_at_stores};
     watch->load = load;
     watch->result = result;
-    watch->begin_ns = load_now_ns();
+    watch->begin_ns = clock_now_ns();
     result->window_ns = choose_window_ns(duration_ns);
     result->windows = calloc(TRIAL_WINDOW_MAX, sizeof *result->windows);
     if (!result->windows)

@@ -1,5 +1,6 @@
 /* areg-lab bench: runs a load against a cluster, and reports throughput and latency. */
 #include "client/cli/cluster_choice.h"
+#include "core/os/clock.h"
 #include "core/text/units.h"
 #include "lab/cluster/command_up.h"
 #include "lab/cluster/local_cluster.h"
@@ -168,19 +169,19 @@ static bool await_stage(struct load *load, int signal_fd, uint32_t wait_ms, bool
 static void measure(struct load *load, const struct outputs *outputs, int signal_fd, struct bench_result *result)
 {
     enum { FLUSH_MS = 200, FLUSHES_PER_SECOND = 1000 / FLUSH_MS };
-    const uint64_t begin_ns = load_now_ns();
+    const uint64_t begin_ns = clock_now_ns();
     uint64_t second = 0;
     bool is_over = false;
     load_begin(load);
     while (!is_over) {
         const uint64_t next_ns = begin_ns + (second + 1) * UINT64_C(1000000000);
-        const uint64_t now_ns = load_now_ns();
+        const uint64_t now_ns = clock_now_ns();
         const uint64_t left_ms = next_ns > now_ns ? (next_ns - now_ns) / 1000000 + 1 : 0;
         if (!await_stage(load, signal_fd, left_ms < FLUSH_MS ? (uint32_t)left_ms : FLUSH_MS, &is_over))
             signal_fd = -1;
         if (outputs->history)
             fflush(outputs->history);
-        if (!is_over && load_now_ns() < next_ns)
+        if (!is_over && clock_now_ns() < next_ns)
             continue;
         struct load_window window;
         load_take_window(load, &window);
@@ -191,7 +192,7 @@ static void measure(struct load *load, const struct outputs *outputs, int signal
             show_second(outputs, &window, second);
         second++;
     }
-    result->seconds = (double)(load_now_ns() - begin_ns) / 1e9;
+    result->seconds = (double)(clock_now_ns() - begin_ns) / 1e9;
     if (outputs->live == LIVE_IN_PLACE)
         fputs("\033[K", stderr);
 }

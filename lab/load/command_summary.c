@@ -2,6 +2,7 @@
  * areg-lab summary: shows the latencies and outcomes in recorded histories, in total or for the last few seconds. The
  * files may still be growing.
  */
+#include "core/os/clock.h"
 #include "lab/load/bench_report.h"
 #include "lab/program.h"
 #include "sim/history/history.h"
@@ -150,7 +151,7 @@ static enum exit_code run_summary(struct call *call)
     struct summary *summary = calloc(1, sizeof *summary);
     if (!summary)
         return program_fail(AREG_ENOMEM, "out of memory");
-    const uint64_t now_ns = load_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     summary->from_ns = last_ns && last_ns < now_ns ? now_ns - last_ns : 0;
     summary->begin_ns = UINT64_MAX;
     for (unsigned i = 0; !exit_code && i < call->word_count; i++)

@@ -1,6 +1,7 @@
 #include "lab/load/load_client.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -187,7 +188,7 @@ void load_begin(struct load *load)
     uint64_t told;
     CHECK(read(load->stage_over_fd, &told, sizeof told) == sizeof told);
     const uint64_t duration_ns = load->shared.options.duration_ns;
-    const uint64_t begin_ns = load_now_ns();
+    const uint64_t begin_ns = clock_now_ns();
     atomic_store(&load->shared.begin_ns, begin_ns);
     if (duration_ns != UINT64_MAX)
         atomic_store(&load->shared.end_ns, begin_ns + duration_ns);

@@ -122,7 +122,4 @@ void load_sum_effort(struct load *load, struct load_effort *effort);
 /** Wait for running operations, then close everything. NULL is allowed. */
 void load_destroy(struct load *load);
 
-/** CLOCK_MONOTONIC. */
-uint64_t load_now_ns(void);
-
 #endif

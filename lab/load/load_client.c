@@ -2,6 +2,7 @@
 
 #include "codec/checksum.h"
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "sim/history/history.h"
 
 #include <inttypes.h>
@@ -18,13 +19,6 @@
 
 /* How often a waiting client checks whether it must stop. */
 enum { STOP_POLL_MS = 50 };
-
-uint64_t load_now_ns(void)
-{
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
 
 enum areg_error load_client_init(struct load_client *client, struct load_shared *shared, unsigned index,
                                  char why[LOAD_WHY_BYTES])
@@ -116,7 +110,7 @@ static void record(const struct load_slot *slot, const struct areg_result *resul
         op.is_refused = result->error == AREG_ESTALE;
     }
     pthread_mutex_lock(&shared->history_lock);
-    op.end_ns = status == HISTORY_INFO ? UINT64_MAX : load_now_ns();
+    op.end_ns = status == HISTORY_INFO ? UINT64_MAX : clock_now_ns();
     history_print(shared->options.history, &op, slot->key, strlen(slot->key));
     pthread_mutex_unlock(&shared->history_lock);
 }
@@ -166,7 +160,7 @@ static void complete(const struct areg_result *result, void *arg)
     struct load_client *client = slot->client;
     CHECK(result->error <= AREG_EMAYBE);
     /* Read the clock first, so that writing the history does not count as latency. */
-    const uint64_t end_ns = load_now_ns();
+    const uint64_t end_ns = clock_now_ns();
     if (client->shared->options.history)
         record(slot, result);
     areg_value_free(result->value);
@@ -254,7 +248,7 @@ static enum areg_error begin_conditional_write(struct load_slot *slot, const str
         return AREG_ENOMEM;
     request.base = base;
     slot->base = (struct tag){.z = base->z, .w = base->writer};
-    slot->start_ns = load_now_ns();
+    slot->start_ns = clock_now_ns();
     const enum areg_error error = areg_submit(slot->client->handle, &request, 1, NULL);
     areg_value_free(request.value);
     return error;
@@ -300,7 +294,7 @@ static void submit(struct load_client *client, unsigned batch_count)
 {
     if (batch_count == 0)
         return;
-    const uint64_t now_ns = load_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     pthread_mutex_lock(&client->window_lock);
     for (unsigned i = 0; i < batch_count; i++)
         begin_operation(client, client->requests[i].arg, now_ns);
@@ -410,7 +404,7 @@ static uint64_t choose_key(struct load_client *client, enum load_kind kind)
 /* Wait for something to happen, or until it is time for the next operation. */
 static void wait_and_run(struct load_client *client, uint64_t next_due_ns)
 {
-    const uint64_t now_ns = load_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     if (next_due_ns == UINT64_MAX || client->free_count == 0) {
         areg_run(client->handle, STOP_POLL_MS);
         return;
@@ -453,7 +447,7 @@ static void run(struct load_client *client)
     uint64_t now_ns;
     bool goes_on;
     do {
-        now_ns = load_now_ns();
+        now_ns = clock_now_ns();
         goes_on = now_ns < end_ns && !atomic_load(&shared->is_stopped) && atomic_load(&shared->ops_left) > 0;
         unsigned batch_count = 0;
         /* Operations due before the end still begin, even if this thread wakes up just after the end. */
@@ -475,19 +469,12 @@ static void run(struct load_client *client)
         areg_run(client->handle, STOP_POLL_MS);
 }
 
-static uint64_t thread_cpu_ns(void)
-{
-    struct timespec used;
-    CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) == 0);
-    return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
-}
-
 void load_client_run(struct load_client *client)
 {
     prctl(PR_SET_TIMERSLACK, 1UL); /* the default slack would delay each arrival by 50 us */
-    const uint64_t begin_ns = load_now_ns();
-    const uint64_t begin_cpu_ns = thread_cpu_ns();
+    const uint64_t begin_ns = clock_now_ns();
+    const uint64_t begin_cpu_ns = clock_thread_ns();
     run(client);
-    client->run_cpu_ns = thread_cpu_ns() - begin_cpu_ns;
-    client->run_ns = load_now_ns() - begin_ns;
+    client->run_cpu_ns = clock_thread_ns() - begin_cpu_ns;
+    client->run_ns = clock_now_ns() - begin_ns;
 }

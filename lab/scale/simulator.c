@@ -4,6 +4,7 @@
  * process, so that its memory is measured separately.
  */
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "lab/scale/study.h"
 #include "lab/scale/traffic.h"
 #include "sim/study.h"
@@ -13,7 +14,6 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -111,9 +111,7 @@ static void run_model(const struct sample *sample, struct outcome *outcome)
 
 static double cpu_seconds(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+    return (double)clock_read_ns(CLOCK_PROCESS_CPUTIME_ID) / 1e9;
 }
 
 /* The peak resident memory of this process. */

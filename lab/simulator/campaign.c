@@ -1,5 +1,6 @@
 #include "lab/simulator/campaign.h"
 
+#include "core/os/clock.h"
 #include "core/text/units.h"
 
 #include <errno.h>
@@ -13,7 +14,6 @@
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 /* The result of one seed. A worker sends it in a single write(), so it arrives whole. */
@@ -47,13 +47,6 @@ struct campaign {
     bool has_given_up;
     char *why;
 };
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
 
 /* ---------------------------------------------------------------- state */
 
@@ -182,7 +175,7 @@ static bool is_over(const struct campaign *campaign)
     const struct campaign_options *options = campaign->options;
     const uint64_t last_count = campaign->next_seed - campaign->first_seed;
     return last_count >= options->seed_count || campaign->result->broken_count >= options->broken_max ||
-           (options->run_ns != UINT64_MAX && now_ns() - campaign->begin_ns >= options->run_ns);
+           (options->run_ns != UINT64_MAX && clock_now_ns() - campaign->begin_ns >= options->run_ns);
 }
 
 static bool give_order(struct campaign *campaign, struct campaign_worker *worker)
@@ -194,7 +187,7 @@ static bool give_order(struct campaign *campaign, struct campaign_worker *worker
         return false;
     }
     worker->seed = campaign->next_seed++;
-    worker->seed_begin_ns = now_ns();
+    worker->seed_begin_ns = clock_now_ns();
     worker->is_busy = true;
     /* If the worker has died, reading its result detects that. */
     const ssize_t written = write(worker->order_fd, &worker->seed, sizeof worker->seed);
@@ -329,7 +322,7 @@ static bool gives_up(struct campaign *campaign)
 {
     const uint64_t timeout_ns = campaign->options->timeout_ns;
     char limit[UNITS_TEXT_BYTES];
-    if (now_ns() - campaign->begin_ns < timeout_ns)
+    if (clock_now_ns() - campaign->begin_ns < timeout_ns)
         return false;
     campaign->has_given_up = true;
     snprintf(campaign->why, SIM_WHY_BYTES, "timed out after %s; increase --timeout to run longer",
@@ -359,7 +352,7 @@ static bool is_interrupted(struct campaign *campaign)
 
 static void show_progress(struct campaign *campaign)
 {
-    const uint64_t now = now_ns();
+    const uint64_t now = clock_now_ns();
     if (!campaign->options->shows_progress || now - campaign->shown_ns < 500000000)
         return;
     campaign->shown_ns = now;
@@ -394,7 +387,7 @@ static bool turn(struct campaign *campaign)
         struct campaign_worker *worker = &campaign->workers[busy[i]];
         if (fds[i].revents != 0)
             hear(campaign, worker);
-        else if (now_ns() - worker->seed_begin_ns >= campaign->options->seed_ns_max)
+        else if (clock_now_ns() - worker->seed_begin_ns >= campaign->options->seed_ns_max)
             take_hang(campaign, worker);
         if (!worker->is_busy && !give_order(campaign, worker))
             return false;
@@ -409,7 +402,7 @@ enum areg_error campaign_run(const struct campaign_options *options, struct camp
     struct campaign campaign = {.options = options, .result = result, .next_seed = options->first_seed, .why = why};
     *result = (struct campaign_result){0};
     why[0] = 0;
-    campaign.begin_ns = campaign.shown_ns = now_ns();
+    campaign.begin_ns = campaign.shown_ns = clock_now_ns();
     if (!read_state(&campaign))
         return AREG_EIO;
     campaign.first_seed = campaign.next_seed;
@@ -431,7 +424,7 @@ enum areg_error campaign_run(const struct campaign_options *options, struct camp
     sigprocmask(SIG_SETMASK, &signals, NULL);
     if (options->shows_progress)
         fprintf(stderr, "\r%60s\r", "");
-    result->wall_ns = now_ns() - campaign.begin_ns;
+    result->wall_ns = clock_now_ns() - campaign.begin_ns;
     if (campaign.has_given_up)
         return AREG_ECANCELED;
     return why[0] ? AREG_EIO : AREG_OK;

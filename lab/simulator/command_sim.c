@@ -2,6 +2,7 @@
  * areg-lab sim: runs one seed, a campaign of many seeds, a search for each planted bug, or a scenario.
  */
 #include "core/cli/table.h"
+#include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
@@ -179,9 +180,7 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
 
 static double seconds_now(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+    return (double)clock_now_ns() / 1e9;
 }
 
 /* Print the first line in which two logs differ. Returns the exit code. */

@@ -5,6 +5,7 @@
  * replies. So a request that is still unanswered then is lost. In version 1 a ping is a HELLO, which only shows that
  * the host is alive; there, a timeout decides that a request is lost.
  */
+#include "core/minmax.h"
 #include "net/link/inside.h"
 
 /* A reply is late after this time, which is also the interval between pings. */
@@ -17,16 +18,6 @@
 /* In version 1 requests are sent again after this, doubling up to the maximum. */
 #define REPEAT_NS_MIN UINT64_C(1000000000)
 #define REPEAT_NS_MAX UINT64_C(4000000000)
-
-static uint64_t latest(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-static uint64_t earliest(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 void pulse_init(struct client_end *client)
 {
@@ -54,7 +45,7 @@ void link_note_left(struct peer_link *link, uint64_t now_ns)
 
 uint64_t link_wake_ns(const struct peer_link *link)
 {
-    return earliest(link->client.wake_ns, link->throttled.slot_ns ? link->throttled.slot_ns : UINT64_MAX);
+    return u64_min(link->client.wake_ns, link->throttled.slot_ns ? link->throttled.slot_ns : UINT64_MAX);
 }
 
 /* ---------------------------------------------------------------- greetings */
@@ -118,11 +109,11 @@ static uint64_t guess_lost(struct client_end *client, uint64_t now_ns, uint64_t 
     /* All retransmitted requests have been answered, so reset the backoff. */
     if (awaited_since_ns > client->repeated_ns + PING_NS)
         client->repeat_ns = REPEAT_NS_MIN;
-    if (now_ns < latest(awaited_since_ns, client->left_ns) + client->repeat_ns)
+    if (now_ns < u64_max(awaited_since_ns, client->left_ns) + client->repeat_ns)
         return 0;
     const uint64_t lost_ns = now_ns - client->repeat_ns + 1;
     client->repeated_ns = now_ns;
-    client->repeat_ns = earliest(2 * client->repeat_ns, REPEAT_NS_MAX);
+    client->repeat_ns = u64_min(2 * client->repeat_ns, REPEAT_NS_MAX);
     return lost_ns;
 }
 
@@ -147,7 +138,7 @@ void link_ping(struct peer_link *link, uint64_t now_ns)
     if (client->silent_ns > 0 || now_ns < client->pinged_ns + PING_NS)
         return;
     ping(link, now_ns);
-    client->wake_ns = earliest(client->wake_ns, now_ns + PING_NS);
+    client->wake_ns = u64_min(client->wake_ns, now_ns + PING_NS);
 }
 
 enum link_verdict link_tick(struct peer_link *link, uint64_t now_ns, uint64_t awaited_since_ns,
@@ -160,17 +151,17 @@ enum link_verdict link_tick(struct peer_link *link, uint64_t now_ns, uint64_t aw
     client->wake_ns = UINT64_MAX;
     if (awaited_since_ns == 0 && client->silent_ns == 0)
         return LINK_FINE;
-    if (client->silent_ns > 0 && now_ns >= latest(client->silent_ns, client->left_ns) + SILENCE_NS)
+    if (client->silent_ns > 0 && now_ns >= u64_max(client->silent_ns, client->left_ns) + SILENCE_NS)
         return LINK_SILENT;
-    if (now_ns >= latest(awaited_since_ns, client->pinged_ns) + PING_NS)
+    if (now_ns >= u64_max(awaited_since_ns, client->pinged_ns) + PING_NS)
         ping(link, now_ns);
-    client->wake_ns = latest(awaited_since_ns, client->pinged_ns) + PING_NS;
+    client->wake_ns = u64_max(awaited_since_ns, client->pinged_ns) + PING_NS;
     if (client->silent_ns > 0)
-        client->wake_ns = earliest(client->wake_ns, latest(client->silent_ns, client->left_ns) + SILENCE_NS);
+        client->wake_ns = u64_min(client->wake_ns, u64_max(client->silent_ns, client->left_ns) + SILENCE_NS);
     if (awaited_since_ns == 0)
         return LINK_FINE;
     *lost_before_ns = lost_ns;
     if (link->version == PROTOCOL_VERSION)
-        *lost_before_ns = latest(lost_ns, guess_lost(client, now_ns, awaited_since_ns));
+        *lost_before_ns = u64_max(lost_ns, guess_lost(client, now_ns, awaited_since_ns));
     return awaited_since_ns < *lost_before_ns ? LINK_LOST : LINK_FINE;
 }

@@ -1,5 +1,7 @@
 #include "net/link/throttle.h"
 
+#include "core/minmax.h"
+
 /* How long the throttle stays on after a small operation. Renewing makes the driver look at all operations, so it is
  * not done after each one. */
 #define LINGER_NS UINT64_C(25000000)
@@ -12,11 +14,6 @@
 #define WIDEN_NS UINT64_C(160000)
 #define NARROW_NS (WIDEN_NS / 200)
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* The estimate rises 32 times as fast as it falls, so it settles where one sample in 33 is above it. */
 static void learn(struct throttle *throttle, enum throttle_kind kind, uint64_t latency_ns)
 {
@@ -24,7 +21,7 @@ static void learn(struct throttle *throttle, enum throttle_kind kind, uint64_t l
     uint64_t *usual_ns = &throttle->usual_ns[kind];
     /* It starts from the fastest of the first samples, because the very first includes the time to connect. */
     if (throttle->first_count[kind] < FIRST_COUNT)
-        *usual_ns = throttle->first_count[kind]++ == 0 ? latency_ns : least(*usual_ns, latency_ns);
+        *usual_ns = throttle->first_count[kind]++ == 0 ? latency_ns : u64_min(*usual_ns, latency_ns);
     else if (latency_ns > *usual_ns)
         *usual_ns += *usual_ns / 8 + 1;
     else
@@ -52,9 +49,9 @@ bool throttle_note_small(struct throttle *throttle, enum throttle_kind kind, uin
     if (is_widest || (!is_slow && throttle->piece_ns < begin_ns))
         learn(throttle, kind, latency_ns);
     if (is_slow)
-        throttle->gap_ns = least(throttle->gap_ns + WIDEN_NS, THROTTLE_GAP_NS_MAX);
+        throttle->gap_ns = u64_min(throttle->gap_ns + WIDEN_NS, THROTTLE_GAP_NS_MAX);
     else
-        throttle->gap_ns -= least(throttle->gap_ns, NARROW_NS);
+        throttle->gap_ns -= u64_min(throttle->gap_ns, NARROW_NS);
     return is_renewal_due(throttle, now_ns);
 }
 
@@ -77,7 +74,7 @@ void throttle_renew(struct throttle *throttle, uint64_t now_ns, uint64_t hurry_n
 
 void throttle_end_by(struct throttle *throttle, uint64_t end_ns)
 {
-    throttle->until_ns = least(throttle->until_ns, end_ns);
+    throttle->until_ns = u64_min(throttle->until_ns, end_ns);
 }
 
 void throttle_note_piece(struct throttle *throttle, uint64_t now_ns)
@@ -98,7 +95,7 @@ bool throttle_allows_bulk(const struct throttle *throttle, uint64_t now_ns)
 
 uint64_t throttle_reserve(struct throttle *throttle, uint64_t now_ns)
 {
-    const uint64_t slot_ns = least(throttle->free_ns > now_ns ? throttle->free_ns : now_ns, throttle->until_ns);
+    const uint64_t slot_ns = u64_min(throttle->free_ns > now_ns ? throttle->free_ns : now_ns, throttle->until_ns);
     throttle->free_ns = slot_ns + throttle->gap_ns;
     return slot_ns;
 }

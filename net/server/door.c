@@ -1,7 +1,7 @@
 #include "net/server/door.h"
 
 #include "core/check.h"
-#include "net/socket/clock.h"
+#include "core/os/clock.h"
 
 #include <errno.h>
 #include <malloc.h>
@@ -196,7 +196,7 @@ static void greet(struct door *door, int fd, const struct sockaddr *from, sockle
         return;
     }
     visitor->fd = fd;
-    visitor->until_ms = net_now_ms() + HANDSHAKE_MS_MAX;
+    visitor->until_ms = clock_now_ms() + HANDSHAKE_MS_MAX;
     if (getnameinfo(from, from_bytes, visitor->caller.address, CALLER_ADDRESS_BYTES, NULL, 0, NI_NUMERICHOST) != 0)
         strcpy(visitor->caller.address, "?");
     pthread_mutex_lock(&door->lock);
@@ -237,7 +237,7 @@ static void accept_visitors(struct door *door)
  */
 static int expire(struct door *door)
 {
-    const uint64_t time_ms = net_now_ms();
+    const uint64_t time_ms = clock_now_ms();
     while (door->oldest && door->oldest->until_ms <= time_ms)
         dismiss(door, door->oldest);
     if (door->was_crowded && atomic_load(&door->visitor_count) < CROWD_COUNT / 8) {

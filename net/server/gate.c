@@ -1,9 +1,9 @@
 #include "net/server/gate.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "net/server/door.h"
 #include "net/server/router.h"
-#include "net/socket/clock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -96,7 +96,7 @@ static void drop(struct gate *gate, struct connection *connection)
         gate->inbox.begin = gate->inbox.end;
     if (connection->sighting) {
         connection->sighting->connection_count--;
-        connection->sighting->left_ms = net_now_ms();
+        connection->sighting->left_ms = clock_now_ms();
     }
     --*(connection->caller.has_key ? &gate->sealed_count : &gate->open_count);
     gate->sealed_bytes -= connection->sealed_bytes;
@@ -329,7 +329,7 @@ static int compare_idle(const void *a, const void *b)
 
 void gate_figures(const struct gate *gate, struct gate_figures *figures)
 {
-    const uint64_t time_ms = net_now_ms();
+    const uint64_t time_ms = clock_now_ms();
     *figures = (struct gate_figures){.sealed_count = gate->sealed_count,
                                      .open_count = gate->open_count,
                                      .handshake_count = door_handshake_count(gate->door)};
@@ -382,8 +382,8 @@ void gate_close(struct gate *gate, uint32_t linger_ms)
     if (!gate)
         return;
     door_close(gate->door);
-    const uint64_t until_ms = net_now_ms() + linger_ms;
-    while (end_connections(gate, net_now_ms() >= until_ms)) {
+    const uint64_t until_ms = clock_now_ms() + linger_ms;
+    while (end_connections(gate, clock_now_ms() >= until_ms)) {
         nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
         collect(gate, 0);
     }

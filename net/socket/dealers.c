@@ -1,8 +1,8 @@
 #include "net/socket/dealers.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "core/os/descriptor.h"
-#include "net/socket/clock.h"
 #include "net/socket/lookup.h"
 #include "net/socket/stream.h"
 
@@ -210,7 +210,7 @@ static void plan_attempt(struct dealers *dealers, struct dealer *peer)
     const unsigned doublings = peer->attempt_count < 6 ? peer->attempt_count : 6;
     const uint64_t doubled_ns = RETRY_NS_MIN << doublings;
     const uint64_t wait_ns = doubled_ns < RETRY_NS_MAX ? doubled_ns : RETRY_NS_MAX;
-    const uint64_t time_ns = net_now_ns();
+    const uint64_t time_ns = clock_now_ns();
     peer->attempt_count++;
     set_due(dealers, peer, time_ns + wait_ns / 2 + time_ns % (wait_ns / 2));
 }
@@ -219,7 +219,7 @@ static void plan_attempt(struct dealers *dealers, struct dealer *peer)
 static void start_lookup(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
-    peer->look_up_ns = net_now_ns() + LOOK_UP_NS;
+    peer->look_up_ns = clock_now_ns() + LOOK_UP_NS;
     peer->lookup = lookup_start(peer->address);
     peer->is_starved = !peer->lookup;
     if (peer->lookup && watch(dealers, lookup_fd(peer->lookup), peer_index * WATCHED_KINDS + WATCHED_LOOKUP, EPOLLIN))
@@ -247,7 +247,7 @@ static void connect_now(struct dealers *dealers, unsigned peer_index)
     if (peer->stream &&
         watch(dealers, stream_fd(peer->stream), peer_index * WATCHED_KINDS + WATCHED_SOCKET, EPOLLIN | EPOLLOUT)) {
         peer->awaits_room = true;
-        set_due(dealers, peer, net_now_ns() + CONNECT_NS_MAX);
+        set_due(dealers, peer, clock_now_ns() + CONNECT_NS_MAX);
         return;
     }
     close_stream(dealers, peer_index);
@@ -260,7 +260,7 @@ static void try_again(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
     struct numbers numbers;
-    if (!peer->lookup && net_now_ns() >= peer->look_up_ns && !numbers_of_number(peer->address, &numbers))
+    if (!peer->lookup && clock_now_ns() >= peer->look_up_ns && !numbers_of_number(peer->address, &numbers))
         start_lookup(dealers, peer_index);
     if (peer->numbers.count > 0)
         connect_now(dealers, peer_index);
@@ -284,7 +284,7 @@ static bool expects_keys(const struct dealers *dealers, const struct keyring *ke
 static void lose(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
-    const bool was_useful = peer->is_up && net_now_ns() >= peer->up_ns + RETRY_NS_MAX;
+    const bool was_useful = peer->is_up && clock_now_ns() >= peer->up_ns + RETRY_NS_MAX;
     peer->denial = peer->stream ? stream_facts(peer->stream)->denial : DENIAL_NONE;
     peer->has_refusal =
         peer->denial == DENIAL_HOST_UNTRUSTED ? !expects_keys(dealers, peer->keyring) : peer->denial != DENIAL_NONE;
@@ -308,7 +308,7 @@ static void come_up(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
     peer->is_up = true;
-    peer->up_ns = net_now_ns();
+    peer->up_ns = clock_now_ns();
     peer->due_ns = UINT64_MAX;
     memcpy(peer->worked, peer->tried, sizeof peer->worked);
     dealers->has_changes = true;
@@ -341,7 +341,7 @@ static void review(struct dealers *dealers)
 /** Time out slow connection attempts, and begin those that are due. */
 static void tend(struct dealers *dealers)
 {
-    const uint64_t time_ns = net_now_ns();
+    const uint64_t time_ns = clock_now_ns();
     if (dealers->due_ns > time_ns || dealers->is_ending)
         return;
     dealers->due_ns = UINT64_MAX;
@@ -582,7 +582,7 @@ static void take_event(struct dealers *dealers, unsigned peer_index, uint32_t ev
     if (!peer->stream)
         return;
     if (!peer->is_up)
-        set_due(dealers, peer, net_now_ns() + CONNECT_NS_MAX); /* the attempt makes progress: give it more time */
+        set_due(dealers, peer, clock_now_ns() + CONNECT_NS_MAX); /* the attempt makes progress: give it more time */
     if (events & EPOLLOUT) {
         stream_write(peer->stream);
         watch_room(dealers, peer_index);
@@ -773,10 +773,10 @@ void dealers_destroy(struct dealers *dealers, uint32_t linger_ms)
 {
     if (!dealers)
         return;
-    const uint64_t until_ns = net_now_ns() + linger_ms * MS_NS;
+    const uint64_t until_ns = clock_now_ns() + linger_ms * MS_NS;
     dealers->is_ending = true;
     dealers->wake_ns = UINT64_MAX;
-    for (uint64_t time_ns; end_streams(dealers) && (time_ns = net_now_ns()) < until_ns;) {
+    for (uint64_t time_ns; end_streams(dealers) && (time_ns = clock_now_ns()) < until_ns;) {
         struct packet packet;
         unsigned peer_index;
         dealers_wait(dealers, (int)((until_ns - time_ns) / MS_NS) + 1);

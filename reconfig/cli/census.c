@@ -1,5 +1,6 @@
 #include "reconfig/cli/census.h"
 
+#include "core/minmax.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
 #include "reconfig/cli/findings.h"
@@ -93,11 +94,6 @@ static const struct host_asked *find_oldest_scrub(const struct cluster_view *vie
 
 /* ---------------------------------------------------------------- counting */
 
-static uint64_t most(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static uint64_t lost_count(struct lack lack)
 {
     return lack.lost_count;
@@ -115,14 +111,14 @@ static struct tally tally_up(const struct cluster_view *view, uint64_t (*count_o
         struct lack lack;
         for (uint32_t shard; lack_next(host, &reader, &shard, &lack);)
             if (shard != SHARD_OTHERS && findings_counts(view, host, shard))
-                shard_counts[shard] = most(shard_counts[shard], count_of(lack));
+                shard_counts[shard] = u64_max(shard_counts[shard], count_of(lack));
         const uint64_t count = count_of(findings_lack(view, host));
-        tally.count = most(tally.count, count);
+        tally.count = u64_max(tally.count, count);
         host_sum += count;
     }
     for (unsigned i = 0; i < SHARD_COUNT_MAX; i++)
         shard_sum += shard_counts[i];
-    tally.count = most(tally.count, shard_sum);
+    tally.count = u64_max(tally.count, shard_sum);
     tally.is_exact = tally.count == host_sum;
     return tally;
 }
@@ -162,7 +158,7 @@ void census_take(const struct cluster_view *view, struct census *census)
     bool are_all_named = true;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         are_all_named &= add_keys(view, host, true, census) == findings_lack(view, host).lost_count;
-    census->lost.count = most(census->lost.count, census->key_count);
+    census->lost.count = u64_max(census->lost.count, census->key_count);
     census->lost.is_exact |= are_all_named;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         add_keys(view, host, false, census);

@@ -1,5 +1,6 @@
 #include "reconfig/cli/forecast.h"
 
+#include "core/os/clock.h"
 #include "reconfig/cli/reach.h"
 
 #include <stdlib.h>
@@ -85,9 +86,9 @@ void forecast_reach(const struct admin *admin, const struct shards *shards, cons
     char why[PROPOSAL_PROBLEM_BYTES];
     const uint64_t until_ns = admin_answer_ns(admin);
     bool do_reach = reach_each_other(proposal, proposal->hosts, proposal->host_count, GREETING_INTERVAL_MS, why);
-    while (!do_reach && handle_now_ns() < until_ns) {
-        const uint64_t again_ns = handle_now_ns() + AGAIN_NS;
-        while (handle_now_ns() < again_ns)
+    while (!do_reach && clock_now_ns() < until_ns) {
+        const uint64_t again_ns = clock_now_ns() + AGAIN_NS;
+        while (clock_now_ns() < again_ns)
             handle_run(admin->client, again_ns);
         do_reach = reach_each_other_now(admin, proposal, GREETING_INTERVAL_MS, why);
     }

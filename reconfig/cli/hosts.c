@@ -1,6 +1,7 @@
 #include "reconfig/cli/hosts.h"
 
 #include "client/lib/handle.h"
+#include "core/os/clock.h"
 #include "core/text/json_reader.h"
 #include "reconfig/cli/knock.h"
 
@@ -117,7 +118,7 @@ static void ask(struct asking *asking, unsigned index)
             post(asking, index, &request);
     }
     send_packet(asking, index);
-    asking->lines[index].asked_ns = handle_now_ns();
+    asking->lines[index].asked_ns = clock_now_ns();
     asking->lines[index].again_ns = asking->lines[index].asked_ns + ASK_AGAIN_NS;
 }
 
@@ -133,7 +134,7 @@ static bool is_complete(const struct host_asked *host)
 
 static bool is_newly_heard(const struct host_line *line)
 {
-    return line->heard_ns == 0 || handle_now_ns() < line->heard_ns + STARTED_NS;
+    return line->heard_ns == 0 || clock_now_ns() < line->heard_ns + STARTED_NS;
 }
 
 static void hear_request(struct asking *asking, unsigned index, const struct reply *reply)
@@ -150,7 +151,7 @@ static void hear_request(struct asking *asking, unsigned index, const struct rep
     host_take_fence(host);
     if (host->facts.is_waiting && is_newly_heard(&asking->lines[index])) {
         host->has_answered = false;
-        asking->lines[index].again_ns = handle_now_ns() + WAITING_NS;
+        asking->lines[index].again_ns = clock_now_ns() + WAITING_NS;
     }
 }
 
@@ -164,7 +165,7 @@ static void hear_list(struct asking *asking, unsigned index, struct slice payloa
         host->list = list;
     }
     if (host->list && awaits_list(host))
-        asking->lines[index].again_ns = handle_now_ns() + STORING_NS;
+        asking->lines[index].again_ns = clock_now_ns() + STORING_NS;
 }
 
 /* A host that has just started gets some time to begin serving. */
@@ -184,8 +185,8 @@ static void hear_reply(struct asking *asking, unsigned index, const struct reply
     if (reply->status == REPLY_BUSY && (reply->fence != FENCE_WAITING || reply->op < OP_PROBE))
         return;
     if (reply->op == OP_HELLO && reply->kind == MESSAGE_HELLO && reply->status == REPLY_OK && !host->is_up) {
-        const uint64_t round_trip_us = (handle_now_ns() - asking->lines[index].asked_ns) / 1000;
-        asking->lines[index].heard_ns = handle_now_ns();
+        const uint64_t round_trip_us = (clock_now_ns() - asking->lines[index].asked_ns) / 1000;
+        asking->lines[index].heard_ns = clock_now_ns();
         host->is_up = true;
         host->hello = reply->hello;
         if (host->proof.role != ROLE_OPEN)
@@ -288,7 +289,7 @@ static uint64_t take_turn(struct asking *asking)
         hear(asking, index, &packet);
         packet_fini(&packet);
     }
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     for (unsigned i = 0; i < asking->host_count && asking->first_ns == 0; i++)
         if (is_complete(&asking->hosts[i]))
             asking->first_ns = now_ns;
@@ -302,8 +303,7 @@ static uint64_t take_turn(struct asking *asking)
 
 enum areg_error hosts_ask(struct keyring *keyring, struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
 {
-    struct asking asking = {
-        .hosts = hosts, .host_count = host_count, .begun_ns = handle_now_ns(), .until_ns = until_ns};
+    struct asking asking = {.hosts = hosts, .host_count = host_count, .begun_ns = clock_now_ns(), .until_ns = until_ns};
     if (host_count == 0)
         return AREG_OK;
     asking.lines = calloc(host_count, sizeof *asking.lines);
@@ -313,7 +313,7 @@ enum areg_error hosts_ask(struct keyring *keyring, struct host_asked *hosts, uns
         error = dealers_add_sealed(asking.dealers, hosts[i].address, keyring);
     while (!error) {
         const uint64_t wake_ns = take_turn(&asking);
-        if (handle_now_ns() >= end_ns(&asking))
+        if (clock_now_ns() >= end_ns(&asking))
             break;
         dealers_set_timer(asking.dealers, wake_ns);
         dealers_wait(asking.dealers, -1);

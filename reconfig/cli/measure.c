@@ -1,6 +1,7 @@
 #include "reconfig/cli/measure.h"
 
 #include "client/lib/handle.h"
+#include "core/os/clock.h"
 #include "reconfig/plan/plan.h"
 
 #include <stdlib.h>
@@ -165,7 +166,7 @@ static bool take_turn(struct measuring *measuring, enum exit_code *code)
     free(measuring->after);
     measuring->after = NULL;
     *(is_first ? &measuring->before : &measuring->after) = counts;
-    *(is_first ? &measuring->before_ns : &measuring->after_ns) = handle_now_ns();
+    *(is_first ? &measuring->before_ns : &measuring->after_ns) = clock_now_ns();
     measuring->host_count = count;
     note_machines(measuring, hosts, host_count);
     note_registers(measuring, hosts, host_count);
@@ -195,7 +196,7 @@ bool measure(struct admin *admin, const struct shards *shards, uint64_t window_n
     bool goes_on = take_turn(&measuring, code);
     const uint64_t end_ns = measuring.before_ns + window_ns;
     while (goes_on && window_ns > 0 && measuring.after_ns < end_ns) {
-        const uint64_t next_ns = handle_now_ns() + TURN_NS;
+        const uint64_t next_ns = clock_now_ns() + TURN_NS;
         rest_until(next_ns < end_ns ? next_ns : end_ns);
         measured->value_bytes = 0;
         goes_on = take_turn(&measuring, code);

@@ -1,5 +1,6 @@
 #include "reconfig/cli/program.h"
 
+#include "core/os/clock.h"
 #include "core/text/suggest.h"
 #include "net/socket/keyring.h"
 
@@ -7,20 +8,20 @@
 
 uint64_t admin_deadline_ns(const struct admin *admin)
 {
-    return handle_now_ns() + admin->call->flags.timeout_ms * UINT64_C(1000000);
+    return clock_now_ns() + admin->call->flags.timeout_ms * UINT64_C(1000000);
 }
 
 uint64_t admin_answer_ns(const struct admin *admin)
 {
     const bool is_bounded =
         admin->call->command->timeout_ms > TIMEOUT_MS_QUICK && admin->call->flags.timeout_ms > TIMEOUT_MS_QUICK;
-    return is_bounded ? handle_now_ns() + TIMEOUT_MS_QUICK * UINT64_C(1000000) : admin_deadline_ns(admin);
+    return is_bounded ? clock_now_ns() + TIMEOUT_MS_QUICK * UINT64_C(1000000) : admin_deadline_ns(admin);
 }
 
 void admin_pause(const struct admin *admin, uint64_t pause_ns)
 {
-    const uint64_t until_ns = handle_now_ns() + pause_ns;
-    while (handle_now_ns() < until_ns)
+    const uint64_t until_ns = clock_now_ns() + pause_ns;
+    while (clock_now_ns() < until_ns)
         handle_run(admin->client, until_ns);
 }
 

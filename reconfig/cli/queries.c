@@ -1,6 +1,7 @@
 #include "reconfig/cli/queries.h"
 
 #include "client/lib/handle.h"
+#include "core/os/clock.h"
 
 #include <stdlib.h>
 
@@ -85,7 +86,7 @@ static void begin_batch(struct queries *queries, unsigned host, unsigned first)
     line->awaited_count = 0;
     for (line->end = first; line->end < queries->count && line->awaited_count < BATCH_COUNT_MAX; line->end++)
         line->awaited_count += queries->at[line->end].host == host;
-    line->send_ns = line->heard_ns = handle_now_ns();
+    line->send_ns = line->heard_ns = clock_now_ns();
 }
 
 /* Without memory, the rest of the batch waits for the next attempt. */
@@ -93,7 +94,7 @@ static void send_batch(struct queries *queries, unsigned host)
 {
     struct query_line *line = &queries->lines[host];
     struct packet packet;
-    line->send_ns = handle_now_ns() + AGAIN_NS;
+    line->send_ns = clock_now_ns() + AGAIN_NS;
     for (unsigned i = line->first; i < line->end; i++) {
         const struct query *query = &queries->at[i];
         if (query->host == host && !query->is_answered &&
@@ -117,7 +118,7 @@ static void hear_reply(struct queries *queries, unsigned host, const struct repl
     query->is_answered = true;
     query->is_ok = reply->status == REPLY_OK;
     query->payload = slice_ref(reply->payload);
-    line->heard_ns = handle_now_ns();
+    line->heard_ns = clock_now_ns();
     line->send_ns = line->heard_ns + AGAIN_NS;
     if (--line->awaited_count == 0)
         begin_batch(queries, host, line->end);
@@ -148,7 +149,7 @@ static void hear(struct queries *queries)
 static uint64_t press(struct queries *queries, unsigned host)
 {
     struct query_line *line = &queries->lines[host];
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     const uint64_t end_ns = line->heard_ns + SILENCE_NS;
     line->is_given_up |= line->awaited_count > 0 && now_ns >= end_ns;
     if (line->awaited_count == 0 || line->is_given_up)

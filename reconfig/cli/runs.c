@@ -1,6 +1,7 @@
 #include "reconfig/cli/runs.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "reconfig/cli/health.h"
 #include "reconfig/cli/reach.h"
 #include "reconfig/cli/workers.h"
@@ -76,7 +77,7 @@ static void begin_run(struct runs *runs, struct run *run)
         op.expected = run->plan->base.id;
     }
     const struct ticket how = {.outcome = end_run, .arg = run};
-    run->changed_ns = handle_now_ns();
+    run->changed_ns = clock_now_ns();
     run->error = ticket_begin(runs->admin->client, &op, &how, &run->ticket);
     run->state = run->error ? RUN_ENDED : RUN_UNDER_WAY;
 }
@@ -157,7 +158,7 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
         free(shards.at);
         return;
     }
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     for (unsigned i = 0; i < held_count; i++) {
         struct run *run = held[i];
         const struct ticket *ticket = ticket_find(runs->admin->client, run->ticket);
@@ -243,17 +244,17 @@ static bool are_held_up(const struct runs *runs, const struct shard *shard, stru
 static bool are_cut_off(const struct runs *runs, struct shard *shard, struct voters members, struct stall *stall)
 {
     const struct shards alone = {.count = 1, .at = shard};
-    const uint64_t begun_ns = handle_now_ns();
+    const uint64_t begun_ns = clock_now_ns();
     bool is_proven = false;
     shard->has_current = false; /* Leaving hosts were not asked to contact the new members. */
-    while (!is_proven && handle_now_ns() < begun_ns + REACH_NS) {
+    while (!is_proven && clock_now_ns() < begun_ns + REACH_NS) {
         struct host_asked *hosts;
         unsigned host_count;
         enum exit_code code;
-        handle_run(runs->admin->client, handle_now_ns() + JOINING_MS * UINT64_C(1000000));
+        handle_run(runs->admin->client, clock_now_ns() + JOINING_MS * UINT64_C(1000000));
         if (!shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count, &code))
             return false;
-        is_proven = reach_is_proven(shard, members, hosts, host_count, (handle_now_ns() - begun_ns) / 1000000,
+        is_proven = reach_is_proven(shard, members, hosts, host_count, (clock_now_ns() - begun_ns) / 1000000,
                                     stall->text, sizeof stall->text);
         hosts_fini(hosts, host_count);
         free(hosts);
@@ -299,7 +300,7 @@ static void look_at_run(struct runs *runs, struct run *run)
     struct reconfigure_progress progress;
     if (!ticket || !client_reconfigure_progress(runs->admin->client->engine, ticket->engine_id, &progress))
         return;
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     if (!progress_is_same(&progress, &run->progress))
         run->changed_ns = now_ns;
     run->progress = progress;
@@ -340,6 +341,6 @@ void runs_run(struct runs *runs)
         if (active_count == 0 && (begun_count == runs->count || runs->was_interrupted))
             return;
         const uint64_t pause_ms = await_proof(runs) ? JOINING_MS : WATCH_MS;
-        handle_run(runs->admin->client, handle_now_ns() + pause_ms * UINT64_C(1000000));
+        handle_run(runs->admin->client, clock_now_ns() + pause_ms * UINT64_C(1000000));
     }
 }

@@ -1,5 +1,6 @@
 #include "reconfig/cli/settle.h"
 
+#include "core/os/clock.h"
 #include "reconfig/cli/findings.h"
 
 #include <stdlib.h>
@@ -43,9 +44,9 @@ static void ask_again(const struct admin *admin, struct cluster_view *view, uint
 void settle_view(const struct admin *admin, struct cluster_view *view)
 {
     const uint64_t deadline_ns = admin_deadline_ns(admin);
-    const uint64_t until_ns = handle_now_ns() + SETTLE_NS < deadline_ns ? handle_now_ns() + SETTLE_NS : deadline_ns;
+    const uint64_t until_ns = clock_now_ns() + SETTLE_NS < deadline_ns ? clock_now_ns() + SETTLE_NS : deadline_ns;
     hosts_take_facts(view->hosts, view->host_count);
-    for (uint64_t pause_ns = LOOK_NS_FIRST; may_pass(view) && handle_now_ns() < until_ns;) {
+    for (uint64_t pause_ns = LOOK_NS_FIRST; may_pass(view) && clock_now_ns() < until_ns;) {
         admin_pause(admin, pause_ns);
         ask_again(admin, view, deadline_ns);
         hosts_take_facts(view->hosts, view->host_count);

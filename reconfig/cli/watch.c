@@ -1,6 +1,7 @@
 #include "reconfig/cli/watch.h"
 
 #include "core/cli/table.h"
+#include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print.h"
@@ -66,7 +67,7 @@ static const char *step_text(enum reconfigure_step step)
 /* "1234 of about 5000 registers, 1.2 GiB, 30 MiB/s, 2 m left". */
 static void describe(const struct watch *watch, const struct sum *sum, double share, char *to, size_t room_bytes)
 {
-    const double seconds = (double)(handle_now_ns() - watch->begun_ns) / 1e9;
+    const double seconds = (double)(clock_now_ns() - watch->begun_ns) / 1e9;
     char bytes[UNITS_TEXT_BYTES];
     char rate[UNITS_TEXT_BYTES];
     char left[UNITS_TEXT_BYTES];
@@ -94,7 +95,7 @@ static void hide_bar(struct watch *watch)
 
 static void tell_progress(struct watch *watch, const struct runs *runs)
 {
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     const struct sum sum = sum_up(runs);
     if (watch->admin->call->flags.quiet || !sum.slowest || (!watch->has_bar && now_ns < watch->told_ns + LINE_NS))
         return;
@@ -265,8 +266,8 @@ enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct run
         .register_count = register_count,
         .signal_fd = signals_open(),
         .has_bar = stream_is_lively(stderr),
-        .begun_ns = handle_now_ns(),
-        .told_ns = handle_now_ns(),
+        .begun_ns = clock_now_ns(),
+        .told_ns = clock_now_ns(),
     };
     runs->admin = admin;
     runs->watch = watch_turn;

@@ -60,7 +60,7 @@ bool agent_print_heard(struct agent *agent, char *to, size_t room_bytes)
     size_t used_bytes = 0;
     to[0] = 0;
     hub_lock(agent->client);
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     const struct client *engine = agent->client->engine;
     for (unsigned i = 0; i < client_peer_count(engine) && used_bytes < room_bytes; i++) {
         const struct client_peer_name name = client_peer_name(engine, i);
@@ -80,7 +80,7 @@ static void worker_ended(struct areg_client *client, struct client_done *done, v
     struct agent *agent = arg;
     hub_lock(client);
     if (!mender_done(repairs_mender(agent->repairs), done))
-        worker_done(agent->worker, client->engine, handle_now_ns(), done);
+        worker_done(agent->worker, client->engine, clock_now_ns(), done);
     hub_unlock(client);
 }
 
@@ -90,7 +90,7 @@ static void load(struct agent *agent)
     struct store_txn *txn = NULL;
     uint64_t hidden_count;
     const uint64_t began_ns = clock_thread_ns();
-    agent->load_ns = handle_now_ns() + LOAD_NS;
+    agent->load_ns = clock_now_ns() + LOAD_NS;
     enum areg_error error = store_begin(agent->host->store, STORE_READ, &txn);
     if (error == AREG_OK)
         error = worker_load(agent->worker, txn);
@@ -138,10 +138,10 @@ static void greet(struct agent *agent)
     struct link link;
     enum areg_error error = store_begin(agent->host->store, STORE_READ, &txn);
     hub_lock(agent->client);
-    agent->greet_ns = handle_now_ns() + (client_cluster(agent->client->engine) ? GREET_NS : AGAIN_NS);
+    agent->greet_ns = clock_now_ns() + (client_cluster(agent->client->engine) ? GREET_NS : AGAIN_NS);
     for (uint32_t slot = 1; !error && (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK; slot++)
         if (store_link_get(txn, slot, &link) == AREG_OK && link.status != LINK_FINALIZED)
-            client_greet(agent->client->engine, descriptor, handle_now_ns());
+            client_greet(agent->client->engine, descriptor, clock_now_ns());
     hub_unlock(agent->client);
     store_abort(txn);
 }
@@ -191,7 +191,7 @@ static void tell_stuck(struct agent *agent)
 static void sleep_until(struct agent *agent, uint64_t wake_ns)
 {
     struct pollfd fds[2] = {{.fd = agent->wake_fd, .events = POLLIN}, {.fd = areg_fd(agent->client), .events = POLLIN}};
-    const uint64_t now_ns = handle_now_ns();
+    const uint64_t now_ns = clock_now_ns();
     int wait_ms = -1;
     if (wake_ns != UINT64_MAX)
         wait_ms = wake_ns <= now_ns
@@ -209,18 +209,18 @@ static void *run(void *arg)
     struct agent *agent = arg;
     while (!atomic_load(&agent->is_stopping)) {
         const bool is_rested = clock_now_ns() >= agent->rested_ns;
-        if ((is_rested && atomic_exchange(&agent->has_news, false)) || handle_now_ns() >= agent->load_ns)
+        if ((is_rested && atomic_exchange(&agent->has_news, false)) || clock_now_ns() >= agent->load_ns)
             load(agent);
-        if (atomic_exchange(&agent->is_curious, false) || handle_now_ns() >= agent->greet_ns)
+        if (atomic_exchange(&agent->is_curious, false) || clock_now_ns() >= agent->greet_ns)
             greet(agent);
-        errands_begin(agent->errands, agent->worker, handle_now_ns());
+        errands_begin(agent->errands, agent->worker, clock_now_ns());
         const bool may_repair = host_may_serve(agent->host);
         const bool may_work = !host_is_fenced(agent->host); /* it may find out that the host waits in vain */
         if (may_repair)
             repairs_turn(agent->repairs);
         hub_lock(agent->client);
         if (may_work)
-            worker_step(agent->worker, agent->client->engine, handle_now_ns());
+            worker_step(agent->worker, agent->client->engine, clock_now_ns());
         hub_unlock(agent->client);
         areg_run(agent->client, AREG_NO_WAIT);
         tell_other_clusters(agent);
@@ -236,7 +236,7 @@ static void *run(void *arg)
         if (!is_rested && atomic_load(&agent->has_news) && agent->rested_ns < wake_ns)
             wake_ns = agent->rested_ns;
         if (!send_notes(agent) || atomic_load(&agent->has_news)) {
-            const uint64_t again_ns = handle_now_ns() + AGAIN_NS;
+            const uint64_t again_ns = clock_now_ns() + AGAIN_NS;
             wake_ns = again_ns < wake_ns ? again_ns : wake_ns;
         }
         sleep_until(agent, wake_ns);

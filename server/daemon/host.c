@@ -299,7 +299,7 @@ static const struct cluster *await_cluster(struct areg_client *client)
     sigaddset(&ending, SIGTERM);
     sigaddset(&ending, SIGINT);
     CHECK(pthread_sigmask(SIG_UNBLOCK, &ending, &before) == 0);
-    const struct cluster *known = handle_await_cluster(client, handle_now_ns() + LEARN_NS);
+    const struct cluster *known = handle_await_cluster(client, clock_now_ns() + LEARN_NS);
     CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
     return known;
 }
@@ -525,9 +525,7 @@ void host_tell_fenced(const struct host *host, const char *why)
 static enum areg_error accept_store(struct store *store, bool *was_fenced)
 {
     struct store_txn *txn = NULL;
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    const uint64_t wall_us = (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+    const uint64_t wall_us = clock_wall_ns() / 1000;
     enum areg_error error = store_begin(store, STORE_WRITE, &txn);
     if (error == AREG_OK)
         error = fence_accept(txn, wall_us, was_fenced);

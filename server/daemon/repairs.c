@@ -1,6 +1,7 @@
 #include "server/daemon/repairs.h"
 
 #include "client/lib/handle.h"
+#include "core/os/clock.h"
 
 #include <stdlib.h>
 
@@ -118,21 +119,21 @@ void repairs_turn(struct repairs *repairs)
     if (asked_count != repairs->taken_count)
         mender_ask(mender);
     repairs->taken_count = asked_count;
-    const bool is_due = mender_is_due(mender, handle_now_ns()) && store_begin(host->store, STORE_READ, &txn) == AREG_OK;
+    const bool is_due = mender_is_due(mender, clock_now_ns()) && store_begin(host->store, STORE_READ, &txn) == AREG_OK;
     if (is_due) {
-        mender_inspect(mender, txn, handle_now_ns());
+        mender_inspect(mender, txn, clock_now_ns());
         store_abort(txn);
     }
     hub_lock(repairs->with.client);
-    mender_step(mender, repairs->with.client->engine, handle_now_ns());
+    mender_step(mender, repairs->with.client->engine, clock_now_ns());
     hub_unlock(repairs->with.client);
     if (!is_due)
         return;
     /* If the writer has no room for a note, its repair fails, and the next survey repeats it. */
-    while (mender_next_note(mender, handle_now_ns(), &note))
+    while (mender_next_note(mender, clock_now_ns(), &note))
         work_queue_offer_note(repairs->with.jobs, &note);
-    while (mender_next_news(mender, handle_now_ns(), &news))
-        troubles_note_repairs(&host->troubles, handle_now_ns(), &host->id, &news);
+    while (mender_next_news(mender, clock_now_ns(), &news))
+        troubles_note_repairs(&host->troubles, clock_now_ns(), &host->id, &news);
     publish_figures(repairs);
 }
 

@@ -1,6 +1,7 @@
 #include "server/daemon/work.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "server/replica/note.h"
 
@@ -137,11 +138,6 @@ bool work_queue_offer(struct work_queue *queue, struct job *job)
     return is_taken;
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /** Sleep until there is news, or it is `until_ns`; the lock is held. */
 static void sleep_until(struct work_queue *queue, uint64_t until_ns)
 {
@@ -165,12 +161,12 @@ static void wait_for_reason(struct work_queue *queue, uint64_t wake_ns, uint64_t
     while (!queue->is_closed && !queue->is_woken && queue->urgent_count == 0) {
         uint64_t until_ns = wake_ns;
         if (queue->first)
-            until_ns = earlier(until_ns, queue->first->arrived_ns + patience_ns);
+            until_ns = u64_min(until_ns, queue->first->arrived_ns + patience_ns);
         const uint64_t now_ns = clock_now_ns();
         if (until_ns <= now_ns)
             return;
         queue->is_asleep = now_ns >= doze_end_ns;
-        sleep_until(queue, queue->is_asleep ? until_ns : earlier(until_ns, doze_end_ns));
+        sleep_until(queue, queue->is_asleep ? until_ns : u64_min(until_ns, doze_end_ns));
         queue->is_asleep = false;
     }
 }

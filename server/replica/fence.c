@@ -1,6 +1,7 @@
 #include "server/replica/fence.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 #include "server/replica/numbers.h"
 
@@ -90,16 +91,6 @@ struct fence {
     uint8_t room[REPORT_BYTES_MAX];
 };
 
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* ---------------------------------------------------------------- judging */
 
 static bool has_all_answers(const struct fence *fence)
@@ -140,7 +131,7 @@ static void judge(struct fence *fence)
 static void store_by(struct fence *fence, uint64_t due_ns)
 {
     fence->has_news = true;
-    fence->store_ns = smaller(fence->store_ns, due_ns);
+    fence->store_ns = u64_min(fence->store_ns, due_ns);
 }
 
 /*
@@ -448,7 +439,7 @@ uint64_t fence_wake_ns(const struct fence *fence)
     for (unsigned i = 0; i < fence->contact_count; i++)
         if (fence->contacts[i].is_due)
             return 0;
-    return smaller(smaller(fence->tell_ns, fence->patience_end_ns), commit_ns(fence));
+    return u64_min(u64_min(fence->tell_ns, fence->patience_end_ns), commit_ns(fence));
 }
 
 /* ---------------------------------------------------------------- hearing */
@@ -493,7 +484,7 @@ static uint64_t take_items(struct fence *fence, uint64_t now_ns, struct report *
                 take_item(fence, now_ns, &item);
         } else if (item.of.incarnation == self->incarnation) {
             check_own(fence, &report->head.sender.host, item.number);
-            stored_count = larger(stored_count, item.stored_count);
+            stored_count = u64_max(stored_count, item.stored_count);
         }
     }
     return stored_count;
@@ -742,6 +733,6 @@ enum areg_error fence_accept(struct store_txn *txn, uint64_t wall_us, bool *was_
     if (error != AREG_OK)
         return error;
     *was_fenced = verdict.witness.text[0] != 0;
-    error = past_put_all(txn, larger(wall_us, larger(past.last.count, verdict.count) + ACCEPT_LEAP_COUNT));
+    error = past_put_all(txn, u64_max(wall_us, u64_max(past.last.count, verdict.count) + ACCEPT_LEAP_COUNT));
     return error ? error : store_meta_put(txn, VERDICT_NAME, (struct slice){0});
 }

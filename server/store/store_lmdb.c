@@ -12,6 +12,7 @@
  * - Reading is cheap: read transactions are kept and renewed, not begun anew.
  */
 #include "core/check.h"
+#include "core/minmax.h"
 #include "server/store/backend.h"
 #include "server/store/fragment_file.h"
 #include "server/store/record.h"
@@ -376,11 +377,6 @@ static enum areg_error disk_free(struct store_txn *txn, uint64_t blocks_end_byte
     return AREG_OK;
 }
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage)
 {
     struct lmdb_store *const store = lmdb_store_of(txn);
@@ -407,8 +403,8 @@ static enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage)
                           excess(blocks_end_bytes - blocks_end_bytes / BLOCK_SLACK_SHARE, blocks_bytes),
         .disk_free_bytes = disk_free_bytes,
         /* Each put needs room in both files; LMDB's also ends where its map does, and deletions need the headroom. */
-        .growth_bytes = excess(least(excess(file_bytes_max, blocks_end_bytes),
-                                     excess(least(file_bytes_max, info.me_mapsize), pages_end_bytes)),
+        .growth_bytes = excess(u64_min(excess(file_bytes_max, blocks_end_bytes),
+                                       excess(u64_min(file_bytes_max, info.me_mapsize), pages_end_bytes)),
                                HEADROOM_BYTES),
     };
     return AREG_OK;

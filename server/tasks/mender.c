@@ -1,5 +1,6 @@
 #include "server/tasks/mender.h"
 
+#include "core/minmax.h"
 #include "server/dap/config.h"
 #include "server/tasks/survey.h"
 
@@ -74,16 +75,6 @@ struct mender {
     uint64_t told_ns[2 * HOST_COUNT_MAX]; /* of the engine's peers, at the last step */
     struct mender_counters counters;
 };
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 static uint64_t total_of(const uint64_t counts[LACK_COUNT])
 {
@@ -226,7 +217,7 @@ enum areg_error mender_load(struct mender *mender, struct store_txn *txn)
 
 static void survey_soon(struct mender *mender, struct ward *ward, uint64_t at_ns)
 {
-    ward->due_ns = smaller(ward->due_ns, larger(at_ns, ward->rested_ns));
+    ward->due_ns = u64_min(ward->due_ns, u64_max(at_ns, ward->rested_ns));
     mender->wake_ns = 0;
 }
 
@@ -280,7 +271,7 @@ static uint64_t routine_pause_ns(const struct mender *mender)
     uint64_t key_count = 0;
     for (unsigned i = 0; i < mender->ward_count; i++)
         key_count += mender->wards[i]->key_count;
-    return larger(ROUTINE_NS, key_count * (SECOND_NS / ROUTINE_KEYS_PER_S));
+    return u64_max(ROUTINE_NS, key_count * (SECOND_NS / ROUTINE_KEYS_PER_S));
 }
 
 /* Configurations share the rates, so a rest includes those of the others that rest now. */
@@ -307,7 +298,7 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;
     ward->rested_ns = now_ns + shared_rest_ns(mender, ward, now_ns);
-    ward->due_ns = ward->is_asked ? now_ns : larger(smaller(ward->due_ns, now_ns + pause_ns), ward->rested_ns);
+    ward->due_ns = ward->is_asked ? now_ns : u64_max(u64_min(ward->due_ns, now_ns + pause_ns), ward->rested_ns);
     ward->is_asked |= ward->is_serving_ask && !is_whole;
     ward->is_serving_ask = false;
     survey_fini(&ward->survey);
@@ -433,7 +424,7 @@ static void count_lacks(const struct ward *ward, struct lacks *lacks)
         return;
     }
     for (unsigned i = LACK_DAMAGED; i >= LACK_MISSING && lacks->counts[LACK_LOST] < ward->left.counts[LACK_LOST]; i--) {
-        const uint64_t count = smaller(ward->left.counts[LACK_LOST] - lacks->counts[LACK_LOST],
+        const uint64_t count = u64_min(ward->left.counts[LACK_LOST] - lacks->counts[LACK_LOST],
                                        survey->ahead_counts[i] + ward->repair_counts[i]);
         lacks->counts[i] -= count;
         lacks->counts[LACK_LOST] += count;
@@ -478,7 +469,7 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
     if (may_read(mender, survey))
         mender->wake_ns = 0;
     else if (ward->news_ns > now_ns)
-        mender->wake_ns = smaller(mender->wake_ns, ward->news_ns);
+        mender->wake_ns = u64_min(mender->wake_ns, ward->news_ns);
 }
 
 static void plan_surveys(struct mender *mender, uint64_t now_ns)
@@ -490,7 +481,7 @@ static void plan_surveys(struct mender *mender, uint64_t now_ns)
         if (ward->due_ns <= now_ns)
             begin_survey(mender, ward);
         else
-            mender->wake_ns = smaller(mender->wake_ns, ward->due_ns);
+            mender->wake_ns = u64_min(mender->wake_ns, ward->due_ns);
     }
 }
 
@@ -518,7 +509,7 @@ void mender_inspect(struct mender *mender, struct store_txn *txn, uint64_t now_n
         if (repair->state == REPAIR_ENDED)
             end_repair(mender, task, now_ns);
         else if (repair->state != REPAIR_FREE && repair->step == REPAIR_STORE)
-            mender->wake_ns = smaller(mender->wake_ns, now_ns + POLL_NS);
+            mender->wake_ns = u64_min(mender->wake_ns, now_ns + POLL_NS);
     }
     if (mender->has_loaded)
         take_suspects(mender, now_ns);
@@ -555,13 +546,13 @@ void mender_step(struct mender *mender, struct client *client, uint64_t now_ns)
     bool has_room = submit_repairs(mender, client, now_ns);
     for (unsigned i = 0; i < mender->ward_count && has_room; i++) {
         struct ward *ward = mender->wards[i];
-        const uint64_t patience_ns = LISTING_NS << smaller(ward->listing_failure_count, LISTING_DOUBLINGS_MAX);
+        const uint64_t patience_ns = LISTING_NS << u64_min(ward->listing_failure_count, LISTING_DOUBLINGS_MAX);
         if (ward->survey.state == SURVEY_DUE)
             has_room = survey_submit(&ward->survey, &ward->post, client, now_ns, patience_ns);
     }
     mender->has_work = !has_room;
     if (!has_room)
-        mender->wake_ns = smaller(mender->wake_ns, now_ns + BUSY_NS);
+        mender->wake_ns = u64_min(mender->wake_ns, now_ns + BUSY_NS);
 }
 
 bool mender_done(struct mender *mender, struct client_done *done)

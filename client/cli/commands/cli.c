@@ -1,11 +1,11 @@
 #include "client/cli/commands/cli.h"
 
+#include "core/os/clock.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
-#include <time.h>
 
 static void say_costs(const struct call *call, const struct areg_client *client)
 {
@@ -14,9 +14,7 @@ static void say_costs(const struct call *call, const struct areg_client *client)
     char sent[UNITS_TEXT_BYTES];
     char received[UNITS_TEXT_BYTES];
     char duration[UNITS_TEXT_BYTES];
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+    const uint64_t now_ns = clock_now_ns();
     call_say(call, "%" PRIu64 " round%s, %" PRIu64 " messages, %s of values sent, %s received, %s", rounds,
              rounds == 1 ? "" : "s", areg_counter(client, AREG_COUNT_MESSAGES_SENT),
              units_print_bytes(areg_counter(client, AREG_COUNT_BYTES_SENT), sent),

@@ -1,4 +1,5 @@
 /* areg-reconfig apply and undo: plan a change, check it, and carry it out until it is finalized. */
+#include "core/os/clock.h"
 #include "core/text/json.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
@@ -145,11 +146,9 @@ static enum exit_code carry_out(struct apply *apply, struct shards *shards, stru
     enum exit_code code = EXIT_CODE_OK;
     if (!check_problems(apply, shards, proposal, &code))
         return code;
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
     char author[HOST_ID_BYTES_MAX + 1];
     name_author(author);
-    proposal_sign(proposal, author, apply->reason, (uint64_t)now.tv_sec * UINT64_C(1000000000) + (uint64_t)now.tv_nsec);
+    proposal_sign(proposal, author, apply->reason, clock_wall_ns());
     if (!apply->admin->call->flags.quiet && !apply->admin->call->flags.json)
         proposal_print(shards, proposal, stderr);
     hand_over_history(apply->admin, shards, proposal);

@@ -2,6 +2,7 @@
 #include "reconfig/cli/scrubs.h"
 
 #include "core/cli/table.h"
+#include "core/os/clock.h"
 #include "core/text/units.h"
 #include "reconfig/cli/census.h"
 #include "reconfig/cli/findings.h"
@@ -52,7 +53,7 @@ static enum areg_error take_turn(struct scrubbing *scrubbing)
     hosts_take_facts(scrubbing->queries, count);
     for (unsigned i = 0, next = 0; i < scrubbing->run_count && !error; i++)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))
-            scrub_run_hear(&scrubbing->runs[i], &scrubbing->queries[next++], handle_now_ns(), scrubbing->timeout_ns);
+            scrub_run_hear(&scrubbing->runs[i], &scrubbing->queries[next++], clock_now_ns(), scrubbing->timeout_ns);
     hosts_fini(scrubbing->queries, count);
     return error;
 }
@@ -302,7 +303,7 @@ static enum exit_code scrub_hosts(struct scrubbing *scrubbing, struct cluster_vi
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         if (is_chosen(admin, view, ids, host))
             scrubbing->runs[scrubbing->run_count++] =
-                scrub_run_begin(host, findings_of_host(view, host).state, scrubbing->request, handle_now_ns());
+                scrub_run_begin(host, findings_of_host(view, host).state, scrubbing->request, clock_now_ns());
     const bool has_work = count_awaited(scrubbing) > 0;
     const enum areg_error error = await_runs(scrubbing);
     if (error)

@@ -1,5 +1,6 @@
 /* areg-reconfig secure and seeds: show who connects without a key, close or reopen the cluster, and print its seeds. */
 #include "core/cli/table.h"
+#include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/allow_edit.h"
@@ -252,8 +253,8 @@ static enum exit_code verify(const struct allow_place *place, enum host_security
 {
     const uint64_t until_ns = admin_deadline_ns(place->admin);
     const struct host_id *unverified;
-    while ((unverified = find_unverified(place, wanted)) && handle_now_ns() < until_ns)
-        handle_run(place->admin->client, handle_now_ns() + VERIFY_MS * UINT64_C(1000000));
+    while ((unverified = find_unverified(place, wanted)) && clock_now_ns() < until_ns)
+        handle_run(place->admin->client, clock_now_ns() + VERIFY_MS * UINT64_C(1000000));
     if (!unverified)
         return EXIT_CODE_OK;
     return call_fail(place->admin->call, EXIT_CODE_UNKNOWN_OUTCOME,

@@ -2,6 +2,7 @@
 #include "reconfig/cli/health.h"
 
 #include "core/cli/table.h"
+#include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/census.h"
@@ -41,13 +42,13 @@ static void note_drift(const struct host_asked *hosts, unsigned host_count, stru
 
 static void find_drift(const struct admin *admin, const struct cluster_view *view, struct drift *drift)
 {
-    const uint64_t until_ns = handle_now_ns() + DRIFT_NS;
+    const uint64_t until_ns = clock_now_ns() + DRIFT_NS;
     const uint64_t deadline_ns = admin_deadline_ns(admin);
     note_drift(view->hosts, view->host_count, drift);
-    while (drift->count > 0 && handle_now_ns() < until_ns && handle_now_ns() < deadline_ns) {
+    while (drift->count > 0 && clock_now_ns() < until_ns && clock_now_ns() < deadline_ns) {
         unsigned host_count;
         struct host_asked *hosts = view_list_up(view, &host_count);
-        handle_run(admin->client, handle_now_ns() + DRIFT_LOOK_NS);
+        handle_run(admin->client, clock_now_ns() + DRIFT_LOOK_NS);
         if (hosts && hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin)) == AREG_OK)
             note_drift(hosts, host_count, drift);
         hosts_fini(hosts, host_count);
