@@ -1,7 +1,7 @@
 #include "core/address.h"
 
 #include "core/check.h"
-#include "core/limits.h"
+#include "core/config.h"
 
 #include <ctype.h>
 #include <stdbool.h>
@@ -138,4 +138,42 @@ enum address_scope address_scope(const char *address)
     if (strchr(host, ':') && parse_ipv6(host, ipv6))
         return scope_of_ipv6(ipv6);
     return is_localhost(host) ? ADDRESS_LOOPBACK : ADDRESS_ANYWHERE;
+}
+
+static const char *ipv4_problem(const char *host)
+{
+    uint32_t ipv4;
+    unsigned part_count = 0;
+    for (const char *part = host; part; part = strchr(part, '.')) {
+        part += *part == '.';
+        part_count++;
+        if (strtoull(part, NULL, 0) != strtoull(part, NULL, 10))
+            return "a number with a leading zero would be read as octal: remove the zero";
+    }
+    /* "127.1" and "0" are customary, but "192.168.1" would be 192.168.0.1. */
+    if (!parse_ipv4(host, &ipv4) || (part_count < 4 && scope_of_ipv4(ipv4) == ADDRESS_ANYWHERE))
+        return "an IPv4 address has four numbers from 0 to 255, like 10.0.0.1";
+    return ipv4 >> 28 == 0xE || ipv4 == UINT32_MAX ? "TCP cannot use a multicast or broadcast address" : NULL;
+}
+
+const char *address_problem(const char *text)
+{
+    char host[ADDRESS_BYTES_MAX + 1];
+    uint16_t ipv6[8];
+    if (strpbrk(text, " \t"))
+        return "an address has no spaces";
+    if (strncmp(text, "tcp://", strlen("tcp://")) != 0)
+        return "an address begins with tcp://";
+    const char *port = strrchr(text, ':') + 1;
+    if (port[0] < '1' || port[strspn(port, "0123456789")] || strtoull(port, NULL, 10) > UINT16_MAX)
+        return "an address ends with a port from 1 to 65535, like :7600";
+    if (!address_is_valid(text))
+        return "the host is a name, an IPv4 address, or an IPv6 address in brackets, like [fd00::1]";
+    address_split(text, host);
+    host[strcspn(host, "%")] = 0;
+    if (strchr(host, ':'))
+        return parse_ipv6(host, ipv6) ? NULL : "the brackets must hold an IPv6 address, like [fd00::1]";
+    if (host[0] == '.' || strstr(host, ".."))
+        return "the host has a dot too many";
+    return host[strspn(host, "0123456789.")] ? NULL : ipv4_problem(host);
 }

@@ -13,7 +13,13 @@ enum address_scope {
     ADDRESS_UNSPECIFIED, /* 0.0.0.0 or [::], in any spelling: for listening only */
 };
 
-/* All addresses here are valid (core/config.h): "tcp://HOST:PORT". */
+/**
+ * Why an address that somebody typed cannot work as meant, as a static sentence; NULL if it can. This is stricter than
+ * address_is_valid(), the rule for addresses that are already stored.
+ */
+const char *address_problem(const char *text);
+
+/* All addresses below are valid (core/config.h): "tcp://HOST:PORT". */
 
 /** Copy the host part, without the brackets of an IPv6 address. Returns a pointer to the port. */
 const char *address_split(const char *address, char host[ADDRESS_BYTES_MAX + 1]);

@@ -8,7 +8,6 @@
 #include "core/text/json.h"
 #include "core/text/suggest.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -293,13 +292,7 @@ int program_main(struct call *call, int argc, char **argv)
     call->begin_ns = clock_now_ns();
     call->argc = argc - 1;
     call->argv = argv + 1;
-    const enum exit_code code = run(call);
-    const bool has_failed = ferror(stdout); /* an earlier write failed, and its errno is lost */
-    if (fflush(stdout) == 0 && !has_failed)
-        return (int)code;
-    fprintf(stderr, "%s: stdout: %s\n", call->program->name,
-            has_failed ? "not all of it could be written" : strerror(errno));
-    return (int)(code ? code : EXIT_CODE_ERROR);
+    return standard_fds_finish(call->program->name, run(call));
 }
 
 /* ---------------------------------------------------------------- the cluster */

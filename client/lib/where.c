@@ -1,20 +1,12 @@
 #include "client/lib/where.h"
 
-#include "core/cli/syntax.h"
-#include "core/config.h"
-#include "core/text/suggest.h"
+#include "core/address.h"
 #include "core/text/units.h"
 
 #include <ctype.h>
-#include <errno.h>
-#include <libconfig.h>
-#include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* A client settings file has a few settings, one of which may list 256 addresses. */
-enum { SETTINGS_BYTES_MAX = 64 << 10 };
 
 /* Append one seed. The error text has no file and line. */
 static enum areg_error add_seed(struct where *where, const char *text, size_t text_bytes, char why[WHERE_WHY_BYTES])
@@ -25,11 +17,13 @@ static enum areg_error add_seed(struct where *where, const char *text, size_t te
         snprintf(why, WHERE_WHY_BYTES, "more than %d seeds", HOST_COUNT_MAX);
         return AREG_EINVAL;
     }
-    if (!seed_parse(text, text_bytes, &seed)) {
+    if (!seed_parse(text, text_bytes, &seed) || address_problem(seed.address)) {
         const size_t scheme_bytes = strlen("tcp://");
         const bool has_key = text_bytes > scheme_bytes && memchr(text + scheme_bytes, '/', text_bytes - scheme_bytes);
-        snprintf(why, WHERE_WHY_BYTES, "a seed must have the form tcp://HOST:PORT%s, not \"%.*s\"",
-                 has_key ? "/KEY, with a key of 64 hexadecimal digits" : "", shown_bytes, text);
+        const char *problem = seed.address[0] && (seed.has_key || !has_key) ? address_problem(seed.address) : NULL;
+        snprintf(why, WHERE_WHY_BYTES, "a seed must have the form tcp://HOST:PORT%s, not \"%.*s\"%s%s",
+                 has_key ? "/KEY, with a key of 64 hexadecimal digits" : "", shown_bytes, text, problem ? ": " : "",
+                 problem ? problem : "");
         return AREG_EINVAL;
     }
     unsigned index = 0;
@@ -60,206 +54,73 @@ static enum areg_error parse_seeds(const char *text, struct where *where, char w
     return AREG_OK;
 }
 
-/* Write an error about one setting, with its file and line. */
-static enum areg_error bad_setting(const char *path, const config_setting_t *setting, const char *problem,
-                                   char why[WHERE_WHY_BYTES])
+static enum areg_error read_seeds(const config_setting_t *setting, struct where *where, char why[WHERE_WHY_BYTES])
 {
-    const char *name = config_setting_name(setting);
-    snprintf(why, WHERE_WHY_BYTES, "%.100s:%u: %s%s%.140s", path, config_setting_source_line(setting), name ? name : "",
-             name ? ": " : "", problem);
-    return AREG_EINVAL;
-}
-
-static enum areg_error read_seeds(const char *path, const config_setting_t *setting, struct where *where,
-                                  char why[WHERE_WHY_BYTES])
-{
-    if (!config_setting_is_array(setting))
-        return bad_setting(path, setting, "must be an array of addresses, [ \"tcp://HOST:PORT\" ]", why);
-    for (int i = 0; i < config_setting_length(setting); i++) {
+    const int count = config_setting_length(setting);
+    if (!config_setting_is_array(setting) || (count > 0 && !config_setting_get_string_elem(setting, 0)))
+        return conf_blame(setting, why, "seeds: must be an array of addresses, [ \"tcp://HOST:PORT\" ]");
+    for (int i = 0; i < count; i++) {
         const char *text = config_setting_get_string_elem(setting, i);
-        if (!text)
-            return bad_setting(path, setting, "must be an array of addresses, [ \"tcp://HOST:PORT\" ]", why);
         char problem[WHERE_WHY_BYTES];
         if (add_seed(where, text, strlen(text), problem) != AREG_OK)
-            return bad_setting(path, setting, problem, why);
+            return conf_blame(setting, why, "seeds: %s", problem);
     }
     return AREG_OK;
 }
 
-static enum areg_error read_timeout(const char *path, const config_setting_t *setting, struct where *where,
-                                    char why[WHERE_WHY_BYTES])
+static enum areg_error read_timeout(const config_setting_t *setting, struct where *where, char why[WHERE_WHY_BYTES])
 {
     const uint64_t ms_ns = 1000000;
     const char *text = config_setting_get_string(setting);
     uint64_t duration_ns;
     if (!text || units_parse_duration(text, &duration_ns) != AREG_OK)
-        return bad_setting(path, setting, "must be a duration in quotes, like \"5 s\"", why);
+        return conf_blame(setting, why, "timeout: must be a duration with a unit, like \"5 s\"");
     if (duration_ns < ms_ns || duration_ns / ms_ns >= AREG_FOREVER)
-        return bad_setting(path, setting, "must be between 1 ms and 49 days", why);
+        return conf_blame(setting, why, "timeout: must be between 1 ms and 49 days");
     where->timeout_ms = (uint32_t)(duration_ns / ms_ns);
     return AREG_OK;
 }
 
-static enum areg_error unknown_setting(const char *path, const config_setting_t *setting, const char *const *names,
-                                       char why[WHERE_WHY_BYTES])
-{
-    const char *near = text_suggest(config_setting_name(setting), names);
-    char problem[64];
-    snprintf(problem, sizeof problem, near ? "unknown setting (did you mean %s?)" : "unknown setting", near);
-    return bad_setting(path, setting, problem, why);
-}
-
-/* A relative path begins in the folder of the settings file. */
-static enum areg_error read_path(const char *path, const config_setting_t *setting, char to[PATH_MAX],
+static enum areg_error read_path(const config_setting_t *group, const char *name, char path[PATH_MAX],
                                  char why[WHERE_WHY_BYTES])
 {
-    const char *text = config_setting_get_string(setting);
-    const char *slash = strrchr(path, '/');
-    const int folder_bytes = text && text[0] != '/' && slash ? (int)(slash + 1 - path) : 0;
-    if (!text || !text[0] || snprintf(to, PATH_MAX, "%.*s%s", folder_bytes, path, text) >= PATH_MAX)
-        return bad_setting(path, setting, "must be the path of a file, in quotes", why);
-    return AREG_OK;
+    const config_setting_t *setting = config_setting_get_member(group, name);
+    if (setting && conf_get_path(setting, path, why) != AREG_OK)
+        return AREG_EINVAL;
+    return !setting || path[0] ? AREG_OK : conf_blame(setting, why, "%s: must be the path of a file", name);
 }
 
-static enum areg_error read_security(const char *path, const config_setting_t *group, struct where *where,
-                                     char why[WHERE_WHY_BYTES])
-{
-    static const char *const names[] = {"secret", "values", NULL};
-    if (!config_setting_is_group(group))
-        return bad_setting(path, group, "must be a group, { secret = \"FILE\"; }", why);
-    enum areg_error error = AREG_OK;
-    for (int i = 0; !error && i < config_setting_length(group); i++) {
-        const config_setting_t *setting = config_setting_get_elem(group, (unsigned)i);
-        if (strcmp(config_setting_name(setting), "secret") == 0)
-            error = read_path(path, setting, where->secret_path, why);
-        else if (strcmp(config_setting_name(setting), "values") == 0)
-            error = read_path(path, setting, where->values_path, why);
-        else
-            error = unknown_setting(path, setting, names, why);
-    }
-    return error;
-}
-
-static enum areg_error read_settings(const char *path, const config_t *config, struct where *where,
-                                     char why[WHERE_WHY_BYTES])
+static enum areg_error read_settings(const config_setting_t *root, struct where *where, char why[WHERE_WHY_BYTES])
 {
     static const char *const names[] = {"seeds", "timeout", "security", NULL};
-    const config_setting_t *root = config_root_setting(config);
-    for (int i = 0; i < config_setting_length(root); i++) {
-        const config_setting_t *setting = config_setting_get_elem(root, (unsigned)i);
-        const char *name = config_setting_name(setting);
-        enum areg_error error;
-        if (strcmp(name, "seeds") == 0) {
-            error = read_seeds(path, setting, where, why);
-        } else if (strcmp(name, "timeout") == 0) {
-            error = read_timeout(path, setting, where, why);
-        } else if (strcmp(name, "security") == 0) {
-            error = read_security(path, setting, where, why);
-        } else {
-            error = unknown_setting(path, setting, names, why);
-        }
-        if (error)
-            return error;
-    }
+    static const char *const security_names[] = {"secret", "values", NULL};
+    const config_setting_t *seeds = config_setting_get_member(root, "seeds");
+    const config_setting_t *timeout = config_setting_get_member(root, "timeout");
+    const config_setting_t *security = config_setting_get_member(root, "security");
+    if (conf_check_names(root, names, why) || (seeds && read_seeds(seeds, where, why)) ||
+        (timeout && read_timeout(timeout, where, why)))
+        return AREG_EINVAL;
+    if (security &&
+        (conf_check_names(security, security_names, why) || read_path(security, "secret", where->secret_path, why) ||
+         read_path(security, "values", where->values_path, why)))
+        return AREG_EINVAL;
     return AREG_OK;
-}
-
-/* Classify errno after a failed open or read: a problem with the file, or a limit of this process. */
-static enum areg_error error_of_errno(void)
-{
-    return errno == EMFILE || errno == ENFILE ? AREG_EIO : errno == ENOMEM ? AREG_ENOMEM : AREG_EINVAL;
-}
-
-/* Read a whole file as text. libconfig's scanner exits the process on a read error, so it only parses from memory. */
-static enum areg_error read_file(const char *path, char *text, char why[WHERE_WHY_BYTES])
-{
-    FILE *file = fopen(path, "re");
-    const size_t bytes = file ? fread(text, 1, SETTINGS_BYTES_MAX + 1, file) : 0;
-    enum areg_error error = AREG_EINVAL;
-    if (!file || ferror(file)) {
-        error = error_of_errno();
-        snprintf(why, WHERE_WHY_BYTES, "%s: %s (expected a settings file, or seeds of the form tcp://HOST:PORT)", path,
-                 strerror(errno));
-    } else if (bytes > SETTINGS_BYTES_MAX) {
-        snprintf(why, WHERE_WHY_BYTES, "%s: this is not a settings file", path);
-    } else {
-        text[bytes] = 0;
-        unsigned line;
-        const char *problem = syntax_mend(text, bytes, &line);
-        if (problem)
-            snprintf(why, WHERE_WHY_BYTES, "%s:%u: %s", path, line, problem);
-        else
-            error = AREG_OK;
-    }
-    if (file)
-        fclose(file);
-    return error;
-}
-
-static enum areg_error try_includes(const char *text, unsigned depth, char why[WHERE_WHY_BYTES]);
-
-static enum areg_error try_include(const char *name, size_t name_bytes, unsigned depth, char why[WHERE_WHY_BYTES])
-{
-    char *path = strndup(name, name_bytes);
-    char *text = malloc(SETTINGS_BYTES_MAX + 1);
-    enum areg_error error = path && text ? read_file(path, text, why) : AREG_ENOMEM;
-    if (!error)
-        error = try_includes(text, depth + 1, why);
-    free(path);
-    free(text);
-    return error;
-}
-
-/* libconfig reads included files by itself, and ends the process if that fails. So we read them first. */
-static enum areg_error try_includes(const char *text, unsigned depth, char why[WHERE_WHY_BYTES])
-{
-    enum { DEPTH_MAX = 10 }; /* libconfig's own limit on nested includes */
-    static const char include[] = "@include";
-    enum areg_error error = AREG_OK;
-    for (const char *line = text; line && !error && depth < DEPTH_MAX; line = strchr(line, '\n')) {
-        line += strspn(line, " \t\r\n");
-        if (strncmp(line, include, strlen(include)) != 0)
-            continue;
-        line += strlen(include);
-        line += strspn(line, " \t");
-        if (*line == '"')
-            error = try_include(line + 1, strcspn(line + 1, "\"\n"), depth, why);
-    }
-    return error;
-}
-
-static enum areg_error parse_text(const char *path, const char *text, struct where *where, char why[WHERE_WHY_BYTES])
-{
-    enum areg_error error = try_includes(text, 0, why);
-    if (error)
-        return error;
-    config_t config;
-    const locale_t locale = uselocale((locale_t)0); /* libconfig resets the thread's locale */
-    config_init(&config);
-    errno = 0;
-    if (config_read_string(&config, text) == CONFIG_TRUE) {
-        error = read_settings(path, &config, where, why);
-    } else {
-        error = error_of_errno(); /* nested includes may have exhausted the descriptors */
-        const char *included = config_error_file(&config);
-        snprintf(why, WHERE_WHY_BYTES, "%s:%d: %s%s", included ? included : path, config_error_line(&config),
-                 config_error_text(&config),
-                 included ? " (an included file must not have a byte-order mark or a trailing comma)" : "");
-    }
-    config_destroy(&config);
-    uselocale(locale);
-    return error;
 }
 
 static enum areg_error parse_file(const char *path, struct where *where, char why[WHERE_WHY_BYTES])
 {
-    char *text = malloc(SETTINGS_BYTES_MAX + 1);
-    if (!text)
-        return AREG_ENOMEM;
-    enum areg_error error = read_file(path, text, why);
-    if (!error)
-        error = parse_text(path, text, where, why);
-    free(text);
+    config_t conf;
+    enum areg_error error = conf_open_with_includes(&conf, path, why);
+    if (error == AREG_ENOTFOUND) {
+        const size_t used = strlen(why);
+        snprintf(why + used, WHERE_WHY_BYTES - used,
+                 " (expected a settings file, or seeds of the form tcp://HOST:PORT)");
+        return AREG_EINVAL;
+    }
+    if (error)
+        return error;
+    error = read_settings(config_root_setting(&conf), where, why);
+    config_destroy(&conf);
     return error;
 }
 

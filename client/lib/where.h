@@ -5,8 +5,7 @@
 #define CLIENT_LIB_WHERE_H
 
 #include "core/access.h"
-
-#include <limits.h>
+#include "core/cli/conf.h"
 
 struct where {
     unsigned seed_count; /* at least 1 after where_parse() */
@@ -19,7 +18,7 @@ struct where {
     char values_path[PATH_MAX];
 };
 
-enum { WHERE_WHY_BYTES = 256 };
+enum { WHERE_WHY_BYTES = CONF_WHY_BYTES };
 
 /**
  * Parse `text`: comma-separated seeds, or the path of a client settings file. Returns AREG_EINVAL for bad input or an

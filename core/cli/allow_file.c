@@ -37,10 +37,9 @@ static enum areg_error read_role(const config_setting_t *peer, struct allow_reco
         return AREG_EINVAL;
     if (role_parse(role, &record->grant.role))
         return AREG_OK;
-    const char *near = text_suggest(role, roles);
     return conf_blame(config_setting_get_member(peer, "role"), why,
-                      "the role of %s must be \"read\", \"write\", \"admin\" or \"host\"%s%s%s", record->name,
-                      near ? " (did you mean \"" : "", near ? near : "", near ? "\"?)" : "");
+                      "the role of %s must be \"read\", \"write\", \"admin\" or \"host\"%s", record->name,
+                      text_hint(role, roles).text);
 }
 
 static enum areg_error read_prefixes(const config_setting_t *setting, struct grant *grant, char why[CONF_WHY_BYTES])
@@ -103,18 +102,16 @@ static enum areg_error read_peers(const config_setting_t *peers, struct allow_cl
 static enum areg_error read_root(const config_setting_t *root, struct allow_list **list, char why[CONF_WHY_BYTES])
 {
     static const char *const names[] = {"closed", "peers", NULL};
-    const config_setting_t *closed = config_setting_get_member(root, "closed");
+    struct allow_closing closing = {0};
     const config_setting_t *peers = config_setting_get_member(root, "peers");
     if (config_setting_get_member(root, "secret"))
         return conf_blame(config_setting_get_member(root, "secret"), why, "this is a key file, not an allow-list");
-    if (conf_check_names(root, names, why))
+    if (conf_check_names(root, names, why) || conf_get_switch(root, "closed", &closing.is_closed, why))
         return AREG_EINVAL;
-    if (closed && config_setting_type(closed) != CONFIG_TYPE_BOOL)
-        return conf_blame(closed, why, "\"closed\" must be true or false, without quotes");
     if (!peers || !config_setting_is_list(peers))
         return conf_blame(peers ? peers : root, why,
                           "expected peers = ( { name = \"...\"; key = \"...\"; role = \"...\"; }, ... );");
-    return read_peers(peers, (struct allow_closing){.is_closed = closed && config_setting_get_bool(closed)}, list, why);
+    return read_peers(peers, closing, list, why);
 }
 
 enum areg_error allow_file_read(const char *path, struct allow_list **list, char why[CONF_WHY_BYTES])

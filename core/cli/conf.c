@@ -3,24 +3,27 @@
 #include "core/cli/syntax.h"
 #include "core/text/suggest.h"
 
-#include <ctype.h>
 #include <errno.h>
-#include <limits.h>
+#include <locale.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
 /* The largest genesis file (256 hosts, 64 pools of 32 members) is a tenth of this size. */
-enum { CONF_BYTES_MAX = 1 << 20 };
+enum { CONF_BYTES_MAX = 1 << 20, INCLUDE_COUNT_MAX = 32 };
 
 /* ---------------------------------------------------------------- errors */
 
+static const char *path_of(const config_setting_t *setting)
+{
+    return config_setting_get_hook(config_root_setting(setting->config));
+}
+
 enum areg_error conf_blame(const config_setting_t *setting, char why[CONF_WHY_BYTES], const char *format, ...)
 {
-    const char *path = config_setting_get_hook(config_root_setting(setting->config));
-    int used = snprintf(why, CONF_WHY_BYTES, "%s:%u: ", path, config_setting_source_line(setting));
+    int used = snprintf(why, CONF_WHY_BYTES, "%s:%u: ", path_of(setting), config_setting_source_line(setting));
     if (used > CONF_WHY_BYTES - 1)
         used = CONF_WHY_BYTES - 1;
     va_list arguments;
@@ -30,110 +33,132 @@ enum areg_error conf_blame(const config_setting_t *setting, char why[CONF_WHY_BY
     return AREG_EINVAL;
 }
 
-static enum areg_error blame_line(const char *path, unsigned line, char why[CONF_WHY_BYTES], const char *sentence)
-{
-    snprintf(why, CONF_WHY_BYTES, "%s:%u: %s", path, line, sentence);
-    return AREG_EINVAL;
-}
-
 /* ---------------------------------------------------------------- opening */
 
-/** The whole file as a string for free(); NULL with errno. */
-static char *read_file(const char *path, size_t *text_bytes)
+struct reading {
+    unsigned include_count;
+    enum areg_error error;
+    char *why;
+};
+
+/* libconfig ends the process if it cannot read a file, so it only parses from memory. */
+static bool rewrite_file(struct syntax *syntax, const char *path)
 {
-    struct stat status;
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return NULL;
-    char *text = NULL;
-    errno = EINVAL;
-    if (fstat(fileno(file), &status) == 0 && S_ISDIR(status.st_mode))
-        errno = EISDIR;
-    else if ((text = malloc(CONF_BYTES_MAX + 1))) {
-        const size_t bytes = *text_bytes = fread(text, 1, CONF_BYTES_MAX + 1, file);
-        text[bytes <= CONF_BYTES_MAX ? bytes : 0] = 0;
-        const bool is_bad = bytes > CONF_BYTES_MAX || ferror(file);
-        if (is_bad) {
-            free(text);
-            text = NULL;
-            errno = bytes > CONF_BYTES_MAX ? EFBIG : EINVAL;
+    struct reading *reading = syntax->arg;
+    char *text = malloc(CONF_BYTES_MAX + 1);
+    FILE *file = text ? fopen(path, "re") : NULL;
+    const size_t bytes = file ? fread(text, 1, CONF_BYTES_MAX + 1, file) : 0;
+    const bool is_read = file && !ferror(file) && bytes <= CONF_BYTES_MAX;
+    const int cause = bytes > CONF_BYTES_MAX ? EFBIG : errno;
+    if (file)
+        fclose(file);
+    if (!is_read) {
+        snprintf(reading->why, CONF_WHY_BYTES, "%s: %s", path, strerror(cause));
+        reading->error = cause == ENOMEM ? AREG_ENOMEM : cause == EMFILE || cause == ENFILE ? AREG_EIO : AREG_ENOTFOUND;
+    } else {
+        text[bytes] = 0;
+        if (!syntax_rewrite(syntax, text, bytes) && syntax->problem) {
+            snprintf(reading->why, CONF_WHY_BYTES, "%s:%u: %s", path, syntax->line, syntax->problem);
+            reading->error = AREG_EINVAL;
         }
     }
-    const int cause = errno;
-    fclose(file);
-    errno = cause;
-    return text;
+    free(text);
+    return !reading->error;
 }
 
-/** Why libconfig would misread the text at this place, as a sentence; NULL: it would not. */
-static const char *find_trap(const char *at)
+static bool include_file(struct syntax *syntax, const char *path)
 {
-    if (strncmp(at, "@include", strlen("@include")) == 0)
-        return "a file cannot include another one";
-    if (!isdigit((unsigned char)*at))
-        return NULL;
-    char *end;
-    errno = 0;
-    const unsigned long long number = strtoull(at, &end, 0);
-    const bool is_whole = *end != '.' && *end != 'e' && *end != 'E';
-    if (is_whole && (errno == ERANGE || number > INT_MAX))
-        return "the number is too large; a size is written as text with a unit, like \"10 GiB\"";
-    return NULL;
+    struct reading *reading = syntax->arg;
+    if (++reading->include_count <= INCLUDE_COUNT_MAX)
+        return rewrite_file(syntax, path);
+    snprintf(reading->why, CONF_WHY_BYTES, "%s: more than %d files are included; does one include itself?", path,
+             INCLUDE_COUNT_MAX);
+    reading->error = AREG_EINVAL;
+    return false;
 }
 
-static enum areg_error find_traps(const char *path, const char *text, char why[CONF_WHY_BYTES])
+/* Add the value of "group.name" to that group. */
+static enum areg_error copy_to_group(config_setting_t *root, const config_setting_t *dotted, char why[CONF_WHY_BYTES])
 {
-    unsigned line = 1;
-    bool is_in_word = false;
-    const char *at = text;
-    while (*at) {
-        const char *rest = syntax_skip_opaque(at);
-        if (rest == at) {
-            const char *trap = is_in_word ? NULL : find_trap(at);
-            if (trap)
-                return blame_line(path, line, why, trap);
-            rest = at + 1;
-        }
-        is_in_word = rest == at + 1 && (isalnum((unsigned char)*at) || *at == '_' || *at == '.');
-        for (; at < rest; at++)
-            line += *at == '\n';
+    char group_name[64];
+    const char *name = strchr(config_setting_name(dotted), SYNTAX_DOT) + 1;
+    snprintf(group_name, sizeof group_name, "%.*s", (int)(name - 1 - dotted->name), dotted->name);
+    config_setting_t *group = config_setting_get_member(root, group_name);
+    if (!group && (group = config_setting_add(root, group_name, CONFIG_TYPE_GROUP)))
+        group->line = dotted->line;
+    const bool is_possible =
+        group && config_setting_is_group(group) && !strchr(name, SYNTAX_DOT) && config_setting_is_scalar(dotted);
+    if (is_possible && config_setting_get_member(group, name))
+        return conf_blame(dotted, why, "%s.%s is set twice", group_name, name);
+    config_setting_t *copy = is_possible ? config_setting_add(group, name, config_setting_type(dotted)) : NULL;
+    if (!copy)
+        return conf_blame(dotted, why, "a dotted name is one value of a group, like storage.quota = \"10 GiB\";");
+    copy->line = dotted->line;
+    if (config_setting_type(dotted) == CONFIG_TYPE_STRING)
+        config_setting_set_string(copy, config_setting_get_string(dotted));
+    else
+        copy->value = dotted->value;
+    return AREG_OK;
+}
+
+static enum areg_error parse(config_t *conf, const char *path, const char *text, char why[CONF_WHY_BYTES])
+{
+    const locale_t locale = uselocale((locale_t)0); /* libconfig resets the thread's locale */
+    const bool is_parsed = config_read_string(conf, text);
+    uselocale(locale);
+    if (!is_parsed) {
+        const char *problem = config_error_text(conf);
+        snprintf(why, CONF_WHY_BYTES, "%s:%d: %s%s", path, config_error_line(conf), problem,
+                 strstr(problem, "mismatched") ? ": put every element in quotes, like [ \"0\", \"5 ms\" ]" : "");
+        return AREG_EINVAL;
+    }
+    config_setting_t *root = config_root_setting(conf);
+    config_setting_set_hook(root, (void *)(uintptr_t)path);
+    for (unsigned i = 0; i < (unsigned)config_setting_length(root);) {
+        const config_setting_t *setting = config_setting_get_elem(root, i);
+        if (!strchr(config_setting_name(setting), SYNTAX_DOT))
+            i++;
+        else if (copy_to_group(root, setting, why) == AREG_OK)
+            config_setting_remove_elem(root, i);
+        else
+            return AREG_EINVAL;
     }
     return AREG_OK;
 }
 
-enum areg_error conf_open(config_t *conf, const char *path, char why[CONF_WHY_BYTES])
+static enum areg_error open_file(config_t *conf, const char *path, struct syntax syntax, char why[CONF_WHY_BYTES])
 {
-    size_t text_bytes = 0;
-    char *text = read_file(path, &text_bytes);
-    if (!text) {
-        snprintf(why, CONF_WHY_BYTES, "%s: %s", path, strerror(errno));
-        return AREG_EINVAL;
+    char *text = NULL;
+    size_t text_bytes;
+    struct reading reading = {.why = why};
+    syntax.arg = &reading;
+    syntax.to = open_memstream(&text, &text_bytes);
+    const bool is_whole = syntax.to && rewrite_file(&syntax, path) && !ferror(syntax.to);
+    if ((!syntax.to || fclose(syntax.to) != 0 || !is_whole || !text) && !reading.error) {
+        snprintf(why, CONF_WHY_BYTES, "%s: out of memory", path);
+        reading.error = AREG_ENOMEM;
     }
-    unsigned line;
-    const char *problem = syntax_mend(text, text_bytes, &line);
-    enum areg_error error = problem ? blame_line(path, line, why, problem) : find_traps(path, text, why);
-    if (error == AREG_OK) {
+    if (!reading.error) {
         config_init(conf);
-        if (config_read_string(conf, text)) {
-            config_setting_set_hook(config_root_setting(conf), (void *)(uintptr_t)path);
-        } else {
-            error = blame_line(path, (unsigned)config_error_line(conf), why, config_error_text(conf));
+        reading.error = parse(conf, path, text, why);
+        if (reading.error)
             config_destroy(conf);
-        }
     }
     free(text);
-    return error;
+    return reading.error;
+}
+
+enum areg_error conf_open(config_t *conf, const char *path, char why[CONF_WHY_BYTES])
+{
+    return open_file(conf, path, (struct syntax){0}, why) ? AREG_EINVAL : AREG_OK;
+}
+
+enum areg_error conf_open_with_includes(config_t *conf, const char *path, char why[CONF_WHY_BYTES])
+{
+    return open_file(conf, path, (struct syntax){.include = include_file}, why);
 }
 
 /* ---------------------------------------------------------------- validating */
-
-static bool is_known(const char *name, const char *const *names)
-{
-    for (; *names; names++)
-        if (strcmp(name, *names) == 0)
-            return true;
-    return false;
-}
 
 enum areg_error conf_check_names(const config_setting_t *group, const char *const *names, char why[CONF_WHY_BYTES])
 {
@@ -142,11 +167,8 @@ enum areg_error conf_check_names(const config_setting_t *group, const char *cons
     for (int i = 0; i < config_setting_length(group); i++) {
         const config_setting_t *setting = config_setting_get_elem(group, (unsigned)i);
         const char *name = config_setting_name(setting);
-        if (is_known(name, names))
-            continue;
-        const char *near = text_suggest(name, names);
-        return conf_blame(setting, why, "unknown setting \"%s\"%s%s%s", name, near ? " (did you mean \"" : "",
-                          near ? near : "", near ? "\"?)" : "");
+        if (text_find(name, names) < 0)
+            return conf_blame(setting, why, "unknown setting \"%s\"%s", name, text_hint(name, names).text);
     }
     return AREG_OK;
 }
@@ -181,4 +203,38 @@ enum areg_error conf_get_number(const config_setting_t *group, struct conf_numbe
         return conf_blame(setting, why, "\"%s\" must be %u to %u, not %d", wanted.name, wanted.min, wanted.max, value);
     *number = (unsigned)value;
     return AREG_OK;
+}
+
+enum areg_error conf_get_switch(const config_setting_t *group, const char *name, bool *is_on, char why[CONF_WHY_BYTES])
+{
+    const config_setting_t *setting = config_setting_get_member(group, name);
+    if (setting && config_setting_type(setting) != CONFIG_TYPE_BOOL)
+        return conf_blame(setting, why, "\"%s\" must be true or false, without quotes", name);
+    if (setting)
+        *is_on = config_setting_get_bool(setting);
+    return AREG_OK;
+}
+
+enum areg_error conf_get_path(const config_setting_t *setting, char path[PATH_MAX], char why[CONF_WHY_BYTES])
+{
+    const char *name = config_setting_name(setting);
+    const char *text = config_setting_get_string(setting);
+    if (!text)
+        return conf_blame(setting, why, "\"%s\" must be a path in double quotes", name);
+    const char *file = path_of(setting);
+    const char *slash = strrchr(file, '/');
+    const int folder_bytes = slash && text[0] && text[0] != '/' ? (int)(slash + 1 - file) : 0;
+    int bytes = snprintf(path, PATH_MAX, "%.*s%s", folder_bytes, file, text);
+    if (text[0] == '~' || text[0] == '$') {
+        /* Release 0.1.0 took these literally, so a host's data may be there. */
+        if (access(path, F_OK) == 0)
+            return conf_blame(setting, why, "\"%s\" is ambiguous, because %s exists: write \"./%s\" or the full path",
+                              name, path, text);
+        const char *home = secure_getenv("HOME");
+        if (text[0] == '$' || (text[1] && text[1] != '/') || !home || home[0] != '/')
+            return conf_blame(setting, why, "\"%s\": only ~/ is expanded, and only if HOME is set: write the full path",
+                              name);
+        bytes = snprintf(path, PATH_MAX, "%s%s", home, text + 1);
+    }
+    return bytes < PATH_MAX ? AREG_OK : conf_blame(setting, why, "\"%s\" is too long for a path", name);
 }

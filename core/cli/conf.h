@@ -2,9 +2,8 @@
  * Reads libconfig files strictly. Every error names its file and line. An unknown name is an error, too, and the
  * nearest known name is suggested.
  *
- * libconfig misreads numbers that do not fit 32 bits, and reports no error. So sizes and durations are strings with
- * units, all other numbers have a range, and numbers that are too large are found before libconfig reads the file.
- * Files cannot include others.
+ * syntax.h describes what a file may contain beyond libconfig's syntax. "group.name = value" becomes a member of that
+ * group. Sizes and durations are strings with units, and all other numbers fit 32 bits.
  */
 #ifndef CORE_CLI_CONF_H
 #define CORE_CLI_CONF_H
@@ -12,6 +11,7 @@
 #include "core/error.h"
 
 #include <libconfig.h>
+#include <limits.h>
 
 enum { CONF_WHY_BYTES = 512 };
 
@@ -20,6 +20,11 @@ enum { CONF_WHY_BYTES = 512 };
  * AREG_EINVAL: `why` is "FILE:LINE: sentence".
  */
 enum areg_error conf_open(config_t *conf, const char *path, char why[CONF_WHY_BYTES]) MUST_USE;
+/**
+ * The same for a file that may `@include` others. Their settings have the line of the `@include`. If a file cannot be
+ * read: AREG_EIO if out of descriptors, AREG_ENOMEM, or else AREG_ENOTFOUND.
+ */
+enum areg_error conf_open_with_includes(config_t *conf, const char *path, char why[CONF_WHY_BYTES]) MUST_USE;
 
 /** Fill in `why` as "FILE:LINE: sentence" about a setting of an open file; returns AREG_EINVAL. */
 enum areg_error conf_blame(const config_setting_t *setting, char why[CONF_WHY_BYTES], const char *format, ...)
@@ -50,5 +55,12 @@ struct conf_number {
 };
 enum areg_error conf_get_number(const config_setting_t *group, struct conf_number wanted, unsigned *number,
                                 char why[CONF_WHY_BYTES]) MUST_USE;
+
+/** The switch `name` in `group`; `is_on` keeps its value if it is not there. */
+enum areg_error conf_get_switch(const config_setting_t *group, const char *name, bool *is_on,
+                                char why[CONF_WHY_BYTES]) MUST_USE;
+
+/** A setting that is a path. "~/" is the home directory, a relative path begins in the file's folder, "" stays "". */
+enum areg_error conf_get_path(const config_setting_t *setting, char path[PATH_MAX], char why[CONF_WHY_BYTES]) MUST_USE;
 
 #endif

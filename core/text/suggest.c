@@ -3,7 +3,7 @@
 #include "core/check.h"
 
 #include <stdbool.h>
-#include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 enum { WORD_BYTES_MAX = 48 }; /* longer words get no suggestion */
@@ -53,4 +53,21 @@ const char *text_suggest(const char *word, const char *const *candidates)
         }
     }
     return best;
+}
+
+struct hint text_hint(const char *word, const char *const *candidates)
+{
+    struct hint hint = {""};
+    const char *near = text_suggest(word, candidates);
+    if (near)
+        snprintf(hint.text, sizeof hint.text, " (did you mean \"%s\"?)", near);
+    return hint;
+}
+
+int text_find(const char *word, const char *const *candidates)
+{
+    for (int i = 0; candidates[i]; i++)
+        if (strcmp(word, candidates[i]) == 0)
+            return i;
+    return -1;
 }

@@ -1,9 +1,11 @@
 #include "server/daemon/genesis.h"
 
+#include "core/address.h"
 #include "core/text/suggest.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /*
  * How many superseded values a host keeps for readers during concurrent writes, by default. They are dropped after the
@@ -46,7 +48,8 @@ static enum areg_error load_host(const config_setting_t *group, struct cluster *
         return conf_blame(group, why, "an id must have 1 to %d letters, digits, '-', '_' or '.', not \"%s\"",
                           HOST_ID_BYTES_MAX, id);
     if (!address_is_valid(host->address))
-        return conf_blame(group, why, "an address must have the form tcp://HOST:PORT, not \"%s\"", host->address);
+        return conf_blame(group, why, "an address must have the form tcp://HOST:PORT, not \"%s\": %s", host->address,
+                          address_problem(host->address));
     for (unsigned i = 0; i < cluster->host_count; i++) {
         if (host_id_equal(&cluster->hosts[i].id, &host->id))
             return conf_blame(group, why, "there are two hosts with the id \"%s\"", id);
@@ -82,9 +85,7 @@ static int find_member(const config_setting_t *on, unsigned index, const struct 
             return (int)i;
         ids[i] = cluster->hosts[i].id.text;
     }
-    const char *near = id ? text_suggest(id, ids) : NULL;
-    conf_blame(on, why, "\"on\" names \"%s\", which is not a host%s%s%s", id ? id : "?",
-               near ? " (did you mean \"" : "", near ? near : "", near ? "\"?)" : "");
+    conf_blame(on, why, "\"on\" names \"%s\", which is not a host%s", id ? id : "?", text_hint(id ? id : "", ids).text);
     return -1;
 }
 
@@ -120,15 +121,12 @@ static enum areg_error load_pool(const config_setting_t *group, struct cluster *
         conf_get_text(group, (struct conf_text){"prefix", "", POOL_PREFIX_BYTES_MAX}, pool->prefix, why) != AREG_OK ||
         conf_get_text(group, (struct conf_text){"code", NULL, sizeof code - 1}, code, why) != AREG_OK ||
         conf_get_number(group, (struct conf_number){"delta", DELTA_DEFAULT, 0, DELTA_MAX}, &delta, why) != AREG_OK ||
-        conf_get_number(group, (struct conf_number){"shards", 1, 1, SHARD_COUNT_MAX}, &shards, why) != AREG_OK)
+        conf_get_number(group, (struct conf_number){"shards", 1, 1, SHARD_COUNT_MAX}, &shards, why) != AREG_OK ||
+        conf_get_switch(group, "decided", &pool->is_decided, why) != AREG_OK)
         return AREG_EINVAL;
     if (code_parse(code, &pool->code) != AREG_OK)
         return conf_blame(group, why, "a code is " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
                           code);
-    const config_setting_t *decided = config_setting_get_member(group, "decided");
-    if (decided && config_setting_type(decided) != CONFIG_TYPE_BOOL)
-        return conf_blame(decided, why, "\"decided\" must be true or false, without quotes");
-    pool->is_decided = decided && config_setting_get_bool(decided);
     pool->delta = (uint16_t)delta;
     pool->shard_count = (uint16_t)shards;
     if (load_members(group, cluster, pool, why) != AREG_OK)
@@ -171,5 +169,41 @@ enum areg_error genesis_load(const char *path, struct cluster *cluster, char why
     if (error == AREG_ENOMEM)
         snprintf(why, CONF_WHY_BYTES, "%s: out of memory", path);
     config_destroy(&conf);
+    return error;
+}
+
+/* The line of a host in the file; 0 if the file cannot be read again, like a pipe. */
+static unsigned find_host_line(const char *path, unsigned index)
+{
+    char why[CONF_WHY_BYTES];
+    struct stat status;
+    config_t conf;
+    if (stat(path, &status) != 0 || !S_ISREG(status.st_mode) || conf_open(&conf, path, why) != AREG_OK)
+        return 0;
+    const config_setting_t *hosts = config_lookup(&conf, "hosts");
+    const config_setting_t *host = hosts ? config_setting_get_elem(hosts, index) : NULL;
+    const unsigned line = host ? config_setting_source_line(host) : 0;
+    config_destroy(&conf);
+    return line;
+}
+
+enum areg_error genesis_validate_addresses(const char *path, const struct cluster *cluster, char why[CONF_WHY_BYTES])
+{
+    char problem[CLUSTER_WHY_BYTES];
+    const enum areg_error error = cluster_validate_addresses(cluster, problem);
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        const struct cluster_host *host = &cluster->hosts[i];
+        const char *sentence = address_problem(host->address);
+        if (sentence)
+            snprintf(problem, sizeof problem, "host %s: nobody can connect to %.60s: %s", host->id.text, host->address,
+                     sentence);
+        if (sentence || address_scope(host->address) == ADDRESS_UNSPECIFIED) {
+            snprintf(why, CONF_WHY_BYTES, "%s:%u: %s", path, find_host_line(path, i), problem);
+            return AREG_EINVAL;
+        }
+    }
+    why[0] = 0;
+    if (problem[0])
+        snprintf(why, CONF_WHY_BYTES, "%s: %s", path, problem);
     return error;
 }

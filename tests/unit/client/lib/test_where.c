@@ -10,13 +10,6 @@
 
 #include <cmocka.h>
 
-/* libconfig 1.5 loses 64 bytes for each file that ends within a string; not ours to free. */
-__attribute__((visibility("default"))) const char *__lsan_default_suppressions(void);
-const char *__lsan_default_suppressions(void)
-{
-    return "leak:libconfig";
-}
-
 static struct where where; /* too large for some stacks */
 static char why[WHERE_WHY_BYTES];
 
@@ -65,9 +58,10 @@ static void bad_seeds_are_named(void **state)
 {
     (void)state;
     static const char *const bad[] = {
-        "udp://h1:1",      "tcp://h1", "tcp://h1:0",
-        "tcp://h1:65536",  "tcp://:1", "tcp://h1:1,,tcp://h2:1",
-        "tcp://h1:1,h2:1", "://",      "tcp://h1:1;tcp://h2:1",
+        "udp://h1:1",        "tcp://h1", "tcp://h1:0",
+        "tcp://h1:65536",    "tcp://:1", "tcp://h1:1,,tcp://h2:1",
+        "tcp://h1:1,h2:1",   "://",      "tcp://h1:1;tcp://h2:1",
+        "tcp://300.1.1.1:1",
     };
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         assert_int_equal(where_parse(bad[i], &where, why), AREG_EINVAL);
@@ -113,8 +107,8 @@ static void mistakes_in_a_file_are_told_with_file_and_line(void **state)
         const char *content;
         const char *expected; /* after the path */
     } cases[] = {
-        {"seeds = [ \"tcp://h1:1\" ];\nseedz = 1;", ":2: seedz: unknown setting (did you mean seeds?)"},
-        {"seeds = [ \"tcp://h1:1\" ];\nqqqqqq = 1;", ":2: qqqqqq: unknown setting"},
+        {"seeds = [ \"tcp://h1:1\" ];\nseedz = 1;", ":2: unknown setting \"seedz\" (did you mean \"seeds\"?)"},
+        {"seeds = [ \"tcp://h1:1\" ];\nqqqqqq = 1;", ":2: unknown setting \"qqqqqq\""},
         {"\n\nseeds = [ \"h1:1\" ];", ":3: seeds: a seed must have the form"},
         {"seeds = \"tcp://h1:1\";", ":1: seeds: must be an array"},
         {"seeds = [ 1, 2 ];", ":1: seeds: must be an array"},
@@ -175,7 +169,7 @@ static void a_file_may_include_another_that_can_be_read(void **state)
 static void without_a_descriptor_the_file_is_not_to_blame(void **state)
 {
     (void)state;
-    enum { FILE_COUNT = 3 }; /* each includes the one before it, and stays open meanwhile */
+    enum { FILE_COUNT = 3 }; /* each includes the one before it; one is open at a time */
     char paths[FILE_COUNT][32];
     char text[128] = "seeds = [ \"tcp://h1:7600\" ];\n";
     struct rlimit before;
@@ -191,7 +185,7 @@ static void without_a_descriptor_the_file_is_not_to_blame(void **state)
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &few), 0);
         const enum areg_error error = where_parse(paths[FILE_COUNT - 1], &where, why);
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
-        assert_int_equal(error, left_count < FILE_COUNT - 1 ? AREG_EIO : AREG_OK);
+        assert_int_equal(error, left_count == 0 ? AREG_EIO : AREG_OK);
     }
     for (unsigned i = 0; i < FILE_COUNT; i++)
         unlink(paths[i]);
@@ -240,7 +234,7 @@ static void key_files_are_found_beside_the_settings_file(void **state)
     assert_string_equal(where.secret_path, "/tmp/a");
     assert_string_equal(where.values_path, "/b");
     assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security: { secrte = \"a\"; };", path), AREG_EINVAL);
-    assert_non_null(strstr(why, "did you mean secret?"));
+    assert_non_null(strstr(why, "did you mean \"secret\"?"));
     assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security: { secret = \"\"; };", path), AREG_EINVAL);
     assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security = \"a\";", path), AREG_EINVAL);
 }
@@ -270,20 +264,17 @@ static void what_an_editor_has_spoiled_is_explained(void **state)
     char text[64];
     assert_int_equal(parse_content("\xff\xfes\0e\0", 6, path), AREG_EINVAL);
     assert_non_null(strstr(why, "UTF-16"));
-    assert_int_equal(parse_text("\r\ntimeout = \xe2\x80\x9c"
-                                "5 s\xe2\x80\x9d;",
-                                path),
-                     AREG_EINVAL);
+    assert_int_equal(parse_text("\r\ntimeout = 5 µs;", path), AREG_EINVAL);
     assert_non_null(strstr(why, ":2: only ASCII"));
     assert_int_equal(parse_text("\033[32mtimeout = \"5 s\";", path), AREG_EINVAL);
     assert_non_null(strstr(why, "control character"));
     assert_int_equal(parse_text("seeds = [ \"tcp://h:1\",, ];", path), AREG_EINVAL);
-    write_file("\xef\xbb\xbf", 3, other);
+    write_file("\xef\xbb\xbf\n\033", 5, other);
     snprintf(text, sizeof text, "@include \"%s\"\n", other);
     assert_int_equal(parse_text(text, path), AREG_EINVAL);
     unlink(other);
     assert_non_null(strstr(why, other));
-    assert_non_null(strstr(why, "byte-order mark"));
+    assert_non_null(strstr(why, ":2: this line has a control character"));
 }
 
 int main(void)

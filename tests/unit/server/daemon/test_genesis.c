@@ -160,6 +160,40 @@ static void the_same_cluster_has_the_same_digest_however_it_is_written(void **st
     free(two);
 }
 
+static void a_file_without_quotes_has_the_same_digest(void **state)
+{
+    static struct cluster one;
+    static struct cluster two;
+    char why[CONF_WHY_BYTES];
+    assert_int_equal(load_text(state, HOSTS POOLS, &one, why), AREG_OK);
+    assert_int_equal(load_text(state,
+                               "cluster = demo\nhosts = ( { id = s1, addr = tcp://h:1, rack = 'r1' },\n"
+                               "{ id = s2; addr = tcp://h:2 }, { id = s3; addr = tcp://h:3 } )\n"
+                               "pools = ( { name = p; code = rs:3,1; delta = 08; on = [s1, s2, s3] } )",
+                               &two, why),
+                     AREG_OK);
+    assert_true(config_id_equal(one.digest, two.digest));
+}
+
+static void an_address_that_nobody_can_reach_is_told_with_its_line(void **state)
+{
+    static const char *const addresses[] = {"tcp://300.1.1.1:1", "tcp://0.0.0.0:1"};
+    static struct cluster cluster;
+    for (unsigned i = 0; i < 2; i++) {
+        char text[256];
+        char path[SCRATCH_PATH_BYTES];
+        char why[CONF_WHY_BYTES];
+        snprintf(text, sizeof text,
+                 "cluster = c\nhosts = ( { id = s1; addr = tcp://h:1 },\n{ id = s2; addr = %s } )\n"
+                 "pools = ( { name = p; code = repl:2 } )",
+                 addresses[i]);
+        assert_int_equal(load_text(state, text, &cluster, why), AREG_OK);
+        assert_int_equal(genesis_validate_addresses(scratch_path(*state, "genesis.conf", path), &cluster, why),
+                         AREG_EINVAL);
+        assert_contains(why, "genesis.conf:3: host s2: nobody can connect to");
+    }
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, scratch_create, scratch_destroy)
 
 int main(void)
@@ -170,6 +204,8 @@ int main(void)
         CASE(mistakes_about_hosts_are_told_with_their_line),
         CASE(mistakes_about_pools_are_told_with_their_line),
         CASE(the_same_cluster_has_the_same_digest_however_it_is_written),
+        CASE(a_file_without_quotes_has_the_same_digest),
+        CASE(an_address_that_nobody_can_reach_is_told_with_its_line),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,43 @@
+/* The text of settings files. What is accepted has no syntax error for libconfig, and has no more lines than before. */
+#include "core/cli/syntax.h"
+
+#include "core/address.h"
+#include "core/check.h"
+#include "core/config.h"
+#include "tests/fuzz/fuzz.h"
+
+#include <libconfig.h>
+#include <stdlib.h>
+#include <string.h>
+
+static unsigned count_lines(const char *text)
+{
+    unsigned count = 1;
+    for (; *text; text++)
+        count += *text == '\n';
+    return count;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
+{
+    char *text = calloc(bytes + 1, 1);
+    char *rewritten = NULL;
+    size_t rewritten_bytes;
+    struct syntax syntax = {.to = open_memstream(&rewritten, &rewritten_bytes)};
+    CHECK(text && syntax.to);
+    memcpy(text, at, bytes);
+    CHECK(address_problem(text) || address_is_valid(text));
+    const bool is_accepted = syntax_rewrite(&syntax, text, bytes);
+    CHECK(fclose(syntax.to) == 0);
+    CHECK(syntax.line <= count_lines(text) && (is_accepted || syntax.problem));
+    if (is_accepted) {
+        config_t conf;
+        config_init(&conf);
+        CHECK(config_read_string(&conf, rewritten) || !strstr(config_error_text(&conf), "syntax error"));
+        CHECK(count_lines(rewritten) == syntax.line);
+        config_destroy(&conf);
+    }
+    free(rewritten);
+    free(text);
+    return 0;
+}
