@@ -29,6 +29,15 @@ static struct store_txn *begin(const struct sim_host *host, enum store_mode mode
     return txn;
 }
 
+static void publish_configs(const struct sim *sim, struct sim_host *host)
+{
+    struct config_snapshot *earlier = host->snapshot;
+    struct store_txn *txn = begin(host, STORE_READ);
+    CHECK(config_snapshot_load(&host->snapshot, earlier, txn, &host->id, sim->cluster.shard_count) == AREG_OK);
+    store_abort(txn);
+    config_snapshot_unref(earlier);
+}
+
 bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                    struct stored_register *found)
 {
@@ -371,6 +380,8 @@ void host_commit(struct sim *sim, uint32_t host_index)
     trace(sim, TRACE_COMMIT, host_index, error, 0, 0);
     replica_settle(host->replica, error == AREG_OK);
     const bool has_news = replica_has_news_for_worker(host->replica);
+    if (replica_has_changed_configs(host->replica))
+        publish_configs(sim, host);
     CHECK(error == AREG_OK || error == AREG_EFULL || error == AREG_EIO);
     if (error == AREG_EFULL) {
         refuse_batch(sim, batch);
@@ -473,6 +484,7 @@ void host_start(struct sim *sim, uint32_t host_index)
     struct store_txn *txn = begin(host, STORE_WRITE);
     CHECK(replica_create(&host->replica, &options, txn) == AREG_OK);
     CHECK(store_commit(txn) == AREG_OK);
+    publish_configs(sim, host);
     host->life++;
     host->wake_ns = UINT64_MAX;
     trace(sim, TRACE_HOST_UP, host_index, host->life, 0, 0);
@@ -496,6 +508,8 @@ static void end_process(struct sim *sim, struct sim_host *host)
     repairs_stop(sim, (uint32_t)(host - sim->hosts));
     replica_destroy(host->replica);
     host->replica = NULL;
+    config_snapshot_unref(host->snapshot);
+    host->snapshot = NULL;
     connection_drop_host(sim, (uint32_t)(host - sim->hosts));
     room_destroy(host->room);
     host->room = NULL;

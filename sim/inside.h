@@ -36,6 +36,7 @@
 #include "core/random.h"
 #include "net/link/link.h"
 #include "net/wire/packet.h"
+#include "server/replica/config_snapshot.h"
 #include "server/replica/replica.h"
 #include "server/store/store_memory.h"
 #include "server/tasks/worker.h"
@@ -294,8 +295,9 @@ struct sim_host {
     char address[ADDRESS_BYTES_MAX + 1];
     struct store *store;
     struct replica *replica; /* NULL: the process is down */
-    bool has_links;          /* false: the process supports only version 1 of the protocol */
-    struct room *room;       /* receive memory, shared by its links */
+    struct config_snapshot *snapshot;
+    bool has_links;    /* false: the process supports only version 1 of the protocol */
+    struct room *room; /* receive memory, shared by its links */
     uint32_t life;
     uint64_t incarnation; /* identifies the disk; written at the first start */
     bool is_lost;         /* the disk is lost and not yet replaced */

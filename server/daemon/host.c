@@ -363,6 +363,28 @@ static enum areg_error record_cluster(const struct host *host, struct store_txn 
 
 /* ---------------------------------------------------------------- the whole host */
 
+struct config_snapshot *host_configs(struct host *host)
+{
+    pthread_mutex_lock(&host->configs_lock);
+    struct config_snapshot *configs = config_snapshot_ref(host->configs);
+    pthread_mutex_unlock(&host->configs_lock);
+    return configs;
+}
+
+enum areg_error host_publish_configs(struct host *host, struct store_txn *txn)
+{
+    struct config_snapshot *earlier = host->configs;
+    struct config_snapshot *configs;
+    const enum areg_error error = config_snapshot_load(&configs, earlier, txn, &host->id, host->cluster->shard_count);
+    if (error != AREG_OK)
+        return error;
+    pthread_mutex_lock(&host->configs_lock);
+    host->configs = configs;
+    pthread_mutex_unlock(&host->configs_lock);
+    config_snapshot_unref(earlier);
+    return AREG_OK;
+}
+
 static enum areg_error create_replica(struct host *host, struct store_txn *txn)
 {
     const struct replica_options options = {
@@ -397,6 +419,8 @@ static enum areg_error open_replica(struct host *host, const struct settings *se
     if (error == AREG_OK)
         error = create_replica(host, txn);
     if (error == AREG_OK)
+        error = host_publish_configs(host, txn);
+    if (error == AREG_OK)
         error = create_warden(host, txn, is_new);
     if (error == AREG_OK && (host_may_serve(host) || lacks_cluster))
         error = store_commit(txn);
@@ -422,6 +446,8 @@ static void tidy(struct host *host)
 static void close_parts(struct host *host)
 {
     warden_destroy(host->warden);
+    config_snapshot_unref(host->configs);
+    host->configs = NULL;
     replica_destroy(host->replica);
     if (host->store)
         store_close(host->store);
@@ -475,6 +501,7 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
                           .log = log,
                           .cluster = cluster,
                           .data = settings->data,
+                          .configs_lock = PTHREAD_MUTEX_INITIALIZER,
                           .seeds = settings->join};
     host->troubles.log = log;
     host->first_pace = settings->scrub;

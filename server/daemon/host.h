@@ -12,8 +12,10 @@
 #include "server/daemon/log.h"
 #include "server/daemon/settings.h"
 #include "server/daemon/troubles.h"
+#include "server/replica/config_snapshot.h"
 #include "server/replica/replica.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 struct warden;
@@ -33,6 +35,8 @@ struct host {
     struct store *store;
     struct replica *replica;
     struct warden *warden;
+    pthread_mutex_t configs_lock;
+    struct config_snapshot *configs; /* host_configs() */
     _Atomic enum fence_state fence_state;
     char damage[HOST_WHY_BYTES]; /* the cause of FENCE_DAMAGED */
     const char *seeds;           /* borrowed; NULL: the host has started from genesis */
@@ -62,6 +66,11 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
 void host_close(struct host *host);
 /** For `aregd --accept-data`: fence_accept() on a directory that no host has open. On an error `why` is the message. */
 enum areg_error host_accept_data(const char *path, bool *was_fenced, char why[HOST_WHY_BYTES]) MUST_USE;
+
+/** Any thread: a reference to the latest snapshot of the configurations; NULL in FENCE_DAMAGED. */
+struct config_snapshot *host_configs(struct host *host);
+/** The writer: publish a new snapshot. After an error (AREG_ENOMEM, or of the store), the old one stays. */
+enum areg_error host_publish_configs(struct host *host, struct store_txn *txn) MUST_USE;
 
 /** Any thread. */
 static inline enum fence_state host_fence_state(const struct host *host)

@@ -39,6 +39,7 @@ struct writer {
     atomic_bool is_done;
     struct outbox *outbox;
     uint64_t sweep_not_before_ns;
+    bool has_old_snapshot; /* of the configurations */
     struct log_limit trouble;
     pthread_mutex_t lock;
     struct writer_figures figures; /* under the lock */
@@ -194,6 +195,7 @@ static enum areg_error try_batch(struct writer *writer, struct attempt *attempt)
     else
         store_abort(txn);
     replica_settle(writer->with.host->replica, error == AREG_OK);
+    writer->has_old_snapshot |= replica_has_changed_configs(writer->with.host->replica);
     warden_settle(writer->with.host->warden, error == AREG_OK);
     if (error != AREG_OK)
         outbox_clear(writer->outbox);
@@ -294,6 +296,21 @@ static void hand_back(struct writer *writer, struct job *jobs)
     router_wake(writer->with.router);
 }
 
+/** Returns whether there is a new snapshot. Without memory for it, the writer tries again soon. */
+static bool publish_configs(struct writer *writer)
+{
+    struct host *host = writer->with.host;
+    struct store_txn *txn = NULL;
+    enum areg_error error = store_begin(host->store, STORE_READ, &txn);
+    if (error == AREG_OK)
+        error = host_publish_configs(host, txn);
+    store_abort(txn);
+    if (error != AREG_OK && error != AREG_ENOMEM)
+        host_fail(host, "reading the configurations", error);
+    writer->has_old_snapshot = error != AREG_OK;
+    return error == AREG_OK;
+}
+
 static void run_batch(struct writer *writer, struct job *jobs)
 {
     struct attempt attempt = {.jobs = jobs, .now_ns = clock_now_ns()};
@@ -302,7 +319,8 @@ static void run_batch(struct writer *writer, struct job *jobs)
         writer->sweep_not_before_ns = attempt.now_ns + FULL_PAUSE_NS;
     count_batch(writer, &attempt, error);
     hand_back(writer, jobs);
-    if (writer->with.agent && replica_has_news_for_worker(writer->with.host->replica))
+    const bool has_published = writer->has_old_snapshot && publish_configs(writer);
+    if (writer->with.agent && (has_published || replica_has_news_for_worker(writer->with.host->replica)))
         agent_wake(writer->with.agent);
     else if (writer->with.agent && suspects_are_waiting(replica_suspects(writer->with.host->replica)))
         agent_nudge(writer->with.agent);
@@ -315,6 +333,8 @@ static void run_batch(struct writer *writer, struct job *jobs)
 static uint64_t sweep_ns(const struct writer *writer)
 {
     const struct host *host = writer->with.host;
+    if (writer->has_old_snapshot)
+        return clock_now_ns() + PATIENCE_NS;
     const uint64_t due_ns = host_may_serve(host) ? replica_wake_ns(host->replica) : UINT64_MAX;
     if (due_ns >= UINT64_MAX - PATIENCE_NS)
         return UINT64_MAX;

@@ -128,6 +128,7 @@ static enum areg_error join(struct replica *replica, struct store_txn *txn, cons
     error = store_config_put(txn, joined.id, request->descriptor, &slot);
     if (error != AREG_OK)
         return error;
+    replica->changes_configs = true;
     const unsigned member_index = (unsigned)config_member_index(&joined, &replica->host);
     return memberships_join(memberships, &joined, slot, member_index) ? AREG_OK : AREG_ENOMEM;
 }
@@ -165,6 +166,7 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     replica->counters->uncommitted.successors_refused += effect.is_refused;
     if (!effect.is_news)
         return AREG_OK;
+    replica->changes_configs = true;
     const struct membership *known = memberships_of_shard(memberships, final.shard);
     for (; known && error == AREG_OK; known = known->next)
         error = supersede(replica, memberships_at(memberships, known->index), txn, &final, request->descriptor);
@@ -200,6 +202,7 @@ static enum areg_error note_registered(struct replica *replica, const struct sea
     if (error != AREG_OK)
         return error;
     incarnations[seat->member_index] = replica->incarnation;
+    replica->changes_configs = true;
     error = store_incarnations_put(seat->txn, seat->slot, incarnations);
     if (error == AREG_OK)
         memberships_speak(&replica->memberships, memberships_at(&replica->memberships, found->index));

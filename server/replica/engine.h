@@ -49,6 +49,8 @@ struct replica {
     uint64_t delete_ns; /* when to delete more data of retired configurations */
     bool worker_has_news;
     bool worker_gets_news; /* becomes `worker_has_news` when the open transaction commits */
+    bool has_changed_configs;
+    bool changes_configs; /* the same for `has_changed_configs` */
 };
 
 /** The context for answering a message in this membership. */

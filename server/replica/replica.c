@@ -396,7 +396,13 @@ void replica_settle(struct replica *replica, bool is_committed)
     }
     replica->counters->uncommitted = (struct replica_counters){0};
     replica->worker_has_news = is_committed && replica->worker_gets_news;
-    replica->worker_gets_news = false;
+    replica->has_changed_configs = is_committed && replica->changes_configs;
+    replica->worker_gets_news = replica->changes_configs = false;
+}
+
+bool replica_has_changed_configs(const struct replica *replica)
+{
+    return replica->has_changed_configs;
 }
 
 bool replica_has_news_for_worker(const struct replica *replica)

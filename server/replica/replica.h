@@ -84,6 +84,8 @@ uint64_t replica_wake_ns(const struct replica *replica);
  * transaction, before sending the replies.
  */
 void replica_settle(struct replica *replica, bool is_committed);
+/** Whether the last transaction has outdated the snapshot of the configurations (config_snapshot.h). */
+bool replica_has_changed_configs(const struct replica *replica);
 /**
  * Whether the worker and the mender should reload their jobs, in a read transaction of their own: the last transaction
  * changed them, or the host has just started.

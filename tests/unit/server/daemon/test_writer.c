@@ -161,6 +161,18 @@ bool replica_has_news_for_worker(const struct replica *replica)
     return false;
 }
 
+bool replica_has_changed_configs(const struct replica *replica)
+{
+    (void)replica;
+    return false;
+}
+
+enum areg_error host_publish_configs(struct host *host, struct store_txn *txn)
+{
+    (void)host, (void)txn;
+    return AREG_OK;
+}
+
 void agent_wake(struct agent *agent)
 {
     (void)agent;
