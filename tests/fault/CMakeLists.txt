@@ -1,9 +1,8 @@
 # The n-th allocation fails, for every n: nothing crashes, nothing leaks, and what was asked for succeeds or says so.
 foreach(test memory_client memory_reconfigure memory_replica)
     add_executable(fault_${test} ${test}.c memory.c)
-    target_link_libraries(fault_${test} PRIVATE areg_server_tasks PkgConfig::CMOCKA
+    target_link_libraries(fault_${test} PRIVATE test_fixture areg_server_tasks PkgConfig::CMOCKA
         -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc,--wrap=free)
     add_test(NAME fault.${test} COMMAND fault_${test})
     set_tests_properties(fault.${test} PROPERTIES LABELS fault TIMEOUT 300)
 endforeach()
-target_sources(fault_memory_reconfigure PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/client/engine/stand_in.c)

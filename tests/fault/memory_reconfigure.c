@@ -6,9 +6,8 @@
 
 #include "core/check.h"
 #include "core/key.h"
-#include "server/store/store_memory.h"
 #include "server/tasks/worker.h"
-#include "tests/unit/client/engine/stand_in.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -154,7 +153,7 @@ static void finish_with_memory(void)
     assert_true(outcome != AREG_OK || is_changed);
     assert_true(outcome != AREG_ENOMEM || is_shown || !is_changed);
     for (unsigned i = 0; i < 3; i++)
-        assert_int_equal(world.hosts[i].seats[0].link.status, is_changed ? LINK_FINALIZED : LINK_NONE);
+        assert_int_equal(world_state(0, i).link.status, is_changed ? LINK_FINALIZED : LINK_NONE);
 }
 
 static void a_reconfiguration(void **state)

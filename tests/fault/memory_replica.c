@@ -5,37 +5,19 @@
 
 #include "codec/checksum.h"
 #include "core/check.h"
-#include "server/replica/replica.h"
-#include "server/store/store_memory.h"
 #include "tests/unit/described.h"
+#include "tests/unit/fixture/host.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
-
-#define MS UINT64_C(1000000)
 
 static struct cluster cluster;
 static struct store *store;
 static struct replica *replica;
 static uint64_t now_ns;
-
-static void make_cluster(void)
-{
-    cluster = (struct cluster){.name = "test", .host_count = 1, .pool_count = 1};
-    struct pool *pool = &cluster.pools[0];
-    snprintf(pool->name, sizeof pool->name, "default");
-    CHECK(code_parse("rs:1,1", &pool->code) == AREG_OK);
-    pool->shard_count = 1;
-    pool->delta = 3;
-    snprintf(cluster.hosts[0].id.text, sizeof cluster.hosts[0].id.text, "s1");
-    snprintf(cluster.hosts[0].address, sizeof cluster.hosts[0].address, "tcp://10.0.0.1:1");
-    char why[CLUSTER_WHY_BYTES];
-    CHECK(cluster_settle(&cluster, why) == AREG_OK);
-}
 
 static enum areg_error create(void)
 {
@@ -217,7 +199,8 @@ static void fail_every_allocation_of(void (*life)(void))
 {
     uint64_t nth = 0;
     bool has_failed = true;
-    make_cluster();
+    test_cluster_init(&cluster, 1, 1);
+    test_cluster_add_pool(&cluster, (struct pool){.name = "default", .shard_count = 1, .delta = 3}, "rs:1,1", NULL);
     while (has_failed) {
         const int64_t before = memory_blocks();
         const struct store_options options = {.path = "", .sync = true};

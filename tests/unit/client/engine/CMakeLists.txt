@@ -1,7 +1,4 @@
-areg_unit_tests(LIBRARIES areg_client_engine areg_server_replica)
-foreach(test sequence retired reconfigure move move_roles latency denials)
-    target_sources(test_client_engine_${test} PRIVATE stand_in.c)
-endforeach()
+areg_unit_tests(LIBRARIES test_fixture)
 foreach(test sequence retired)
     target_sources(test_client_engine_${test} PRIVATE pending.c)
 endforeach()

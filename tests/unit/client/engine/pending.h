@@ -4,7 +4,7 @@
 #ifndef TESTS_PENDING_H
 #define TESTS_PENDING_H
 
-#include "stand_in.h"
+#include "tests/unit/fixture/world.h"
 
 extern const struct tag old_tag;
 extern const struct tag new_tag;

@@ -3,6 +3,7 @@
  * its interface.
  */
 #include "client/engine/client.h"
+#include "tests/unit/fixture/host.h"
 
 #include <pthread.h>
 #include <setjmp.h>
@@ -13,9 +14,6 @@
 
 #include <cmocka.h>
 
-#define MS UINT64_C(1000000)
-#define START_NS (1000 * MS)
-
 static struct cluster cluster;
 static struct client *client;
 static struct client_send send;
@@ -24,21 +22,8 @@ static struct client_done done;
 /* Three hosts with copies of keys that begin with "k". */
 static struct slice map_of_three(void)
 {
-    memset(&cluster, 0, sizeof cluster);
-    snprintf(cluster.name, sizeof cluster.name, "test");
-    cluster.host_count = 3;
-    for (unsigned i = 0; i < 3; i++) {
-        snprintf(cluster.hosts[i].id.text, sizeof cluster.hosts[i].id.text, "s%u", i + 1);
-        snprintf(cluster.hosts[i].address, sizeof cluster.hosts[i].address, "tcp://10.0.0.%u:1", i + 1);
-        cluster.pools[0].member_hosts[i] = (uint8_t)i;
-    }
-    cluster.pool_count = 1;
-    snprintf(cluster.pools[0].name, sizeof cluster.pools[0].name, "default");
-    snprintf(cluster.pools[0].prefix, sizeof cluster.pools[0].prefix, "k");
-    cluster.pools[0].shard_count = 1;
-    assert_int_equal(code_parse("repl:3", &cluster.pools[0].code), AREG_OK);
-    char why[CLUSTER_WHY_BYTES];
-    assert_int_equal(cluster_settle(&cluster, why), AREG_OK);
+    test_cluster_init(&cluster, 1, 3);
+    test_cluster_add_pool(&cluster, (struct pool){.name = "default", .prefix = "k", .shard_count = 1}, "repl:3", NULL);
     struct buffer *buffer = buffer_create(CLUSTER_ENCODED_BYTES_MAX);
     const size_t bytes = cluster_encode(&cluster, buffer_at(buffer), CLUSTER_ENCODED_BYTES_MAX);
     return slice_of(buffer, 0, bytes);

@@ -1,7 +1,6 @@
 /* Refused connections, denied requests, and hosts that prove another id. */
-#include "stand_in.h"
-
 #include "server/replica/guard.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,33 +12,25 @@
 static const struct client_op get = {.kind = CLIENT_GET};
 static const struct client_op del = {.kind = CLIENT_DEL};
 
-static unsigned peer_of(unsigned host_index)
-{
-    unsigned peer_index = 0;
-    while (strcmp(client_peer_address(world.client, peer_index), world.cluster.hosts[host_index].address) != 0)
-        peer_index++;
-    return peer_index;
-}
-
 static void disconnect(const char *hosts)
 {
     for (; *hosts; hosts++)
-        client_peer_down(world.client, world.now_ns, peer_of((unsigned)(*hosts - '0')));
+        client_peer_down(world.client, world.now_ns, world_peer((unsigned)(*hosts - '0')));
 }
 
 static void refuse(const char *hosts, enum denial denial)
 {
     world.now_ns += MS;
     for (; *hosts; hosts++)
-        client_peer_refused(world.client, world.now_ns, peer_of((unsigned)(*hosts - '0')), denial);
+        client_peer_refused(world.client, world.now_ns, world_peer((unsigned)(*hosts - '0')), denial);
 }
 
 /* The address of one host leads to the host `proved_index`. */
 static void reconnect(unsigned host_index, unsigned proved_index, enum role role)
 {
-    client_peer_down(world.client, world.now_ns, peer_of(host_index));
-    client_peer_proved(world.client, peer_of(host_index), &world.cluster.hosts[proved_index].id, role);
-    client_peer_up(world.client, world.now_ns, peer_of(host_index));
+    client_peer_down(world.client, world.now_ns, world_peer(host_index));
+    client_peer_proved(world.client, world_peer(host_index), &world.cluster.hosts[proved_index].id, role);
+    client_peer_up(world.client, world.now_ns, world_peer(host_index));
 }
 
 static void assert_denied(enum areg_error error, const char *what, enum denial denial)
@@ -185,17 +176,15 @@ static void one_seeds_verdict_explains_a_deadline_that_passes_without_the_map(vo
 
 static struct grant grant;
 
-/* A denied request must not reach the stand-in, so the reply is queued here. */
+/* A denied request must not reach the replica, so the reply is forged here. */
 static bool judge(unsigned host_index, const struct request *request)
 {
     const enum denial verdict = guard_judge(&grant, request);
-    if (verdict != DENIAL_NONE)
-        world.queued[world.queued_count++] = (struct queued){peer_of(host_index),
-                                                             {.kind = request->kind,
-                                                              .op = request->op,
-                                                              .phase = request->phase,
-                                                              .status = REPLY_DENIED,
-                                                              .denial = verdict}};
+    if (verdict != DENIAL_NONE) {
+        struct reply *reply = world_forge(WORLD_CLIENT, host_index, request);
+        reply->status = REPLY_DENIED;
+        reply->denial = verdict;
+    }
     return verdict == DENIAL_NONE;
 }
 
@@ -204,7 +193,7 @@ static void open_with(const char *code, const char *hosts, struct grant given)
     world_open(code, hosts);
     grant = given;
     world.on_request = judge;
-    for (unsigned i = 0; i < STAND_IN_COUNT; i++)
+    for (unsigned i = 0; i < WORLD_HOST_COUNT; i++)
         reconnect(i, i, grant.role);
 }
 
@@ -247,7 +236,6 @@ static void limited_roles_may_look_but_not_reconfigure(void **state)
         struct client_op op = {
             .kind = CLIENT_RECONFIGURE, .wanted = &world.configs[next], .expected = world.configs[0].id};
         for (op.goal = RECONFIGURE_LOOK; op.goal <= RECONFIGURE_CHANGE; op.goal++) {
-            world_drop();
             assert_int_equal(world_do(op, ""), op.goal == RECONFIGURE_LOOK ? AREG_OK : AREG_EACCES);
         }
         assert_int_equal(world.done.denial, DENIAL_ROLE);
@@ -269,7 +257,7 @@ static void a_host_with_another_id_is_neither_asked_nor_counted(void **state)
     const struct reply reply = {.kind = MESSAGE_GET_DATA, .op = id, .phase = send.request.phase};
     for (unsigned i = 0; i < 3; i++) {
         reconnect(i, 0, ROLE_ADMIN);
-        client_receive(world.client, world.now_ns, peer_of(i), &reply);
+        client_receive(world.client, world.now_ns, world_peer(i), &reply);
     }
     assert_true(world_run(id, UINT64_MAX - 1));
     assert_int_equal(world.done.error, AREG_EUNAVAIL);

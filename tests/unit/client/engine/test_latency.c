@@ -1,6 +1,6 @@
 /* What the engine reports to the throttle. */
 #include "net/link/throttle.h"
-#include "stand_in.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /*
  * A worker's moves and listings: which requests and fragments are sent, and which are avoided.
  */
-#include "stand_in.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -122,10 +122,11 @@ static void one_that_came_back_without_its_disk_is_sent_its_fragment(void **stat
     struct slice value = value_of(1, 5000);
     world_open("rs:3,2", "012");
     from_index = world_describe(0, "rs:3,2", "012");
-    world.hosts[1].incarnation = 5;
-    to_index = world_describe(from_index, "rs:3,2", "012");
     world_install(from_index, "012");
     world_finalize(from_index, "012");
+    world.hosts[1].incarnation = 5;
+    world_restart(1);
+    to_index = world_describe(from_index, "rs:3,2", "012");
     world_install(to_index, "012");
     world_hold(from_index, "02", "k", tag, value);
     assert_int_equal(move("k"), AREG_OK);
@@ -163,9 +164,9 @@ static void values_of_no_bytes_and_tombstones_are_moved_like_any(void **state)
         assert_int_equal(move("t"), AREG_OK);
         assert_true(world_holds(to_index, after[i][1], "e", tag, empty));
         for (unsigned j = 0; after[i][1][j]; j++) {
-            const struct kept *kept = world_kept(to_index, (unsigned)(after[i][1][j] - '0'), "t");
+            const struct entry *kept = world_newest(to_index, (unsigned)(after[i][1][j] - '0'), "t");
             assert_non_null(kept);
-            assert_int_equal(kept->entry.flags, ENTRY_TOMBSTONE);
+            assert_int_equal(kept->flags, ENTRY_TOMBSTONE);
         }
         world_close();
         slice_unref(&empty);
@@ -199,17 +200,18 @@ static void nobody_is_believed_before_it_knows_the_successor(void **state)
     (void)state;
     struct slice value = value_of(1, 500);
     for (unsigned is_list = 0; is_list <= 1; is_list++) {
-        open_two("repl:3", "012", "repl:3", "345");
+        world_open("repl:3", "012");
+        from_index = 0;
+        to_index = world_describe(0, "repl:3", "345");
+        world_install(to_index, "");
         world_hold(0, "012", "k", tag, value);
-        for (unsigned i = 0; i < 3; i++)
-            world.hosts[i].seats[0].link = (struct link){0};
         struct client_op op = move_op();
         if (is_list)
             op = (struct client_op){.kind = CLIENT_LIST, .source = op.source, .target = op.target, .key_count_max = 10};
         assert_int_equal(world_do(op, is_list ? "" : "k"), AREG_OK);
         assert_int_equal(world_sent(0, MESSAGE_WRITE_CONFIG, 0).bits, 7);
         for (unsigned i = 0; i < 3; i++)
-            assert_int_equal(world.hosts[i].seats[0].link.status, LINK_PENDING);
+            assert_int_equal(world_state(0, i).link.status, LINK_PENDING);
         const enum message_kind kind = is_list ? MESSAGE_LIST_KEYS : MESSAGE_GET_DATA;
         assert_int_equal(world_count(0, kind, 0), 6); /* each once more */
         world_close();
@@ -228,7 +230,6 @@ static void a_move_needs_a_quorum_of_the_target_and_waits_a_while_for_the_rest(v
     world.hosts[5].is_silent = true;
     assert_int_equal(move("k"), AREG_OK);
     assert_true(world.now_ns >= START_NS + 1000 * MS && world.now_ns < START_NS + 1500 * MS);
-    world_drop();
     world.hosts[4].is_silent = true;
     world_hold(0, "012", "l", tag, value);
     const uint64_t id = world_submit(move_op(), "l");
@@ -253,7 +254,6 @@ static void one_that_has_been_silent_for_long_is_not_waited_for_with_every_regis
         const uint64_t begin_ns = world.now_ns;
         assert_int_equal(move(key), AREG_OK);
         assert_int_equal(world.now_ns - begin_ns >= 1000 * MS, i == 0);
-        world_drop();
     }
     /* It is back, and has answered once: it is waited for as before. */
     world.hosts[5].is_silent = false;
@@ -262,10 +262,9 @@ static void one_that_has_been_silent_for_long_is_not_waited_for_with_every_regis
         snprintf(key, sizeof key, "k%u", i);
         world_hold(0, "012", key, tag, value);
         assert_int_equal(move(key), AREG_OK);
-        world_drop();
         world_settle();
     }
-    assert_non_null(world_kept(1, 5, "k11"));
+    assert_non_null(world_newest(1, 5, "k11"));
     world_close();
     slice_unref(&value);
 }
@@ -279,7 +278,7 @@ static void a_lost_value_needs_no_move_once_the_target_has_one_as_new(void **sta
     for (unsigned has = 0; has < 5; has++) {
         open_two("rs:3,2", "012", "rs:3,2", "345");
         world_hold(0, "012", "k", tag, value);
-        world_damage(0, "k", true);
+        world_damage(0, "012", "k");
         const struct tag older = {tag.z - 1, 1};
         const struct tag newer = {tag.z + 1, 1};
         if (has == 1)
@@ -449,7 +448,6 @@ static void a_workers_listing_is_of_one_configuration_and_shows_deleted_register
         slice_unref(&after);
         after = slice_ref(world.done.more_after);
         const bool has_more = world.done.has_more;
-        world_drop();
         if (!has_more)
             break;
     }

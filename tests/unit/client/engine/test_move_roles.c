@@ -2,7 +2,7 @@
  * Moves to and from LDR configurations. Directories always get new locations, replicas keep their copies, and only
  * directories are asked about successors.
  */
-#include "stand_in.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,7 +25,6 @@ static void assert_reads(const char *key)
     const struct client_op op = {.kind = CLIENT_GET};
     assert_int_equal(world_do(op, key), AREG_OK);
     assert_true(world_has_read(value));
-    world_drop();
 }
 
 static unsigned bits_of(const char *hosts)
@@ -49,7 +48,7 @@ struct expected {
 /* Hosts that keep the successor; lent until the next call. */
 static const char *deciders_of(const struct expected *expected)
 {
-    static char hosts[STAND_IN_COUNT + 1];
+    static char hosts[WORLD_HOST_COUNT + 1];
     memset(hosts, 0, sizeof hosts);
     memcpy(hosts, expected->hosts, voters_count(code_deciders(world.configs[0].code)));
     return hosts;
@@ -130,7 +129,6 @@ static void a_worker_tells_directories_of_the_successor_and_asks_no_replica_whet
     assert_int_equal(world_do(op, ""), AREG_OK);
     assert_int_equal(world_sent(0, MESSAGE_LIST_KEYS, -1).bits, bits_of("012"));
     assert_int_equal(world_sent(0, MESSAGE_WRITE_CONFIG, -1).bits, bits_of("012"));
-    world_drop();
     op.kind = CLIENT_MOVE;
     assert_int_equal(world_do(op, "k"), AREG_OK);
     assert_int_equal(world_sent(0, MESSAGE_WRITE_CONFIG, -1).bits, bits_of("012"));

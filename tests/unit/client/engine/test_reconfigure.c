@@ -1,7 +1,7 @@
 /*
  * Reconfigurations step by step: the order of requests, changes whose admin died half way, and concurrent changes.
  */
-#include "stand_in.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -68,9 +68,21 @@ static const char *conversation(unsigned from)
 static bool is_finalized_at(unsigned config_index, const char *hosts)
 {
     for (unsigned i = 0; hosts[i]; i++)
-        if (!slice_equal(world.hosts[hosts[i] - '0'].final, world.descriptors[config_index]))
+        if (!slice_equal(world_state(0, (unsigned)(hosts[i] - '0')).final, world.descriptors[config_index]))
             return false;
     return true;
+}
+
+static void promise_at(unsigned host_index, struct ballot ballot)
+{
+    world_request(0, host_index, (struct request){.kind = MESSAGE_PREPARE, .prepare.ballot = ballot});
+}
+
+static void accept_at(unsigned host_index, unsigned config_index)
+{
+    const struct request accept = {
+        .kind = MESSAGE_ACCEPT, .descriptor = world.descriptors[config_index], .accept.ballot = {4, 4}};
+    world_request(0, host_index, accept);
 }
 
 /* ---------------------------------------------------------------- all goes well */
@@ -102,11 +114,10 @@ static void a_change_goes_through_its_steps_in_order(void **state)
     /* The one that is new does the work. */
     for (unsigned i = 0; i < world.log_count; i++)
         assert_true(world.log[i].parts == 0 || world.log[i].host_index == 5);
-    assert_int_equal(world.hosts[5].seats[1].progress.parts_moved, UINT32_MAX);
+    assert_int_equal(world_state(1, 5).progress.parts_moved, UINT32_MAX);
     /* Clients of this engine go there from now on. */
     const struct client_op get = {.kind = CLIENT_GET};
     const unsigned from = world.log_count;
-    world_drop();
     assert_int_equal(world_do(get, "k"), AREG_ENOTFOUND);
     assert_int_equal(world_count(from, MESSAGE_GET_DATA, 0), 0);
     world_close();
@@ -153,14 +164,12 @@ static void a_look_changes_nothing(void **state)
     assert_int_equal(world_do(look, ""), AREG_OK);
     assert_outcome(0, -1);
     assert_string_equal(conversation(0), "R");
-    world_drop();
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
     const unsigned from = world.log_count;
     assert_int_equal(world_do(look, ""), AREG_OK);
     assert_outcome(0, (int)after);
     assert_string_equal(conversation(from), "R");
-    world_drop();
     world_finalize(after, "012345");
     assert_int_equal(world_do(look, ""), AREG_OK);
     assert_outcome((int)after, -1);
@@ -217,10 +226,8 @@ static void what_was_accepted_and_never_installed_is_finished_too(void **state)
     world_open("repl:3", "012");
     const unsigned theirs = world_describe(0, "repl:3", "123");
     world_install(theirs, "");
-    for (unsigned i = 0; i < 2; i++) {
-        world.hosts[i].seats[0].promised = world.hosts[i].seats[0].accepted = (struct ballot){4, 4};
-        world.hosts[i].seats[0].accepted_descriptor = world.descriptors[theirs];
-    }
+    accept_at(0, theirs);
+    accept_at(1, theirs);
     assert_int_equal(world_do(finish, ""), AREG_OK);
     assert_outcome((int)theirs, -1);
     assert_true(is_finalized_at(theirs, "0123"));
@@ -267,16 +274,15 @@ static void a_value_that_somebody_else_had_accepted_is_finished_and_ours_is_stal
     const unsigned theirs = world_describe(0, "repl:3", "123");
     world_install(theirs, "");
     /* It was accepted by one of three: perhaps it is decided, perhaps not. */
-    world.hosts[1].seats[0].promised = world.hosts[1].seats[0].accepted = (struct ballot){4, 4};
-    world.hosts[1].seats[0].accepted_descriptor = world.descriptors[theirs];
+    accept_at(1, theirs);
     assert_int_equal(world_do(change("repl:3", "345"), ""), AREG_ESTALE);
     /* A refused ballot, a larger one, and their value under it. */
     assert_string_equal(conversation(0), "RHJPAWTFR");
     assert_outcome((int)theirs, -1);
     assert_true(is_finalized_at(theirs, "0123"));
     for (unsigned i = 0; i < 3; i++) {
-        assert_true(slice_equal(world.hosts[i].seats[0].accepted_descriptor, world.descriptors[theirs]));
-        assert_true(world.hosts[i].seats[0].accepted.round > 4);
+        assert_true(slice_equal(world_state(0, i).acceptor.descriptor, world.descriptors[theirs]));
+        assert_true(world_state(0, i).acceptor.accepted.round > 4);
     }
     world_close();
 }
@@ -286,15 +292,15 @@ static void a_refused_ballot_is_tried_again_larger_after_a_pause(void **state)
     (void)state;
     world_open("repl:3", "012");
     /* Two of three have promised something larger. */
-    world.hosts[0].seats[0].promised = (struct ballot){30, 5};
-    world.hosts[2].seats[0].promised = (struct ballot){50, 5};
+    promise_at(0, (struct ballot){30, 5});
+    promise_at(2, (struct ballot){50, 5});
     const uint64_t begun_ns = world.now_ns;
     assert_int_equal(world_do(change("repl:3", "345"), ""), AREG_OK);
     assert_true(world.now_ns > begun_ns);
     assert_true(world.now_ns < begun_ns + 1000 * MS);
     assert_string_equal(conversation(0), "RHJPAWTF");
     /* Above both, each of which it has learned of at most once. */
-    assert_true(world.hosts[0].seats[0].accepted.round > 30);
+    assert_true(world_state(0, 0).acceptor.accepted.round > 30);
     assert_true(world_count(0, MESSAGE_PREPARE, 0) <= 9);
     assert_outcome(1, -1);
     world_close();
@@ -308,7 +314,7 @@ static bool outbid(unsigned host_index, const struct request *request)
     if (request->kind == MESSAGE_ACCEPT && host_index == 0 && refusal_count > 0) {
         refusal_count--;
         for (unsigned i = 0; i < 3; i++)
-            world.hosts[i].seats[0].promised = (struct ballot){request->accept.ballot.round + 1, 1};
+            promise_at(i, (struct ballot){request->accept.ballot.round + 1, 1});
     }
     return true;
 }
@@ -459,7 +465,7 @@ static void one_that_does_not_join_stops_the_change_before_anything_is_decided(v
         assert_non_null(strstr(world.done.detail, "s4"));
         assert_outcome(0, -1);
         for (unsigned i = 0; i < 3; i++)
-            assert_int_equal(world.hosts[i].seats[0].link.status, LINK_NONE);
+            assert_int_equal(world_state(0, i).link.status, LINK_NONE);
         world_close();
     }
 }
@@ -536,15 +542,14 @@ static void a_worker_that_dies_is_replaced(void **state)
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
     for (unsigned i = 3; i < 6; i++)
-        world.hosts[i].seats[after].polls_until_moved = i == 4 ? 1000 : 0;
+        world.hosts[i].polls_until_moved = i == 4 ? 1000 : 0;
     const uint64_t id = world_submit(finish, "");
     assert_false(world_run(id, world.now_ns + 500 * MS));
-    assert_int_not_equal(world.hosts[4].seats[after].progress.parts_given, 0);
+    assert_int_not_equal(world_state(after, 4).progress.parts_given, 0);
     world.hosts[4].is_silent = true;
     assert_true(world_run(id, world.now_ns + 20000 * MS));
     assert_int_equal(world.done.error, AREG_OK);
-    assert_int_equal(world.hosts[3].seats[after].progress.parts_moved |
-                         world.hosts[5].seats[after].progress.parts_moved,
+    assert_int_equal(world_state(after, 3).progress.parts_moved | world_state(after, 5).progress.parts_moved,
                      UINT32_MAX);
     world_close();
 }
@@ -556,7 +561,7 @@ static void nothing_is_finalized_before_every_slice_is_moved(void **state)
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
     for (unsigned i = 3; i < 6; i++)
-        world.hosts[i].seats[after].polls_until_moved = 100 * (i - 2);
+        world.hosts[i].polls_until_moved = 100 * (i - 2);
     const uint64_t id = world_submit(finish, "");
     assert_false(world_run(id, world.now_ns + 12000 * MS));
     assert_int_equal(world_count(0, MESSAGE_FINALIZE, -1), 0);
@@ -578,7 +583,7 @@ static void a_transfer_may_take_longer_than_the_deadline_as_long_as_workers_answ
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
     for (unsigned i = 3; i < 6; i++)
-        world.hosts[i].seats[after].polls_until_moved = 200;
+        world.hosts[i].polls_until_moved = 200;
     struct client_op op = finish;
     op.deadline_ns = world.now_ns + 4000 * MS;
     assert_int_equal(world_do(op, ""), AREG_OK);
@@ -593,7 +598,7 @@ static void a_transfer_whose_workers_are_all_silent_ends_and_tells_what_is_pendi
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
     for (unsigned i = 3; i < 6; i++)
-        world.hosts[i].seats[after].polls_until_moved = 1000;
+        world.hosts[i].polls_until_moved = 1000;
     struct client_op op = finish;
     op.deadline_ns = world.now_ns + 4000 * MS;
     const uint64_t id = world_submit(op, "");
@@ -630,7 +635,7 @@ static void the_pace_is_passed_on(void **state)
     op.bytes_per_s = 4711;
     assert_int_equal(world_do(op, ""), AREG_OK);
     for (unsigned i = 3; i < 6; i++)
-        assert_int_equal(world.hosts[i].seats[1].progress.bytes_per_s, 4711);
+        assert_int_equal(world_state(1, i).progress.bytes_per_s, 4711);
     world_close();
 }
 

@@ -61,7 +61,6 @@ static void retired_members_send_every_phase_on(void **state)
             assert_true(world_holds(last, "456", "k", world.done.tag, value));
         /* From now on the last one is where operations begin. */
         const unsigned from = world.log_count;
-        world_drop();
         assert_int_equal(world_do(stat_op, "k"), cases[i].kind == CLIENT_DEL ? AREG_ENOTFOUND : AREG_OK);
         assert_int_equal(world_count(from, MESSAGE_GET_DATA, 0), 0);
         assert_int_equal(voters_count(world_sent(from, MESSAGE_GET_DATA, (int)last)), 2);
@@ -130,7 +129,6 @@ static void a_late_answer_does_not_lead_back(void **state)
     const uint64_t other_id = world_submit(get, "k");
     world_finalize(after, "01234567");
     assert_true(world_run(other_id, world.now_ns + 50 * MS));
-    world_drop();
     for (unsigned peer = 0; peer < client_peer_count(world.client); peer++) {
         struct reply reply = {.kind = MESSAGE_GET_DATA,
                               .op = late_op,
@@ -140,7 +138,6 @@ static void a_late_answer_does_not_lead_back(void **state)
     }
     assert_true(world_run(id, world.now_ns + 5000 * MS));
     assert_true(world_has_read(value));
-    world_drop();
     const unsigned from = world.log_count;
     assert_int_equal(world_do(get, "k"), AREG_OK);
     assert_int_equal(world_count(from, MESSAGE_GET_DATA, 0), 0);
@@ -162,7 +159,6 @@ static void after_two_hops_the_chain_is_followed_to_its_end(void **state)
     assert_int_equal(world_do(get, "k"), AREG_OK);
     assert_true(world_has_read(value));
     assert_true(world_holds(third, "012", "k", new_tag, value));
-    world_drop();
     const unsigned from = world.log_count;
     assert_int_equal(put("k", value), AREG_OK);
     assert_int_equal(world_count(from, MESSAGE_GET_TAG, 0), 0);
@@ -244,9 +240,7 @@ static void a_hint_of_nonsense_of_the_past_or_of_another_cluster_changes_nothing
 static const char *name_of(unsigned host_index, uint64_t since_ns)
 {
     static struct client_peer_name name;
-    for (unsigned i = 0; i < client_peer_count(world.client); i++)
-        if (strcmp(client_peer_address(world.client, i), world.cluster.hosts[host_index].address) == 0)
-            name = client_peer_name(world.client, i);
+    name = client_peer_name(world.client, world_peer(host_index));
     return name.told_ns >= since_ns ? name.host.text : "";
 }
 
@@ -263,7 +257,7 @@ static void hosts_that_are_greeted_are_known_by_what_they_answer(void **state)
     assert_string_equal(name_of(1, 1), "");
     assert_string_equal(name_of(5, 1), "s5");
     /* Once for each greeting. */
-    assert_int_equal(world_count(0, MESSAGE_HELLO, -1), STAND_IN_COUNT);
+    assert_int_equal(world_count(0, MESSAGE_HELLO, -1), WORLD_HOST_COUNT);
     world.now_ns += MS;
     world.hosts[1].is_silent = false;
     world.hosts[5].is_silent = true;

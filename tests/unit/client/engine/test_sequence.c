@@ -52,10 +52,9 @@ static void what_is_lost_is_read_from_the_successor_if_it_was_written_there(void
         const unsigned after = open_pending("rs:3,2", "rs:3,2", "012");
         const struct tag there = {is_newer ? new_tag.z + 1 : old_tag.z, 1};
         world_hold(0, "012", "k", new_tag, value);
-        world_damage(0, "k", true);
+        world_damage(0, "012", "k");
         assert_int_equal(world_do(get, "k"), AREG_ECORRUPT);
         assert_non_null(strstr(world.done.detail, "damaged"));
-        world_drop();
         world_hold(after, "345", "k", there, other);
         assert_int_equal(world_do(get, "k"), is_newer ? AREG_OK : AREG_ECORRUPT);
         if (is_newer)
@@ -84,13 +83,13 @@ static void a_tombstone_is_carried_like_any_value(void **state)
     assert_int_equal(world_do(get, "k"), AREG_ENOTFOUND);
     assert_int_equal(world.done.tag.z, new_tag.z);
     for (unsigned host = 3; host < 6; host++)
-        assert_int_equal(world_kept(after, host, "k")->entry.flags, ENTRY_TOMBSTONE);
+        assert_int_equal(world_newest(after, host, "k")->flags, ENTRY_TOMBSTONE);
     /* And a delete that meets the successor half-way. */
     const struct client_op del = {.kind = CLIENT_DEL};
     assert_int_equal(world_do(del, "d"), AREG_OK);
     for (unsigned host = 3; host < 6; host++)
-        assert_int_equal(world_kept(after, host, "d")->entry.flags, ENTRY_TOMBSTONE);
-    assert_null(world_kept(0, 0, "d"));
+        assert_int_equal(world_newest(after, host, "d")->flags, ENTRY_TOMBSTONE);
+    assert_null(world_newest(0, 0, "d"));
     world_close();
 }
 
@@ -135,7 +134,7 @@ static bool majority_knows(unsigned host_index, const struct request *request)
     (void)host_index;
     unsigned count = 0;
     for (unsigned i = 0; i < 3; i++)
-        count += world.hosts[i].seats[0].link.status == LINK_PENDING;
+        count += world_state(0, i).link.status == LINK_PENDING;
     assert_true(count >= 2 || config_id_equal(request->config, world.configs[0].id));
     return true;
 }
@@ -191,7 +190,6 @@ static void what_one_has_read_the_next_one_knows(void **state)
     const unsigned after = open_pending("repl:3", "repl:3", "012");
     world_hold(0, "012", "k", old_tag, value);
     assert_int_equal(world_do(get, "k"), AREG_OK);
-    world_drop();
     /* A quorum of the first is asked all the same: the newest may still be there. The next one is asked in full. */
     const unsigned from = world.log_count;
     assert_int_equal(world_do(get, "k"), AREG_OK);
@@ -241,7 +239,6 @@ static void a_put_that_meets_a_successor_goes_on_there_with_the_same_tag(void **
         /* One member shows the successor, but a majority must store it. */
         assert_int_equal(world_count(0, MESSAGE_WRITE_CONFIG, 0), 3);
         /* A new client reads it, wherever it asks. */
-        world_drop();
         assert_int_equal(world_do(get, "k"), AREG_OK);
         assert_true(world_has_read(value));
         world_close();
@@ -308,7 +305,6 @@ static void values_are_cut_anew_byte_for_byte(void **state)
             assert_int_equal(world_do(get, "k"), AREG_OK);
             assert_true(world_has_read(value));
             assert_true(world_holds(after, "345", "k", new_tag, value));
-            world_drop();
             /* And a write that was cut for the first one already. */
             const unsigned last = world_describe(after, pairs[i].code, "012");
             world_finalize(after, "012345");

@@ -1,4 +1,4 @@
-areg_unit_tests(THREADS LIBRARIES areg_client_lib areg_net_server areg_server_replica)
+areg_unit_tests(THREADS LIBRARIES areg_client_lib areg_net_server test_fixture)
 # This one uses libareg.so.
 set_property(TARGET test_client_lib_public PROPERTY LINK_LIBRARIES libareg areg_core PkgConfig::CMOCKA)
 # Real sockets and replicas around the library's objects.

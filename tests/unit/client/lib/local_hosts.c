@@ -1,22 +1,20 @@
 #include "local_hosts.h"
 
 #include "core/check.h"
+#include "core/os/clock.h"
 #include "net/server/router.h"
 #include "net/wire/packet.h"
-#include "server/replica/replica.h"
+#include "tests/unit/fixture/host.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 struct local_host {
-    struct host_id id;
+    struct test_host host;
     struct router *router;
-    struct store *store;
-    struct replica *replica;
     atomic_uint faults;
     atomic_uint_least64_t puts;
     pthread_t thread;
@@ -31,21 +29,15 @@ struct local_hosts {
     char seeds[LOCAL_SEEDS_BYTES];
 };
 
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
-
 /* A host's reply, altered by its faults. False: no reply. */
-static bool answer(struct local_host *host, struct store_txn *txn, const struct request *request, struct reply *reply)
+static bool answer(struct local_host *host, const struct request *request, struct test_reply *answered)
 {
+    struct reply *reply = &answered->reply;
     const unsigned faults = atomic_load(&host->faults);
-    *reply = (struct reply){.kind = request->kind, .op = request->op, .phase = request->phase};
+    *answered = (struct test_reply){.reply = {.kind = request->kind, .op = request->op, .phase = request->phase}};
     if (faults & LOCAL_FUTURE) {
         reply->status = REPLY_VERSION;
-        reply->hello.host = host->id;
+        reply->hello.host = host->host.options.host;
         reply->hello.version_min = reply->hello.version_max = PROTOCOL_VERSION + 1;
         return true;
     }
@@ -63,12 +55,8 @@ static bool answer(struct local_host *host, struct store_txn *txn, const struct 
             return true;
         }
     }
-    bool has_reply = true;
-    if (message_is_read_only(request->kind))
-        CHECK(replica_read(host->replica, txn, request, reply) == AREG_OK);
-    else
-        CHECK(replica_write(host->replica, txn, now_ns(), request, reply, &has_reply) == AREG_OK);
-    return has_reply;
+    host->host.now_ns = clock_now_ns();
+    return test_host_serve(&host->host, request, answered);
 }
 
 static void send(struct local_host *host, const struct peer_id *peer, struct packet *packet)
@@ -98,25 +86,20 @@ static void send_replies(struct local_host *host, const struct peer_id *peer, st
 static void handle_packet(struct local_host *host, const struct peer_id *peer, const struct packet *packet)
 {
     struct packet_writer *writer = packet_writer_create();
-    struct store_txn *txn;
-    CHECK(writer && store_begin(host->store, STORE_WRITE, &txn) == AREG_OK);
+    CHECK(writer != NULL);
     struct packet_reader reader;
     struct request request;
     uint32_t version;
     enum areg_error error = packet_open(&reader, packet, &version);
     while (!error && (error = packet_next_request(&reader, &request)) == AREG_OK) {
-        struct reply reply;
-        if (!answer(host, txn, &request, &reply))
-            continue;
-        if (packet_add_reply(writer, &reply) == AREG_EBUSY) {
+        struct test_reply answered;
+        if (answer(host, &request, &answered) && packet_add_reply(writer, &answered.reply) == AREG_EBUSY) {
             send_replies(host, peer, writer);
-            CHECK(packet_add_reply(writer, &reply) == AREG_OK);
+            CHECK(packet_add_reply(writer, &answered.reply) == AREG_OK);
         }
-        slice_unref(&reply.payload);
+        test_reply_fini(&answered);
     }
     CHECK(error == AREG_ENOTFOUND);
-    CHECK(store_commit(txn) == AREG_OK);
-    replica_settle(host->replica, true);
     send_replies(host, peer, writer);
     packet_writer_destroy(writer);
 }
@@ -146,7 +129,6 @@ static void open_routers(struct local_hosts *hosts)
         char why[NET_WHY_BYTES];
         CHECK(router_create(&hosts->hosts[i].router, "tcp://127.0.0.1:*", why) == AREG_OK);
         struct cluster_host *host = &hosts->cluster.hosts[i];
-        snprintf(host->id.text, sizeof host->id.text, "s%u", i + 1);
         snprintf(host->address, sizeof host->address, "%s", router_address(hosts->hosts[i].router));
         snprintf(hosts->seeds + strlen(hosts->seeds), sizeof hosts->seeds - strlen(hosts->seeds), "%s%s",
                  i > 0 ? "," : "", host->address);
@@ -156,16 +138,10 @@ static void open_routers(struct local_hosts *hosts)
 static void start_host(struct local_hosts *hosts, unsigned host_index)
 {
     struct local_host *host = &hosts->hosts[host_index];
-    const struct store_options store_options = {.sync = true};
     const struct replica_options options = {
         .host = hosts->cluster.hosts[host_index].id, .incarnation = host_index + 1, .cluster = &hosts->cluster};
-    struct store_txn *txn;
-    CHECK(store_memory_open(&host->store, &store_options) == AREG_OK);
-    CHECK(store_begin(host->store, STORE_WRITE, &txn) == AREG_OK);
-    CHECK(replica_create(&host->replica, &options, txn) == AREG_OK);
-    CHECK(store_commit(txn) == AREG_OK);
+    test_host_open(&host->host, options);
     host->all = hosts;
-    host->id = options.host;
     CHECK(pthread_create(&host->thread, NULL, serve, host) == 0);
 }
 
@@ -173,19 +149,12 @@ static struct local_hosts *start_pool(const char *code, const struct pool *wante
 {
     struct local_hosts *hosts = calloc(1, sizeof *hosts);
     CHECK(hosts != NULL);
-    struct pool *pool = &hosts->cluster.pools[0];
-    *pool = *wanted;
-    CHECK(code_parse(code, &pool->code) == AREG_OK && pool->code.n <= LOCAL_HOST_MAX);
-    hosts->count = pool->code.n;
-    snprintf(hosts->cluster.name, sizeof hosts->cluster.name, "test");
-    snprintf(pool->name, sizeof pool->name, "default");
-    hosts->cluster.pool_count = 1;
-    hosts->cluster.host_count = (uint16_t)hosts->count;
-    for (unsigned i = 0; i < hosts->count; i++)
-        pool->member_hosts[i] = (uint8_t)i;
+    struct code parsed;
+    CHECK(code_parse(code, &parsed) == AREG_OK && parsed.n <= LOCAL_HOST_MAX);
+    hosts->count = parsed.n;
+    test_cluster_init(&hosts->cluster, 1, hosts->count);
     open_routers(hosts);
-    char why[CLUSTER_WHY_BYTES];
-    CHECK(cluster_settle(&hosts->cluster, why) == AREG_OK);
+    test_cluster_add_pool(&hosts->cluster, *wanted, code, NULL);
     for (unsigned i = 0; i < hosts->count; i++)
         start_host(hosts, i);
     return hosts;
@@ -193,12 +162,13 @@ static struct local_hosts *start_pool(const char *code, const struct pool *wante
 
 struct local_hosts *local_hosts_start(const char *code, unsigned shard_count)
 {
-    return start_pool(code, &(struct pool){.shard_count = (uint16_t)shard_count});
+    return start_pool(code, &(struct pool){.name = "default", .shard_count = (uint16_t)shard_count});
 }
 
 struct local_hosts *local_hosts_start_decided(const char *code, unsigned shard_count)
 {
-    return start_pool(code, &(struct pool){.shard_count = (uint16_t)shard_count, .is_decided = true});
+    return start_pool(code,
+                      &(struct pool){.name = "default", .shard_count = (uint16_t)shard_count, .is_decided = true});
 }
 
 void local_hosts_stop(struct local_hosts *hosts)
@@ -210,8 +180,7 @@ void local_hosts_stop(struct local_hosts *hosts)
         struct local_host *host = &hosts->hosts[i];
         CHECK(pthread_join(host->thread, NULL) == 0);
         router_destroy(host->router, 0);
-        replica_destroy(host->replica);
-        store_close(host->store);
+        test_host_close(&host->host);
     }
     free(hosts);
 }
