@@ -3,7 +3,7 @@
 #include "core/check.h"
 #include "core/os/clock.h"
 #include "net/server/door.h"
-#include "net/server/router.h"
+#include "net/server/tcp_server_ops.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -34,9 +34,9 @@ struct sighting {
 enum { WAKE_ID = 0 };
 
 struct gate {
+    struct tcp_server base;
     struct door *door;
     int epoll_fd;
-    int wake_fd;
     refusal_fn *refused;
     void *arg;
     struct allow_list *list;
@@ -48,16 +48,20 @@ struct gate {
     uint32_t serial;
     unsigned sealed_count;
     unsigned open_count;
-    uint64_t sealed_bytes;
     struct sighting sightings[OPEN_CALLER_COUNT_MAX];
 
     struct epoll_event events[EVENTS_MAX];
     unsigned event_count;
-    unsigned event_index;      /* the next one; the inbox holds bytes of its connection only */
-    bool has_more;             /* there may be input beyond these events */
-    struct connection *sender; /* of the last packet; no connection is closed before the next gate_receive() */
+    unsigned event_index; /* the next one; the inbox holds bytes of its connection only */
+    bool has_more;        /* there may be input beyond these events */
     struct inbox inbox;
 };
+
+struct gate *gate_of(struct tcp_server *server)
+{
+    CHECK(server->ops == &GATE_OPS);
+    return (struct gate *)server;
+}
 
 /* ---------------------------------------------------------------- connections */
 
@@ -99,7 +103,7 @@ static void drop(struct gate *gate, struct connection *connection)
         connection->sighting->left_ms = clock_now_ms();
     }
     --*(connection->caller.has_key ? &gate->sealed_count : &gate->open_count);
-    gate->sealed_bytes -= connection->sealed_bytes;
+    gate->base.sealed_bytes -= connection->sealed_bytes;
     gate->slots[slot] = NULL;
     gate->free_slot = slot < gate->free_slot ? slot : gate->free_slot;
     stream_close(connection->stream);
@@ -150,7 +154,7 @@ static void flush(struct gate *gate, struct connection *connection, bool has_roo
         stream_write(connection->stream);
     const uint64_t queued_bytes = stream_queued_bytes(connection->stream);
     if (connection->caller.has_key) {
-        gate->sealed_bytes += queued_bytes - connection->sealed_bytes;
+        gate->base.sealed_bytes += queued_bytes - connection->sealed_bytes;
         connection->sealed_bytes = queued_bytes;
     }
     if (connection->awaits_room == (queued_bytes > 0))
@@ -163,7 +167,7 @@ static void flush(struct gate *gate, struct connection *connection, bool has_roo
 /* Takes the packet. */
 static bool send_to(struct gate *gate, struct connection *connection, struct packet *packet)
 {
-    if (!connection || stream_queued_bytes(connection->stream) + packet_bytes(packet) > PEER_QUEUE_BYTES_MAX) {
+    if (!connection) {
         packet_fini(packet);
         return false;
     }
@@ -172,9 +176,18 @@ static bool send_to(struct gate *gate, struct connection *connection, struct pac
     return is_queued;
 }
 
-bool gate_send(struct gate *gate, const struct peer_id *to, struct packet *packet)
+static bool gate_send(struct tcp_server *server, const struct peer_id *to, struct packet *packet, struct ledger *ledger)
 {
-    return send_to(gate, find_peer(gate, to), packet);
+    (void)ledger;
+    return send_to(gate_of(server), find_peer(gate_of(server), to), packet);
+}
+
+static uint64_t gate_queued_bytes(const struct tcp_server *server, const struct peer_id *peer,
+                                  const struct ledger *ledger)
+{
+    (void)ledger;
+    const struct connection *connection = find_peer((const struct gate *)server, peer);
+    return connection ? stream_queued_bytes(connection->stream) : 0;
 }
 
 /* ---------------------------------------------------------------- the list */
@@ -190,7 +203,8 @@ static void review(struct gate *gate, struct connection *connection, bool lacks_
     if (may_stay && lacks_keys && connection->caller.has_key) {
         struct packet keys = {.payload_count = 1};
         keys.payloads[0] = gate->hosts ? slice_ref(gate->hosts->encoded) : (struct slice){0};
-        may_stay = gate->hosts && send_to(gate, connection, &keys);
+        may_stay = gate->hosts && send_to(gate, connection, &keys) &&
+                   stream_queued_bytes(connection->stream) <= PEER_QUEUE_BYTES_MAX;
     }
     if (!may_stay)
         drop(gate, connection);
@@ -258,16 +272,16 @@ static bool collect(struct gate *gate, int wait_ms)
     return is_woken;
 }
 
-void gate_wait(struct gate *gate, int wait_ms)
+static bool gate_wait(struct tcp_server *server, int wait_ms)
 {
-    uint64_t wake_count;
-    if (gate->event_index == gate->event_count && collect(gate, wait_ms))
-        (void)!read(gate->wake_fd, &wake_count, sizeof wake_count);
+    struct gate *gate = gate_of(server);
+    const bool is_woken = gate->event_index == gate->event_count && collect(gate, wait_ms);
     gate->has_more = true; /* more may come before the caller receives */
+    return is_woken;
 }
 
-/* Read from the connection of the next event. It gets one read, so that all take turns. */
-static bool receive_next(struct gate *gate, struct packet *packet)
+/* Read from the connection of the next event. It gets one read, so that all take turns. NULL: no packet. */
+static struct connection *receive_next(struct gate *gate, struct packet *packet)
 {
     struct connection *connection = find(gate, gate->events[gate->event_index].data.u64);
     const enum stream_news news = connection ? stream_receive(connection->stream, &gate->inbox, packet) : STREAM_QUIET;
@@ -279,45 +293,31 @@ static bool receive_next(struct gate *gate, struct packet *packet)
         gate->has_more |= !stream_is_drained(connection->stream);
     if (gate->inbox.begin == gate->inbox.end)
         gate->event_index++;
-    gate->sender = news == STREAM_PACKET ? connection : NULL;
-    return news == STREAM_PACKET;
+    return news == STREAM_PACKET ? connection : NULL;
 }
 
-bool gate_receive(struct gate *gate, struct peer_id *from, struct packet *packet)
+/* Only this function closes connections, so the sender lives until the next call. */
+static bool gate_receive(struct tcp_server *server, struct peer_id *from, struct packet *packet)
 {
-    gate->sender = NULL;
+    struct gate *gate = gate_of(server);
     if (gate->event_index == gate->event_count && gate->has_more)
         collect(gate, 0);
     take_news(gate);
     while (gate->event_index < gate->event_count) {
-        if (!receive_next(gate, packet))
+        const struct connection *sender = receive_next(gate, packet);
+        if (!sender)
             continue;
-        from->bytes = sizeof gate->sender->id;
-        memcpy(from->at, &gate->sender->id, from->bytes);
+        from->bytes = sizeof sender->id;
+        memcpy(from->at, &sender->id, from->bytes);
+        server->caller = &sender->caller;
+        server->grant = &sender->grant;
         return true;
     }
     gate->has_more = true;
     return false;
 }
 
-const struct caller *gate_caller(const struct gate *gate, const struct grant **grant)
-{
-    *grant = &gate->sender->grant;
-    return &gate->sender->caller;
-}
-
 /* ---------------------------------------------------------------- figures */
-
-uint64_t gate_queued_bytes(const struct gate *gate, const struct peer_id *peer)
-{
-    const struct connection *connection = find_peer(gate, peer);
-    return connection ? stream_queued_bytes(connection->stream) : 0;
-}
-
-uint64_t gate_sealed_bytes(const struct gate *gate)
-{
-    return gate->sealed_bytes;
-}
 
 static int compare_idle(const void *a, const void *b)
 {
@@ -346,26 +346,15 @@ void gate_figures(const struct gate *gate, struct gate_figures *figures)
 
 /* ---------------------------------------------------------------- open, close */
 
-enum areg_error gate_open(struct gate **gate, int listen_fd, int wake_fd, const struct gate_options *options)
+static bool gate_open(struct tcp_server *server, int listen_fd, const struct gate_options *options)
 {
-    struct gate *made = calloc(1, sizeof *made);
+    struct gate *gate = gate_of(server);
     struct epoll_event event = {.events = EPOLLIN, .data.u64 = WAKE_ID};
-    if (!made) {
-        close(listen_fd);
-        return AREG_ENOMEM;
-    }
-    made->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-    made->wake_fd = wake_fd;
-    made->refused = options->refused;
-    made->arg = options->arg;
-    enum areg_error error = door_open(&made->door, listen_fd, wake_fd, options);
-    if (!error && epoll_ctl(made->epoll_fd, EPOLL_CTL_ADD, wake_fd, &event) != 0)
-        error = AREG_EIO;
-    if (error)
-        gate_close(made, 0);
-    else
-        *gate = made;
-    return error;
+    gate->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    gate->refused = options->refused;
+    gate->arg = options->arg;
+    return door_open(&gate->door, listen_fd, server->wake_fd, options) == AREG_OK &&
+           epoll_ctl(gate->epoll_fd, EPOLL_CTL_ADD, server->wake_fd, &event) == 0;
 }
 
 /* Close the connections that have sent everything; all if `is_late`. Returns whether any are left. */
@@ -377,10 +366,9 @@ static bool end_connections(struct gate *gate, bool is_late)
     return gate->sealed_count + gate->open_count > 0;
 }
 
-void gate_close(struct gate *gate, uint32_t linger_ms)
+static void gate_close(struct tcp_server *server, uint32_t linger_ms)
 {
-    if (!gate)
-        return;
+    struct gate *gate = gate_of(server);
     door_close(gate->door);
     const uint64_t until_ms = clock_now_ms() + linger_ms;
     while (end_connections(gate, clock_now_ms() >= until_ms)) {
@@ -392,5 +380,14 @@ void gate_close(struct gate *gate, uint32_t linger_ms)
     allow_unref(gate->list);
     allow_unref(gate->hosts);
     free(gate->slots);
-    free(gate);
 }
+
+const struct tcp_server_ops GATE_OPS = {
+    .struct_bytes = sizeof(struct gate),
+    .open = gate_open,
+    .close = gate_close,
+    .receive = gate_receive,
+    .send = gate_send,
+    .queued_bytes = gate_queued_bytes,
+    .wait = gate_wait,
+};

@@ -1,11 +1,11 @@
 /*
  * The socket of a host that has a key. It serves sealed connections, and open ones while the cluster is not closed, all
- * on one port. net/server/router.h creates it, and moves the packets.
+ * on one port. net/server/tcp_server.h opens it, and moves the packets.
  *
  * ZeroMQ is not used here: it buffers whatever a stranger sends, and cannot close a single connection. Strangers meet
  * only the door (net/server/door.h), which has a thread of its own.
  *
- * The functions belong to the router's thread, unless they say otherwise.
+ * The functions belong to the server's thread, unless they say otherwise.
  */
 #ifndef NET_SERVER_GATE_H
 #define NET_SERVER_GATE_H
@@ -15,8 +15,10 @@
 #include "net/crypto/key_file.h"
 
 struct gate;
-struct packet;
-struct peer_id;
+struct tcp_server;
+
+/** The gate of a server that was opened with gate_options; any thread. */
+struct gate *gate_of(struct tcp_server *server);
 
 /** Room for a numeric IP address, without a port. */
 enum { CALLER_ADDRESS_BYTES = 46 };
@@ -38,7 +40,7 @@ enum refusal {
     REFUSAL_FORGED,    /* a sealed packet was changed, invented or replayed */
     REFUSAL_COUNT,
 };
-/** Runs on the router's thread or on the door's, possibly on both at once. */
+/** Runs on the server's thread or on the door's, possibly on both at once. */
 typedef void refusal_fn(enum refusal refusal, const struct caller *caller, void *arg);
 
 struct gate_options {
@@ -60,14 +62,6 @@ void gate_set_list(struct gate *gate, struct allow_list *list, bool is_confirmed
 /** Prove another key on new connections; any thread. */
 void gate_set_key(struct gate *gate, const struct key_pair *own);
 
-/** The sender of the last packet, and its grant; lent until the next router_receive(). */
-const struct caller *gate_caller(const struct gate *gate, const struct grant **grant);
-
-/** Bytes queued for one peer. */
-uint64_t gate_queued_bytes(const struct gate *gate, const struct peer_id *peer);
-/** Sealed bytes queued for all peers. Their payloads were released when they were sealed. */
-uint64_t gate_sealed_bytes(const struct gate *gate);
-
 /** An address that has made open connections. */
 struct open_caller {
     char address[CALLER_ADDRESS_BYTES];
@@ -83,14 +77,5 @@ struct gate_figures {
     struct open_caller open_callers[OPEN_CALLER_COUNT_MAX]; /* those with connections, then the latest others */
 };
 void gate_figures(const struct gate *gate, struct gate_figures *figures);
-
-/* ---------------------------------------------------------------- for the router, whose functions these mirror */
-
-/** Takes `listen_fd`, also after an error. The eventfd `wake_fd` ends gate_wait(). AREG_ENOMEM, AREG_EIO. */
-enum areg_error gate_open(struct gate **gate, int listen_fd, int wake_fd, const struct gate_options *options) MUST_USE;
-void gate_close(struct gate *gate, uint32_t linger_ms);
-bool gate_receive(struct gate *gate, struct peer_id *from, struct packet *packet);
-bool gate_send(struct gate *gate, const struct peer_id *to, struct packet *packet);
-void gate_wait(struct gate *gate, int wait_ms);
 
 #endif

@@ -1,13 +1,60 @@
 #include "net/server/listener.h"
 
 #include "core/address.h"
+#include "core/config.h"
 #include "net/socket/stream.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <ifaddrs.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+union ip_address {
+    struct sockaddr any;
+    struct sockaddr_in v4; /* both have the port at the same place */
+    struct sockaddr_in6 v6;
+};
+
+/** The parts of an address. */
+struct endpoint {
+    char host[ADDRESS_BYTES_MAX + 1];
+    bool has_brackets;
+    uint32_t zone; /* the interface after '%'; 0: none */
+    uint16_t port; /* 0: a free one */
+};
+
+/** As address_is_valid(), but host and port may be "*". */
+static bool parse(const char *address, struct endpoint *endpoint)
+{
+    static const char any_host[] = "tcp://*:";
+    char valid[ADDRESS_BYTES_MAX + 1];
+    if (snprintf(valid, sizeof valid, "%s", address) > ADDRESS_BYTES_MAX)
+        return false;
+    if (strncmp(valid, any_host, strlen(any_host)) == 0)
+        *strchr(valid, '*') = '0'; /* short for 0.0.0.0 */
+    char *colon = strrchr(valid, ':');
+    const bool has_any_port = colon && strcmp(colon, ":*") == 0;
+    if (has_any_port)
+        colon[1] = '1';
+    if (!address_is_valid(valid))
+        return false;
+    const char *port = address_split(valid, endpoint->host);
+    endpoint->port = has_any_port ? 0 : (uint16_t)strtoul(port, NULL, 10);
+    endpoint->has_brackets = strchr(valid, '[') != NULL;
+    char *zone = strrchr(endpoint->host, '%');
+    if (!zone)
+        return true;
+    *zone++ = 0;
+    endpoint->zone = if_nametoindex(zone);
+    if (endpoint->zone == 0)
+        endpoint->zone = (uint32_t)strtoul(zone, NULL, 10);
+    return endpoint->zone != 0;
+}
 
 static bool print_bound(int fd, char bound[ADDRESS_BYTES_MAX + 1])
 {
@@ -23,14 +70,24 @@ static bool print_bound(int fd, char bound[ADDRESS_BYTES_MAX + 1])
     return true;
 }
 
-static int listen_at(const struct addrinfo *at, char bound[ADDRESS_BYTES_MAX + 1])
+/** Returns the descriptor, or -1 with errno. */
+static int listen_at(const struct sockaddr *ip, const struct endpoint *endpoint, char bound[ADDRESS_BYTES_MAX + 1])
 {
     const int on = 1;
-    const int fd = socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int off = 0;
+    const bool is_v6 = ip->sa_family == AF_INET6;
+    union ip_address at;
+    const socklen_t at_bytes = is_v6 ? sizeof at.v6 : sizeof at.v4;
+    memcpy(&at, ip, at_bytes);
+    at.v4.sin_port = htons(endpoint->port);
+    if (is_v6 && endpoint->zone)
+        at.v6.sin6_scope_id = endpoint->zone;
+    const int fd = socket(ip->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -1;
-    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 && stream_set_options(fd) &&
-        bind(fd, at->ai_addr, at->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0 && print_bound(fd, bound))
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+        (!is_v6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) == 0) && stream_set_options(fd) &&
+        bind(fd, &at.any, at_bytes) == 0 && listen(fd, SOMAXCONN) == 0 && print_bound(fd, bound))
         return fd;
     const int cause = errno;
     close(fd);
@@ -38,40 +95,86 @@ static int listen_at(const struct addrinfo *at, char bound[ADDRESS_BYTES_MAX + 1
     return -1;
 }
 
-int listener_open(const char *address, char bound[ADDRESS_BYTES_MAX + 1])
+/** Try the interface of this name, and then the addresses of the name. Returns 0 or an errno. */
+static int listen_at_first(int *fd, const struct endpoint *endpoint, char bound[ADDRESS_BYTES_MAX + 1])
 {
-    char host[ADDRESS_BYTES_MAX + 1];
-    const char *port = address_split(address, host);
-    const struct addrinfo hints = {.ai_flags = AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
-    struct addrinfo *found = NULL;
-    if (getaddrinfo(host, *port == '*' ? "0" : port, &hints, &found) != 0) {
-        errno = EADDRNOTAVAIL;
-        return -1;
+    int cause = EADDRNOTAVAIL;
+    struct ifaddrs *interfaces;
+    if (getifaddrs(&interfaces) == 0) {
+        const int family = endpoint->has_brackets ? AF_INET6 : AF_INET;
+        for (const struct ifaddrs *at = interfaces; at && cause == EADDRNOTAVAIL; at = at->ifa_next)
+            if (at->ifa_addr && at->ifa_addr->sa_family == family && strcmp(at->ifa_name, endpoint->host) == 0)
+                cause = (*fd = listen_at(at->ifa_addr, endpoint, bound)) < 0 ? errno : 0;
+        freeifaddrs(interfaces);
     }
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *found;
+    if (cause != EADDRNOTAVAIL || getaddrinfo(endpoint->host, NULL, &hints, &found) != 0)
+        return cause;
     /* IPv4 first, as clients try them. */
     static const int families[] = {AF_INET, AF_INET6};
-    int fd = -1;
-    errno = EADDRNOTAVAIL;
     for (unsigned i = 0; i < sizeof families / sizeof families[0]; i++)
-        for (const struct addrinfo *at = found; at && fd < 0 && errno == EADDRNOTAVAIL; at = at->ai_next)
+        for (const struct addrinfo *at = found; at && cause == EADDRNOTAVAIL; at = at->ai_next)
             if (at->ai_family == families[i])
-                fd = listen_at(at, bound);
-    const int cause = errno;
+                cause = (*fd = listen_at(at->ai_addr, endpoint, bound)) < 0 ? errno : 0;
     freeaddrinfo(found);
-    errno = cause;
-    return fd;
+    return cause;
 }
 
-enum areg_error listener_error(const char *address, int cause, char why[NET_WHY_BYTES])
+enum areg_error listener_open(int *fd, const char *address, char bound[ADDRESS_BYTES_MAX + 1], char why[NET_WHY_BYTES])
 {
+    struct endpoint endpoint = {0};
+    if (!parse(address, &endpoint)) {
+        snprintf(why, NET_WHY_BYTES,
+                 "an address must have the form tcp://HOST:PORT, not \"%.128s\"; for example tcp://10.0.0.1:7600 or "
+                 "tcp://[::]:7600",
+                 address);
+        return AREG_EINVAL;
+    }
+    const int cause = listen_at_first(fd, &endpoint, bound);
+    if (cause == 0)
+        return AREG_OK;
     if (cause == EADDRINUSE) {
         snprintf(why, NET_WHY_BYTES, "the address %s is in use by another process", address);
         return AREG_EBUSY;
     }
-    if (cause == ENODEV || cause == EADDRNOTAVAIL || cause == EINVAL) {
-        snprintf(why, NET_WHY_BYTES, "the address %s does not belong to this machine", address);
+    if (cause == ENODEV || cause == EADDRNOTAVAIL || cause == EAFNOSUPPORT || cause == EINVAL) {
+        snprintf(why, NET_WHY_BYTES,
+                 "the address %s does not belong to this machine; to listen on all its addresses, use tcp://0.0.0.0%s",
+                 address, strrchr(address, ':'));
         return AREG_EINVAL;
     }
     snprintf(why, NET_WHY_BYTES, "cannot listen on %s: %s", address, strerror(cause));
     return AREG_EIO;
+}
+
+/** 0: `fd` is no IP socket. -1: it is not open. */
+static int port_of(int fd)
+{
+    union ip_address own = {0};
+    socklen_t own_bytes = sizeof own;
+    if (getsockname(fd, &own.any, &own_bytes) != 0)
+        return errno == EBADF ? -1 : 0;
+    return own.any.sa_family == AF_INET || own.any.sa_family == AF_INET6 ? ntohs(own.v4.sin_port) : 0;
+}
+
+void listener_make_room(int fd)
+{
+    const int spare_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    if (spare_fd >= 0) {
+        close(spare_fd);
+        return;
+    }
+    const int own_port = port_of(fd);
+    for (int other = getdtablesize() - 1; other >= 0; other--) {
+        const int port = port_of(other);
+        if (port < 0)
+            return; /* it was closed meanwhile, so there is room */
+        if (port == own_port && other != fd) {
+            /* If another thread reuses the number at this very moment, it loses a new connection, and connects again.
+             */
+            shutdown(other, SHUT_RDWR);
+            return;
+        }
+    }
 }

@@ -1,6 +1,4 @@
-/*
- * Opens the listening socket of a host with a key, and words the errors of both kinds of host.
- */
+/* The listening socket of a host, with or without a key. */
 #ifndef NET_SERVER_LISTENER_H
 #define NET_SERVER_LISTENER_H
 
@@ -11,11 +9,19 @@
 enum { NET_WHY_BYTES = 256 };
 
 /**
- * Listen on "tcp://HOST:PORT", without blocking; the port may be "*" for a free one. `bound` gets the numeric address.
- * Returns the descriptor, or -1 with errno.
+ * Listen on "tcp://HOST:PORT", without blocking. HOST is an IP address, a name, "*" for 0.0.0.0, or an interface: "lo"
+ * means its first IPv4 address, and "[lo]" its first IPv6 address. "[::]" takes IPv4 connections, too. PORT may be "*"
+ * for a free one. `bound` gets the numeric address.
+ * Returns AREG_EINVAL (no such address here), AREG_EBUSY (in use), AREG_EIO; `why` is a sentence.
  */
-int listener_open(const char *address, char bound[ADDRESS_BYTES_MAX + 1]);
-/** The error and its sentence for the errno of a failed bind. */
-enum areg_error listener_error(const char *address, int cause, char why[NET_WHY_BYTES]);
+enum areg_error listener_open(int *fd, const char *address, char bound[ADDRESS_BYTES_MAX + 1],
+                              char why[NET_WHY_BYTES]) MUST_USE;
+
+/**
+ * If the process has no descriptor for a waiting connection, shut down the listener's connection with the highest
+ * descriptor. That is usually the newest one, so the waiting connections take turns at one descriptor, and the older
+ * connections stay. The owner of the connection finds it lost, and closes it.
+ */
+void listener_make_room(int fd);
 
 #endif

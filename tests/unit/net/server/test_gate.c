@@ -12,7 +12,7 @@
 enum { KEY_NONE, KEY_HOST, KEY_NEXT_HOST, KEY_ADMIN, KEY_WRITER, KEY_STRANGER };
 
 static struct {
-    struct router *router;
+    struct tcp_server *server;
     struct dealers *dealers;
     struct allow_list *list;
     atomic_uint refusal_counts[REFUSAL_COUNT];
@@ -38,7 +38,7 @@ static void change(struct allow_record record, bool is_closed)
     record.version = allow_next_version(before);
     assert_int_equal(allow_create(&changes, &record, 1, (struct allow_closing){is_closed, record.version}), AREG_OK);
     assert_int_equal(allow_merge(&world.list, before, changes), AREG_OK);
-    gate_set_list(router_gate(world.router), world.list, true);
+    gate_set_list(gate_of(world.server), world.list, true);
     allow_unref(before);
     allow_unref(changes);
 }
@@ -60,14 +60,14 @@ static int set_up_unconfirmed(void **state)
     char why[NET_WHY_BYTES];
     assert_int_equal(allow_create(&world.list, records, 3, (struct allow_closing){0}), AREG_OK);
     const struct gate_options options = {.host = {"s1"}, .own = &own, .list = world.list, .refused = count_refusal};
-    assert_int_equal(router_create_gate(&world.router, "tcp://127.0.0.1:*", &options, why), AREG_OK);
+    assert_int_equal(tcp_server_open(&world.server, "tcp://127.0.0.1:*", &options, why), AREG_OK);
     return dealers_create(&world.dealers);
 }
 
 static int set_up(void **state)
 {
     const int error = set_up_unconfirmed(state);
-    gate_set_list(router_gate(world.router), world.list, true);
+    gate_set_list(gate_of(world.server), world.list, true);
     return error;
 }
 
@@ -75,17 +75,17 @@ static int tear_down(void **state)
 {
     (void)state;
     dealers_destroy(world.dealers, 0);
-    router_destroy(world.router, 0);
+    tcp_server_close(world.server, 0);
     allow_unref(world.list);
     return 0;
 }
 
 /* Returns the peer's index, and lends its keyring. */
-static unsigned dial(const struct router *router, uint8_t key, uint8_t trusted_key, struct keyring **lent)
+static unsigned dial(const struct tcp_server *server, uint8_t key, uint8_t trusted_key, struct keyring **lent)
 {
     const struct key_pair own = pair_of(key), host = pair_of(trusted_key);
     struct keyring *keyring = key == KEY_NONE ? NULL : keyring_create(&own, &host.public, 1);
-    assert_int_equal(dealers_add_sealed(world.dealers, router_address(router), keyring), AREG_OK);
+    assert_int_equal(dealers_add_sealed(world.dealers, tcp_server_address(server), keyring), AREG_OK);
     keyring_unref(keyring);
     if (lent)
         *lent = keyring;
@@ -101,8 +101,8 @@ static void turn(uint64_t end_ms)
     enum denial denial;
     bool is_up;
     assert_true(now_ms() < end_ms);
-    router_wait(world.router, 0);
-    assert_false(router_receive(world.router, &from, &packet));
+    tcp_server_wait(world.server, 0);
+    assert_false(tcp_server_receive(world.server, &from, &packet));
     dealers_wait(world.dealers, 1);
     assert_false(dealers_receive(world.dealers, &index, &packet));
     while (dealers_next_change(world.dealers, &index, &is_up))
@@ -118,7 +118,7 @@ static void turn(uint64_t end_ms)
 static struct gate_figures figures(void)
 {
     struct gate_figures now;
-    gate_figures(router_gate(world.router), &now);
+    gate_figures(gate_of(world.server), &now);
     return now;
 }
 
@@ -132,19 +132,19 @@ static enum role echo(unsigned peer_index, size_t payload_bytes)
     AWAIT(dealers_is_up(world.dealers, peer_index));
     make_packet(&packet, 100, 3, payload_bytes);
     assert_true(dealers_send(world.dealers, peer_index, &packet));
-    await_at_router(world.router, world.dealers, &from, &packet);
-    gate_caller(router_gate(world.router), &grant);
+    await_at_server(world.server, world.dealers, &from, &packet);
+    tcp_server_caller(world.server, &grant);
     const enum role role = grant->role;
-    assert_true(answer(world.router, &from, &packet));
+    assert_true(answer(world.server, &from, &packet));
     for (const uint64_t end_ms = now_ms() + PATIENCE_MS; !dealers_receive(world.dealers, &index, &packet);) {
         assert_true(now_ms() < end_ms);
-        router_wait(world.router, 0);
+        tcp_server_wait(world.server, 0);
     }
     assert_int_equal(index, peer_index);
     assert_filled(packet.header, 100, 1);
     assert_filled(packet.payloads[2], payload_bytes, 4);
     packet_fini(&packet);
-    assert_int_equal(gate_sealed_bytes(router_gate(world.router)), 0);
+    assert_int_equal(tcp_server_sealed_bytes(world.server), 0);
     return role;
 }
 
@@ -153,8 +153,8 @@ static enum role echo(unsigned peer_index, size_t payload_bytes)
 static void sealed_and_open_connections_share_one_port(void **state)
 {
     (void)state;
-    const unsigned sealed = dial(world.router, KEY_WRITER, KEY_HOST, NULL);
-    const unsigned open = dial(world.router, KEY_NONE, KEY_NONE, NULL);
+    const unsigned sealed = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
+    const unsigned open = dial(world.server, KEY_NONE, KEY_NONE, NULL);
     for (size_t bytes = 1; bytes <= 4 << 20; bytes *= 2048) {
         assert_int_equal(echo(sealed, bytes), ROLE_WRITE);
         assert_int_equal(echo(open, bytes), ROLE_OPEN);
@@ -180,10 +180,10 @@ static void a_dealer_of_zeromq_is_served_while_the_cluster_is_open(void **state)
     struct peer_id from;
     char text[8];
     assert_int_equal(zmq_setsockopt(socket, ZMQ_RCVTIMEO, &patience_ms, sizeof patience_ms), 0);
-    assert_int_equal(zmq_connect(socket, router_address(world.router)), 0);
+    assert_int_equal(zmq_connect(socket, tcp_server_address(world.server)), 0);
     assert_int_equal(zmq_send(socket, "hello", 5, 0), 5);
-    await_at_router(world.router, NULL, &from, &packet);
-    assert_true(answer(world.router, &from, &packet));
+    await_at_server(world.server, NULL, &from, &packet);
+    assert_true(answer(world.server, &from, &packet));
     assert_int_equal(zmq_recv(socket, text, sizeof text, 0), 5);
     assert_memory_equal(text, "hello", 5);
     zmq_close(socket);
@@ -217,7 +217,7 @@ static void pings_whose_answers_nobody_reads_fill_no_queue(void **state)
 static void an_unlisted_key_is_refused_until_it_is_added(void **state)
 {
     (void)state;
-    const unsigned peer = dial(world.router, KEY_STRANGER, KEY_HOST, NULL);
+    const unsigned peer = dial(world.server, KEY_STRANGER, KEY_HOST, NULL);
     AWAIT(world.denials[peer] == DENIAL_UNLISTED);
     assert_true(world.refusal_counts[REFUSAL_UNLISTED] > 0);
     assert_int_equal(figures().sealed_count, 0);
@@ -229,7 +229,7 @@ static void a_removed_key_gets_no_further_packet_through(void **state)
 {
     (void)state;
     struct packet packet;
-    const unsigned peer = dial(world.router, KEY_WRITER, KEY_HOST, NULL);
+    const unsigned peer = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
     echo(peer, 1);
     make_packet(&packet, 10, 0, 0);
     assert_true(dealers_send(world.dealers, peer, &packet));
@@ -241,7 +241,7 @@ static void a_removed_key_gets_no_further_packet_through(void **state)
 static void a_new_role_applies_to_a_connected_client(void **state)
 {
     (void)state;
-    const unsigned peer = dial(world.router, KEY_WRITER, KEY_HOST, NULL);
+    const unsigned peer = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
     echo(peer, 1);
     change(record_of(KEY_WRITER, ROLE_READ), false);
     AWAIT(dealers_proof(world.dealers, peer).role == ROLE_READ);
@@ -251,8 +251,8 @@ static void a_new_role_applies_to_a_connected_client(void **state)
 static void closing_ends_open_connections_and_tells_them_why(void **state)
 {
     (void)state;
-    const unsigned sealed = dial(world.router, KEY_WRITER, KEY_HOST, NULL);
-    const unsigned open = dial(world.router, KEY_NONE, KEY_NONE, NULL);
+    const unsigned sealed = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
+    const unsigned open = dial(world.server, KEY_NONE, KEY_NONE, NULL);
     echo(open, 1);
     change(record_of(KEY_ADMIN, ROLE_ADMIN), true);
     AWAIT(world.denials[open] == DENIAL_NO_KEY);
@@ -263,7 +263,7 @@ static void closing_ends_open_connections_and_tells_them_why(void **state)
 static void a_client_does_not_show_its_key_to_an_unknown_host(void **state)
 {
     (void)state;
-    const unsigned peer = dial(world.router, KEY_STRANGER, KEY_NEXT_HOST, NULL);
+    const unsigned peer = dial(world.server, KEY_STRANGER, KEY_NEXT_HOST, NULL);
     AWAIT(world.denials[peer] == DENIAL_HOST_UNTRUSTED);
     assert_int_equal(world.refusal_counts[REFUSAL_UNLISTED], 0);
 }
@@ -273,8 +273,10 @@ static void an_unknown_host_is_not_reported_while_another_seed_may_still_send_it
     (void)state;
     struct keyring *keyring;
     char address[ADDRESS_BYTES_MAX + 1];
-    const int mute_fd = listener_open("tcp://127.0.0.1:*", address);
-    const unsigned unknown = dial(world.router, KEY_WRITER, KEY_NEXT_HOST, &keyring);
+    char why[NET_WHY_BYTES];
+    int mute_fd;
+    assert_int_equal(listener_open(&mute_fd, "tcp://127.0.0.1:*", address, why), AREG_OK);
+    const unsigned unknown = dial(world.server, KEY_WRITER, KEY_NEXT_HOST, &keyring);
     assert_int_equal(dealers_add_sealed(world.dealers, address, keyring), AREG_OK);
     AWAIT(figures().handshake_count == 1);
     AWAIT(figures().handshake_count == 0);
@@ -288,7 +290,7 @@ static void a_client_follows_the_rotation_of_a_hosts_key(void **state)
     (void)state;
     struct keyring *keyring;
     const struct key_pair old = pair_of(KEY_HOST), next = pair_of(KEY_NEXT_HOST);
-    const unsigned peer = dial(world.router, KEY_WRITER, KEY_HOST, &keyring);
+    const unsigned peer = dial(world.server, KEY_WRITER, KEY_HOST, &keyring);
     echo(peer, 1);
     change(record_of(KEY_NEXT_HOST, ROLE_HOST), false);
     AWAIT(keyring_trusts(keyring, &next.public, &(struct host_id){"s1"}));
@@ -296,14 +298,14 @@ static void a_client_follows_the_rotation_of_a_hosts_key(void **state)
     remove_key(KEY_HOST, ROLE_HOST);
     AWAIT(world.denials[peer] == DENIAL_HOST_UNTRUSTED);
     assert_false(keyring_trusts(keyring, &old.public, &(struct host_id){"s1"}));
-    gate_set_key(router_gate(world.router), &next);
+    gate_set_key(gate_of(world.server), &next);
     echo(peer, 1);
 }
 
 static void only_a_keyring_that_allows_it_reaches_a_host_without_a_key(void **state)
 {
     (void)state;
-    struct router *plain = router_on_free_port();
+    struct tcp_server *plain = server_on_free_port();
     struct keyring *keyring;
     const unsigned peer = dial(plain, KEY_WRITER, KEY_HOST, &keyring);
     AWAIT(world.denials[peer] == DENIAL_HOST_OPEN);
@@ -312,21 +314,21 @@ static void only_a_keyring_that_allows_it_reaches_a_host_without_a_key(void **st
     assert_int_equal(dealers_proof(world.dealers, peer).role, ROLE_OPEN);
     keyring_allow_open(keyring, false);
     AWAIT(!dealers_is_up(world.dealers, peer));
-    router_destroy(plain, 0);
+    tcp_server_close(plain, 0);
 }
 
 static void an_unconfirmed_list_admits_only_admins_and_refuses_nobody(void **state)
 {
     (void)state;
-    const unsigned writer = dial(world.router, KEY_WRITER, KEY_HOST, NULL);
-    const unsigned stranger = dial(world.router, KEY_STRANGER, KEY_HOST, NULL);
-    const unsigned open = dial(world.router, KEY_NONE, KEY_NONE, NULL);
-    const unsigned admin = dial(world.router, KEY_ADMIN, KEY_HOST, NULL);
+    const unsigned writer = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
+    const unsigned stranger = dial(world.server, KEY_STRANGER, KEY_HOST, NULL);
+    const unsigned open = dial(world.server, KEY_NONE, KEY_NONE, NULL);
+    const unsigned admin = dial(world.server, KEY_ADMIN, KEY_HOST, NULL);
     assert_int_equal(echo(admin, 1), ROLE_ADMIN);
     AWAIT(figures().handshake_count == 0);
     assert_int_equal(figures().sealed_count + figures().open_count, 1);
     assert_int_equal(world.denials[stranger], DENIAL_NONE);
-    gate_set_list(router_gate(world.router), world.list, true);
+    gate_set_list(gate_of(world.server), world.list, true);
     echo(writer, 1);
     echo(open, 1);
     AWAIT(world.denials[stranger] == DENIAL_UNLISTED);
@@ -337,10 +339,10 @@ static void an_address_in_use_is_named(void **state)
     (void)state;
     const struct key_pair own = pair_of(KEY_HOST);
     const struct gate_options options = {.host = {"s2"}, .own = &own, .list = world.list, .refused = count_refusal};
-    struct router *second;
+    struct tcp_server *second;
     char why[NET_WHY_BYTES];
-    assert_int_equal(router_create_gate(&second, router_address(world.router), &options, why), AREG_EBUSY);
-    assert_non_null(strstr(why, router_address(world.router)));
+    assert_int_equal(tcp_server_open(&second, tcp_server_address(world.server), &options, why), AREG_EBUSY);
+    assert_non_null(strstr(why, tcp_server_address(world.server)));
 }
 
 #define GATE_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)

@@ -1,10 +1,10 @@
 /*
- * A router and a set of dealers in one thread, on a free port of loopback; for tests.
+ * A server and a set of dealers in one thread, on a free port of loopback; for tests.
  */
 #ifndef TESTS_NET_PAIR_H
 #define TESTS_NET_PAIR_H
 
-#include "net/server/router.h"
+#include "net/server/tcp_server.h"
 #include "net/socket/dealers.h"
 
 #include <setjmp.h>
@@ -25,12 +25,12 @@ static inline uint64_t now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-static inline struct router *router_on_free_port(void)
+static inline struct tcp_server *server_on_free_port(void)
 {
-    struct router *router = NULL;
+    struct tcp_server *server = NULL;
     char why[NET_WHY_BYTES] = "";
-    assert_int_equal(router_create(&router, "tcp://127.0.0.1:*", why), AREG_OK);
-    return router;
+    assert_int_equal(tcp_server_open(&server, "tcp://127.0.0.1:*", NULL, why), AREG_OK);
+    return server;
 }
 
 /** A counted slice of `bytes` bytes that all depend on `seed`. */
@@ -52,11 +52,11 @@ static inline void assert_filled(struct slice slice, size_t bytes, uint8_t seed)
 }
 
 /** Answer a peer that has taken all that came before. */
-static inline bool answer(struct router *router, const struct peer_id *to, struct packet *packet)
+static inline bool answer(struct tcp_server *server, const struct peer_id *to, struct packet *packet)
 {
     struct ledger *ledger = ledger_create();
     assert_non_null(ledger);
-    const bool sent = router_send(router, to, packet, ledger);
+    const bool sent = tcp_server_send(server, to, packet, ledger);
     ledger_unref(ledger);
     return sent;
 }
@@ -115,18 +115,18 @@ static inline void await_change(struct dealers *dealers, unsigned awaited_index,
 
 /** What the kernel does not take at once leaves while the sender is at work; NULL: it has ended, or is a socket of
  * ZeroMQ. */
-static inline void await_at_router(struct router *router, struct dealers *sender, struct peer_id *from,
+static inline void await_at_server(struct tcp_server *server, struct dealers *sender, struct peer_id *from,
                                    struct packet *packet)
 {
     const uint64_t end_ms = now_ms() + PATIENCE_MS;
     while (now_ms() < end_ms) {
-        if (router_receive(router, from, packet))
+        if (tcp_server_receive(server, from, packet))
             return;
         if (sender)
             dealers_wait(sender, 0);
-        router_wait(router, 1);
+        tcp_server_wait(server, 1);
     }
-    fail_msg("no packet at the router");
+    fail_msg("no packet at the server");
 }
 
 static inline void await_at_dealers(struct dealers *dealers, unsigned *peer_index, struct packet *packet)

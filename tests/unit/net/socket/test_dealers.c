@@ -1,4 +1,4 @@
-/* The client's sockets against real routers on loopback. */
+/* The client's sockets against real servers on loopback. */
 #include "tests/unit/net/socket/pair.h"
 
 #include <arpa/inet.h>
@@ -10,11 +10,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static struct dealers *dealers_to(struct router *router)
+static struct dealers *dealers_to(struct tcp_server *server)
 {
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, router_address(router)), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(server)), AREG_OK);
     await_change(dealers, 0, true);
     return dealers;
 }
@@ -44,8 +44,8 @@ static void await_quiet(struct dealers *dealers)
 static void packets_of_every_shape_travel_there_and_back(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
-    struct dealers *dealers = dealers_to(router);
+    struct tcp_server *server = server_on_free_port();
+    struct dealers *dealers = dealers_to(server);
     static const size_t sizes[] = {0,    1,      33,     FRAME_COPY_BYTES_MAX - 1, FRAME_COPY_BYTES_MAX, 8191,
                                    8192, 100000, 1 << 20};
     static const unsigned counts[] = {0, 1, 2, 7};
@@ -57,8 +57,8 @@ static void packets_of_every_shape_travel_there_and_back(void **state)
             const size_t header_bytes = 1 + sizes[i] / 2;
             make_packet(&packet, header_bytes, counts[j], sizes[i]);
             assert_true(dealers_send(dealers, 0, &packet));
-            await_at_router(router, dealers, &from, &packet);
-            assert_true(answer(router, &from, &packet));
+            await_at_server(server, dealers, &from, &packet);
+            assert_true(answer(server, &from, &packet));
             await_at_dealers(dealers, &peer_index, &packet);
             assert_int_equal(peer_index, 0);
             assert_filled(packet.header, header_bytes, 1);
@@ -72,9 +72,9 @@ static void packets_of_every_shape_travel_there_and_back(void **state)
     assert_int_equal(dealers_counters(dealers)->packets_sent, packet_count);
     assert_int_equal(dealers_counters(dealers)->packets_received, packet_count);
     assert_int_equal(dealers_counters(dealers)->bytes_sent, dealers_counters(dealers)->bytes_received);
-    assert_int_equal(router_counters(router)->bytes_sent, dealers_counters(dealers)->bytes_sent);
+    assert_int_equal(tcp_server_counters(server)->bytes_sent, dealers_counters(dealers)->bytes_sent);
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 struct watched_memory {
@@ -92,19 +92,19 @@ static void note_freed(void *memory, void *arg)
 static void large_payloads_are_lent_and_given_back(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
-    struct dealers *dealers = dealers_to(router);
+    struct tcp_server *server = server_on_free_port();
+    struct dealers *dealers = dealers_to(server);
     enum { BYTES = 1 << 20 };
     struct watched_memory watched = {.memory = calloc(1, BYTES)};
     struct packet packet = {.header = filled_slice(10, 1), .payload_count = 1};
     packet.payloads[0] = slice_of(buffer_wrap(watched.memory, BYTES, note_freed, &watched), 0, BYTES);
     assert_true(dealers_send(dealers, 0, &packet));
     struct peer_id from;
-    await_at_router(router, dealers, &from, &packet);
+    await_at_server(server, dealers, &from, &packet);
     assert_int_equal(packet.payloads[0].bytes, BYTES);
     packet_fini(&packet);
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
     assert_true(watched.is_freed);
     free(watched.memory);
 }
@@ -112,11 +112,11 @@ static void large_payloads_are_lent_and_given_back(void **state)
 static void packets_for_a_host_that_is_down_are_dropped_not_kept(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
-    struct dealers *dealers = dealers_to(router);
+    struct tcp_server *server = server_on_free_port();
+    struct dealers *dealers = dealers_to(server);
     char address[ADDRESS_BYTES_MAX + 1];
-    strcpy(address, router_address(router));
-    router_destroy(router, 0);
+    strcpy(address, tcp_server_address(server));
+    tcp_server_close(server, 0);
     await_change(dealers, 0, false);
     assert_false(dealers_is_up(dealers, 0));
 
@@ -126,16 +126,16 @@ static void packets_for_a_host_that_is_down_are_dropped_not_kept(void **state)
     assert_int_equal(dealers_counters(dealers)->packets_unsent, 1);
 
     char why[NET_WHY_BYTES];
-    assert_int_equal(router_create(&router, address, why), AREG_OK);
+    assert_int_equal(tcp_server_open(&server, address, NULL, why), AREG_OK);
     await_change(dealers, 0, true);
     make_packet(&packet, 200, 0, 0);
     assert_true(dealers_send(dealers, 0, &packet));
     struct peer_id from;
-    await_at_router(router, dealers, &from, &packet);
+    await_at_server(server, dealers, &from, &packet);
     assert_filled(packet.header, 200, 1);
     packet_fini(&packet);
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 static void a_stalled_host_pins_a_bounded_number_of_bytes(void **state)
@@ -170,19 +170,19 @@ static void a_stalled_host_pins_a_bounded_number_of_bytes(void **state)
 static void one_descriptor_stands_for_input_timers_and_the_callers_own_work(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
-    struct dealers *dealers = dealers_to(router);
+    struct tcp_server *server = server_on_free_port();
+    struct dealers *dealers = dealers_to(server);
     struct packet packet;
     struct peer_id from;
     unsigned peer_index;
     make_packet(&packet, 100, 0, 0);
     assert_true(dealers_send(dealers, 0, &packet));
-    await_at_router(router, dealers, &from, &packet);
+    await_at_server(server, dealers, &from, &packet);
 
     /* Input: two packets, and the second one signals no more once the first has been received. */
     struct packet again = {.header = slice_ref(packet.header)};
-    assert_true(answer(router, &from, &packet));
-    assert_true(answer(router, &from, &again));
+    assert_true(answer(server, &from, &packet));
+    assert_true(answer(server, &from, &again));
     dealers_arm(dealers, false);
     assert_true(is_readable(dealers, PATIENCE_MS));
     await_at_dealers(dealers, &peer_index, &packet);
@@ -207,22 +207,22 @@ static void one_descriptor_stands_for_input_timers_and_the_callers_own_work(void
     dealers_set_timer(dealers, 0);
     assert_true(is_readable(dealers, PATIENCE_MS));
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 static void sending_does_not_swallow_the_news_of_a_reply(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
-    struct dealers *dealers = dealers_to(router);
+    struct tcp_server *server = server_on_free_port();
+    struct dealers *dealers = dealers_to(server);
     struct packet packet;
     struct peer_id from;
     unsigned peer_index;
     make_packet(&packet, 100, 0, 0);
     assert_true(dealers_send(dealers, 0, &packet));
-    await_at_router(router, dealers, &from, &packet);
+    await_at_server(server, dealers, &from, &packet);
     await_quiet(dealers);
-    assert_true(answer(router, &from, &packet));
+    assert_true(answer(server, &from, &packet));
     assert_true(is_readable(dealers, PATIENCE_MS));
 
     /* A send looks at what has happened, and takes in the signal, if it has not looked for about a millisecond. */
@@ -236,7 +236,7 @@ static void sending_does_not_swallow_the_news_of_a_reply(void **state)
     assert_true(dealers_receive(dealers, &peer_index, &packet));
     packet_fini(&packet);
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 /** Bursts both ways in one thread: every packet arrives although ZeroMQ signals only once, and late. */
@@ -244,12 +244,12 @@ static void no_packet_is_overlooked_in_bursts(void **state)
 {
     (void)state;
     enum { HOST_COUNT = 3, ROUND_COUNT = 200, BURST = 40 };
-    struct router *routers[HOST_COUNT];
+    struct tcp_server *servers[HOST_COUNT];
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
     for (unsigned i = 0; i < HOST_COUNT; i++) {
-        routers[i] = router_on_free_port();
-        assert_int_equal(dealers_add(dealers, router_address(routers[i])), AREG_OK);
+        servers[i] = server_on_free_port();
+        assert_int_equal(dealers_add(dealers, tcp_server_address(servers[i])), AREG_OK);
         await_change(dealers, i, true);
     }
     for (unsigned round = 0; round < ROUND_COUNT; round++) {
@@ -262,8 +262,8 @@ static void no_packet_is_overlooked_in_bursts(void **state)
             assert_true(dealers_send(dealers, i % HOST_COUNT, &packet));
         }
         for (unsigned i = 0; i < HOST_COUNT * BURST; i++) {
-            await_at_router(routers[i % HOST_COUNT], dealers, &from, &packet);
-            assert_true(answer(routers[i % HOST_COUNT], &from, &packet));
+            await_at_server(servers[i % HOST_COUNT], dealers, &from, &packet);
+            assert_true(answer(servers[i % HOST_COUNT], &from, &packet));
         }
         for (unsigned i = 0; i < HOST_COUNT * BURST; i++) {
             await_at_dealers(dealers, &peer_index, &packet);
@@ -275,14 +275,14 @@ static void no_packet_is_overlooked_in_bursts(void **state)
     }
     dealers_destroy(dealers, 0);
     for (unsigned i = 0; i < HOST_COUNT; i++)
-        router_destroy(routers[i], 0);
+        tcp_server_close(servers[i], 0);
 }
 
 static void what_is_queued_leaves_before_a_lingering_end(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
-    struct dealers *dealers = dealers_to(router);
+    struct tcp_server *server = server_on_free_port();
+    struct dealers *dealers = dealers_to(server);
     struct packet packet;
     for (unsigned i = 0; i < 20; i++) {
         make_packet(&packet, 100, 1, 50000);
@@ -291,47 +291,47 @@ static void what_is_queued_leaves_before_a_lingering_end(void **state)
     dealers_destroy(dealers, PATIENCE_MS);
     struct peer_id from;
     for (unsigned i = 0; i < 20; i++) {
-        await_at_router(router, NULL, &from, &packet);
+        await_at_server(server, NULL, &from, &packet);
         packet_fini(&packet);
     }
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 static void a_lingering_end_does_not_read_from_a_connection_that_it_has_closed(void **state)
 {
     (void)state;
-    struct router *routers[] = {router_on_free_port(), router_on_free_port()};
-    struct dealers *dealers = dealers_to(routers[0]);
+    struct tcp_server *servers[] = {server_on_free_port(), server_on_free_port()};
+    struct dealers *dealers = dealers_to(servers[0]);
     struct packet packet;
     struct peer_id from;
-    assert_int_equal(dealers_add(dealers, router_address(routers[1])), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(servers[1])), AREG_OK);
     await_change(dealers, 1, true);
     make_packet(&packet, 100, 0, 0);
     assert_true(dealers_send(dealers, 0, &packet));
-    await_at_router(routers[0], dealers, &from, &packet);
-    assert_true(answer(routers[0], &from, &packet));
+    await_at_server(servers[0], dealers, &from, &packet);
+    assert_true(answer(servers[0], &from, &packet));
     dealers_wait(dealers, PATIENCE_MS); /* The reply is noticed, and stays unread. */
     make_packet(&packet, 100, 1, 16 << 20);
     assert_true(dealers_send(dealers, 1, &packet));
     dealers_destroy(dealers, PATIENCE_MS);
-    await_at_router(routers[1], NULL, &from, &packet);
+    await_at_server(servers[1], NULL, &from, &packet);
     packet_fini(&packet);
-    router_destroy(routers[0], 0);
-    router_destroy(routers[1], 0);
+    tcp_server_close(servers[0], 0);
+    tcp_server_close(servers[1], 0);
 }
 
 static void a_host_is_found_by_its_name(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
+    struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     char address[ADDRESS_BYTES_MAX + 1];
-    snprintf(address, sizeof address, "tcp://localhost%s", strrchr(router_address(router), ':'));
+    snprintf(address, sizeof address, "tcp://localhost%s", strrchr(tcp_server_address(server), ':'));
     assert_int_equal(dealers_create(&dealers), AREG_OK);
     assert_int_equal(dealers_add(dealers, address), AREG_OK);
     await_change(dealers, 0, true);
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 static atomic_uint unknown_count;
@@ -365,25 +365,25 @@ int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo
 static void an_unknown_name_is_looked_up_again(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
+    struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     char address[ADDRESS_BYTES_MAX + 1];
-    snprintf(address, sizeof address, "tcp://soon.example%s", strrchr(router_address(router), ':'));
+    snprintf(address, sizeof address, "tcp://soon.example%s", strrchr(tcp_server_address(server), ':'));
     assert_int_equal(dealers_create(&dealers), AREG_OK);
     assert_int_equal(dealers_add(dealers, address), AREG_OK);
     await_change(dealers, 0, true);
     assert_int_equal(unknown_count, 2);
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 static void a_host_that_is_connected_lacks_no_descriptor(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
+    struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     char address[ADDRESS_BYTES_MAX + 1];
-    snprintf(address, sizeof address, "tcp://starved.example%s", strrchr(router_address(router), ':'));
+    snprintf(address, sizeof address, "tcp://starved.example%s", strrchr(tcp_server_address(server), ':'));
     assert_int_equal(dealers_create(&dealers), AREG_OK);
     assert_int_equal(dealers_add(dealers, address), AREG_OK);
     await_change(dealers, 0, true);
@@ -399,14 +399,14 @@ static void a_host_that_is_connected_lacks_no_descriptor(void **state)
         assert_false(dealers_are_starved(dealers));
     }
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 static void only_what_had_to_wait_for_room_is_a_sign_of_life(void **state)
 {
     (void)state;
-    struct router *router = router_on_free_port();
-    struct dealers *dealers = dealers_to(router);
+    struct tcp_server *server = server_on_free_port();
+    struct dealers *dealers = dealers_to(server);
     struct packet packet;
     struct peer_id from;
     for (unsigned i = 0; i < 5; i++) { /* the kernel accepts these even if the peer reads nothing */
@@ -418,12 +418,12 @@ static void only_what_had_to_wait_for_room_is_a_sign_of_life(void **state)
     make_packet(&packet, 200, 1, BYTES);
     assert_true(dealers_send(dealers, 0, &packet));
     for (unsigned i = 0; i < 6; i++) {
-        await_at_router(router, dealers, &from, &packet);
+        await_at_server(server, dealers, &from, &packet);
         packet_fini(&packet);
     }
     assert_in_range(dealers_left_bytes(dealers, 0), 1, BYTES);
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 static void a_host_is_found_again_after_a_protocol_error(void **state)
@@ -453,40 +453,40 @@ static void a_host_is_found_again_after_a_protocol_error(void **state)
     close(caller);
     close(listener);
 
-    struct router *router = NULL;
+    struct tcp_server *server = NULL;
     char why[NET_WHY_BYTES];
-    assert_int_equal(router_create(&router, address, why), AREG_OK);
+    assert_int_equal(tcp_server_open(&server, address, NULL, why), AREG_OK);
     await_change(dealers, 0, true);
     dealers_destroy(dealers, 0);
-    router_destroy(router, 0);
+    tcp_server_close(server, 0);
 }
 
 static void a_new_host_takes_the_lowest_free_number(void **state)
 {
     (void)state;
-    struct router *routers[3];
+    struct tcp_server *servers[3];
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
     for (unsigned i = 0; i < 3; i++) {
-        routers[i] = router_on_free_port();
-        assert_int_equal(dealers_add(dealers, router_address(routers[i])), AREG_OK);
+        servers[i] = server_on_free_port();
+        assert_int_equal(dealers_add(dealers, tcp_server_address(servers[i])), AREG_OK);
         await_change(dealers, i, true);
     }
     dealers_remove(dealers, 1);
     assert_int_equal(dealers_count(dealers), 3);
-    assert_int_equal(dealers_add(dealers, router_address(routers[1])), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(servers[1])), AREG_OK);
     await_change(dealers, 1, true);
     for (unsigned i = 0; i < 3; i++) {
         struct packet packet;
         struct peer_id from;
         make_packet(&packet, 100, 0, 0);
         assert_true(dealers_send(dealers, i, &packet));
-        await_at_router(routers[i], dealers, &from, &packet);
+        await_at_server(servers[i], dealers, &from, &packet);
         packet_fini(&packet);
     }
     dealers_destroy(dealers, 0);
     for (unsigned i = 0; i < 3; i++)
-        router_destroy(routers[i], 0);
+        tcp_server_close(servers[i], 0);
 }
 
 static void bad_addresses_are_refused(void **state)
