@@ -20,7 +20,6 @@ struct connection {
     struct grant grant;
     struct sighting *sighting; /* of an open connection; NULL: none */
     uint64_t sealed_bytes;     /* its share of the gate's */
-    bool awaits_room;
 };
 
 /** An address that has made open connections. */
@@ -131,14 +130,14 @@ static struct connection *add(struct gate *gate, const struct arrival *arrival)
 {
     struct connection *connection = find_free_slot(gate) ? malloc(sizeof *connection) : NULL;
     gate->serial = gate->serial % UINT32_MAX + 1;
-    struct epoll_event event = {.events = EPOLLIN, .data.u64 = (uint64_t)gate->serial << 32 | gate->free_slot};
-    if (!connection || epoll_ctl(gate->epoll_fd, EPOLL_CTL_ADD, stream_fd(arrival->stream), &event) != 0) {
+    const uint64_t id = (uint64_t)gate->serial << 32 | gate->free_slot;
+    if (!connection || !stream_watch(arrival->stream, gate->epoll_fd, id)) {
         stream_close(arrival->stream);
         free(connection);
         return NULL;
     }
-    *connection = (struct connection){
-        .id = event.data.u64, .stream = arrival->stream, .caller = arrival->caller, .grant = arrival->grant};
+    *connection =
+        (struct connection){.id = id, .stream = arrival->stream, .caller = arrival->caller, .grant = arrival->grant};
     gate->slots[gate->free_slot] = connection;
     ++*(connection->caller.has_key ? &gate->sealed_count : &gate->open_count);
     if (!connection->caller.has_key && (connection->sighting = sight(gate, connection->caller.address)))
@@ -148,20 +147,11 @@ static struct connection *add(struct gate *gate, const struct arrival *arrival)
 
 /* ---------------------------------------------------------------- sending */
 
-static void flush(struct gate *gate, struct connection *connection, bool has_room)
+static void count_sealed(struct gate *gate, struct connection *connection)
 {
-    if (has_room)
-        stream_write(connection->stream);
-    const uint64_t queued_bytes = stream_queued_bytes(connection->stream);
-    if (connection->caller.has_key) {
-        gate->base.sealed_bytes += queued_bytes - connection->sealed_bytes;
-        connection->sealed_bytes = queued_bytes;
-    }
-    if (connection->awaits_room == (queued_bytes > 0))
-        return;
-    connection->awaits_room = queued_bytes > 0;
-    struct epoll_event event = {.events = queued_bytes > 0 ? EPOLLIN | EPOLLOUT : EPOLLIN, .data.u64 = connection->id};
-    CHECK(epoll_ctl(gate->epoll_fd, EPOLL_CTL_MOD, stream_fd(connection->stream), &event) == 0);
+    const uint64_t sealed_bytes = connection->caller.has_key ? stream_queued_bytes(connection->stream) : 0;
+    gate->base.sealed_bytes += sealed_bytes - connection->sealed_bytes;
+    connection->sealed_bytes = sealed_bytes;
 }
 
 /* Takes the packet. */
@@ -172,7 +162,8 @@ static bool send_to(struct gate *gate, struct connection *connection, struct pac
         return false;
     }
     const bool is_queued = stream_queue(connection->stream, packet);
-    flush(gate, connection, !connection->awaits_room);
+    stream_flush(connection->stream);
+    count_sealed(gate, connection);
     return is_queued;
 }
 
@@ -203,8 +194,7 @@ static void review(struct gate *gate, struct connection *connection, bool lacks_
     if (may_stay && lacks_keys && connection->caller.has_key) {
         struct packet keys = {.payload_count = 1};
         keys.payloads[0] = gate->hosts ? slice_ref(gate->hosts->encoded) : (struct slice){0};
-        may_stay = gate->hosts && send_to(gate, connection, &keys) &&
-                   stream_queued_bytes(connection->stream) <= PEER_QUEUE_BYTES_MAX;
+        may_stay = gate->hosts && send_to(gate, connection, &keys);
     }
     if (!may_stay)
         drop(gate, connection);
@@ -264,8 +254,10 @@ static bool collect(struct gate *gate, int wait_ms)
         const struct epoll_event event = gate->events[i];
         struct connection *connection = find(gate, event.data.u64);
         is_woken |= event.data.u64 == WAKE_ID;
-        if (connection && (event.events & EPOLLOUT))
-            flush(gate, connection, true);
+        if (connection && (event.events & EPOLLOUT)) {
+            stream_write(connection->stream);
+            count_sealed(gate, connection);
+        }
         if (connection && (event.events & ~(uint32_t)EPOLLOUT))
             gate->events[gate->event_count++] = event;
     }
@@ -361,7 +353,7 @@ static bool gate_open(struct tcp_server *server, int listen_fd, const struct gat
 static bool end_connections(struct gate *gate, bool is_late)
 {
     for (uint32_t i = 0; i < gate->slot_count; i++)
-        if (gate->slots[i] && (is_late || !gate->slots[i]->awaits_room))
+        if (gate->slots[i] && (is_late || stream_queued_bytes(gate->slots[i]->stream) == 0))
             drop(gate, gate->slots[i]);
     return gate->sealed_count + gate->open_count > 0;
 }

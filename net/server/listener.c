@@ -144,7 +144,8 @@ enum areg_error listener_open(int *fd, const char *address, char bound[ADDRESS_B
                  address, strrchr(address, ':'));
         return AREG_EINVAL;
     }
-    snprintf(why, NET_WHY_BYTES, "cannot listen on %s: %s", address, strerror(cause));
+    char text[64];
+    snprintf(why, NET_WHY_BYTES, "cannot listen on %s: %s", address, strerror_r(cause, text, sizeof text));
     return AREG_EIO;
 }
 

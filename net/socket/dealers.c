@@ -1,6 +1,7 @@
 #include "net/socket/dealers.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/os/descriptor.h"
 #include "net/socket/lookup.h"
@@ -12,6 +13,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/socket.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -36,6 +38,7 @@ struct dealer {
     char tried[ADDRESS_BYTES_MAX + 1];  /* the address of `stream` */
     char worked[ADDRESS_BYTES_MAX + 1]; /* the last address that connected */
     unsigned attempt_count;             /* since the last stable connection */
+    unsigned absent_count;              /* attempts in a row that found nothing listening */
     uint64_t due_ns; /* when the present attempt is given up, or the next one begins; UINT64_MAX: it is connected */
     uint64_t up_ns;
     bool is_starved;         /* the last attempt failed for lack of a descriptor, a thread or memory */
@@ -43,7 +46,6 @@ struct dealer {
     bool was_lost;           /* went down since the last reported change */
     bool is_told_up;         /* the state last reported by dealers_next_change() */
     bool may_have_input;     /* the peer is in `ready` */
-    bool awaits_room;        /* something is queued */
     uint64_t left_bytes;     /* of former streams */
     struct keyring *keyring; /* one reference; NULL: the connection is open */
     uint64_t generation;     /* of the keyring, at the last review */
@@ -77,15 +79,15 @@ struct dealers {
 enum watched { WATCHED_SOCKET, WATCHED_LOOKUP, WATCHED_KINDS };
 enum { WATCHED_OTHER = DEALER_COUNT_MAX * WATCHED_KINDS, WATCHED_INTERRUPT };
 
-static bool watch(struct dealers *dealers, int fd, uint32_t what, uint32_t events)
+static bool watch(struct dealers *dealers, int fd, uint32_t what)
 {
-    struct epoll_event event = {.events = events, .data.u32 = what};
+    struct epoll_event event = {.events = EPOLLIN, .data.u64 = what};
     return epoll_ctl(dealers->epoll_fd, EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
 static void set_timer(struct dealers *dealers)
 {
-    const uint64_t wake_ns = dealers->wake_ns < dealers->due_ns ? dealers->wake_ns : dealers->due_ns;
+    const uint64_t wake_ns = u64_max(u64_min(dealers->wake_ns, dealers->due_ns), 1); /* 0 would turn the timer off */
     if (wake_ns == dealers->timer_ns)
         return;
     dealers->timer_ns = wake_ns;
@@ -93,8 +95,6 @@ static void set_timer(struct dealers *dealers)
     if (wake_ns != UINT64_MAX) {
         when.it_value.tv_sec = (time_t)(wake_ns / 1000000000);
         when.it_value.tv_nsec = (long)(wake_ns % 1000000000);
-        if (wake_ns == 0)
-            when.it_value.tv_nsec = 1; /* all zero would turn it off */
     }
     CHECK(timerfd_settime(dealers->timer_fd, TFD_TIMER_ABSTIME, &when, NULL) == 0);
 }
@@ -108,9 +108,8 @@ static bool open_parts(struct dealers *dealers)
     dealers->event_fd = descriptor_above_stderr(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
     dealers->interrupt_fd = descriptor_above_stderr(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
     return dealers->epoll_fd >= 0 && dealers->timer_fd >= 0 && dealers->event_fd >= 0 && dealers->interrupt_fd >= 0 &&
-           watch(dealers, dealers->timer_fd, WATCHED_OTHER, EPOLLIN) &&
-           watch(dealers, dealers->event_fd, WATCHED_OTHER, EPOLLIN) &&
-           watch(dealers, dealers->interrupt_fd, WATCHED_INTERRUPT, EPOLLIN);
+           watch(dealers, dealers->timer_fd, WATCHED_OTHER) && watch(dealers, dealers->event_fd, WATCHED_OTHER) &&
+           watch(dealers, dealers->interrupt_fd, WATCHED_INTERRUPT);
 }
 
 enum areg_error dealers_create(struct dealers **dealers)
@@ -119,7 +118,6 @@ enum areg_error dealers_create(struct dealers **dealers)
     if (!made)
         return AREG_ENOMEM;
     made->wake_ns = made->due_ns = made->timer_ns = UINT64_MAX;
-    made->epoll_fd = made->timer_fd = made->event_fd = made->interrupt_fd = -1;
     if (!open_parts(made)) {
         dealers_forget(made);
         dealers_free(made);
@@ -185,7 +183,6 @@ static void close_stream(struct dealers *dealers, unsigned peer_index)
     peer->left_bytes += stream_released_bytes(peer->stream);
     stream_close(peer->stream);
     peer->stream = NULL;
-    peer->awaits_room = false;
 }
 
 static void close_lookup(struct dealers *dealers, struct dealer *peer)
@@ -199,17 +196,14 @@ static void close_lookup(struct dealers *dealers, struct dealer *peer)
 static void set_due(struct dealers *dealers, struct dealer *peer, uint64_t due_ns)
 {
     peer->due_ns = due_ns;
-    if (due_ns < dealers->due_ns)
-        dealers->due_ns = due_ns;
+    dealers->due_ns = u64_min(dealers->due_ns, due_ns);
 }
 
 /** Plan the next attempt, after a time that doubles. It is partly random, so that not all clients of a host that comes
  * back connect at once. */
 static void plan_attempt(struct dealers *dealers, struct dealer *peer)
 {
-    const unsigned doublings = peer->attempt_count < 6 ? peer->attempt_count : 6;
-    const uint64_t doubled_ns = RETRY_NS_MIN << doublings;
-    const uint64_t wait_ns = doubled_ns < RETRY_NS_MAX ? doubled_ns : RETRY_NS_MAX;
+    const uint64_t wait_ns = u64_min(RETRY_NS_MIN << u64_min(peer->attempt_count, 6), RETRY_NS_MAX);
     const uint64_t time_ns = clock_now_ns();
     peer->attempt_count++;
     set_due(dealers, peer, time_ns + wait_ns / 2 + time_ns % (wait_ns / 2));
@@ -222,10 +216,8 @@ static void start_lookup(struct dealers *dealers, unsigned peer_index)
     peer->look_up_ns = clock_now_ns() + LOOK_UP_NS;
     peer->lookup = lookup_start(peer->address);
     peer->is_starved = !peer->lookup;
-    if (peer->lookup && watch(dealers, lookup_fd(peer->lookup), peer_index * WATCHED_KINDS + WATCHED_LOOKUP, EPOLLIN))
-        return;
-    lookup_drop(peer->lookup);
-    peer->lookup = NULL;
+    if (peer->lookup && !watch(dealers, lookup_fd(peer->lookup), peer_index * WATCHED_KINDS + WATCHED_LOOKUP))
+        close_lookup(dealers, peer);
 }
 
 /** Choose the next address to try: usually the one that worked last, since a restarted host comes back there. */
@@ -237,6 +229,13 @@ static void choose_number(struct dealer *peer)
             peer->number_index = i;
 }
 
+/** `cause` is the errno of an attempt to connect, or 0. */
+static void note_attempt(struct dealer *peer, int cause)
+{
+    const bool is_absent = cause == ECONNREFUSED || cause == EHOSTUNREACH || cause == ENETUNREACH;
+    peer->absent_count = is_absent ? peer->absent_count + 1 : 0;
+}
+
 /** Begin an attempt now. If that fails at once (no route, no descriptor), the next one is planned. */
 static void connect_now(struct dealers *dealers, unsigned peer_index)
 {
@@ -244,9 +243,9 @@ static void connect_now(struct dealers *dealers, unsigned peer_index)
     memcpy(peer->tried, peer->numbers.at[peer->number_index % peer->numbers.count], sizeof peer->tried);
     peer->stream = stream_open(peer->tried, peer->keyring);
     peer->is_starved = !peer->stream && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM);
-    if (peer->stream &&
-        watch(dealers, stream_fd(peer->stream), peer_index * WATCHED_KINDS + WATCHED_SOCKET, EPOLLIN | EPOLLOUT)) {
-        peer->awaits_room = true;
+    if (!peer->stream) {
+        note_attempt(peer, errno);
+    } else if (stream_watch(peer->stream, dealers->epoll_fd, peer_index * WATCHED_KINDS + WATCHED_SOCKET)) {
         set_due(dealers, peer, clock_now_ns() + CONNECT_NS_MAX);
         return;
     }
@@ -368,6 +367,8 @@ static void take_numbers(struct dealers *dealers, unsigned peer_index)
     close_lookup(dealers, peer);
     const bool is_first = peer->numbers.count == 0;
     peer->is_starved |= numbers.is_starved;
+    if (is_first)
+        peer->absent_count = numbers.count == 0 && !numbers.is_starved;
     if (numbers.count > 0)
         peer->numbers = numbers;
     if (is_first && numbers.count > 0)
@@ -422,6 +423,23 @@ void dealers_renew(struct dealers *dealers, unsigned peer_index)
 {
     CHECK(peer_index < dealers->count);
     lose(dealers, peer_index);
+}
+
+void dealers_retry_now(struct dealers *dealers, unsigned peer_index)
+{
+    CHECK(peer_index < dealers->count);
+    struct dealer *peer = &dealers->peers[peer_index];
+    if (peer->stream)
+        return;
+    peer->attempt_count = 0;
+    try_again(dealers, peer_index);
+}
+
+bool dealers_is_absent(const struct dealers *dealers, unsigned peer_index)
+{
+    CHECK(peer_index < dealers->count);
+    const struct dealer *peer = &dealers->peers[peer_index];
+    return peer->absent_count > 0 && peer->absent_count >= peer->numbers.count;
 }
 
 unsigned dealers_count(const struct dealers *dealers)
@@ -500,32 +518,16 @@ bool dealers_next_refusal(struct dealers *dealers, unsigned *peer_index, enum de
 
 /* ---------------------------------------------------------------- packets */
 
-/** Watch for EPOLLOUT only while bytes are queued. */
-static void watch_room(struct dealers *dealers, unsigned peer_index)
-{
-    struct dealer *peer = &dealers->peers[peer_index];
-    const bool awaits_room = stream_queued_bytes(peer->stream) > 0;
-    if (awaits_room == peer->awaits_room)
-        return;
-    struct epoll_event event = {.events = awaits_room ? EPOLLIN | EPOLLOUT : EPOLLIN,
-                                .data.u32 = peer_index * WATCHED_KINDS + WATCHED_SOCKET};
-    CHECK(epoll_ctl(dealers->epoll_fd, EPOLL_CTL_MOD, stream_fd(peer->stream), &event) == 0);
-    peer->awaits_room = awaits_room;
-}
-
 bool dealers_queue(struct dealers *dealers, unsigned peer_index, struct packet *packet)
 {
     CHECK(peer_index < dealers->count);
     struct dealer *peer = &dealers->peers[peer_index];
     const uint64_t bytes = packet_bytes(packet);
     /* If the caller has not been told of a reconnect yet, the packet was made for the old connection. */
-    const bool can_take = peer->is_up && peer->is_told_up && !peer->was_lost &&
-                          stream_queued_bytes(peer->stream) + bytes <= PEER_QUEUE_BYTES_MAX;
-    bool sent = false;
-    if (can_take)
-        sent = stream_queue(peer->stream, packet);
-    else
+    const bool can_take = peer->is_up && peer->is_told_up && !peer->was_lost;
+    if (!can_take)
         packet_fini(packet);
+    const bool sent = can_take && stream_queue(peer->stream, packet);
     dealers->counters.packets_sent += sent;
     dealers->counters.bytes_sent += sent ? bytes : 0;
     dealers->counters.packets_unsent += !sent;
@@ -535,11 +537,8 @@ bool dealers_queue(struct dealers *dealers, unsigned peer_index, struct packet *
 void dealers_flush(struct dealers *dealers, unsigned peer_index)
 {
     CHECK(peer_index < dealers->count);
-    const struct dealer *peer = &dealers->peers[peer_index];
-    if (!peer->is_up || peer->awaits_room)
-        return;
-    stream_write(peer->stream);
-    watch_room(dealers, peer_index);
+    if (dealers->peers[peer_index].is_up)
+        stream_flush(dealers->peers[peer_index].stream);
 }
 
 bool dealers_send(struct dealers *dealers, unsigned peer_index, struct packet *packet)
@@ -556,7 +555,6 @@ static void take_greeting(struct dealers *dealers, unsigned peer_index)
     const struct dealer *peer = &dealers->peers[peer_index];
     switch (stream_receive(peer->stream, &dealers->inbox, &packet)) {
     case STREAM_QUIET:
-        watch_room(dealers, peer_index);
         return;
     case STREAM_UP:
         if (dealers->inbox.begin == dealers->inbox.end && (!peer->keyring || is_still_trusted(peer))) {
@@ -581,12 +579,15 @@ static void take_event(struct dealers *dealers, unsigned peer_index, uint32_t ev
     struct dealer *peer = &dealers->peers[peer_index];
     if (!peer->stream)
         return;
-    if (!peer->is_up)
+    if (!peer->is_up) {
+        int cause = 0;
+        if (events & EPOLLERR)
+            (void)getsockopt(stream_fd(peer->stream), SOL_SOCKET, SO_ERROR, &cause, &(socklen_t){sizeof cause});
+        note_attempt(peer, cause);
         set_due(dealers, peer, clock_now_ns() + CONNECT_NS_MAX); /* the attempt makes progress: give it more time */
-    if (events & EPOLLOUT) {
-        stream_write(peer->stream);
-        watch_room(dealers, peer_index);
     }
+    if (events & EPOLLOUT)
+        stream_write(peer->stream);
     if (!(events & ~(uint32_t)EPOLLOUT))
         return;
     if (peer->is_up)
@@ -664,7 +665,7 @@ void dealers_sleep(const struct dealers *dealers, struct dealers_news *news, int
     const int event_count = epoll_wait(dealers->epoll_fd, events, DEALERS_NEWS_MAX, wait_ms);
     news->count = event_count > 0 ? (unsigned)event_count : 0;
     for (unsigned i = 0; i < news->count; i++) {
-        news->at[i].what = events[i].data.u32;
+        news->at[i].what = (uint32_t)events[i].data.u64;
         news->at[i].events = events[i].events;
     }
 }

@@ -53,6 +53,10 @@ enum areg_error dealers_add_sealed(struct dealers *dealers, const char *address,
 void dealers_remove(struct dealers *dealers, unsigned peer_index);
 /** The peer has been silent for too long: connect to it anew. */
 void dealers_renew(struct dealers *dealers, unsigned peer_index);
+/** If the peer waits for its next attempt to connect, begin that attempt now. */
+void dealers_retry_now(struct dealers *dealers, unsigned peer_index);
+/** Whether nothing listens at the peer's address: connections are refused, or its machine or name does not exist. */
+bool dealers_is_absent(const struct dealers *dealers, unsigned peer_index);
 /** One more than the highest number in use. */
 unsigned dealers_count(const struct dealers *dealers);
 

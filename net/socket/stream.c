@@ -3,6 +3,7 @@
 #include "core/address.h"
 #include "core/check.h"
 #include "core/limits.h"
+#include "core/minmax.h"
 #include "core/os/descriptor.h"
 #include "net/crypto/sealed.h"
 
@@ -13,6 +14,7 @@
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/random.h>
 #include <sys/socket.h>
@@ -28,8 +30,11 @@ struct part {
 
 struct stream {
     int fd;
-    bool is_broken;  /* nothing can be sent any more; what has come can still be read */
-    bool is_drained; /* the last read did not fill its buffers */
+    int epoll_fd; /* -1: it is not watched */
+    uint64_t epoll_id;
+    bool awaits_room; /* it is watched for EPOLLOUT */
+    bool is_broken;   /* nothing can be sent any more; what has come can still be read */
+    bool is_drained;  /* the last read did not fill its buffers */
     bool is_ended;
     struct keyring *keyring;
     struct handshake *handshake; /* a client's, while it is under way; else NULL */
@@ -143,7 +148,7 @@ static struct stream *create(void)
         free(parts);
         return NULL;
     }
-    stream->fd = -1;
+    stream->fd = stream->epoll_fd = -1;
     stream->parts = parts;
     stream->part_room = PART_ROOM_MIN;
     zmtp_reader_init(&stream->reader);
@@ -163,6 +168,7 @@ struct stream *stream_open(const char *number, struct keyring *keyring)
     struct stream *stream = create();
     if (stream && (keyring ? begin_handshake(stream, keyring) : say_hello(stream)) &&
         (stream->fd = connect_to(to)) >= 0) {
+        stream->awaits_room = true;
         freeaddrinfo(to);
         return stream;
     }
@@ -238,6 +244,20 @@ int stream_fd(const struct stream *stream)
     return stream->fd;
 }
 
+static bool set_events(const struct stream *stream, int operation)
+{
+    struct epoll_event event = {.events = stream->awaits_room ? EPOLLIN | EPOLLOUT : EPOLLIN,
+                                .data.u64 = stream->epoll_id};
+    return epoll_ctl(stream->epoll_fd, operation, stream->fd, &event) == 0;
+}
+
+bool stream_watch(struct stream *stream, int epoll_fd, uint64_t id)
+{
+    stream->epoll_fd = epoll_fd;
+    stream->epoll_id = id;
+    return set_events(stream, EPOLL_CTL_ADD);
+}
+
 /* ---------------------------------------------------------------- sending */
 
 static struct part *part_at(const struct stream *stream, size_t index)
@@ -291,7 +311,7 @@ static void note_gone(struct stream *stream, size_t bytes)
     while (stream->part_count > 0) {
         struct part *part = part_at(stream, 0);
         const size_t left_bytes = part->head_bytes + part->body.bytes - stream->gone_bytes;
-        const size_t gone_bytes = bytes < left_bytes ? bytes : left_bytes;
+        const size_t gone_bytes = u64_min(bytes, left_bytes);
         stream->gone_bytes += gone_bytes;
         bytes -= gone_bytes;
         if (gone_bytes < left_bytes)
@@ -312,7 +332,7 @@ static size_t list_pieces(const struct stream *stream, struct iovec pieces[SEND_
     size_t gone_bytes = stream->gone_bytes;
     for (size_t i = 0; i < stream->part_count && count + 2 <= SEND_PIECE_COUNT_MAX; i++) {
         struct part *part = part_at(stream, i);
-        const size_t head_gone_bytes = gone_bytes < part->head_bytes ? gone_bytes : part->head_bytes;
+        const size_t head_gone_bytes = u64_min(gone_bytes, part->head_bytes);
         const size_t body_gone_bytes = gone_bytes - head_gone_bytes;
         if (head_gone_bytes < part->head_bytes)
             pieces[count++] = (struct iovec){part->head + head_gone_bytes, part->head_bytes - head_gone_bytes};
@@ -343,8 +363,18 @@ void stream_write(struct stream *stream)
             drop_parts(stream);
         }
         if (gone < 0 ? errno != EINTR : (size_t)gone < offered_bytes)
-            return;
+            break;
     }
+    if (stream->awaits_room != (stream->queued_bytes > 0)) {
+        stream->awaits_room = !stream->awaits_room;
+        CHECK(stream->epoll_fd < 0 || set_events(stream, EPOLL_CTL_MOD));
+    }
+}
+
+void stream_flush(struct stream *stream)
+{
+    if (!stream->awaits_room)
+        stream_write(stream);
 }
 
 /** Copy a borrowed slice, since queued slices need an owner. */
@@ -358,17 +388,18 @@ static bool own(struct slice *slice)
 
 bool stream_queue(struct stream *stream, struct packet *packet)
 {
+    const bool can_take = !stream->is_broken && stream->queued_bytes + packet_bytes(packet) <= PEER_QUEUE_BYTES_MAX;
     if (stream->facts.is_sealed) {
         /* Make room first: a packet that is sealed must be sent, or the next one would not open. */
         const bool is_queued =
-            !stream->is_broken && make_room(stream, 1) && queue_bytes(stream, sealed_write(&stream->lanes.out, packet));
+            can_take && make_room(stream, 1) && queue_bytes(stream, sealed_write(&stream->lanes.out, packet));
         packet_fini(packet);
         return is_queued;
     }
-    bool ok = make_room(stream, 1 + packet->payload_count) && own(&packet->header);
+    bool ok = can_take && make_room(stream, 1 + packet->payload_count) && own(&packet->header);
     for (unsigned i = 0; ok && i < packet->payload_count; i++)
         ok = own(&packet->payloads[i]);
-    if (!ok || stream->is_broken) {
+    if (!ok) {
         packet_fini(packet);
         return false;
     }
@@ -421,7 +452,7 @@ static enum stream_news fill(struct stream *stream, struct inbox *inbox)
     stream->is_drained = come < (ssize_t)(body_bytes + sizeof inbox->at);
     if (come <= 0)
         return come < 0 && errno == EAGAIN ? STREAM_QUIET : STREAM_LOST;
-    const size_t direct_bytes = (size_t)come < body_bytes ? (size_t)come : body_bytes;
+    const size_t direct_bytes = u64_min((size_t)come, body_bytes);
     if (is_sealed)
         sealed_reader_fill(&stream->sealed, direct_bytes);
     else if (direct_bytes)

@@ -54,12 +54,19 @@ struct stream_facts {
 const struct stream_facts *stream_facts(const struct stream *stream);
 
 int stream_fd(const struct stream *stream);
+/** Enter an epoll set under this id: for EPOLLIN, and for EPOLLOUT while it connects or the kernel has no room. */
+bool stream_watch(struct stream *stream, int epoll_fd, uint64_t id);
 
-/** Queue a packet, which is taken in any case. False: dropped, because the connection is lost or memory is short. */
+/**
+ * Queue a packet, which is taken in any case. False: dropped, because the connection is lost, memory is short, or
+ * PEER_QUEUE_BYTES_MAX is reached.
+ */
 bool stream_queue(struct stream *stream, struct packet *packet);
-/** Send as much of the queue as the kernel takes. */
+/** Send as much of the queue as the kernel takes. Call it after EPOLLOUT. */
 void stream_write(struct stream *stream);
-/** Bytes that the kernel has not accepted yet. If there are any, wait until the descriptor is writable. */
+/** The same, unless the stream waits for EPOLLOUT. */
+void stream_flush(struct stream *stream);
+/** Bytes that the kernel has not accepted yet. */
 uint64_t stream_queued_bytes(const struct stream *stream);
 /**
  * Total bytes that the kernel accepted after its buffer had been full. Only those prove that the peer is reading; bytes
