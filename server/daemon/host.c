@@ -143,7 +143,7 @@ static enum areg_error open_store(struct host *host, const struct settings *sett
         return AREG_EIO;
     }
     /* At every start: an admin may have made the directory just now. */
-    if (settings->sync && !flush_name(settings->data)) {
+    if (settings->sync == STORAGE_SYNC_BATCH && !flush_name(settings->data)) {
         snprintf(why, HOST_WHY_BYTES, "%s: cannot flush its parent directory: %s", settings->data, strerror(errno));
         return AREG_EIO;
     }
@@ -151,7 +151,7 @@ static enum areg_error open_store(struct host *host, const struct settings *sett
         .path = settings->data,
         .quota_bytes = settings->quota_bytes,
         .reserve_bytes = settings->reserve_bytes,
-        .sync = settings->sync,
+        .sync = settings->sync == STORAGE_SYNC_BATCH,
     };
     char store_why[STORE_WHY_BYTES] = "";
     const enum areg_error error = store_lmdb_open(&host->store, &options, store_why);
@@ -497,7 +497,8 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
                           const struct log *log, char why[HOST_WHY_BYTES])
 {
     *host = (struct host){.started_ns = clock_now_ns(),
-                          .sync = settings->sync,
+                          .settings_lock = PTHREAD_MUTEX_INITIALIZER,
+                          .settings = *settings,
                           .log = log,
                           .cluster = cluster,
                           .data = settings->data,
@@ -530,6 +531,23 @@ void host_close(struct host *host)
     if (host->replica && host_may_serve(host))
         tidy(host);
     close_parts(host);
+}
+
+struct settings host_settings(struct host *host)
+{
+    pthread_mutex_lock(&host->settings_lock);
+    const struct settings snapshot = host->settings;
+    pthread_mutex_unlock(&host->settings_lock);
+    return snapshot;
+}
+
+void host_reload(struct host *host, const struct settings *loaded)
+{
+    pthread_mutex_lock(&host->settings_lock);
+    settings_reload(&host->settings, loaded);
+    pthread_mutex_unlock(&host->settings_lock);
+    if (host->store)
+        store_set_quota(host->store, loaded->quota_bytes, loaded->reserve_bytes);
 }
 
 /* ---------------------------------------------------------------- the fence */

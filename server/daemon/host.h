@@ -26,7 +26,8 @@ struct host {
     struct host_id id;
     uint64_t incarnation;
     uint64_t started_ns;
-    bool sync;
+    pthread_mutex_t settings_lock;
+    struct settings settings;     /* under that lock: see host_settings() */
     struct scrub_pace first_pace; /* as at the start */
     const struct log *log;        /* borrowed */
     struct cluster *cluster;      /* borrowed */
@@ -71,6 +72,14 @@ enum areg_error host_accept_data(const char *path, bool *was_fenced, char why[HO
 struct config_snapshot *host_configs(struct host *host);
 /** The writer: publish a new snapshot. After an error (AREG_ENOMEM, or of the store), the old one stays. */
 enum areg_error host_publish_configs(struct host *host, struct store_txn *txn) MUST_USE;
+
+/**
+ * Any thread: a snapshot of the settings in force. A thread that sleeps for long must be woken by service_reload(). The
+ * strings are those of the start, and are lent for the life of the host.
+ */
+struct settings host_settings(struct host *host);
+/** Publish the settings that reload, and apply the limits of the store. `loaded` is borrowed. */
+void host_reload(struct host *host, const struct settings *loaded);
 
 /** Any thread. */
 static inline enum fence_state host_fence_state(const struct host *host)

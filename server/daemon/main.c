@@ -33,6 +33,7 @@ struct options {
     bool wants_help;
     bool wants_version;
     bool wants_check;
+    bool wants_description;
     bool is_quiet;
     bool is_verbose;
     uint64_t ready_fd;
@@ -55,8 +56,8 @@ static const char EXAMPLES[] =
     "Flags override the environment (AREG_STORAGE_QUOTA for storage.quota), which overrides the settings file.\n"
     "--check shows the value of each setting, and where it comes from.\n"
     "\n"
-    "signals: TERM and INT finish the accepted requests, then exit; HUP reloads quota, reserve, inflight, the key\n"
-    "file and the allow file; USR1 writes the host's status to the log.\n"
+    "signals: TERM and INT finish the accepted requests, then exit; HUP reloads the key file, the allow file,\n"
+    "and the settings that --describe marks with \"reloads\"; USR1 writes the host's status to the log.\n"
     "\n"
     "exit codes: 0 ok, 1 error, 2 usage or settings.\n"
     "\n"
@@ -84,10 +85,11 @@ __attribute__((format(printf, 1, 2))) static void complain(const char *format, .
 
 /* ---------------------------------------------------------------- command line */
 
-enum { OWN_FLAG_COUNT = 8 };
+enum { OWN_FLAG_COUNT = 9, HELP_BYTES = 192 };
 
 /** The flags of the program, then those of the settings, then a terminating entry. */
-static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT + SETTING_COUNT + 1])
+static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT + SETTING_COUNT + 1],
+                       char helps[SETTING_COUNT][HELP_BYTES])
 {
     const struct flag own[OWN_FLAG_COUNT] = {
         {.name = "config",
@@ -99,6 +101,9 @@ static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT
         {.name = "check",
          .to = &options->wants_check,
          .help = "check and show the settings and the files that they name, then exit"},
+        {.name = "describe",
+         .to = &options->wants_description,
+         .help = "list all settings and metrics, with tabs between the columns, and exit"},
         {.name = "accept-data",
          .kind = FLAG_TEXT,
          .to = &options->accepted,
@@ -116,13 +121,17 @@ static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT
         {.name = "help", .letter = 'h', .to = &options->wants_help, .help = "show this help and exit"},
     };
     unsigned count = 0;
-    for (unsigned i = 0; i < SETTING_COUNT; i++)
-        if (setting_flag((enum setting_id)i))
-            flags[count++] = (struct flag){.name = setting_flag((enum setting_id)i),
+    for (unsigned i = 0; i < SETTING_COUNT; i++) {
+        const struct setting *row = &SETTINGS[i];
+        if (row->fallback)
+            snprintf(helps[i], HELP_BYTES, "%s (default: %s)", row->help, row->fallback);
+        if (row->flag)
+            flags[count++] = (struct flag){.name = row->flag,
                                            .kind = FLAG_TEXT,
                                            .to = &options->sources.flags[i],
-                                           .value_name = setting_value_name((enum setting_id)i),
-                                           .help = setting_help((enum setting_id)i)};
+                                           .value_name = row->value_name,
+                                           .help = row->fallback ? helps[i] : row->help};
+    }
     for (unsigned i = 0; i < OWN_FLAG_COUNT; i++)
         flags[count++] = own[i];
     flags[count] = (struct flag){0};
@@ -131,10 +140,11 @@ static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT
 static bool parse(struct options *options, int argc, char **argv)
 {
     struct flag flags[OWN_FLAG_COUNT + SETTING_COUNT + 1];
+    char helps[SETTING_COUNT][HELP_BYTES];
     struct command_line line;
     char why[COMMAND_LINE_WHY_BYTES];
     options->ready_fd = NO_FD;
-    make_flags(options, flags);
+    make_flags(options, flags, helps);
     if (command_line_parse(flags, argc - 1, argv + 1, &line, why) != AREG_OK) {
         complain("%s; see aregd --help", why);
         return false;
@@ -266,41 +276,33 @@ static void say_ready(const struct host_program *program)
 }
 
 /** On an error nothing changes. */
-static enum areg_error reload_credentials(struct host_program *program, const struct settings *after,
-                                          char why[CONF_WHY_BYTES])
-{
-    struct credentials credentials;
-    if (!program->settings.secret || !after->secret)
-        return AREG_OK;
-    const enum areg_error error = credentials_load(&credentials, after, why);
-    if (error != AREG_OK)
-        return error;
-    service_set_credentials(program->service, &credentials);
-    credentials_fini(&credentials);
-    return AREG_OK;
-}
-
 static void reload(struct host_program *program)
 {
     struct settings after;
-    char why[CONF_WHY_BYTES];
-    if (settings_load(&after, &program->options.sources, why) != AREG_OK ||
-        reload_credentials(program, &after, why) != AREG_OK) {
-        log_write(&program->log, LOG_ERROR, "settings are unchanged: %s", why);
+    struct credentials credentials = {0};
+    char text[CONF_WHY_BYTES];
+    enum areg_error error = settings_load(&after, &program->options.sources, text);
+    const bool has_key = program->settings.secret && after.secret;
+    if (error == AREG_OK && has_key)
+        error = credentials_load(&credentials, &after, text);
+    if (error != AREG_OK) {
+        log_write(&program->log, LOG_ERROR, "settings are unchanged: %s", text);
         settings_fini(&after);
         return;
     }
     const enum setting_id changed = settings_changed(&program->settings, &after);
     if (changed != SETTING_COUNT)
         log_write(&program->log, LOG_WARN, "%s has changed: this takes effect at the next start",
-                  setting_name(changed));
-    if (program->host.store)
-        store_set_quota(program->host.store, after.quota_bytes, after.reserve_bytes);
-    service_set_inflight(program->service, after.limits.inflight_max);
-    service_set_scrub(program->service, after.scrub);
-    log_write(&program->log, LOG_INFO, "settings reloaded: quota %s, reserve %s, inflight %s",
-              after.texts[SETTING_STORAGE_QUOTA].text, after.texts[SETTING_STORAGE_RESERVE].text,
-              after.texts[SETTING_LIMITS_INFLIGHT].text);
+                  SETTINGS[changed].name);
+    host_reload(&program->host, &after);
+    service_reload(program->service, has_key ? &credentials : NULL);
+    size_t used = 0;
+    for (unsigned i = 0; i < SETTING_COUNT && used < sizeof text; i++)
+        if (SETTINGS[i].reloads && after.texts[i].text)
+            used += (size_t)snprintf(text + used, sizeof text - used, "%s%s %s", used ? ", " : "", SETTINGS[i].name,
+                                     after.texts[i].text);
+    log_write(&program->log, LOG_INFO, "settings reloaded: %s", text);
+    credentials_fini(&credentials);
     settings_fini(&after);
 }
 
@@ -365,14 +367,14 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
     log_write(&program->log, LOG_INFO, "areg %d.%d.%d, cluster \"%s\", data %s, incarnation %016" PRIx64,
               AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH, program->cluster->name,
               program->settings.data, program->host.incarnation);
-    if (!program->settings.sync)
+    if (program->settings.sync == STORAGE_SYNC_NONE)
         log_write(&program->log, LOG_WARN,
                   "sync = none: a power failure may lose acknowledged writes; use it only for experiments");
     say_key(program);
     const char *listen = program->settings.listen;
     if (!listen)
         listen = program->cluster->hosts[cluster_host_index(program->cluster, &program->host.id)].address;
-    error = service_start(&program->service, &program->host, listen, &program->settings.limits, why);
+    error = service_start(&program->service, &program->host, listen, why);
     if (error != AREG_OK) {
         log_write(&program->log, LOG_ERROR, "%s", why);
         host_close(&program->host);
@@ -389,7 +391,7 @@ static enum exit_code serve(struct host_program *program)
 {
     sigset_t awaited;
     block_signals(&awaited); /* before there is any other thread */
-    heap_tune(program->settings.limits.memory_bytes);
+    heap_tune(program->settings.memory_bytes);
     if (!raise_descriptor_limit(&program->log))
         return EXIT_CODE_ERROR;
     if (log_start(&program->log) != AREG_OK) {
@@ -473,7 +475,9 @@ int main(int argc, char **argv)
         return EXIT_CODE_USAGE;
     if (program.options.wants_version)
         printf("aregd %d.%d.%d\n", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
-    if (program.options.wants_version || program.options.wants_help)
+    if (program.options.wants_description)
+        settings_describe(stdout);
+    if (program.options.wants_version || program.options.wants_help || program.options.wants_description)
         return EXIT_CODE_OK;
     if (program.options.accepted && argc > 3) {
         complain("--accept-data goes with no other flag; see aregd --help");

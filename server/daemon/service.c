@@ -593,11 +593,11 @@ static enum areg_error start_clients(struct service *service)
     return error ? error : warden_start(service->host->warden, service->jobs, service->agent);
 }
 
-static enum areg_error start(struct service *service, const char *address, const struct limits *limits,
-                             char why[NET_WHY_BYTES])
+static enum areg_error start(struct service *service, const char *address, char why[NET_WHY_BYTES])
 {
+    const struct settings settings = host_settings(service->host);
     snprintf(why, NET_WHY_BYTES, "out of memory");
-    service->jobs = work_queue_create(limits->inflight_max, limits->memory_bytes / 16 * 3);
+    service->jobs = work_queue_create((unsigned)settings.inflight_max, settings.memory_bytes / 16 * 3);
     service->refusals = refusals_create(service->host->log);
     if (!service->jobs || !service->refusals)
         return AREG_ENOMEM;
@@ -607,7 +607,7 @@ static enum areg_error start(struct service *service, const char *address, const
         return error;
     snprintf(why, NET_WHY_BYTES, "out of memory");
     service->done = done_queue_create();
-    service->peers = peers_create(service->router, limits->memory_bytes, service->host->incarnation ^ clock_now_ns());
+    service->peers = peers_create(service->router, settings.memory_bytes, service->host->incarnation ^ clock_now_ns());
     service->errands = errands_create(service->router);
     if (!service->done || !service->peers || !service->errands ||
         (service->host->store && start_clients(service) != AREG_OK))
@@ -630,8 +630,7 @@ static enum areg_error start(struct service *service, const char *address, const
     return AREG_ENOMEM;
 }
 
-enum areg_error service_start(struct service **service, struct host *host, const char *address,
-                              const struct limits *limits, char why[NET_WHY_BYTES])
+enum areg_error service_start(struct service **service, struct host *host, const char *address, char why[NET_WHY_BYTES])
 {
     struct service *made = calloc(1, sizeof *made);
     if (!made) {
@@ -639,7 +638,7 @@ enum areg_error service_start(struct service **service, struct host *host, const
         return AREG_ENOMEM;
     }
     made->host = host;
-    const enum areg_error error = start(made, address, limits, why);
+    const enum areg_error error = start(made, address, why);
     if (error != AREG_OK) {
         free_parts(made, 0);
         return error;
@@ -670,20 +669,16 @@ void service_stop(struct service *service)
     free_parts(service, LINGER_MS);
 }
 
-void service_set_inflight(struct service *service, unsigned inflight_max)
+void service_reload(struct service *service, const struct credentials *credentials)
 {
-    work_queue_set_limit(service->jobs, inflight_max);
-}
-
-void service_set_scrub(struct service *service, struct scrub_pace pace)
-{
-    if (service->agent)
-        repairs_set_pace(agent_repairs(service->agent), pace);
-}
-
-void service_set_credentials(struct service *service, const struct credentials *credentials)
-{
-    keeper_reload(service->keeper, credentials);
+    const struct settings settings = host_settings(service->host);
+    work_queue_set_limit(service->jobs, (unsigned)settings.inflight_max);
+    if (credentials)
+        keeper_reload(service->keeper, credentials);
+    if (service->agent) {
+        repairs_set_pace(agent_repairs(service->agent), settings.scrub);
+        agent_wake(service->agent);
+    }
 }
 
 void service_dump(struct service *service)

@@ -14,18 +14,17 @@ struct service;
 
 /** Bind to `address` and start the threads; `host` is lent until service_stop(). On an error `why` is a sentence. */
 enum areg_error service_start(struct service **service, struct host *host, const char *address,
-                              const struct limits *limits, char why[NET_WHY_BYTES]) MUST_USE;
+                              char why[NET_WHY_BYTES]) MUST_USE;
 /** Where it listens, with the number of the port; lent for the life of the service. */
 const char *service_address(const struct service *service);
 /** Accept nothing more, finish what was accepted, send the replies, end the threads, and free. */
 void service_stop(struct service *service);
 
-/** Any thread: change the limit of requests that wait for the writer. */
-void service_set_inflight(struct service *service, unsigned inflight_max);
-/** Any thread. */
-void service_set_scrub(struct service *service, struct scrub_pace pace);
-/** Any thread, for a host with a key: use this key pair from now on, and merge the file into the allow-list. */
-void service_set_credentials(struct service *service, const struct credentials *credentials);
+/**
+ * Any thread, after host_reload(): wake the threads that depend on settings. With `credentials`, for a host with a key:
+ * use this key pair from now on, and merge the file into the allow-list.
+ */
+void service_reload(struct service *service, const struct credentials *credentials);
 /** Any thread: log the status, soon. */
 void service_dump(struct service *service);
 

@@ -1,7 +1,6 @@
 #include "server/daemon/settings.h"
 
 #include "core/check.h"
-#include "core/cli/command_line.h"
 #include "core/config.h"
 #include "core/text/units.h"
 
@@ -9,160 +8,81 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum setting_kind {
-    KIND_TEXT,
-    KIND_PATH,    /* in a file: relative to the file */
-    KIND_ADDRESS, /* tcp://HOST:PORT */
-    KIND_SEEDS,   /* addresses, with commas between them */
-    KIND_SIZE,    /* text with a unit */
-    KIND_COUNT,   /* whole number */
-    KIND_SWITCH,  /* true or false */
-    KIND_CHOICE,  /* one of a few words */
-};
+#define FIELD(unit, name) SETTING_AS_##unit, offsetof(struct settings, name)
 
-/** One row of the table. `refusal` is the error for a setting that this version rejects. */
-struct setting_line {
+_Static_assert(QUEUE_MESSAGE_COUNT_MAX == 4096 && MEMORY_BYTES_MIN == 64 << 20, "the table has these limits as texts");
+
+// clang-format off
+const struct setting SETTINGS[SETTING_COUNT] = {
+    [SETTING_ID] = {"id", "id", "ID", FIELD(TEXT, id), .help = "this host's id, as in the cluster file"},
+    [SETTING_LISTEN] = {"listen", "listen", "ADDRESS", FIELD(ADDRESS, listen),
+        .help = "tcp://HOST:PORT to listen on (default: the host's address in the cluster file)"},
+    [SETTING_DATA] = {"data", "data", "DIR", FIELD(PATH, data),
+        .help = "directory for the host's data; created if missing"},
+    [SETTING_GENESIS] = {"genesis", "genesis", "FILE", FIELD(PATH, genesis),
+        .help = "cluster file: the first hosts, and the pools; the same on every host"},
+    [SETTING_JOIN] = {"join", "join", "SEEDS", FIELD(SEEDS, join),
+        .help = "join a running cluster: tcp://HOST:PORT[/KEY] of some of its hosts, separated by commas"},
+    [SETTING_STORAGE_SYNC] = {"storage.sync", "sync", "batch|none", FIELD(CHOICE, sync), "batch",
+        .choices = {"batch", "none"}, .help = "batch: acknowledge writes once on disk; none: at once, for experiments"},
+    [SETTING_STORAGE_QUOTA] = {"storage.quota", "quota", "SIZE", FIELD(BYTES, quota_bytes), "0",
+        .reloads = true, .help = "store at most SIZE; 0: as much as the disk holds"},
+    [SETTING_STORAGE_RESERVE] = {"storage.reserve", "reserve", "SIZE", FIELD(BYTES, reserve_bytes), "256 MiB",
+        .reloads = true, .help = "keep SIZE of the disk free"},
+    [SETTING_LIMITS_INFLIGHT] = {"limits.inflight", NULL, NULL, FIELD(COUNT, inflight_max), "4096", "1", "4096",
+        .reloads = true, .help = "requests that may wait for the disk; clients repeat further ones later"},
+    [SETTING_LIMITS_MEMORY] = {"limits.memory", "memory", "SIZE", FIELD(BYTES, memory_bytes), "512 MiB", "64 MiB",
+        .help = "memory for values in transit; when it is used up, clients wait"},
+    [SETTING_LOG_LEVEL] = {"log.level", "log-level", "LEVEL", FIELD(CHOICE, log_level), "info",
+        .choices = {"error", "warn", "info", "debug"},
+        .help = "log messages from LEVEL on: error, warn, info or debug"},
+    [SETTING_LOG_FORMAT] = {"log.format", "log-format", "FORMAT", FIELD(CHOICE, log_format), "text",
+        .choices = {"text", "json"}, .help = "format of the log: text or json"},
+    [SETTING_SECURITY_SECRET] = {"security.secret", "secret", "FILE", FIELD(PATH, secret),
+        .reloads = true, .help = "this host's key, from areg-reconfig keygen (default: none, open to everybody)"},
+    [SETTING_SECURITY_ALLOW] = {"security.allow", "allow", "FILE", FIELD(PATH, allow),
+        .reloads = true, .help = "add the keys in FILE to the cluster's allow-list; needs --secret"},
+    [SETTING_SECURITY_CURVE] = {"security.curve", NULL, NULL, FIELD(SWITCH, curve),
+        .reloads = true, .help = "has no effect; accepted in old files if it agrees with security.secret"},
+    [SETTING_SCRUB_EVERY] = {"scrub.every", "scrub-every", "TIME", FIELD(INTERVAL_S, scrub.every_s), "7d", "1s",
+        .reloads = true, .help = "read and check all fragments this often, or never"},
+    [SETTING_SCRUB_RATE] = {"scrub.rate", "scrub-rate", "RATE", FIELD(BYTES_PER_S, scrub.bytes_per_s), "20 MiB/s",
+        "1 kB/s", .reloads = true, .help = "let a scrub read at most RATE"},
+    [SETTING_LIMITS_BACKGROUND] = {"limits.background", NULL, NULL, SETTING_AS_REFUSED,
+        .help = "not supported by this version"},
+    [SETTING_METRICS_LISTEN] = {"metrics.listen", "metrics", "ADDRESS", SETTING_AS_REFUSED,
+        .help = "not supported by this version"},
+};
+// clang-format on
+
+static enum areg_error parse_interval(const char *text, uint64_t *interval_s)
+{
+    uint64_t interval_ns = 0;
+    const enum areg_error error = units_parse_duration(text, &interval_ns);
+    *interval_s = interval_ns / 1000000000;
+    return error;
+}
+
+static const struct unit {
     const char *name;
-    enum setting_kind kind;
-    const char *fallback;
-    const char *choices[5];
-    bool reloads;
-    const char *refusal;
-    const char *flag;
-    const char *value_name;
-    const char *help;
+    enum areg_error (*parse)(const char *text, uint64_t *number);
+    const char *noun; /* for errors */
+    const char *example;
+} UNITS[] = {
+    [SETTING_AS_TEXT] = {.name = "text"},
+    [SETTING_AS_PATH] = {.name = "path"},
+    [SETTING_AS_ADDRESS] = {.name = "address"},
+    [SETTING_AS_SEEDS] = {.name = "addresses"},
+    [SETTING_AS_SWITCH] = {.name = "true or false"},
+    [SETTING_AS_REFUSED] = {.name = ""},
+    [SETTING_AS_CHOICE] = {.name = "word"},
+    [SETTING_AS_COUNT] = {"number", units_parse_count, "a whole number", "100"},
+    [SETTING_AS_BYTES] = {"size", units_parse_bytes, "a size", "10 GiB"},
+    [SETTING_AS_BYTES_PER_S] = {"rate", units_parse_rate, "a rate", "20 MiB/s"},
+    [SETTING_AS_INTERVAL_S] = {"time", parse_interval, "\"never\", or a time", "7d"},
 };
 
-#define NOT_SUPPORTED "is not supported by this version"
-
-static const struct setting_line LINES[SETTING_COUNT] = {
-    [SETTING_ID] = {.name = "id",
-                    .kind = KIND_TEXT,
-                    .flag = "id",
-                    .value_name = "ID",
-                    .help = "this host's id, as in the cluster file"},
-    [SETTING_LISTEN] = {.name = "listen",
-                        .kind = KIND_ADDRESS,
-                        .flag = "listen",
-                        .value_name = "ADDRESS",
-                        .help = "tcp://HOST:PORT to listen on (default: the host's address in the cluster file)"},
-    [SETTING_DATA] = {.name = "data",
-                      .kind = KIND_PATH,
-                      .flag = "data",
-                      .value_name = "DIR",
-                      .help = "directory for the host's data; created if missing"},
-    [SETTING_GENESIS] = {.name = "genesis",
-                         .kind = KIND_PATH,
-                         .flag = "genesis",
-                         .value_name = "FILE",
-                         .help = "cluster file: the first hosts, and the pools; the same on every host"},
-    [SETTING_STORAGE_SYNC] =
-        {.name = "storage.sync",
-         .kind = KIND_CHOICE,
-         .fallback = "batch",
-         .choices = {"batch", "none"},
-         .flag = "sync",
-         .value_name = "batch|none",
-         .help = "batch: acknowledge writes once on disk; none: at once, for experiments (default: batch)"},
-    [SETTING_STORAGE_QUOTA] = {.name = "storage.quota",
-                               .kind = KIND_SIZE,
-                               .fallback = "0",
-                               .reloads = true,
-                               .flag = "quota",
-                               .value_name = "SIZE",
-                               .help = "store at most SIZE; 0: as much as the disk holds (default: 0)"},
-    [SETTING_STORAGE_RESERVE] = {.name = "storage.reserve",
-                                 .kind = KIND_SIZE,
-                                 .fallback = "256 MiB",
-                                 .reloads = true,
-                                 .flag = "reserve",
-                                 .value_name = "SIZE",
-                                 .help = "keep SIZE of the disk free (default: 256 MiB)"},
-    [SETTING_LIMITS_INFLIGHT] = {.name = "limits.inflight", .kind = KIND_COUNT, .fallback = "4096", .reloads = true},
-    [SETTING_LIMITS_MEMORY] = {.name = "limits.memory",
-                               .kind = KIND_SIZE,
-                               .fallback = "512 MiB",
-                               .flag = "memory",
-                               .value_name = "SIZE",
-                               .help =
-                                   "memory for values in transit; when it is used up, clients wait (default: 512 MiB)"},
-    [SETTING_LOG_LEVEL] = {.name = "log.level",
-                           .kind = KIND_CHOICE,
-                           .fallback = "info",
-                           .choices = {"error", "warn", "info", "debug"},
-                           .flag = "log-level",
-                           .value_name = "LEVEL",
-                           .help = "log messages from LEVEL on: error, warn, info or debug (default: info)"},
-    [SETTING_LOG_FORMAT] = {.name = "log.format",
-                            .kind = KIND_CHOICE,
-                            .fallback = "text",
-                            .choices = {"text", "json"},
-                            .flag = "log-format",
-                            .value_name = "FORMAT",
-                            .help = "format of the log: text or json (default: text)"},
-    [SETTING_SECURITY_SECRET] = {.name = "security.secret",
-                                 .kind = KIND_PATH,
-                                 .reloads = true,
-                                 .flag = "secret",
-                                 .value_name = "FILE",
-                                 .help =
-                                     "this host's key, from areg-reconfig keygen (default: none, open to everybody)"},
-    [SETTING_SECURITY_ALLOW] = {.name = "security.allow",
-                                .kind = KIND_PATH,
-                                .reloads = true,
-                                .flag = "allow",
-                                .value_name = "FILE",
-                                .help = "add the keys in FILE to the cluster's allow-list; needs --secret"},
-    /* Files of earlier releases have it. It must agree with security.secret, and has no effect of its own. */
-    [SETTING_SECURITY_CURVE] = {.name = "security.curve", .kind = KIND_SWITCH, .reloads = true},
-    [SETTING_JOIN] = {.name = "join",
-                      .kind = KIND_SEEDS,
-                      .flag = "join",
-                      .value_name = "SEEDS",
-                      .help =
-                          "join a running cluster: tcp://HOST:PORT[/KEY] of some of its hosts, separated by commas"},
-    [SETTING_LIMITS_BACKGROUND] = {.name = "limits.background", .kind = KIND_TEXT, .refusal = NOT_SUPPORTED},
-    [SETTING_METRICS_LISTEN] = {.name = "metrics.listen",
-                                .kind = KIND_TEXT,
-                                .refusal = NOT_SUPPORTED,
-                                .flag = "metrics",
-                                .value_name = "ADDRESS",
-                                .help = "not supported by this version"},
-    [SETTING_SCRUB_EVERY] = {.name = "scrub.every",
-                             .kind = KIND_TEXT,
-                             .fallback = "7d",
-                             .reloads = true,
-                             .flag = "scrub-every",
-                             .value_name = "TIME",
-                             .help = "read and check all fragments this often, or never (default: 7d)"},
-    [SETTING_SCRUB_RATE] = {.name = "scrub.rate",
-                            .kind = KIND_TEXT,
-                            .fallback = "20 MiB/s",
-                            .reloads = true,
-                            .flag = "scrub-rate",
-                            .value_name = "RATE",
-                            .help = "read at most RATE for that (default: 20 MiB/s)"},
-};
-
-const char *setting_name(enum setting_id id)
-{
-    return LINES[id].name;
-}
-
-const char *setting_flag(enum setting_id id)
-{
-    return LINES[id].flag;
-}
-
-const char *setting_help(enum setting_id id)
-{
-    return LINES[id].help;
-}
-
-const char *setting_value_name(enum setting_id id)
-{
-    return LINES[id].value_name;
-}
+enum { NAME_BYTES = 64, PROBLEM_BYTES = 128 };
 
 /* ---------------------------------------------------------------- gathering */
 
@@ -182,89 +102,65 @@ static enum areg_error set_text(struct setting_text *setting, const char *text, 
     return AREG_OK;
 }
 
-static enum areg_error gather_defaults(struct settings *settings)
-{
-    for (unsigned i = 0; i < SETTING_COUNT; i++)
-        if (LINES[i].fallback && set_text(&settings->texts[i], LINES[i].fallback, "default") != AREG_OK)
-            return AREG_ENOMEM;
-    return AREG_OK;
-}
-
 /** "storage.quota" is AREG_STORAGE_QUOTA. */
-static void environment_name(enum setting_id id, char *name, size_t room_bytes)
+static const char *environment_name(unsigned id, char name[NAME_BYTES])
 {
-    const int bytes = snprintf(name, room_bytes, "AREG_%s", LINES[id].name);
-    CHECK(bytes > 0 && (size_t)bytes < room_bytes);
-    for (; *name; name++)
-        *name = *name == '.' ? '_' : (char)toupper((unsigned char)*name);
+    const int bytes = snprintf(name, NAME_BYTES, "AREG_%s", SETTINGS[id].name);
+    CHECK(bytes > 0 && bytes < NAME_BYTES);
+    for (char *at = name; *at; at++)
+        *at = *at == '.' ? '_' : (char)toupper((unsigned char)*at);
+    return name;
 }
 
-static enum areg_error gather_environment(struct settings *settings)
+/** Let a flag or the environment override the file, and the default stand in for it. */
+static enum areg_error gather(struct setting_text *setting, unsigned id, const char *flag_text)
 {
-    for (unsigned i = 0; i < SETTING_COUNT; i++) {
-        char name[64];
-        environment_name((enum setting_id)i, name, sizeof name);
-        const char *text = getenv(name);
-        if (text && set_text(&settings->texts[i], text, name) != AREG_OK)
-            return AREG_ENOMEM;
+    char origin[NAME_BYTES];
+    if (flag_text) {
+        snprintf(origin, sizeof origin, "--%s", SETTINGS[id].flag);
+        return set_text(setting, flag_text, origin);
     }
-    return AREG_OK;
-}
-
-static enum areg_error gather_flags(struct settings *settings, const struct settings_sources *sources)
-{
-    for (unsigned i = 0; i < SETTING_COUNT; i++) {
-        char name[64];
-        if (!sources->flags[i])
-            continue;
-        snprintf(name, sizeof name, "--%s", LINES[i].flag);
-        if (set_text(&settings->texts[i], sources->flags[i], name) != AREG_OK)
-            return AREG_ENOMEM;
-    }
-    return AREG_OK;
+    const char *text = getenv(environment_name(id, origin));
+    if (text)
+        return set_text(setting, text, origin);
+    return !setting->text && SETTINGS[id].fallback ? set_text(setting, SETTINGS[id].fallback, "default") : AREG_OK;
 }
 
 /* ---------------------------------------------------------------- the file */
 
-/** The names of the settings and subgroups allowed in a group of the file; "" is the top level. */
-static void names_of_group(const char *group, const char *names[SETTING_COUNT + 1], char rooms[SETTING_COUNT][32])
+/** Refuse unknown names in a group of the file. `prefix` is "storage." for that group, and empty for the top level. */
+static enum areg_error check_names(const config_setting_t *group, const char *prefix, size_t prefix_bytes,
+                                   char why[CONF_WHY_BYTES])
 {
-    unsigned count = 0;
-    const size_t group_bytes = strlen(group);
-    for (unsigned i = 0; i < SETTING_COUNT; i++) {
-        const char *dot = strchr(LINES[i].name, '.');
-        const char *name = dot ? dot + 1 : LINES[i].name;
-        if (group_bytes &&
-            (!dot || strncmp(LINES[i].name, group, group_bytes) != 0 || dot[0] != LINES[i].name[group_bytes]))
+    const char *names[SETTING_COUNT + 1] = {0};
+    char rooms[SETTING_COUNT][NAME_BYTES];
+    for (unsigned i = 0, count = 0; i < SETTING_COUNT; i++) {
+        if (strncmp(SETTINGS[i].name, prefix, prefix_bytes) != 0)
             continue;
-        if (group_bytes || !dot)
-            snprintf(rooms[i], sizeof rooms[i], "%s", name);
-        else
-            snprintf(rooms[i], sizeof rooms[i], "%.*s", (int)(dot - LINES[i].name), LINES[i].name);
+        const char *name = SETTINGS[i].name + prefix_bytes;
+        snprintf(rooms[i], sizeof rooms[i], "%.*s", (int)strcspn(name, "."), name);
         names[count++] = rooms[i];
     }
-    names[count] = NULL;
+    return conf_check_names(group, names, why);
 }
 
 /** The error text if a value in the file has the wrong type; else NULL. */
-static const char *wrong_type(const struct setting_line *line, int type)
+static const char *wrong_type(enum setting_unit unit, int type)
 {
-    switch (line->kind) {
-    case KIND_COUNT:
+    switch (unit) {
+    case SETTING_AS_REFUSED:
+        return "is not supported by this version";
+    case SETTING_AS_COUNT:
         return type == CONFIG_TYPE_INT ? NULL : "must be a whole number";
-    case KIND_SWITCH:
+    case SETTING_AS_SWITCH:
         return type == CONFIG_TYPE_BOOL ? NULL : "must be true or false";
-    case KIND_SIZE:
+    case SETTING_AS_BYTES:
         return type == CONFIG_TYPE_STRING ? NULL : "must be a text with a unit, like \"10 GiB\"";
-    case KIND_SEEDS:
+    case SETTING_AS_SEEDS:
         return type == CONFIG_TYPE_ARRAY ? NULL : "must be an array of addresses, [ \"tcp://HOST:PORT\" ]";
-    case KIND_TEXT:
-    case KIND_PATH:
-    case KIND_ADDRESS:
-    case KIND_CHOICE:
-        break;
+    default:
+        return type == CONFIG_TYPE_STRING ? NULL : "must be a text in double quotes";
     }
-    return type == CONFIG_TYPE_STRING ? NULL : "must be a text in double quotes";
 }
 
 /** Join an array of strings with commas; other elements become "?". The caller frees it. NULL if out of memory. */
@@ -283,103 +179,75 @@ static char *list_of(const config_setting_t *setting)
 }
 
 /** The text of a value from the file, for free(); NULL if out of memory. */
-static char *text_of(const config_setting_t *setting, const struct setting_line *line, const char *path)
+static char *text_of(const config_setting_t *setting, enum setting_unit unit, const char *path)
 {
     char *text = NULL;
     const char *value = config_setting_get_string(setting);
     const char *slash = strrchr(path, '/');
     int rc;
-    if (line->kind == KIND_SEEDS)
+    if (unit == SETTING_AS_SEEDS)
         return list_of(setting);
-    if (line->kind == KIND_COUNT)
+    if (unit == SETTING_AS_COUNT)
         rc = asprintf(&text, "%d", config_setting_get_int(setting));
-    else if (line->kind == KIND_SWITCH)
+    else if (unit == SETTING_AS_SWITCH)
         rc = asprintf(&text, "%s", config_setting_get_bool(setting) ? "true" : "false");
-    else if (line->kind == KIND_PATH && slash && value[0] != '/' && value[0])
+    else if (unit == SETTING_AS_PATH && slash && value[0] != '/' && value[0])
         rc = asprintf(&text, "%.*s/%s", (int)(slash - path), path, value);
     else
         rc = asprintf(&text, "%s", value);
     return rc < 0 ? NULL : text;
 }
 
-static enum areg_error gather_setting(struct settings *settings, const char *path, const config_setting_t *setting,
-                                      unsigned id, char why[CONF_WHY_BYTES])
+static enum areg_error read_setting(struct setting_text *to, const struct setting *row, const config_t *conf,
+                                    const char *path, char why[CONF_WHY_BYTES])
 {
-    const struct setting_line *line = &LINES[id];
-    if (line->refusal)
-        return conf_blame(setting, why, "%s %s", line->name, line->refusal);
-    const char *problem = wrong_type(line, config_setting_type(setting));
+    char name[NAME_BYTES];
+    const size_t group_bytes = strcspn(row->name, ".");
+    snprintf(name, sizeof name, "%.*s", (int)group_bytes, row->name);
+    const config_setting_t *group = row->name[group_bytes] ? config_lookup(conf, name) : NULL;
+    if (group && check_names(group, row->name, group_bytes + 1, why) != AREG_OK)
+        return AREG_EINVAL;
+    const config_setting_t *setting = config_lookup(conf, row->name);
+    if (!setting)
+        return AREG_OK;
+    const char *problem = wrong_type(row->unit, config_setting_type(setting));
     if (problem)
-        return conf_blame(setting, why, "%s %s", line->name, problem);
+        return conf_blame(setting, why, "%s %s", row->name, problem);
     char origin[CONF_WHY_BYTES];
     snprintf(origin, sizeof origin, "%s:%u", path, config_setting_source_line(setting));
-    char *text = text_of(setting, line, path);
-    const enum areg_error error = text ? set_text(&settings->texts[id], text, origin) : AREG_ENOMEM;
+    char *text = text_of(setting, row->unit, path);
+    const enum areg_error error = text ? set_text(to, text, origin) : AREG_ENOMEM;
     free(text);
     return error;
 }
 
-/** All settings of one group of the file; `name` is "" for the file itself. */
-static enum areg_error gather_group(struct settings *settings, const char *path, const config_setting_t *group,
-                                    const char *name, char why[CONF_WHY_BYTES])
+static enum areg_error read_file(struct settings *settings, const char *path, char why[CONF_WHY_BYTES])
 {
-    const char *names[SETTING_COUNT + 1];
-    char rooms[SETTING_COUNT][32];
-    names_of_group(name, names, rooms);
-    if (conf_check_names(group, names, why) != AREG_OK)
-        return AREG_EINVAL;
-    for (unsigned i = 0; i < SETTING_COUNT; i++) {
-        const char *dot = strchr(LINES[i].name, '.');
-        const size_t group_bytes = dot ? (size_t)(dot - LINES[i].name) : 0;
-        if (group_bytes != strlen(name) || strncmp(LINES[i].name, name, group_bytes) != 0)
-            continue;
-        const config_setting_t *setting = config_setting_get_member(group, dot ? dot + 1 : LINES[i].name);
-        const enum areg_error error = setting ? gather_setting(settings, path, setting, i, why) : AREG_OK;
-        if (error != AREG_OK)
-            return error;
-    }
-    return AREG_OK;
-}
-
-static enum areg_error gather_file(struct settings *settings, const char *path, char why[CONF_WHY_BYTES])
-{
-    static const char *const GROUPS[] = {"storage", "limits", "security", "metrics", "log", "scrub"};
     config_t conf;
     if (conf_open(&conf, path, why) != AREG_OK)
         return AREG_EINVAL;
-    const config_setting_t *root = config_root_setting(&conf);
-    enum areg_error error = gather_group(settings, path, root, "", why);
-    for (unsigned i = 0; error == AREG_OK && i < sizeof GROUPS / sizeof GROUPS[0]; i++) {
-        const config_setting_t *group = config_setting_get_member(root, GROUPS[i]);
-        if (group)
-            error = gather_group(settings, path, group, GROUPS[i], why);
-    }
+    enum areg_error error = check_names(config_root_setting(&conf), "", 0, why);
+    for (unsigned i = 0; error == AREG_OK && i < SETTING_COUNT; i++)
+        error = read_setting(&settings->texts[i], &SETTINGS[i], &conf, path, why);
     config_destroy(&conf);
     return error;
 }
 
-/* ---------------------------------------------------------------- validating */
+/* ---------------------------------------------------------------- parsing */
+
+static enum areg_error contradict(const struct settings *settings, enum setting_id id, char why[CONF_WHY_BYTES],
+                                  const char *problem)
+{
+    snprintf(why, CONF_WHY_BYTES, "%.200s: %s %s", settings->texts[id].origin, SETTINGS[id].name, problem);
+    return AREG_EINVAL;
+}
 
 static enum areg_error blame(const struct settings *settings, enum setting_id id, char why[CONF_WHY_BYTES],
                              const char *problem)
 {
-    const struct setting_text *setting = &settings->texts[id];
-    snprintf(why, CONF_WHY_BYTES, "%.200s: %s %s, not \"%.100s\"", setting->origin, LINES[id].name, problem,
-             setting->text);
-    return AREG_EINVAL;
-}
-
-static enum areg_error validate_choice(const struct settings *settings, enum setting_id id, char why[CONF_WHY_BYTES])
-{
-    const struct setting_line *line = &LINES[id];
-    char problem[128] = "must be";
-    for (unsigned i = 0; line->choices[i]; i++) {
-        if (strcmp(line->choices[i], settings->texts[id].text) == 0)
-            return AREG_OK;
-        const size_t used = strlen(problem);
-        snprintf(problem + used, sizeof problem - used, "%s %s", i ? " or" : "", line->choices[i]);
-    }
-    return blame(settings, id, why, problem);
+    char with_text[2 * PROBLEM_BYTES];
+    snprintf(with_text, sizeof with_text, "%s, not \"%.100s\"", problem, settings->texts[id].text);
+    return contradict(settings, id, why, with_text);
 }
 
 bool settings_next_seed(const char **rest, struct seed *seed)
@@ -410,64 +278,101 @@ static bool seeds_have_key(const char *text)
     return false;
 }
 
-/** Whether the text has the form that its kind asks for, and is not refused by this version. */
-static enum areg_error validate(const struct settings *settings, enum setting_id id, char why[CONF_WHY_BYTES])
+/* Each of these three returns NULL, or what is wrong with the text. */
+
+static const char *parse_string(const struct setting *row, const char *text, const char **string)
 {
-    const struct setting_line *line = &LINES[id];
-    const struct setting_text *setting = &settings->texts[id];
-    uint64_t number;
-    if (line->kind == KIND_SWITCH && strcmp(setting->text, "true") != 0 && strcmp(setting->text, "false") != 0)
-        return blame(settings, id, why, "must be true or false");
-    if (line->refusal && strcmp(setting->text, "false") != 0) {
-        snprintf(why, CONF_WHY_BYTES, "%.200s: %s %s", setting->origin, line->name, line->refusal);
-        return AREG_EINVAL;
-    }
-    if (line->kind == KIND_CHOICE)
-        return validate_choice(settings, id, why);
-    if (line->kind == KIND_SIZE && units_parse_bytes(setting->text, &number) != AREG_OK)
-        return blame(settings, id, why, "must be a size with a unit, like \"10 GiB\"");
-    if (line->kind == KIND_ADDRESS && !address_is_valid(setting->text))
-        return blame(settings, id, why, "must have the form tcp://HOST:PORT");
-    if (line->kind == KIND_SEEDS && !seeds_are_valid(setting->text))
-        return blame(settings, id, why,
-                     "must have the form tcp://HOST:PORT or tcp://HOST:PORT/KEY, separated by commas");
-    if ((line->kind == KIND_PATH || line->kind == KIND_TEXT) && !setting->text[0])
-        return blame(settings, id, why, "must not be empty");
-    return AREG_OK;
+    *string = text;
+    if (row->unit == SETTING_AS_SWITCH && strcmp(text, "true") != 0 && strcmp(text, "false") != 0)
+        return "must be true or false";
+    if (row->unit == SETTING_AS_ADDRESS && !address_is_valid(text))
+        return "must have the form tcp://HOST:PORT";
+    if (row->unit == SETTING_AS_SEEDS && !seeds_are_valid(text))
+        return "must have the form tcp://HOST:PORT or tcp://HOST:PORT/KEY, separated by commas";
+    return text[0] ? NULL : "must not be empty";
 }
+
+static const char *parse_choice(const struct setting *row, const char *text, unsigned *index,
+                                char problem[PROBLEM_BYTES])
+{
+    int used = 0;
+    for (*index = 0; row->choices[*index]; ++*index) {
+        if (strcmp(row->choices[*index], text) == 0)
+            return NULL;
+        used += snprintf(problem + used, PROBLEM_BYTES - (size_t)used, "%s %s", used ? " or" : "must be",
+                         row->choices[*index]);
+    }
+    return problem;
+}
+
+static const char *parse_number(const struct setting *row, const char *text, uint64_t *number,
+                                char problem[PROBLEM_BYTES])
+{
+    const struct unit *unit = &UNITS[row->unit];
+    uint64_t min = 0;
+    uint64_t max = UINT64_MAX;
+    CHECK((!row->min || unit->parse(row->min, &min) == AREG_OK) &&
+          (!row->max || unit->parse(row->max, &max) == AREG_OK));
+    if (row->unit == SETTING_AS_INTERVAL_S && strcasecmp(text, "never") == 0)
+        return NULL;
+    const bool is_parsed = unit->parse(text, number) == AREG_OK;
+    if (is_parsed && *number >= min && *number <= max)
+        return NULL;
+    if (row->max)
+        snprintf(problem, PROBLEM_BYTES, "must be %s to %s", row->min ? row->min : "0", row->max);
+    else if (is_parsed && row->unit == SETTING_AS_BYTES)
+        snprintf(problem, PROBLEM_BYTES, "must be %s or more", row->min);
+    else if (row->min)
+        snprintf(problem, PROBLEM_BYTES, "must be %s of %s or more, like \"%s\"", unit->noun, row->min, unit->example);
+    else
+        snprintf(problem, PROBLEM_BYTES, "must be %s, like \"%s\"", unit->noun, unit->example);
+    return problem;
+}
+
+/** Parse the text of a setting into its field. */
+static enum areg_error parse(struct settings *settings, enum setting_id id, char why[CONF_WHY_BYTES])
+{
+    const struct setting *row = &SETTINGS[id];
+    const char *text = settings->texts[id].text;
+    void *field = (char *)settings + row->offset;
+    char room[PROBLEM_BYTES];
+    if (row->unit == SETTING_AS_REFUSED)
+        return strcmp(text, "false") == 0 ? AREG_OK : contradict(settings, id, why, "is not supported by this version");
+    const char *problem = setting_is_number(id)            ? parse_number(row, text, field, room)
+                          : row->unit == SETTING_AS_CHOICE ? parse_choice(row, text, field, room)
+                                                           : parse_string(row, text, field);
+    return problem ? blame(settings, id, why, problem) : AREG_OK;
+}
+
+/* ---------------------------------------------------------------- settings that depend on each other */
 
 static enum areg_error validate_required(const struct settings *settings, char why[CONF_WHY_BYTES])
 {
     static const enum setting_id REQUIRED[] = {SETTING_ID, SETTING_DATA, SETTING_GENESIS};
-    const bool joins = settings->texts[SETTING_JOIN].text;
-    if (joins && settings->texts[SETTING_GENESIS].text) {
+    const bool joins = settings->join;
+    if (joins && settings->genesis) {
         snprintf(why, CONF_WHY_BYTES, "%.200s: a host starts with --genesis or with --join, not with both",
                  settings->texts[SETTING_JOIN].origin);
         return AREG_EINVAL;
     }
-    if (joins && !settings->texts[SETTING_LISTEN].text) {
+    if (joins && !settings->listen) {
         snprintf(why, CONF_WHY_BYTES,
                  "no listen address: a host that joins a cluster needs an address, --listen tcp://HOST:PORT");
         return AREG_EINVAL;
     }
     for (unsigned i = 0; i < sizeof REQUIRED / sizeof REQUIRED[0]; i++) {
         const enum setting_id id = REQUIRED[i];
-        char name[64];
-        environment_name(id, name, sizeof name);
+        char name[NAME_BYTES];
         if (!settings->texts[id].text && !(joins && id == SETTING_GENESIS)) {
-            snprintf(why, CONF_WHY_BYTES, "no %s: give --%s %s, %s, or `%s` in the settings file", LINES[id].name,
-                     LINES[id].flag, LINES[id].value_name, name, LINES[id].name);
+            snprintf(why, CONF_WHY_BYTES, "no %s: give --%s %s, %s, or `%s` in the settings file", SETTINGS[id].name,
+                     SETTINGS[id].flag, SETTINGS[id].value_name, environment_name(id, name), SETTINGS[id].name);
             return AREG_EINVAL;
         }
     }
+    struct host_id host;
+    if (!host_id_parse(settings->id, &host))
+        return blame(settings, SETTING_ID, why, "must have 1 to 32 letters, digits, '-', '_' or '.'");
     return AREG_OK;
-}
-
-static enum areg_error contradict(const struct settings *settings, enum setting_id id, char why[CONF_WHY_BYTES],
-                                  const char *problem)
-{
-    snprintf(why, CONF_WHY_BYTES, "%.200s: %s %s", settings->texts[id].origin, LINES[id].name, problem);
-    return AREG_EINVAL;
 }
 
 #define NEEDS_SECRET                                                                                                   \
@@ -475,8 +380,8 @@ static enum areg_error contradict(const struct settings *settings, enum setting_
 
 static enum areg_error validate_security(const struct settings *settings, char why[CONF_WHY_BYTES])
 {
-    const char *curve = settings->texts[SETTING_SECURITY_CURVE].text;
-    if (settings->texts[SETTING_SECURITY_SECRET].text) {
+    const char *curve = settings->curve;
+    if (settings->secret) {
         if (!curve || strcmp(curve, "true") == 0)
             return AREG_OK;
         return contradict(settings, SETTING_SECURITY_CURVE, why,
@@ -484,90 +389,24 @@ static enum areg_error validate_security(const struct settings *settings, char w
     }
     if (curve && strcmp(curve, "true") == 0)
         return contradict(settings, SETTING_SECURITY_CURVE, why, "= true " NEEDS_SECRET);
-    if (settings->texts[SETTING_SECURITY_ALLOW].text)
+    if (settings->allow)
         return contradict(settings, SETTING_SECURITY_ALLOW, why, NEEDS_SECRET);
-    if (seeds_have_key(settings->texts[SETTING_JOIN].text))
+    if (seeds_have_key(settings->join))
         return contradict(settings, SETTING_JOIN, why, "with the key of a seed " NEEDS_SECRET);
     return AREG_OK;
 }
 
-static int choice_index(const struct settings *settings, enum setting_id id)
-{
-    for (int i = 0; LINES[id].choices[i]; i++)
-        if (strcmp(LINES[id].choices[i], settings->texts[id].text) == 0)
-            return i;
-    CHECK(!"a choice that was validated");
-    return 0;
-}
-
-static uint64_t size_of(const struct settings *settings, enum setting_id id)
-{
-    uint64_t bytes;
-    CHECK(units_parse_bytes(settings->texts[id].text, &bytes) == AREG_OK);
-    return bytes;
-}
-
-static enum areg_error understand_scrub(struct settings *settings, char why[CONF_WHY_BYTES])
-{
-    const char *every = settings->texts[SETTING_SCRUB_EVERY].text;
-    uint64_t every_ns = 0;
-    if (strcasecmp(every, "never") != 0 && (units_parse_duration(every, &every_ns) != AREG_OK || every_ns < 1000000000))
-        return blame(settings, SETTING_SCRUB_EVERY, why, "must be \"never\", or a time of 1s or more, like \"7d\"");
-    settings->scrub.every_s = every_ns / 1000000000;
-    if (units_parse_rate(settings->texts[SETTING_SCRUB_RATE].text, &settings->scrub.bytes_per_s) != AREG_OK ||
-        settings->scrub.bytes_per_s < 1000)
-        return blame(settings, SETTING_SCRUB_RATE, why, "must be a rate of 1 kB/s or more, like \"20 MiB/s\"");
-    return AREG_OK;
-}
-
-/** Parse the validated texts into values. */
-static enum areg_error understand(struct settings *settings, char why[CONF_WHY_BYTES])
-{
-    struct host_id host;
-    uint64_t inflight;
-    settings->id = settings->texts[SETTING_ID].text;
-    settings->listen = settings->texts[SETTING_LISTEN].text;
-    settings->data = settings->texts[SETTING_DATA].text;
-    settings->genesis = settings->texts[SETTING_GENESIS].text;
-    settings->join = settings->texts[SETTING_JOIN].text;
-    settings->secret = settings->texts[SETTING_SECURITY_SECRET].text;
-    settings->allow = settings->texts[SETTING_SECURITY_ALLOW].text;
-    if (!host_id_parse(settings->id, &host))
-        return blame(settings, SETTING_ID, why, "must have 1 to 32 letters, digits, '-', '_' or '.'");
-    if (units_parse_count(settings->texts[SETTING_LIMITS_INFLIGHT].text, &inflight) != AREG_OK || inflight < 1 ||
-        inflight > QUEUE_MESSAGE_COUNT_MAX)
-        return blame(settings, SETTING_LIMITS_INFLIGHT, why, "must be 1 to 4096");
-    settings->limits.inflight_max = (unsigned)inflight;
-    settings->limits.memory_bytes = size_of(settings, SETTING_LIMITS_MEMORY);
-    if (settings->limits.memory_bytes < MEMORY_BYTES_MIN)
-        return blame(settings, SETTING_LIMITS_MEMORY, why, "must be 64 MiB or more");
-    settings->sync = choice_index(settings, SETTING_STORAGE_SYNC) == 0;
-    settings->quota_bytes = size_of(settings, SETTING_STORAGE_QUOTA);
-    settings->reserve_bytes = size_of(settings, SETTING_STORAGE_RESERVE);
-    settings->log_level = (enum log_level)choice_index(settings, SETTING_LOG_LEVEL);
-    settings->log_format = (enum log_format)choice_index(settings, SETTING_LOG_FORMAT);
-    return understand_scrub(settings, why);
-}
-
 static enum areg_error load(struct settings *settings, const struct settings_sources *sources, char why[CONF_WHY_BYTES])
 {
-    enum areg_error error = gather_defaults(settings);
-    if (error == AREG_OK && sources->file)
-        error = gather_file(settings, sources->file, why);
-    if (error == AREG_OK)
-        error = gather_environment(settings);
-    if (error == AREG_OK)
-        error = gather_flags(settings, sources);
-    for (unsigned i = 0; error == AREG_OK && i < SETTING_COUNT; i++)
-        if (settings->texts[i].text)
-            error = validate(settings, (enum setting_id)i, why);
+    enum areg_error error = sources->file ? read_file(settings, sources->file, why) : AREG_OK;
+    for (unsigned i = 0; error == AREG_OK && i < SETTING_COUNT; i++) {
+        error = gather(&settings->texts[i], i, sources->flags[i]);
+        if (error == AREG_OK && settings->texts[i].text)
+            error = parse(settings, (enum setting_id)i, why);
+    }
     if (error == AREG_OK)
         error = validate_required(settings, why);
-    if (error == AREG_OK)
-        error = validate_security(settings, why);
-    if (error == AREG_OK)
-        error = understand(settings, why);
-    return error;
+    return error ? error : validate_security(settings, why);
 }
 
 enum areg_error settings_load(struct settings *settings, const struct settings_sources *sources,
@@ -597,8 +436,42 @@ void settings_print(const struct settings *settings, FILE *to)
     for (unsigned i = 0; i < SETTING_COUNT; i++) {
         const struct setting_text *setting = &settings->texts[i];
         const char *text = setting->text ? setting->text : "-";
-        if (setting->text || (!LINES[i].refusal && i != SETTING_SECURITY_CURVE))
-            fprintf(to, "%-18s %-28s %s\n", LINES[i].name, text, setting->origin ? setting->origin : "default");
+        if (setting->text || (SETTINGS[i].unit != SETTING_AS_REFUSED && i != SETTING_SECURITY_CURVE))
+            fprintf(to, "%-18s %-28s %s\n", SETTINGS[i].name, text, setting->origin ? setting->origin : "default");
+    }
+}
+
+static const char *or_empty(const char *text)
+{
+    return text ? text : "";
+}
+
+void settings_describe(FILE *to)
+{
+    for (unsigned i = 0; i < SETTING_COUNT; i++) {
+        const struct setting *row = &SETTINGS[i];
+        char variable[NAME_BYTES];
+        fprintf(to, "setting\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", row->name, or_empty(row->flag),
+                or_empty(row->value_name), environment_name(i, variable), UNITS[row->unit].name, or_empty(row->min),
+                or_empty(row->max), or_empty(row->fallback), row->reloads ? "reloads" : "", row->help);
+    }
+}
+
+uint64_t settings_number(const struct settings *settings, enum setting_id id)
+{
+    uint64_t number;
+    CHECK(setting_is_number(id));
+    memcpy(&number, (const char *)settings + SETTINGS[id].offset, sizeof number);
+    return number;
+}
+
+void settings_reload(struct settings *running, const struct settings *loaded)
+{
+    for (unsigned i = 0; i < SETTING_COUNT; i++) {
+        const size_t offset = SETTINGS[i].offset;
+        const size_t bytes = setting_is_number((enum setting_id)i) ? sizeof(uint64_t) : sizeof(unsigned);
+        if (SETTINGS[i].reloads && SETTINGS[i].unit >= SETTING_AS_CHOICE)
+            memcpy((char *)running + offset, (const char *)loaded + offset, bytes);
     }
 }
 
@@ -610,7 +483,7 @@ enum setting_id settings_changed(const struct settings *before, const struct set
         const char *a = before->texts[i].text;
         const char *b = after->texts[i].text;
         const bool is_same = a && b ? strcmp(a, b) == 0 : a == b;
-        if (!is_same && !LINES[i].reloads)
+        if (!is_same && !SETTINGS[i].reloads)
             return (enum setting_id)i;
     }
     return SETTING_COUNT;

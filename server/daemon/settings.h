@@ -1,8 +1,9 @@
 /*
  * The settings of one host. Each comes from a flag, the environment, the file or the default, in this order of
- * precedence. One table drives parsing, the flags, --check and error messages.
+ * precedence. The table in settings.c drives parsing, the flags, --help, --check, reloading, the host's status and the
+ * reference page. Every error names the origin of the wrong value.
  *
- * This file only reads and validates settings. Every error names the origin of the wrong value.
+ * A new setting needs an id and a field here, and a row in that table. Threads read it with host_settings().
  */
 #ifndef SERVER_DAEMON_SETTINGS_H
 #define SERVER_DAEMON_SETTINGS_H
@@ -40,14 +41,41 @@ enum setting_id {
     SETTING_COUNT,
 };
 
-/** Its full name, "storage.quota". */
-const char *setting_name(enum setting_id id);
-/** The flag that gives it, "quota"; NULL if there is none. */
-const char *setting_flag(enum setting_id id);
-/** One line for --help; NULL if there is no flag. */
-const char *setting_help(enum setting_id id);
-/** The placeholder for its value in --help, "SIZE". */
-const char *setting_value_name(enum setting_id id);
+/** How a setting is written, and the type of its field in struct settings. */
+enum setting_unit {
+    SETTING_AS_TEXT,    /* const char * */
+    SETTING_AS_PATH,    /* the same; in a file, it is relative to the file */
+    SETTING_AS_ADDRESS, /* the same; tcp://HOST:PORT */
+    SETTING_AS_SEEDS,   /* the same; addresses, with commas between them */
+    SETTING_AS_SWITCH,  /* the same; "true" or "false" */
+    SETTING_AS_REFUSED, /* no field: this version knows the name, and rejects it */
+    SETTING_AS_CHOICE,  /* an enum: the index in `choices` */
+    SETTING_AS_COUNT,   /* uint64_t, like the following ones */
+    SETTING_AS_BYTES,
+    SETTING_AS_BYTES_PER_S,
+    SETTING_AS_INTERVAL_S, /* 0 for "never" */
+};
+
+/** One row of the table. */
+struct setting {
+    const char *name;       /* "storage.quota" */
+    const char *flag;       /* "quota"; NULL: none */
+    const char *value_name; /* "SIZE", for --help */
+    enum setting_unit unit;
+    size_t offset;        /* of its field */
+    const char *fallback; /* the default, as a user would write it; NULL: none */
+    const char *min;      /* of a number, written the same way; NULL: no limit */
+    const char *max;
+    const char *choices[5];
+    bool reloads; /* on SIGHUP */
+    const char *help;
+};
+extern const struct setting SETTINGS[SETTING_COUNT];
+
+static inline bool setting_is_number(enum setting_id id)
+{
+    return SETTINGS[id].unit >= SETTING_AS_COUNT;
+}
 
 /** A setting as it was written, and where. Both are owned by the settings. */
 struct setting_text {
@@ -55,11 +83,7 @@ struct setting_text {
     char *origin; /* "aregd.conf:7", "AREG_STORAGE_QUOTA", "--quota" or "default" */
 };
 
-/** Limits on the load from all clients together. */
-struct limits {
-    unsigned inflight_max; /* requests that wait for the disk */
-    uint64_t memory_bytes; /* for incoming values and queued replies */
-};
+enum storage_sync { STORAGE_SYNC_BATCH = 0, STORAGE_SYNC_NONE };
 
 struct settings {
     struct setting_text texts[SETTING_COUNT];
@@ -71,10 +95,12 @@ struct settings {
     const char *join;    /* comma-separated seeds; NULL: the host starts from genesis */
     const char *secret;  /* path of the key file; NULL: the host has no key */
     const char *allow;   /* path of the allow-list as a file; NULL: none */
-    bool sync;
+    const char *curve;   /* only checked against `secret` */
+    enum storage_sync sync;
     uint64_t quota_bytes;   /* 0: none */
     uint64_t reserve_bytes; /* 0: none */
-    struct limits limits;
+    uint64_t inflight_max;  /* requests that wait for the disk */
+    uint64_t memory_bytes;  /* for incoming values and queued replies */
     struct scrub_pace scrub;
     enum log_level log_level;
     enum log_format log_format;
@@ -100,6 +126,13 @@ bool settings_next_seed(const char **rest, struct seed *seed);
 /** Every setting with its value and its origin, one on each line. */
 void settings_print(const struct settings *settings, FILE *to);
 
+/** One line for each row of the table: "setting", then its columns, with tabs between them. */
+void settings_describe(FILE *to);
+
+/** The value of a setting that is a number, in its unit. */
+uint64_t settings_number(const struct settings *settings, enum setting_id id);
+/** Copy the numbers and choices that reload. All texts and strings of `running` stay as they were at the start. */
+void settings_reload(struct settings *running, const struct settings *loaded);
 /** The first setting that differs and takes effect only at a start; SETTING_COUNT if there is none. */
 enum setting_id settings_changed(const struct settings *before, const struct settings *after);
 

@@ -85,7 +85,7 @@ static void add_host(struct status_text *text, const struct host *host, const ch
     add_number(text, FIGURE_HISTORY_MAX, HISTORY_COUNT_MAX);
     add_figure(text, "address", "\"%s\"", address);
     add_number(text, FIGURE_UPTIME_S, (clock_now_ns() - host->started_ns) / UINT64_C(1000000000));
-    add_figure(text, FIGURE_SYNC, "\"%s\"", host->sync ? "batch" : "none");
+    add_figure(text, FIGURE_SYNC, "\"%s\"", SETTINGS[SETTING_STORAGE_SYNC].choices[host->settings.sync]);
     add_bool(text, FIGURE_HAS_LOST_DATA, atomic_load(&host->has_lost_data) || host_is_fenced(host));
 }
 

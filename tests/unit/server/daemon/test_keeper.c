@@ -102,7 +102,7 @@ static void start(struct world *world, enum who who)
     const struct settings_sources sources = {.file = scratch_path(world->scratch, "aregd.conf", path)};
     if (settings_load(&site->settings, &sources, why) != AREG_OK ||
         host_open(&site->host, &site->settings, &world->cluster, &world->log, why) != AREG_OK ||
-        service_start(&site->service, &site->host, site->address, &site->settings.limits, why) != AREG_OK)
+        service_start(&site->service, &site->host, site->address, why) != AREG_OK)
         fail_msg("%s", why);
 }
 

@@ -57,12 +57,13 @@ static void world_start(void **state, struct world *world, const char *quota, un
     sources.flags[SETTING_SCRUB_EVERY] = "never";
     world->cluster = calloc(1, sizeof *world->cluster);
     assert_int_equal(settings_load(&world->settings, &sources, why), AREG_OK);
+    world->settings.inflight_max = inflight_max;
+    world->settings.memory_bytes = MEMORY_BYTES_MIN;
     assert_int_equal(genesis_load(world->settings.genesis, world->cluster, why), AREG_OK);
     cluster_genesis_config(world->cluster, 0, &world->config);
     if (host_open(&world->host, &world->settings, world->cluster, &world->log, why) != AREG_OK)
         fail_msg("%s", why);
-    const struct limits limits = {.inflight_max = inflight_max, .memory_bytes = MEMORY_BYTES_MIN};
-    if (service_start(&world->service, &world->host, "tcp://127.0.0.1:*", &limits, why) != AREG_OK)
+    if (service_start(&world->service, &world->host, "tcp://127.0.0.1:*", why) != AREG_OK)
         fail_msg("%s", why);
     assert_int_equal(dealers_create(&world->dealers), AREG_OK);
     assert_int_equal(dealers_add(world->dealers, service_address(world->service)), AREG_OK);

@@ -33,10 +33,10 @@ static void defaults_fill_what_is_not_given(void **state)
     assert_int_equal(load_text(state, MINIMAL, &settings, why), AREG_OK);
     assert_string_equal(settings.id, "s1");
     assert_null(settings.listen);
-    assert_true(settings.sync);
+    assert_int_equal(settings.sync, STORAGE_SYNC_BATCH);
     assert_int_equal(settings.quota_bytes, 0);
     assert_int_equal(settings.reserve_bytes, 256 << 20);
-    assert_int_equal(settings.limits.inflight_max, 4096);
+    assert_int_equal(settings.inflight_max, 4096);
     assert_int_equal(settings.scrub.every_s, 7 * 24 * 3600);
     assert_int_equal(settings.scrub.bytes_per_s, 20 << 20);
     assert_int_equal(settings.log_level, LOG_INFO);
@@ -61,10 +61,10 @@ static void every_setting_of_the_file_takes_effect(void **state)
     assert_string_equal(settings.listen, "tcp://0.0.0.0:7601");
     assert_string_equal(settings.data, "/var/lib/areg");
     assert_string_equal(settings.genesis, scratch_path(*state, "sub/genesis.conf", genesis));
-    assert_false(settings.sync);
+    assert_int_equal(settings.sync, STORAGE_SYNC_NONE);
     assert_int_equal(settings.quota_bytes, UINT64_C(200) << 30);
     assert_int_equal(settings.reserve_bytes, 2000000000);
-    assert_int_equal(settings.limits.inflight_max, 17);
+    assert_int_equal(settings.inflight_max, 17);
     assert_int_equal(settings.scrub.every_s, 0);
     assert_int_equal(settings.scrub.bytes_per_s, 1500000);
     assert_int_equal(settings.log_level, LOG_DEBUG);
@@ -281,11 +281,45 @@ static void only_what_needs_a_restart_counts_as_changed(void **state)
     settings_fini(&before);
 }
 
+static void a_reload_changes_the_settings_that_reload_and_no_other(void **state)
+{
+    struct settings running;
+    struct settings loaded;
+    char why[CONF_WHY_BYTES];
+    assert_int_equal(load_text(state, MINIMAL, &running, why), AREG_OK);
+    assert_int_equal(load_text(state,
+                               "id = \"s2\"; data = \"d\"; genesis = \"g\"; scrub: { every = \"never\"; };"
+                               "limits: { inflight = 5; memory = \"1 GiB\"; }; log: { level = \"debug\"; };",
+                               &loaded, why),
+                     AREG_OK);
+    settings_reload(&running, &loaded);
+    settings_fini(&loaded);
+    assert_int_equal(running.inflight_max, 5);
+    assert_int_equal(running.scrub.every_s, 0);
+    assert_int_equal(running.memory_bytes, 512 << 20);
+    assert_int_equal(running.log_level, LOG_INFO);
+    assert_string_equal(running.id, "s1");
+    settings_fini(&running);
+}
+
+static void every_setting_has_a_row_and_a_field_of_its_own(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < SETTING_COUNT; i++) {
+        assert_true(SETTINGS[i].name && SETTINGS[i].help);
+        assert_true(!SETTINGS[i].flag == !SETTINGS[i].value_name);
+        for (unsigned j = 0; j < i && SETTINGS[i].unit != SETTING_AS_REFUSED; j++)
+            assert_int_not_equal(SETTINGS[i].offset, SETTINGS[j].offset);
+    }
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, scratch_create, scratch_destroy)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        CASE(a_reload_changes_the_settings_that_reload_and_no_other),
+        CASE(every_setting_has_a_row_and_a_field_of_its_own),
         CASE(defaults_fill_what_is_not_given),
         CASE(every_setting_of_the_file_takes_effect),
         CASE(flags_win_over_the_environment_over_the_file),
