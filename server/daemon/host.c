@@ -5,6 +5,7 @@
 #include "core/os/clock.h"
 #include "server/daemon/amendment.h"
 #include "server/daemon/credentials.h"
+#include "server/daemon/genesis.h"
 #include "server/daemon/relaunch.h"
 #include "server/daemon/warden.h"
 
@@ -98,14 +99,14 @@ static enum areg_error check_identity(struct host *host, struct store_txn *txn, 
 static enum areg_error begin_identity(struct host *host, struct store_txn *txn, const struct settings *settings,
                                       char why[HOST_WHY_BYTES])
 {
-    char problem[CLUSTER_WHY_BYTES] = "";
-    if (!settings->join && cluster_validate_addresses(host->cluster, problem) != AREG_OK) {
-        snprintf(why, HOST_WHY_BYTES, "%.128s: %s. If the cluster is already running, use --join instead of --genesis",
-                 settings->genesis, problem);
+    char problem[CONF_WHY_BYTES] = "";
+    if (!settings->join && genesis_validate_addresses(settings->genesis, host->cluster, problem) != AREG_OK) {
+        snprintf(why, HOST_WHY_BYTES, "%.440s. If the cluster is already running, use --join instead of --genesis",
+                 problem);
         return AREG_EINVAL;
     }
     if (problem[0])
-        log_write(host->log, LOG_WARN, "%s: %s", settings->genesis, problem);
+        log_write(host->log, LOG_WARN, "%s", problem);
     return record_identity(host, txn);
 }
 

@@ -452,12 +452,10 @@ static enum exit_code run(struct host_program *program)
         return EXIT_CODE_OK;
     }
     print_cluster(program->cluster, settings->genesis);
-    char problem[CLUSTER_WHY_BYTES];
-    if (cluster_validate_addresses(program->cluster, problem) != AREG_OK)
-        complain("%s: %s; new hosts refuse this file, hosts that already have data accept it", settings->genesis,
-                 problem);
-    else if (problem[0])
-        complain("%s: %s", settings->genesis, problem);
+    if (genesis_validate_addresses(settings->genesis, program->cluster, why) != AREG_OK)
+        complain("%s; new hosts refuse this file, hosts that already have data accept it", why);
+    else if (why[0])
+        complain("%s", why);
     struct host_id id;
     CHECK(host_id_parse(settings->id, &id));
     if (cluster_host_index(program->cluster, &id) >= 0)
@@ -466,9 +464,8 @@ static enum exit_code run(struct host_program *program)
     return EXIT_CODE_USAGE;
 }
 
-int main(int argc, char **argv)
+static enum exit_code run_command_line(int argc, char **argv)
 {
-    standard_fds_reserve(); /* or log lines would be written into a data file that got their number */
     struct host_program program = {0};
     char why[CONF_WHY_BYTES];
     if (!parse(&program.options, argc, argv))
@@ -484,7 +481,7 @@ int main(int argc, char **argv)
         return EXIT_CODE_USAGE;
     }
     if (program.options.accepted)
-        return (int)accept_data(program.options.accepted);
+        return accept_data(program.options.accepted);
     relaunch_prepare(argv, program.options.ready_fd == NO_FD ? -1 : (int)program.options.ready_fd);
     store_on_damage(relaunch_damaged);
     if (settings_load(&program.settings, &program.options.sources, why) != AREG_OK) {
@@ -495,5 +492,11 @@ int main(int argc, char **argv)
     const enum exit_code code = program.cluster ? run(&program) : EXIT_CODE_ERROR;
     free(program.cluster);
     settings_fini(&program.settings);
-    return (int)code;
+    return code;
+}
+
+int main(int argc, char **argv)
+{
+    standard_fds_reserve(); /* or log lines would be written into a data file that got their number */
+    return standard_fds_finish("aregd", run_command_line(argc, argv));
 }

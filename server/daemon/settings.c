@@ -1,5 +1,6 @@
 #include "server/daemon/settings.h"
 
+#include "core/address.h"
 #include "core/check.h"
 #include "core/config.h"
 #include "core/text/units.h"
@@ -145,8 +146,10 @@ static enum areg_error check_names(const config_setting_t *group, const char *pr
 }
 
 /** The error text if a value in the file has the wrong type; else NULL. */
-static const char *wrong_type(enum setting_unit unit, int type)
+static const char *wrong_type(enum setting_unit unit, const config_setting_t *setting)
 {
+    const int type = config_setting_type(setting);
+    const bool is_zero = type == CONFIG_TYPE_INT && config_setting_get_int(setting) == 0;
     switch (unit) {
     case SETTING_AS_REFUSED:
         return "is not supported by this version";
@@ -155,7 +158,7 @@ static const char *wrong_type(enum setting_unit unit, int type)
     case SETTING_AS_SWITCH:
         return type == CONFIG_TYPE_BOOL ? NULL : "must be true or false";
     case SETTING_AS_BYTES:
-        return type == CONFIG_TYPE_STRING ? NULL : "must be a text with a unit, like \"10 GiB\"";
+        return type == CONFIG_TYPE_STRING || is_zero ? NULL : "must be a text with a unit, like \"10 GiB\"";
     case SETTING_AS_SEEDS:
         return type == CONFIG_TYPE_ARRAY ? NULL : "must be an array of addresses, [ \"tcp://HOST:PORT\" ]";
     default:
@@ -179,23 +182,20 @@ static char *list_of(const config_setting_t *setting)
 }
 
 /** The text of a value from the file, for free(); NULL if out of memory. */
-static char *text_of(const config_setting_t *setting, enum setting_unit unit, const char *path)
+static char *text_of(const config_setting_t *setting)
 {
-    char *text = NULL;
-    const char *value = config_setting_get_string(setting);
-    const char *slash = strrchr(path, '/');
-    int rc;
-    if (unit == SETTING_AS_SEEDS)
+    char number[UNITS_TEXT_BYTES];
+    switch (config_setting_type(setting)) {
+    case CONFIG_TYPE_ARRAY:
         return list_of(setting);
-    if (unit == SETTING_AS_COUNT)
-        rc = asprintf(&text, "%d", config_setting_get_int(setting));
-    else if (unit == SETTING_AS_SWITCH)
-        rc = asprintf(&text, "%s", config_setting_get_bool(setting) ? "true" : "false");
-    else if (unit == SETTING_AS_PATH && slash && value[0] != '/' && value[0])
-        rc = asprintf(&text, "%.*s/%s", (int)(slash - path), path, value);
-    else
-        rc = asprintf(&text, "%s", value);
-    return rc < 0 ? NULL : text;
+    case CONFIG_TYPE_BOOL:
+        return strdup(config_setting_get_bool(setting) ? "true" : "false");
+    case CONFIG_TYPE_INT:
+        snprintf(number, sizeof number, "%d", config_setting_get_int(setting));
+        return strdup(number);
+    default:
+        return strdup(config_setting_get_string(setting));
+    }
 }
 
 static enum areg_error read_setting(struct setting_text *to, const struct setting *row, const config_t *conf,
@@ -210,12 +210,16 @@ static enum areg_error read_setting(struct setting_text *to, const struct settin
     const config_setting_t *setting = config_lookup(conf, row->name);
     if (!setting)
         return AREG_OK;
-    const char *problem = wrong_type(row->unit, config_setting_type(setting));
+    const char *problem = wrong_type(row->unit, setting);
     if (problem)
         return conf_blame(setting, why, "%s %s", row->name, problem);
     char origin[CONF_WHY_BYTES];
     snprintf(origin, sizeof origin, "%s:%u", path, config_setting_source_line(setting));
-    char *text = text_of(setting, row->unit, path);
+    if (row->unit == SETTING_AS_PATH) {
+        char found[PATH_MAX];
+        return conf_get_path(setting, found, why) == AREG_OK ? set_text(to, found, origin) : AREG_EINVAL;
+    }
+    char *text = text_of(setting);
     const enum areg_error error = text ? set_text(to, text, origin) : AREG_ENOMEM;
     free(text);
     return error;
@@ -242,12 +246,24 @@ static enum areg_error contradict(const struct settings *settings, enum setting_
     return AREG_EINVAL;
 }
 
+/** Why an address, or one of the seeds, cannot work; else NULL. */
+static const char *cause_of(enum setting_unit unit, const char *text)
+{
+    struct seed seed;
+    const char *cause = unit == SETTING_AS_ADDRESS ? address_problem(text) : NULL;
+    while (unit == SETTING_AS_SEEDS && !cause && settings_next_seed(&text, &seed))
+        cause = address_problem(seed.address);
+    return cause;
+}
+
 static enum areg_error blame(const struct settings *settings, enum setting_id id, char why[CONF_WHY_BYTES],
                              const char *problem)
 {
-    char with_text[2 * PROBLEM_BYTES];
-    snprintf(with_text, sizeof with_text, "%s, not \"%.100s\"", problem, settings->texts[id].text);
-    return contradict(settings, id, why, with_text);
+    const struct setting_text *setting = &settings->texts[id];
+    const char *cause = cause_of(SETTINGS[id].unit, setting->text);
+    snprintf(why, CONF_WHY_BYTES, "%.200s: %s %s, not \"%.100s\"%s%s", setting->origin, SETTINGS[id].name, problem,
+             setting->text, cause ? ": " : "", cause ? cause : "");
+    return AREG_EINVAL;
 }
 
 bool settings_next_seed(const char **rest, struct seed *seed)
@@ -285,9 +301,9 @@ static const char *parse_string(const struct setting *row, const char *text, con
     *string = text;
     if (row->unit == SETTING_AS_SWITCH && strcmp(text, "true") != 0 && strcmp(text, "false") != 0)
         return "must be true or false";
-    if (row->unit == SETTING_AS_ADDRESS && !address_is_valid(text))
+    if (row->unit == SETTING_AS_ADDRESS && cause_of(row->unit, text))
         return "must have the form tcp://HOST:PORT";
-    if (row->unit == SETTING_AS_SEEDS && !seeds_are_valid(text))
+    if (row->unit == SETTING_AS_SEEDS && (!seeds_are_valid(text) || cause_of(row->unit, text)))
         return "must have the form tcp://HOST:PORT or tcp://HOST:PORT/KEY, separated by commas";
     return text[0] ? NULL : "must not be empty";
 }

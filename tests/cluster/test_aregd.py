@@ -130,6 +130,16 @@ class AregdTest(unittest.TestCase):
         self.assertIn("examples:", result.stdout)
         self.assertRegex(self.run_aregd("--version").stdout, r"^aregd \d+\.\d+\.\d+\n$")
 
+    def test_help_shows_the_defaults_of_the_table(self):
+        self.assertRegex(self.run_aregd("--help").stdout, r"--reserve SIZE .* \(default: 256 MiB\)\n")
+
+    def test_output_that_cannot_be_written_is_an_error(self):
+        for flags in (["--help"], ["--version"], ["--describe"], ["--check", "-c", self.path("aregd.conf")]):
+            with open("/dev/full", "wb") as full:
+                result = subprocess.run([AREGD, *flags], stdout=full, stderr=subprocess.PIPE, check=False)
+            self.assertEqual(result.returncode, 1, flags)
+            self.assertIn(b"aregd: ", result.stderr)
+
     def test_mistakes_exit_with_2_and_say_what_was_meant(self):
         for flags, words in [
             (["--genesi", "x"], "did you mean --genesis?"),
@@ -175,8 +185,9 @@ class AregdTest(unittest.TestCase):
             self.assertEqual(self.finish(process, number)[0], -number)
 
     def test_it_starts_after_kill_9_as_the_same_host(self):
-        _, log = self.finish(self.start(), signal.SIGKILL)
-        first = log.split("incarnation ")[1].split()[0]
+        process = self.start()
+        first = self.await_line(process, "incarnation ").split("incarnation ")[1].split()[0]
+        self.finish(process, signal.SIGKILL)
         code, log = self.finish(self.start())
         self.assertEqual(code, 0, log)
         self.assertIn(f"incarnation {first}", log)

@@ -138,7 +138,8 @@ static void an_address_that_nobody_can_connect_to_is_refused_unless_the_host_was
     make_old_directory(state, 77);
     assert_int_equal(incarnation_of(state, "s1", "data", 8, why), 77);
     assert_int_equal(incarnation_of(state, "s1", "other", 8, why), 0);
-    assert_contains(why, "genesis.conf: host s1: nobody can connect to tcp://0.0.0.0:7600: write the address");
+    assert_contains(why, "genesis.conf:");
+    assert_contains(why, ": host s1: nobody can connect to tcp://0.0.0.0:7600: write the address");
     first_address = "tcp://h:1";
     assert_int_not_equal(incarnation_of(state, "s1", "other", 8, why), 0);
 }

@@ -313,6 +313,25 @@ static void every_setting_has_a_row_and_a_field_of_its_own(void **state)
     }
 }
 
+static void a_path_may_begin_at_home_and_no_quota_needs_no_unit(void **state)
+{
+    struct settings settings;
+    char why[CONF_WHY_BYTES];
+    setenv("HOME", "/home/someone", 1);
+    assert_int_equal(load_text(state, "id = s1; data = \"~/d\"; genesis = \"g\"; storage.reserve = 0;", &settings, why),
+                     AREG_OK);
+    assert_string_equal(settings.data, "/home/someone/d");
+    assert_int_equal(settings.reserve_bytes, 0);
+    settings_fini(&settings);
+}
+
+static void an_impossible_address_is_refused_with_the_cause(void **state)
+{
+    assert_refused(state, "listen = \"tcp://h:70000\";", "not \"tcp://h:70000\": an address ends with a port");
+    assert_refused(state, "listen = \"tcp://300.1.1.1:1\";", "not \"tcp://300.1.1.1:1\": ");
+    assert_refused(state, "join = [ \"tcp://h:1\", \"tcp://300.1.1.1:1\" ];", "tcp://300.1.1.1:1\": ");
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, scratch_create, scratch_destroy)
 
 int main(void)
@@ -320,6 +339,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CASE(a_reload_changes_the_settings_that_reload_and_no_other),
         CASE(every_setting_has_a_row_and_a_field_of_its_own),
+        CASE(a_path_may_begin_at_home_and_no_quota_needs_no_unit),
+        CASE(an_impossible_address_is_refused_with_the_cause),
         CASE(defaults_fill_what_is_not_given),
         CASE(every_setting_of_the_file_takes_effect),
         CASE(flags_win_over_the_environment_over_the_file),
