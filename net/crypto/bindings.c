@@ -95,8 +95,14 @@ static uintptr_t find_function(const struct own *own, void *library, const char 
 struct word_place {
     uintptr_t library; /* where it was loaded */
     uintptr_t at;
-    bool is_read_only; /* in a RELRO segment */
+    uintptr_t page_bytes;
+    bool is_read_only;
 };
+
+bool bindings_is_read_only(struct bindings_relro relro, uintptr_t at, uintptr_t page_bytes)
+{
+    return at / page_bytes >= relro.at / page_bytes && at / page_bytes < (relro.at + relro.bytes) / page_bytes;
+}
 
 static int find_place(struct dl_phdr_info *library, size_t info_bytes, void *arg)
 {
@@ -104,7 +110,8 @@ static int find_place(struct dl_phdr_info *library, size_t info_bytes, void *arg
     struct word_place *place = arg;
     for (unsigned i = 0; library->dlpi_addr == place->library && i < library->dlpi_phnum; i++) {
         const ElfW(Phdr) *part = &library->dlpi_phdr[i];
-        if (part->p_type == PT_GNU_RELRO && place->at - place->library - part->p_vaddr < part->p_memsz)
+        const struct bindings_relro relro = {.at = place->library + part->p_vaddr, .bytes = part->p_memsz};
+        if (part->p_type == PT_GNU_RELRO && bindings_is_read_only(relro, place->at, place->page_bytes))
             place->is_read_only = true;
     }
     return place->is_read_only;
@@ -114,7 +121,7 @@ static void set_word(const struct link_map *map, uintptr_t *at, uintptr_t word)
 {
     const uintptr_t page_bytes = (uintptr_t)sysconf(_SC_PAGESIZE);
     void *page = (void *)((uintptr_t)at / page_bytes * page_bytes);
-    struct word_place place = {.library = map->l_addr, .at = (uintptr_t)at};
+    struct word_place place = {.library = map->l_addr, .at = (uintptr_t)at, .page_bytes = page_bytes};
     if (*at == word)
         return;
     dl_iterate_phdr(find_place, &place);

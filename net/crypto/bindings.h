@@ -6,6 +6,7 @@
 #ifndef NET_CRYPTO_BINDINGS_H
 #define NET_CRYPTO_BINDINGS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /**
@@ -13,5 +14,14 @@
  * of the C library are left alone, because a program may well replace the allocator. One thread at a time.
  */
 void bindings_isolate(uintptr_t function);
+
+/** The RELRO segment of a loaded library. */
+struct bindings_relro {
+    uintptr_t at;
+    uintptr_t bytes;
+};
+
+/** Whether the loader made the page of `at` read-only. It rounds both ends of the segment down to whole pages. */
+bool bindings_is_read_only(struct bindings_relro relro, uintptr_t at, uintptr_t page_bytes);
 
 #endif

@@ -7,6 +7,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <pthread.h>
+#include <sodium/core.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +21,7 @@
 static struct {
     const struct cipher_library *_Atomic library;
     _Atomic pid_t loading_pid; /* the process in which a thread is loading; 0: none */
+    bool has_begun_sodium;
 } loaded;
 
 bool cipher_import(const char *file, const struct cipher_import *imports, size_t import_count,
@@ -77,6 +79,17 @@ static void lock_loading(void)
         usleep(200);
 }
 
+/* Lets libsodium choose its fastest code; its portable code gives the same results. It is tried only once, because a
+ * child that is forked meanwhile would wait for libsodium's mutex for ever. */
+static void init_sodium(void)
+{
+    if (loaded.has_begun_sodium)
+        return;
+    loaded.has_begun_sodium = true;
+    const int result = sodium_init();
+    (void)result;
+}
+
 enum areg_error cipher_load(char why[CIPHER_WHY_BYTES])
 {
     if (loaded.library)
@@ -84,6 +97,7 @@ enum areg_error cipher_load(char why[CIPHER_WHY_BYTES])
     int cancel_state;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     lock_loading();
+    init_sodium();
     const enum areg_error error = loaded.library ? AREG_OK : choose(why);
     loaded.loading_pid = 0;
     pthread_setcancelstate(cancel_state, NULL);

@@ -1,8 +1,10 @@
+#include "net/crypto/bindings.h"
 #include "net/crypto/cipher_inside.h"
 #include "tests/unit/seed.h"
 
 #include <pthread.h>
 #include <setjmp.h>
+#include <sodium/core.h>
 #include <sodium/utils.h>
 #include <stdarg.h>
 #include <string.h>
@@ -228,6 +230,28 @@ void *CRYPTO_zalloc(void)
     abort();
 }
 
+static void loading_the_cipher_also_initializes_libsodium(void **state)
+{
+    (void)state;
+    char why[CIPHER_WHY_BYTES];
+    assert_int_equal(cipher_load(why), AREG_OK);
+    assert_int_equal(sodium_init(), 1); /* it was initialized already */
+}
+
+static void the_last_part_of_relro_is_writable_if_it_shares_its_page_with_data(void **state)
+{
+    (void)state;
+    const struct bindings_relro relro = {.at = 0x1f000, .bytes = 0x12000};
+    assert_false(bindings_is_read_only(relro, 0x1eff8, 0x1000));
+    assert_true(bindings_is_read_only(relro, 0x1f000, 0x1000));
+    assert_true(bindings_is_read_only(relro, 0x30ff8, 0x1000));
+    assert_false(bindings_is_read_only(relro, 0x31000, 0x1000));
+
+    assert_true(bindings_is_read_only(relro, 0x1f000, 0x10000));
+    assert_true(bindings_is_read_only(relro, 0x2fff8, 0x10000));
+    assert_false(bindings_is_read_only(relro, 0x30000, 0x10000));
+}
+
 int main(void)
 {
     source = test_random();
@@ -238,6 +262,8 @@ int main(void)
         cmocka_unit_test(no_byte_behind_a_piece_is_touched),
         cmocka_unit_test(the_environment_chooses_the_library_and_the_default_is_the_faster),
         cmocka_unit_test(a_missing_library_or_function_is_named),
+        cmocka_unit_test(loading_the_cipher_also_initializes_libsodium),
+        cmocka_unit_test(the_last_part_of_relro_is_writable_if_it_shares_its_page_with_data),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
