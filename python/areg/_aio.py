@@ -15,10 +15,10 @@ from typing import Any, TypeVar
 
 from . import _library as c
 from ._aio_coordination import AsyncCoordination
-from ._calls import Call
+from ._calls import Call, Data
 from ._client import READERS, Client, Handle, KeyFiles
 from ._errors import Busy, Canceled, Error, InvalidArgument, NotFound
-from ._waiting import Background, Deadline, Undo
+from ._waiting import Background, Backoff, Deadline, Undo
 
 T = TypeVar("T")
 
@@ -152,8 +152,14 @@ class AsyncClient(AsyncCoordination):
         with Client(self._seeds, secret=secret, values=values, timeout=self._timeout) as client:
             return call(client)
 
-    def _key_lock(self, key: str | bytes) -> asyncio.Lock:
-        return self._key_locks.setdefault(c.key_bytes(key), asyncio.Lock())
+    async def _sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    def _split_wait(self, seconds: float) -> tuple[float, Backoff]:
+        return 0, Backoff(seconds)  # In the library, waiting tasks would use up the threads that the holder needs.
+
+    def _in_turn(self, key: str | bytes, deadline: Deadline) -> contextlib.AbstractAsyncContextManager[object]:
+        return deadline.holding(self._key_locks.setdefault(c.key_bytes(key), asyncio.Lock()))
 
     async def _run(self, call: Call[T], undo: Undo | None = None) -> T:
         if not self._handle:
@@ -161,7 +167,7 @@ class AsyncClient(AsyncCoordination):
         deadline = Deadline(call.timeout, self._timeout)
         async with contextlib.AsyncExitStack() as held:
             if call.takes_turns:
-                await held.enter_async_context(deadline.holding(self._key_lock(call.key)))
+                await held.enter_async_context(self._in_turn(call.key, deadline))
             await held.enter_async_context(deadline.holding(self._threads))
             call.timeout = deadline.timeout()
             outcome = await self._run_on_thread(call, undo)
@@ -191,9 +197,7 @@ class AsyncClient(AsyncCoordination):
             raise Canceled("the client was closed")
         return background.future.result()
 
-    async def _do(
-        self, op: int, key: str | bytes, data: bytes | bytearray | memoryview, base: c.Tag | None, timeout: float | None
-    ) -> Any:
+    async def _do(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> Any:
         while True:
             if not self._handle:
                 raise InvalidArgument("the client is not open: use it within 'async with'")

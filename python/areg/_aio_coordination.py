@@ -1,21 +1,21 @@
 """
-Updates, counters, locks, queues and logs for AsyncClient, as _coordination.py has them for Client.
+Updates, counters, locks, queues and logs for AsyncClient.
 
-Tasks wait for a lock or a job in the event loop. In the library they would use up the threads that the holder needs.
+Client runs the same coroutines without an event loop (_coordination.py). So they may wait only by the abstract methods
+of AsyncCoordination, and must not use asyncio.
 """
 
 from __future__ import annotations
 
 import abc
-import asyncio
 import contextlib
 import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from . import _calls as calls
 from . import _library as c
-from ._calls import Call, Data, JobCounts, Record, Tail
+from ._calls import Call, Data, JobCounts, Page, Record, Tail
 from ._errors import Busy, NotFound, Stale, Unavailable
 from ._waiting import Backoff, Deadline, Undo
 
@@ -28,26 +28,24 @@ class AsyncCoordination(abc.ABC):
     _timeout: float | None
 
     @abc.abstractmethod
-    def _key_lock(self, key: str | bytes) -> asyncio.Lock:
-        """The lock with which this client's tasks take turns to change a register."""
-
-    @abc.abstractmethod
     async def _run(self, call: Call[T], undo: Undo | None = None) -> T:
         """Run a blocking call of the library."""
 
     @abc.abstractmethod
-    async def put(
-        self, key: str | bytes, data: Data, *, base: c.Tag | None = None, timeout: float | None = None
-    ) -> c.Tag:
-        """Write."""
+    async def _do(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> Any:
+        """Run one operation on a register."""
 
     @abc.abstractmethod
-    async def delete(self, key: str | bytes, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
-        """Delete."""
+    async def _sleep(self, seconds: float) -> None:
+        """Pause between two tries."""
 
     @abc.abstractmethod
-    async def stat(self, key: str | bytes, *, timeout: float | None = None) -> c.Size:
-        """The value's size and tag."""
+    def _split_wait(self, seconds: float) -> tuple[float, Backoff]:
+        """Divide the wait for a lock or a job: the seconds within each call of the library, and the pauses between."""
+
+    @abc.abstractmethod
+    def _in_turn(self, key: str | bytes, deadline: Deadline) -> contextlib.AbstractAsyncContextManager[object]:
+        """Keep this client's other tasks from changing the register meanwhile."""
 
     async def update(
         self,
@@ -63,23 +61,21 @@ class AsyncCoordination(abc.ABC):
         MaybeApplied. If it raises, nothing is written. `timeout` covers the whole call, including `change`.
         """
         deadline = Deadline(timeout, self._timeout)
-        async with deadline.holding(self._key_lock(key)):
+        async with self._in_turn(key, deadline):
             while True:
                 old, tag = await self._run(calls.read_decided(key, deadline.timeout()))
                 wanted = change(old)
-                if isinstance(wanted, Awaitable):
-                    wanted = await wanted
-                if wanted is calls.LEAVE:
+                new = calls.checked_change(await wanted if isinstance(wanted, Awaitable) else wanted)
+                if new is calls.LEAVE:
                     return old
-                new = calls.changed_value(wanted)
                 try:
-                    if new is None:
-                        await self.delete(key, base=tag, timeout=deadline.timeout())
-                    else:
-                        await self.put(key, new, base=tag, timeout=deadline.timeout())
-                    return new
+                    if isinstance(new, bytes):
+                        await self._do(c.PUT, key, new, tag, deadline.timeout())
+                        return new
+                    await self._do(c.DEL, key, b"", tag, deadline.timeout())
+                    return None
                 except Stale:
-                    await asyncio.sleep(deadline.pause_after_conflict())
+                    await self._sleep(deadline.pause_after_conflict())
 
     async def increment(self, key: str | bytes, delta: int = 1, *, timeout: float | None = None) -> int:
         """Add to a counter, which begins at 0, and return the sum. A delta of 0 only reads."""
@@ -159,14 +155,15 @@ class AsyncLock:
                 await self.release()
 
     async def _wait_for_token(self) -> int:
-        backoff = Backoff(self._wait)
+        wait, backoff = self._client._split_wait(self._wait)
         while True:
+            call = calls.acquire(self._key, self._lease, wait, self._timeout)
             try:
-                return await self._client._run(calls.acquire(self._key, self._lease, 0, self._timeout), self._releasing)
+                return await self._client._run(call, self._releasing)
             except Busy:
                 if not backoff.left():
                     raise
-            await asyncio.sleep(backoff.pause())
+            await self._client._sleep(backoff.pause())
 
     def _releasing(self, token: int) -> Call[None]:
         return calls.end_lease(c.lib.areg_lock_release, self._key, token, self._timeout)
@@ -184,12 +181,12 @@ class AsyncQueue:
 
     async def take(self, *, wait: float = 0) -> AsyncJob | None:
         """The first job without a running lease; None if there is none after `wait` seconds."""
-        backoff = Backoff(wait)
+        wait, backoff = self._client._split_wait(wait)
         while True:
-            taken = await self._client._run(calls.take(self._key, self._lease, 0, self._timeout), self._releasing)
+            taken = await self._client._run(calls.take(self._key, self._lease, wait, self._timeout), self._releasing)
             if taken or not backoff.left():
                 return AsyncJob(self, taken) if taken else None
-            await asyncio.sleep(backoff.pause())
+            await self._client._sleep(backoff.pause())
 
     async def counts(self) -> JobCounts:
         """How many jobs are waiting, and how many are taken."""
@@ -264,28 +261,20 @@ class AsyncLog:
         self, start: int | None = None, *, tag: int | None = None, backward: bool = False
     ) -> AsyncIterator[Record]:
         """The records from the position `start` on. Reading forward raises Stale if the next record was trimmed."""
-        read_page = calls.previous_page if backward else calls.next_page
-        has_more = True
-        while has_more:
-            page = await self._client._run(read_page(self._name, start, tag, self._timeout))
+        page = None
+        while page := await self._read_page(page, start, tag, backward):
             for record in page.records:
                 yield record
-            if page.error:
-                raise page.error
-            start, has_more = page.resume, page.has_more
 
     async def follow(self, start: int | None = None, *, tag: int | None = None) -> AsyncIterator[Record]:
         """
         Like read(), then each new record, without end. After a first successful read, it retries through outages.
         Raises Stale if the tail goes back, because the log was deleted.
         """
-        follower = calls.Follower(self._name, start, tag, self._timeout)
-        page = await self._client._run(follower.next_page())
-        while True:
+        follower, page = self._follower(start, tag), None
+        while page := await self._follow_page(page, follower):
             for record in page.records:
                 yield record
-            follower.pass_page(page)
-            page = await self._wait_for_page(follower)
 
     async def tail(self) -> Tail:
         """The last position that was appended, and the last one that was trimmed."""
@@ -299,15 +288,31 @@ class AsyncLog:
     def __aiter__(self) -> AsyncIterator[Record]:
         return self.read()
 
-    async def _wait_for_page(self, follower: calls.Follower) -> calls.Page:
-        """Poll the tag of the log's register, so that an idle log transfers no values."""
+    async def _read_page(self, before: Page | None, start: int | None, tag: int | None, backward: bool) -> Page | None:
+        """The page that follows `before`, or the first one; None at the end."""
+        if before and before.error:
+            raise before.error
+        if before and not before.has_more:
+            return None
+        read = calls.previous_page if backward else calls.next_page
+        page = await self._client._run(read(self._name, before.resume if before else start, tag, self._timeout))
+        return page
+
+    def _follower(self, start: int | None, tag: int | None) -> calls.Follower:
+        return calls.Follower(self._name, start, tag, self._timeout)
+
+    async def _follow_page(self, before: Page | None, follower: calls.Follower) -> Page:
+        """After the first page, poll the tag of the log's register, so that an idle log transfers no values."""
+        if not before:
+            return await self._client._run(follower.next_page())
+        follower.pass_page(before)
         backoff = Backoff(math.inf)
         seen = None
         while True:
             with contextlib.suppress(Unavailable):
                 head = c.Size(0, c.Tag(0, 0))
                 with contextlib.suppress(NotFound):
-                    head = await self._client.stat(self._name, timeout=self._timeout)
+                    head = await self._client._do(c.STAT, self._name, b"", None, self._timeout)
                 if head != seen:
                     page = await self._client._run(follower.next_page())
                     if page.records:
@@ -316,4 +321,4 @@ class AsyncLog:
                     last, _ = await self.tail()
                     follower.check_tail(last)
                     seen = head
-            await asyncio.sleep(backoff.pause())
+            await self._client._sleep(backoff.pause())

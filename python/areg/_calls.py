@@ -158,10 +158,10 @@ def read_decided(key: str | bytes, timeout: float | None) -> Call[tuple[bytes | 
     return Call(c.lib.areg_update, key, *arguments, result=lambda: (found[-1], c.tag_of(tag)))
 
 
-def changed_value(wanted: object) -> bytes | None:
-    """The value that an update writes. A forgotten `return` must not delete the register."""
-    if wanted is DELETE:
-        return None
+def checked_change(wanted: object) -> bytes | Change:
+    """What the function of an update has returned. A forgotten `return` must not delete the register."""
+    if isinstance(wanted, Change):
+        return wanted
     if not isinstance(wanted, (bytes, bytearray, memoryview)):
         raise TypeError(f"the function must return bytes, areg.DELETE or areg.LEAVE, not {type(wanted).__name__}")
     return bytes(wanted)

@@ -12,7 +12,7 @@ from types import TracebackType
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from . import _library as c
-from ._calls import Call
+from ._calls import Call, Data
 from ._coordination import Coordination
 from ._errors import Error, InvalidArgument, NotFound
 from ._waiting import Background, Undo
@@ -82,9 +82,7 @@ class Handle:
         if handle is not None:
             c.lib.areg_close(handle)
 
-    def submit(
-        self, op: int, key: str | bytes, data: bytes | bytearray | memoryview, base: c.Tag | None, timeout: float | None
-    ) -> int:
+    def submit(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> int:
         """Returns the operation's id."""
         handle = self.open()
         name, content = c.key_bytes(key), c.data_bytes(data)
@@ -98,46 +96,42 @@ class Handle:
         return operation.value
 
     def list_keys(self, prefix: str | bytes, timeout: float | None) -> list[c.Key]:
-        keys: list[c.Key] = []
+        def read(key: Any, key_bytes: int, tag: c.CTag, _: object) -> c.Key:
+            return c.Key(ctypes.string_at(key, key_bytes), c.tag_of(tag))
+
+        name = c.key_bytes(prefix)
+        return self._collect(c.lib.areg_list, (name, len(name)), timeout, c.KEY_FN, read)
+
+    def ping(self, timeout: float | None) -> list[c.Host]:
+        def read(at: Any, _: object) -> c.Host:
+            host = at.contents
+            texts = [text.decode(errors="replace") for text in (host.id, host.address, host.status)]
+            return c.Host(texts[0], texts[1], host.is_up, host.round_trip_us, texts[2])
+
+        return self._collect(c.lib.areg_ping, (), timeout, c.HOST_FN, read)
+
+    def _collect(
+        self, function: Any, arguments: Iterable[object], timeout: float | None, callback: Any, read: Callable[..., T]
+    ) -> list[T]:
+        """Call a function of the library that reports items to a callback of this type."""
+        items: list[T] = []
         raised: list[BaseException] = []  # Ctrl-C, which ctypes would swallow
 
-        def note(key: Any, key_bytes: int, tag: c.CTag, _: object) -> bool:
+        def note(*item: object) -> bool:
             try:
-                keys.append(c.Key(ctypes.string_at(key, key_bytes), c.tag_of(tag)))
+                items.append(read(*item))
                 return True
             except BaseException as error:
                 raised.append(error)
                 return False
 
-        handle, name = self.open(), c.key_bytes(prefix)
-        options = c.COpOptions(c.milliseconds(timeout), None)
-        error = c.lib.areg_list(handle, name, len(name), ctypes.byref(options), c.KEY_FN(note), None)
+        handle, options = self.open(), c.COpOptions(c.milliseconds(timeout), None)
+        error = function(handle, *arguments, ctypes.byref(options), callback(note), None)
         if raised:
             raise raised[0]
         if error:
             raise c.error_of(error, c.lib.areg_detail(handle))
-        return keys
-
-    def ping(self, timeout: float | None) -> list[c.Host]:
-        hosts: list[c.Host] = []
-        raised: list[BaseException] = []
-
-        def note(at: Any, _: object) -> None:
-            try:
-                host = at.contents
-                texts = [text.decode(errors="replace") for text in (host.id, host.address, host.status)]
-                hosts.append(c.Host(texts[0], texts[1], host.is_up, host.round_trip_us, texts[2]))
-            except BaseException as error:
-                raised.append(error)
-
-        handle = self.open()
-        options = c.COpOptions(c.milliseconds(timeout), None)
-        error = c.lib.areg_ping(handle, ctypes.byref(options), c.HOST_FN(note), None)
-        if raised:
-            raise raised[0]
-        if error:
-            raise c.error_of(error, c.lib.areg_detail(handle))
-        return hosts
+        return items
 
 
 class Pending(Generic[T]):
@@ -322,9 +316,10 @@ class Client(Coordination):
     def _alone(self) -> _Alone:
         return _Alone(self._lock)
 
-    def _begin(
-        self, op: int, key: str | bytes, data: bytes | bytearray | memoryview, base: c.Tag | None, timeout: float | None
-    ) -> Pending[Any]:
+    def _do(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> Any:
+        return self._wait(self._begin(op, key, data, base, timeout))
+
+    def _begin(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> Pending[Any]:
         with self._alone():
             operation = self._handle.submit(op, key, data, base, timeout)
             pending = self._pending[operation] = Pending(self, op, operation)

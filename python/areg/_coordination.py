@@ -1,21 +1,84 @@
-"""Updates, counters, locks, queues and logs for Client. _aio_coordination.py has the same for AsyncClient."""
+"""
+Updates, counters, locks, queues and logs for Client. Their logic and their documentation are in _aio_coordination.py.
+
+Each class here runs the coroutines of its twin without an event loop: they block in _Inline, and so never suspend.
+"""
 
 from __future__ import annotations
 
 import abc
 import contextlib
+import functools
 import math
 import time
-from collections.abc import Callable, Iterable, Iterator
-from typing import TypeVar
+from collections.abc import Callable, Coroutine, Iterator
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import _calls as calls
 from . import _library as c
-from ._calls import Call, Data, JobCounts, Record, Tail
-from ._errors import NotFound, Stale, Unavailable
+from ._aio_coordination import AsyncCoordination, AsyncJob, AsyncLock, AsyncLog, AsyncQueue
+from ._calls import Call, Data, Record
 from ._waiting import Backoff, Deadline, Undo
 
+if TYPE_CHECKING:  # Python 3.9 lacks these.
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
 T = TypeVar("T")
+
+
+def _finish(coroutine: Coroutine[Any, Any, T]) -> T:
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        result: T = end.value
+        return result
+    except RuntimeError as error:
+        if str(error) == "coroutine raised StopIteration" and error.__cause__:  # the function of an update did
+            raise error.__cause__ from None
+        raise
+    raise AssertionError("a blocking call was suspended")
+
+
+def _blocking(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]) -> Callable[Concatenate[Any, P], T]:
+    """The blocking form of a twin's method, with the same parameters and docstring."""
+
+    def run(self: Any, /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        return _finish(method(self._twin, *arguments, **keywords))
+
+    functools.update_wrapper(run, method)
+    run.__qualname__ = method.__qualname__.removeprefix("Async")
+    return run
+
+
+def _documented_as(twin: object) -> Callable[[T], T]:
+    def document(front: T) -> T:
+        front.__doc__ = twin.__doc__
+        return front
+
+    return document
+
+
+class _Inline(AsyncCoordination):
+    """Blocks the calling thread wherever AsyncClient would suspend a task."""
+
+    def __init__(self, client: Coordination) -> None:
+        self._client, self._timeout = client, client._timeout
+
+    async def _run(self, call: Call[T], undo: Undo | None = None) -> T:
+        return self._client._run(call, undo)
+
+    async def _do(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> Any:
+        return self._client._do(op, key, data, base, timeout)
+
+    async def _sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+    def _split_wait(self, seconds: float) -> tuple[float, Backoff]:
+        return seconds, Backoff(0)
+
+    def _in_turn(self, key: str | bytes, deadline: Deadline) -> contextlib.AbstractAsyncContextManager[object]:
+        return contextlib.AsyncExitStack()  # does nothing: a Client makes one call at a time
 
 
 class Coordination(abc.ABC):
@@ -28,269 +91,117 @@ class Coordination(abc.ABC):
         """Run a blocking call of the library."""
 
     @abc.abstractmethod
-    def put(self, key: str | bytes, data: Data, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
-        """Write."""
+    def _do(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> Any:
+        """Run one operation on a register."""
 
-    @abc.abstractmethod
-    def delete(self, key: str | bytes, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
-        """Delete."""
+    @property
+    def _twin(self) -> AsyncCoordination:
+        return _Inline(self)  # not stored, because a cycle would keep a forgotten client open
 
-    @abc.abstractmethod
-    def stat(self, key: str | bytes, *, timeout: float | None = None) -> c.Size:
-        """The value's size and tag."""
-
+    @_documented_as(AsyncCoordination.update)
     def update(
-        self,
-        key: str | bytes,
-        change: Callable[[bytes | None], Data | calls.Change],
-        *,
-        timeout: float | None = None,
+        self, key: str | bytes, change: Callable[[bytes | None], Data | calls.Change], *, timeout: float | None = None
     ) -> bytes | None:
-        """
-        Replace the value by change(value) in one atomic step, and return the new value. None stands for no value.
+        return _finish(self._twin.update(key, lambda old: calls.checked_change(change(old)), timeout=timeout))
 
-        `change` returns bytes, areg.DELETE or areg.LEAVE. It runs again after each conflict, and never after
-        MaybeApplied. If it raises, nothing is written. `timeout` covers the whole call, including `change`.
-        """
-        deadline = Deadline(timeout, self._timeout)
-        while True:
-            old, tag = self._run(calls.read_decided(key, deadline.timeout()))
-            wanted = change(old)
-            if wanted is calls.LEAVE:
-                return old
-            new = calls.changed_value(wanted)
-            try:
-                if new is None:
-                    self.delete(key, base=tag, timeout=deadline.timeout())
-                else:
-                    self.put(key, new, base=tag, timeout=deadline.timeout())
-                return new
-            except Stale:
-                time.sleep(deadline.pause_after_conflict())
+    increment = _blocking(AsyncCoordination.increment)
+    fenced_get = _blocking(AsyncCoordination.fenced_get)
+    fenced_put = _blocking(AsyncCoordination.fenced_put)
 
-    def increment(self, key: str | bytes, delta: int = 1, *, timeout: float | None = None) -> int:
-        """Add to a counter, which begins at 0, and return the sum. A delta of 0 only reads."""
-        return self._run(calls.increment(key, delta, timeout))
-
-    def fenced_get(self, key: str | bytes, *, token: int | None, timeout: float | None = None) -> bytes | None:
-        """Read a fenced register, which refuses smaller tokens from now on. token=None only reads."""
-        return self._run(calls.fenced_get(key, token, timeout))
-
-    def fenced_put(self, key: str | bytes, data: Data, *, token: int, timeout: float | None = None) -> None:
-        """Write a fenced register. Raises Stale if a larger token has read or written it."""
-        self._run(calls.fenced_put(key, data, token, timeout))
-
+    @_documented_as(AsyncCoordination.lock)
     def lock(
         self, key: str | bytes, *, lease: float = 10, wait: float = math.inf, timeout: float | None = None
     ) -> Lock:
-        """The lock in this register, not yet acquired. Acquiring it raises Busy after `wait` seconds."""
         return Lock(self, key, lease, wait, timeout)
 
+    @_documented_as(AsyncCoordination.queue)
     def queue(self, key: str | bytes, *, lease: float = 10, timeout: float | None = None) -> Queue:
-        """The queue in this register. A job that is not finished within `lease` seconds can be taken again."""
         return Queue(self, key, lease, timeout)
 
+    @_documented_as(AsyncCoordination.log)
     def log(self, name: str | bytes, *, timeout: float | None = None) -> Log:
-        """The log with this name. The first append creates it."""
         return Log(self, name, timeout)
 
 
+@_documented_as(AsyncLock)
 class Lock:
-    """
-    A lock with a lease, for one holder. The lease is not renewed automatically. As a context manager, it raises
-    LeaseError after the block if the release fails.
-    """
-
     def __init__(
         self, client: Coordination, key: str | bytes, lease: float, wait: float, timeout: float | None
     ) -> None:
-        self._client, self._key, self._lease, self._wait, self._timeout = client, key, lease, wait, timeout
-        self._token: int | None = None
-        self._is_in_use = False
+        self._twin = AsyncLock(client._twin, key, lease, wait, timeout)
 
     @property
+    @_documented_as(AsyncLock.token)
     def token(self) -> int:
-        """The fencing token, which is larger than that of every earlier holder."""
-        if self._token is None:
-            raise RuntimeError("the lock is not acquired")
-        return self._token
+        return self._twin.token
 
-    def acquire(self) -> int:
-        """Wait for the lock, and return the token."""
-        if self._is_in_use:
-            raise RuntimeError("this lock object is in use: call client.lock() for each holder")
-        self._is_in_use = True
-        try:
-            self._token = self._wait_for_token()
-        finally:
-            self._is_in_use = self._token is not None
-        return self._token
-
-    def renew(self) -> None:
-        """Begin a new lease. Raises Stale if another client has acquired the lock."""
-        call = calls.renew_lease(c.lib.areg_lock_renew, self._key, self.token, self._lease, self._timeout)
-        self._client._run(call)
-
-    def release(self) -> None:
-        """Raises Stale like renew(). After any other error, the lock is free when its lease ends."""
-        token, self._token, self._is_in_use = self.token, None, False
-        self._client._run(self._releasing(token))
+    acquire = _blocking(AsyncLock.acquire)
+    renew = _blocking(AsyncLock.renew)
+    release = _blocking(AsyncLock.release)
 
     def __enter__(self) -> Lock:
         self.acquire()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if self._token is not None:
-            with calls.leaving_block(kind, "releasing the lock"):
-                self.release()
-
-    def _wait_for_token(self) -> int:
-        return self._client._run(calls.acquire(self._key, self._lease, self._wait, self._timeout), self._releasing)
-
-    def _releasing(self, token: int) -> Call[None]:
-        return calls.end_lease(c.lib.areg_lock_release, self._key, token, self._timeout)
+        _finish(self._twin.__aexit__(kind))
 
 
+@_documented_as(AsyncQueue)
 class Queue:
-    """Gives each job to one worker at a time."""
-
     def __init__(self, client: Coordination, key: str | bytes, lease: float, timeout: float | None) -> None:
-        self._client, self._key, self._lease, self._timeout = client, key, lease, timeout
+        self._twin = AsyncQueue(client._twin, key, lease, timeout)
 
-    def push(self, data: Data) -> int:
-        """Add a job, and return its id."""
-        return self._client._run(calls.push(self._key, data, self._timeout))
+    push = _blocking(AsyncQueue.push)
+    counts = _blocking(AsyncQueue.counts)
 
+    @_documented_as(AsyncQueue.take)
     def take(self, *, wait: float = 0) -> Job | None:
-        """The first job without a running lease; None if there is none after `wait` seconds."""
-        taken = self._client._run(calls.take(self._key, self._lease, wait, self._timeout), self._releasing)
-        return Job(self, taken) if taken else None
-
-    def counts(self) -> JobCounts:
-        """How many jobs are waiting, and how many are taken."""
-        return self._client._run(calls.count(self._key, self._timeout))
-
-    def _releasing(self, job: calls.Taken | Job) -> Call[None]:
-        return calls.end_lease(c.lib.areg_queue_release, self._key, job.token, self._timeout)
+        job = _finish(self._twin.take(wait=wait))
+        return Job(self, calls.Taken(job.id, job.token, job.attempt, job.data)) if job else None
 
 
+@_documented_as(AsyncJob)
 class Job:
-    """
-    A job that was taken; `attempt` is 1 the first time. As a context manager, it is finished at the end of the block,
-    or released if the block raises. Its methods raise Stale if another worker has taken it; the end of the block
-    raises LeaseError instead, as for any other failure to finish the job.
-    """
-
     def __init__(self, queue: Queue, taken: calls.Taken) -> None:
         self.id, self.token, self.attempt, self.data = taken
-        self._queue = queue
-        self._has_ended = False
+        self._twin = AsyncJob(queue._twin, taken)
 
-    def renew(self) -> None:
-        """Begin a new lease."""
-        queue = self._queue
-        call = calls.renew_lease(c.lib.areg_queue_renew, queue._key, self.token, queue._lease, queue._timeout)
-        queue._client._run(call)
-
-    def finish(self) -> None:
-        """Remove the job from the queue."""
-        self._end(calls.end_lease(c.lib.areg_queue_finish, self._queue._key, self.token, self._queue._timeout))
-
-    def release(self) -> None:
-        """End the lease, and move the job to the back of the queue."""
-        self._end(self._queue._releasing(self))
+    renew = _blocking(AsyncJob.renew)
+    finish = _blocking(AsyncJob.finish)
+    release = _blocking(AsyncJob.release)
 
     def __enter__(self) -> Job:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if self._has_ended:
-            return
-        with calls.leaving_block(kind, "finishing the job"):
-            if kind is None:
-                self.finish()
-            else:
-                self.release()
-
-    def _end(self, call: Call[None]) -> None:
-        self._has_ended = True
-        self._queue._client._run(call)
+        _finish(self._twin.__aexit__(kind))
 
 
+@_documented_as(AsyncLog)
 class Log:
-    """A sequence of records, in the same order for all readers. Positions begin at 1 and rise, with gaps."""
-
     def __init__(self, client: Coordination, name: str | bytes, timeout: float | None) -> None:
-        self._client, self._name, self._timeout = client, name, timeout
+        self._twin = AsyncLog(client._twin, name, timeout)
 
-    def append(
-        self, data: Data, *, tags: Iterable[int] = (), after: int | None = None, after_tag: int | None = None
-    ) -> int:
-        """Append a record, and return its position. Raises Stale if a record (with `after_tag`) is above `after`."""
-        return self.extend([Record(c.data_bytes(data), tuple(tags))], after=after, after_tag=after_tag)
+    append = _blocking(AsyncLog.append)
+    extend = _blocking(AsyncLog.extend)
+    tail = _blocking(AsyncLog.tail)
+    trim = _blocking(AsyncLog.trim)
 
-    def extend(
-        self, records: Iterable[Record | Data], *, after: int | None = None, after_tag: int | None = None
-    ) -> int:
-        """Append 1 to 256 records at consecutive positions, all or none, and return the last position."""
-        return self._client._run(calls.append(self._name, records, after, after_tag, self._timeout))
-
-    def read(
-        self, start: int | None = None, *, tag: int | None = None, backward: bool = False
-    ) -> Iterator[Record]:
-        """The records from the position `start` on. Reading forward raises Stale if the next record was trimmed."""
-        read_page = calls.previous_page if backward else calls.next_page
-        has_more = True
-        while has_more:
-            page = self._client._run(read_page(self._name, start, tag, self._timeout))
+    @_documented_as(AsyncLog.read)
+    def read(self, start: int | None = None, *, tag: int | None = None, backward: bool = False) -> Iterator[Record]:
+        page = None
+        while page := _finish(self._twin._read_page(page, start, tag, backward)):
             yield from page.records
-            if page.error:
-                raise page.error
-            start, has_more = page.resume, page.has_more
 
+    @_documented_as(AsyncLog.follow)
     def follow(self, start: int | None = None, *, tag: int | None = None) -> Iterator[Record]:
-        """
-        Like read(), then each new record, without end. After a first successful read, it retries through outages.
-        Raises Stale if the tail goes back, because the log was deleted.
-        """
-        follower = calls.Follower(self._name, start, tag, self._timeout)
-        page = self._client._run(follower.next_page())
-        while True:
+        follower, page = self._twin._follower(start, tag), None
+        while page := _finish(self._twin._follow_page(page, follower)):
             yield from page.records
-            follower.pass_page(page)
-            page = self._wait_for_page(follower)
-
-    def tail(self) -> Tail:
-        """The last position that was appended, and the last one that was trimmed."""
-        return self._client._run(calls.tail(self._name, self._timeout))
-
-    def trim(self, before: int) -> None:
-        """Remove the records below this position. Raises InvalidArgument if it is above the last position plus 1."""
-        last, _ = self.tail()
-        self._client._run(calls.trim(self._name, before, last, self._timeout))
 
     def __iter__(self) -> Iterator[Record]:
         return self.read()
 
     def __reversed__(self) -> Iterator[Record]:
         return self.read(backward=True)
-
-    def _wait_for_page(self, follower: calls.Follower) -> calls.Page:
-        """Poll the tag of the log's register, so that an idle log transfers no values."""
-        backoff = Backoff(math.inf)
-        seen = None
-        while True:
-            with contextlib.suppress(Unavailable):
-                head = c.Size(0, c.Tag(0, 0))
-                with contextlib.suppress(NotFound):
-                    head = self._client.stat(self._name, timeout=self._timeout)
-                if head != seen:
-                    page = self._client._run(follower.next_page())
-                    if page.records:
-                        return page
-                    follower.pass_page(page)
-                    last, _ = self.tail()
-                    follower.check_tail(last)
-                    seen = head
-            time.sleep(backoff.pause())

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import functools
 import importlib
+import inspect
 import math
 import os
 import pathlib
@@ -69,6 +70,29 @@ class Blocking(unittest.TestCase):
             self.assertRaises(TypeError, self.client.update, self.key, lambda _: wrong)
         self.assertEqual(self.client[self.key], b"kept")
 
+    def test_the_function_of_a_blocking_update_is_no_coroutine(self):
+        self.assertRaises(StopIteration, self.client.update, self.key, lambda _: next(iter(())))
+        awaitable = asyncio.sleep(0, b"value")
+        self.addCleanup(awaitable.close)
+        self.assertRaises(TypeError, self.client.update, self.key, lambda _: awaitable)
+        self.assertNotIn(self.key, self.client)
+
+    def test_a_blocking_client_works_inside_an_event_loop(self):
+        async def use():
+            with self.client.lock(self.key):
+                self.assertRaises(areg.Busy, self.client.lock(self.key, wait=0.01).acquire)
+
+        asyncio.run(use())
+
+    def test_the_blocking_classes_have_the_methods_and_documentation_of_the_async_ones(self):
+        for name in ("Client", "Lock", "Queue", "Job", "Log"):
+            for method, twin in inspect.getmembers(getattr(areg, f"Async{name}"), inspect.isfunction):
+                if not method.startswith("_"):
+                    blocking = getattr(getattr(areg, name), method)
+                    self.assertEqual(blocking.__doc__, twin.__doc__)
+                    self.assertEqual(*(list(inspect.signature(each).parameters) for each in (blocking, twin)))
+                    self.assertFalse(inspect.iscoroutinefunction(blocking), blocking)
+
     def test_the_timeout_of_an_update_covers_its_function(self):
         def slow(_):
             return self.client.queue("empty").take(wait=0.2) or b"late"
@@ -95,7 +119,7 @@ class Blocking(unittest.TestCase):
     def test_an_outage_after_a_block_is_not_reported_as_no_effect(self):
         self.addCleanup(cluster.resume)
         with self.assertRaisesRegex(areg.LeaseError, "no quorum"), self.client.lock(self.key) as lock:
-            lock._timeout = 0.2  # only for the release
+            lock._twin._timeout = 0.2  # only for the release
             cluster.pause()
 
     def test_a_released_job_moves_to_the_back(self):

@@ -1,0 +1,19 @@
+"""Never run: mypy checks that users see the right types of the blocking methods that are derived from async ones."""
+
+from typing import Optional
+
+from typing_extensions import assert_type
+
+import areg
+
+
+def use(client: areg.Client) -> None:
+    assert_type(client.increment("key", delta=2, timeout=1), int)
+    assert_type(client.fenced_get("key", token=None), Optional[bytes])
+    assert_type(client.lock("key").acquire(), int)
+    assert_type(client.lock("key").token, int)
+    assert_type(client.queue("key").take(), Optional[areg.Job])
+    assert_type(client.log("name").tail(), areg.Tail)
+    # With --strict, a comment that hides no error is an error itself.
+    client.increment("key", "two")  # type: ignore[arg-type]
+    client.fenced_put("key", b"value")  # type: ignore[call-arg]
