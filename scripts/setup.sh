@@ -1,18 +1,20 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that are missing for building and testing areg. If none is missing, it needs no root,
-# touches no network and prints nothing.
+# Installs the packages that are missing for building areg. Debian 12 and 13 and Ubuntu 24.04 all have them under these
+# names. If none is missing, it needs no root, touches no network and prints nothing.
 #
-#   --tests  install the extra packages for tests of applications and reports: the languages of docs/use/languages.md,
-#            valgrind, spin, tcpdump, matplotlib, which draws reports, and a browser, about 1 GB together
+#   --checks  also install the tools that check the sources
+#   --tests   install the extra packages for tests of applications and reports: the languages of docs/use/languages.md,
+#             valgrind, spin, tcpdump, matplotlib, which draws reports, and a browser, about 1 GB together
 set -euo pipefail
 
 packages=(
     build-essential ccache cmake ninja-build pkg-config python3
     libconfig-dev libisal-dev liblmdb-dev libmsgpack-dev libsodium-dev libssl-dev libxxhash-dev libzmq3-dev
-    libcmocka-dev clang-format flake8 mypy
+    libcmocka-dev
 )
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
+[[ ${1-} != --checks ]] || packages+=(clang-format clang-tidy flake8 git mypy)
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
     # A toolchain that was installed without apt is fine, too.
@@ -27,7 +29,7 @@ is_installed() {
 }
 
 if ! command -v dpkg-query >/dev/null; then
-    echo "setup: this is not a Debian system; install the equivalents of: ${packages[*]}" >&2
+    echo "setup: this is neither Debian nor Ubuntu; install the equivalents of: ${packages[*]}" >&2
     exit 1
 fi
 
@@ -51,7 +53,7 @@ if ((EUID == 0)); then
 elif command -v sudo >/dev/null; then
     as_root=(sudo env)
 else
-    echo "setup: these Debian packages are missing, and installing them needs root or sudo:" >&2
+    echo "setup: these packages are missing, and installing them needs root or sudo:" >&2
     echo "    apt-get install ${missing[*]}" >&2
     exit 1
 fi

@@ -1,4 +1,5 @@
 """Plants one violation after the other into a small clean tree, and sees that tidy reports each, and nothing else."""
+import json
 import os
 import subprocess
 import sys
@@ -9,14 +10,12 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 CLEAN = {
     "CMakeLists.txt": open(os.path.join(HERE, "../../CMakeLists.txt"), encoding="utf-8").read(),
     ".clang-format": open(os.path.join(HERE, "../../.clang-format"), encoding="utf-8").read(),
+    ".clang-tidy": open(os.path.join(HERE, "../../.clang-tidy"), encoding="utf-8").read(),
     "include/areg.h": """/* The public header. */
 #ifndef AREG_H
 #define AREG_H
 
 #define AREG_API
-#define AREG_VERSION_MAJOR 0
-#define AREG_VERSION_MINOR 1
-#define AREG_VERSION_PATCH 0
 
 /** What it does. */
 AREG_API int areg_it(void);
@@ -39,7 +38,10 @@ AREG_API int areg_it(void);
 # get-tag; docs/internals/protocol.md, "The
 # transfer"].
 """,
+    "core/old.c": "/* It has a finding of clang-tidy. */\n#define TWICE(a) a * 2\n",
 }
+EXEMPT = "tests/tidy/lint_exempt.txt"
+CLEAN[EXEMPT] = "# Old files.\n" + "".join(f"{path}\n" for path in CLEAN if path.endswith((".c", ".h")))
 
 
 def header(path, body="", comment="/* A header. */\n"):
@@ -69,6 +71,16 @@ PLANTED = [
     ("order", including("reconfig/cli/a.h", "server/store/b.h"), "admins and hosts"),
     ("order", including("server/daemon/a.h", "reconfig/plan/b.h"), "comes after it"),
     ("order", including("lab/a.h", "client/cli/commands/b.h"), "nothing may include"),
+    ("order", including("core/a.h", "codec/b.h"), "comes after it"),
+    ("order", including("codec/a.h", "net/wire/b.h"), "comes after it"),
+    ("order", including("net/socket/a.h", "client/dap/b.h"), "comes after it"),
+    ("order", including("server/store/a.h", "server/replica/b.h"), "comes after it"),
+    ("order", including("reconfig/cli/a.h", "sim/b.h"), "comes after it"),
+    ("order", including("sim/a.h", "lab/b.h"), "comes after it"),
+    ("order", including("client/engine/a.h", "core/os/b.h"), "is pure"),
+    ("order", header("core/a.h", "#include <codec/b.h>\n") | header("codec/b.h"), "comes after it"),
+    ("folders", {"CMakeLists.txt": CLEAN["CMakeLists.txt"].replace("    codec\n", "").replace("lab)", "lab codec)")},
+     "the top-level folders"),
     ("order", {"server/dap/abd.c": '/* A source. */\n#include "store.h"\n'}, "is no file"),
     ("folders", source("attic/a.c", "int a;\n"), "new top-level folder"),
     ("folders", source("client/attic/a.c", "int a;\n"), "does not list this folder"),
@@ -116,7 +128,11 @@ PLANTED = [
     ("docs", {"include/areg.h": CLEAN["include/areg.h"].replace("areg_it", "ares_it")}, "must begin with areg_"),
     ("standalone", header("core/a.h", "uint8_t a(void);\n"), "-std=c17"),
     ("standalone", {"include/areg.h": CLEAN["include/areg.h"].replace("it(void)", "it(int class)")}, "-std=c++17"),
-    ("version", {"CMakeLists.txt": CLEAN["CMakeLists.txt"].replace("0.1.0", "0.2.0")}, "0.2.0"),
+    ("exempt", {EXEMPT: CLEAN[EXEMPT] + "core/gone.c\n"}, "core/gone.c does not exist"),
+    ("lint", source("core/a.c", CLEAN["core/old.c"]), "bugprone-macro-parentheses"),
+    ("lint", header("core/a.h", '#include "core/it.h"\n#define TWICE(a) a * 2\n'), "bugprone-macro-parentheses"),
+    ("lint", source("tests/unit/core/test_a.c", "int f(void)\n{\n    int *a = 0;\n    return *a;\n}\n"), "Null"),
+    ("lint", source("core/a.c", "int a = b;\n"), "undeclared"),
 ]
 
 # rule, the source of libareg.so, that of libareg_core.a, words of the report
@@ -154,7 +170,9 @@ def judge(tidy, planted, libraries=None, rules=None):
         build = os.path.join(root, "build")
         if libraries:
             compile_planted(build, *libraries)
-        return tidy.judge(tidy.Tree(root, build if libraries else None), rules)
+        commands = [{"directory": root, "file": "core/it.c", "command": "cc -std=c17 -c core/it.c"}]
+        write(build, {"compile_commands.json": json.dumps(commands)})
+        return tidy.judge(tidy.Tree(root, build), rules)
 
 
 def judge_changed():

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks mechanically what can be checked of the project's style and architecture.
 
-    tidy.py [--root DIR] [--build DIR]    check the tree; with --build also the libraries in DIR
+    tidy.py [--root DIR] [--build DIR]    check the tree; with --build also the libraries in DIR, and run clang-tidy
     tidy.py --changed [REVISION]          check only files that differ from REVISION (default: HEAD) or are new
     tidy.py --selftest                    plant violations, and check that each is reported
 
@@ -11,13 +11,15 @@ A violation prints as FILE:LINE: what is wrong [rule]. Exit code 0, or 1 if ther
 import argparse
 import collections
 import concurrent.futures
+import itertools
 import os
 import re
 import shutil
 import subprocess
 import sys
 
-TOP_FOLDERS = set("server client reconfig codec tests sim configs core net lab docs scripts include python".split())
+TOP_ORDER = "core codec net client server reconfig sim lab".split()
+TOP_FOLDERS = {*TOP_ORDER, "configs", "docs", "include", "python", "scripts", "tests"}
 # Folders that may use a clock, socket, thread or file. All others are pure: bytes and state in, bytes and state out.
 DRIVER_FOLDERS = r"core/os|net/socket|net/server|lab|.*/(lib|cli|daemon|commands)"
 PURE_HEADERS = set("""areg.h assert.h ctype.h errno.h inttypes.h limits.h math.h stdalign.h stdarg.h stdatomic.h
@@ -64,6 +66,8 @@ GLOBALS = {
     # the cipher's library and its functions
     ("net/crypto", "loaded"), ("net/crypto", "ipsec"), ("net/crypto", "openssl"),
 }
+
+LINT_EXEMPT = "tests/tidy/lint_exempt.txt"
 
 FILE_LINES_MAX = 800
 FUNCTION_LINES_MAX = 90
@@ -139,7 +143,7 @@ def includes_of(tree, path):
     for line, text in numbered(tree.code(path)):
         match = re.match(r'\s*#\s*include\s*(["<])([^">]+)[">]', text)
         if match:
-            yield line, match.group(1) == "<", match.group(2)
+            yield line, match.group(1) == "<" and match.group(2) not in tree.text, match.group(2)
 
 
 # ---------------------------------------------------------------- architecture
@@ -175,6 +179,8 @@ def rule_order(tree):
 
 
 def rule_folders(tree):
+    if [top for top, _ in itertools.groupby(folder.split("/")[0] for folder in tree.folders)] != TOP_ORDER:
+        yield "CMakeLists.txt", 1, f"AREG_FOLDERS must have the top-level folders in the order {' '.join(TOP_ORDER)}"
     for path in filter(lambda path: "/" in path, tree.files(TEXT_NAMES)):
         top = path.split("/")[0]
         if top not in TOP_FOLDERS:
@@ -435,18 +441,40 @@ def rule_standalone(tree):
                 yield path, 1, f"does not compile alone with {options[0]}: {error}"
 
 
-def rule_version(tree):
-    stated = re.search(r"project\(areg VERSION ([\d.]+)", tree.text.get("CMakeLists.txt", ""))
-    header = re.findall(r"#define AREG_VERSION_(?:MAJOR|MINOR|PATCH) (\d+)", tree.text.get("include/areg.h", ""))
-    if stated and header and stated.group(1) != ".".join(header):
-        yield "include/areg.h", 1, f"version {'.'.join(header)}, but CMakeLists.txt says {stated.group(1)}"
+def rule_exempt(tree):
+    """The list of files that clang-tidy leaves out names no file that is gone: a new one could take its place."""
+    for line, path in numbered(tree.text.get(LINT_EXEMPT, "")):
+        if path and not path.startswith("#") and path not in tree.text:
+            yield LINT_EXEMPT, line, f"{path} does not exist: remove the line, or change it if the file has moved"
+
+
+def rule_lint(tree):
+    """clang-tidy finds nothing in the C files and headers that are new since release 0.1.0."""
+    if not tree.build:
+        return
+    exempt = set(tree.text.get(LINT_EXEMPT, "").split("\n"))
+    paths = [path for path in tree.files(C_NAMES) if path not in exempt]
+
+    def lint(path):
+        # For a file that is not compiled, clang-tidy borrows the flags of another, whose include paths may differ.
+        flags = ["--extra-arg-before=-xc", f"--extra-arg=-I{tree.root}", f"--extra-arg=-I{tree.root}/include"]
+        command = ["clang-tidy", "--quiet", "-p", tree.build, *flags, os.path.join(tree.root, path)]
+        return subprocess.run(command, capture_output=True, text=True, check=False)
+
+    with concurrent.futures.ThreadPoolExecutor(max_workers=2) as pool:
+        for path, result in zip(paths, pool.map(lint, paths)):
+            findings = re.findall(r"^(.+?):(\d+):\d+: (?:error|warning): (.*)", result.stdout, re.MULTILINE)
+            for file, line, message in findings:
+                yield (path, int(line), message) if file.endswith(path) else (path, 0, f"{file}:{line}: {message}")
+            if result.returncode != 0 and not findings:
+                yield path, 0, f"clang-tidy failed: {result.stdout}{result.stderr}"
 
 
 RULES = {name.removeprefix("rule_"): rule for name, rule in globals().items() if name.startswith("rule_")}
 
 
 # Those that start other programs.
-SLOW_RULES = {"format", "standalone", "exports", "globals"}
+SLOW_RULES = {"format", "standalone", "exports", "globals", "lint"}
 
 
 def judge(tree, rules=None):
@@ -481,7 +509,7 @@ def main():
         changed = changed_files(options.root, options.changed) if options.changed else None
     except subprocess.CalledProcessError as error:
         parser.error(f"--changed: {error.stderr.strip()}")
-    tree = Tree(options.root, options.build, changed)
+    tree = Tree(os.path.abspath(options.root), options.build, changed)
     violations = judge(tree)
     for violation in violations:
         print(f"{violation.path}:{violation.line}: {violation.message} [{violation.rule}]")
