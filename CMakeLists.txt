@@ -1,11 +1,13 @@
 cmake_minimum_required(VERSION 3.25)
-project(areg VERSION 0.1.0 LANGUAGES C)
+project(areg LANGUAGES C)
 
-list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/scripts/cmake)
-include(AregTargets)
-include(AregInstall)
-option(BUILD_TESTING "Also build the tests" ON)
-enable_testing()
+# include/areg.h states the version. project() is not told: it would give the version to a parent project without one.
+file(STRINGS include/areg.h version_lines REGEX "^#define AREG_VERSION_(MAJOR|MINOR|PATCH) ")
+string(REGEX MATCHALL "[0-9]+" version_numbers "${version_lines}")
+list(JOIN version_numbers . AREG_VERSION)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/areg.h)
+
+include(scripts/cmake/AregTargets.cmake)
 
 # The order of the architecture: a folder may include only the folders before it. tests/tidy reads this list.
 set(AREG_FOLDERS
@@ -17,8 +19,17 @@ set(AREG_FOLDERS
     reconfig/plan reconfig/cli reconfig/cli/commands
     sim/history sim sim/scenario
     lab)
-foreach(folder ${AREG_FOLDERS} tests)
+set(folders ${AREG_FOLDERS} tests)
+if(PROJECT_IS_TOP_LEVEL)
+    option(BUILD_TESTING "Also build the tests" ON)
+    enable_testing()
+else()
+    # Inside another project (FetchContent, add_subdirectory), only the library is built.
+    list(FILTER folders INCLUDE REGEX "^(core|codec|net|client)")
+    list(FILTER folders EXCLUDE REGEX "^(net/server|client/cli)")
+endif()
+foreach(folder ${folders})
     add_subdirectory(${folder})
 endforeach()
 
-areg_install_package()
+include(scripts/cmake/AregInstall.cmake)

@@ -9,8 +9,8 @@
  *
  * Threads     Only one thread at a time may use a client handle. Open one handle for each thread: all
  *             handles of a process share its connections. Values may be read and freed on any thread.
- * Priority    While large values delay the small operations of a process, the library slows the large values down,
- *             until one has used a quarter of its timeout. AREG_THROTTLE=off in the environment turns this off.
+ * Priority    With AREG_THROTTLE=on in the environment, the library slows large values down while they delay the small
+ *             operations of the process, until one has used a quarter of its timeout. The default is off.
  * Time        Relative, in milliseconds. 0 means the default; see AREG_NO_WAIT and AREG_FOREVER.
  * Ownership   "borrowed": used until the call returns. "copied": the caller keeps its own. "taken": the
  *             library frees it, also if the call fails. "lent": valid until the stated event.
@@ -31,7 +31,7 @@ extern "C" {
 #endif
 
 #define AREG_VERSION_MAJOR 0
-#define AREG_VERSION_MINOR 1
+#define AREG_VERSION_MINOR 2
 #define AREG_VERSION_PATCH 0
 
 #if defined(__GNUC__)
@@ -604,7 +604,7 @@ AREG_API uint64_t areg_counter(const struct areg_client *client, enum areg_count
 /** The counter's name, such as "read_rounds"; NULL if `counter` is unknown. */
 AREG_API const char *areg_counter_name(enum areg_counter counter);
 
-/** The version of the library, such as "0.1.0". */
+/** The version of the library, as "MAJOR.MINOR.PATCH". */
 AREG_API const char *areg_version(void);
 
 #ifdef __cplusplus

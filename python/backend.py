@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import io
 import pathlib
 import re
 import tarfile
@@ -19,14 +20,23 @@ def _setting(name: str) -> str:
     return found[1]
 
 
-NAME = f"{_setting('name')}-{_setting('version')}"
+def _version() -> str:
+    """From the repository's areg.h. An unpacked sdist has it in its metadata."""
+    if (FOLDER / "PKG-INFO").exists():
+        path, pattern = FOLDER / "PKG-INFO", r"^Version: (.+)$"
+    else:
+        path, pattern = FOLDER / "../include/areg.h", r"^#define AREG_VERSION_(?:MAJOR|MINOR|PATCH) (\d+)$"
+    return ".".join(re.findall(pattern, path.read_text(encoding="utf-8"), re.MULTILINE))
+
+
+NAME = f"{_setting('name')}-{_version()}"
 
 
 def _metadata() -> bytes:
     lines = [
         "Metadata-Version: 2.1",
         f"Name: {_setting('name')}",
-        f"Version: {_setting('version')}",
+        f"Version: {_version()}",
         f"Summary: {_setting('description')}",
         f"Requires-Python: {_setting('requires-python')}",
     ]
@@ -59,4 +69,7 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
         for path in [FOLDER / "pyproject.toml", FOLDER / "backend.py", *sorted(FOLDER.glob("areg*/*.py*"))]:
             if path.is_file():
                 archive.add(path, f"{NAME}/{path.relative_to(FOLDER)}")
+        info = tarfile.TarInfo(f"{NAME}/PKG-INFO")
+        info.size = len(_metadata())
+        archive.addfile(info, io.BytesIO(_metadata()))
     return sdist

@@ -62,13 +62,13 @@ if [[ $is_secure ]]; then
     ((${#presets[@]})) || presets=(dev)
 fi
 if ((${#names[@]})); then
-    scripts/setup.sh && scripts/build.sh dev || exit 1
+    scripts/setup.sh --checks && scripts/build.sh dev || exit 1
     exec ctest --preset dev --no-tests=error --verbose -R "$(IFS='|' && echo "${names[*]}")"
 fi
 builds=()
 ((${#presets[@]})) || { presets=(dev asan tsan) && builds=(release); }
 
-scripts/setup.sh || exit 1
+scripts/setup.sh --checks || exit 1
 ((${#ctest_options[@]})) || scripts/setup.sh --tests || echo "test: tests that need missing packages will fail"
 
 # A passed test is one short line; the header and the summary of each run are left out for the one at the end.
@@ -77,19 +77,21 @@ noise="$summary|^Total Test time|^Test project|^ +Start +[0-9]+:|^Internal ctest
 test_count=0
 failed_count=0
 failed_presets=()
+# Warnings do not stop a user's build, so look for them in the log of a whole one. ccache repeats them.
 for preset in "${builds[@]}"; do
-    scripts/build.sh "$preset" || failed_presets+=("$preset (build)")
+    scripts/build.sh "$preset" clean >/dev/null && scripts/build.sh "$preset" &&
+        ! grep -A 5 'warning: ' "build/$preset/build.log" || failed_presets+=("$preset (build)")
 done
 declare -A targets=([tsan]=threads_tests) # build only the tests that run with this preset
 # Slow tests, which need --full. Those listed for asan always run in the dev build.
 declare -A slow=(
-    [dev]='^cluster.(bench|experiments|plan)$'
+    [dev]='^cluster.(bench|experiments|plan|upgrade_first)$'
     [asan]='^(cluster.(lab|report|outcomes.*|reconfiguration_chain|security_admin)|sim.regress|'
 )
 slow[asan]+='unit.sim.(run|study)|unit.lab.scale.scale)$'
 [[ -z $is_full ]] || slow=()
 # Security changes nothing for these: they have no cluster, or decide about keys themselves.
-same='^cluster.(allow_list|demo|experiments|grid|handshakes|roles|report.*|security.*|upgrade|.*[.]secure)$'
+same='^cluster.(allow_list|demo|experiments|grid|handshakes|roles|report.*|security.*|upgrade.*|.*[.]secure)$'
 secure_options=(-R '^cluster[.]' -E "$same")
 [[ -z $is_secure ]] || { slow=() && ctest_options=("${secure_options[@]}"); }
 for preset in "${presets[@]}"; do

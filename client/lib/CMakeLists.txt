@@ -6,8 +6,15 @@ areg_folder(EXCEPT allocations.c bindings.c version.c
 target_compile_options(areg_client_lib PRIVATE -fexceptions)
 
 set(export_map ${CMAKE_CURRENT_SOURCE_DIR}/areg.map)
-areg_public_library(SOURCES allocations.c bindings.c version.c
-                    LIBRARIES "$<LINK_LIBRARY:WHOLE_ARCHIVE,areg_client_lib>")
+string(REGEX MATCH "^[0-9]+" version_major ${AREG_VERSION})
+add_library(libareg SHARED allocations.c bindings.c version.c)
+add_library(areg::areg ALIAS libareg)
+set_target_properties(libareg PROPERTIES OUTPUT_NAME areg EXPORT_NAME areg VERSION ${AREG_VERSION}
+                      SOVERSION ${version_major} LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib
+                      LINK_DEPENDS ${export_map})
+target_include_directories(libareg PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
+                                          $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+target_link_libraries(libareg PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,areg_client_lib>")
 target_link_options(libareg PRIVATE -Wl,--version-script=${export_map})
 target_link_options(libareg PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc)
-set_property(TARGET libareg APPEND PROPERTY LINK_DEPENDS ${export_map})
+install(TARGETS libareg EXPORT aregTargets LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})

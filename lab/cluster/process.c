@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -146,7 +146,7 @@ static int open_process(struct process process)
 {
     if (process.pid <= 0)
         return -1;
-    const int fd = pidfd_open(process.pid, 0);
+    const int fd = (int)syscall(SYS_pidfd_open, process.pid, 0); /* glibc has no function for it before 2.36 */
     if (fd >= 0 && !process_is_there(process)) {
         close(fd);
         return -1;
@@ -159,7 +159,7 @@ enum areg_error process_signal(struct process process, int signal_number)
     const int fd = open_process(process);
     if (fd < 0)
         return AREG_ENOTFOUND;
-    const int failed = pidfd_send_signal(fd, signal_number, NULL, 0);
+    const long failed = syscall(SYS_pidfd_send_signal, fd, signal_number, NULL, 0);
     const int cause = errno;
     close(fd);
     if (!failed)

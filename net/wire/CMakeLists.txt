@@ -1,6 +1,5 @@
-# Debian calls the C library `msgpack`, later releases of it call themselves `msgpack-c`.
-pkg_search_module(MSGPACK REQUIRED IMPORTED_TARGET msgpack-c msgpack)
-pkg_check_modules(XXHASH REQUIRED libxxhash>=0.8.0) # XXH3 is stable since then; its header only: see seal.c
+# Only inline functions of msgpack-c are used. Its pkg-config file is no help: that of Debian 13 has a relative path.
+find_path(AREG_MSGPACK_INCLUDE_DIR msgpack/pack.h REQUIRED)
 
-areg_folder(LIBRARIES areg_core PkgConfig::MSGPACK)
-target_include_directories(areg_net_wire SYSTEM PRIVATE ${XXHASH_INCLUDE_DIRS})
+areg_folder(LIBRARIES areg_core)
+target_include_directories(areg_net_wire SYSTEM PUBLIC ${AREG_MSGPACK_INCLUDE_DIR} PRIVATE ${AREG_XXHASH_INCLUDE_DIRS})

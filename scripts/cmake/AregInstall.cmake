@@ -3,23 +3,18 @@
 
 include(CMakePackageConfigHelpers)
 
-# areg_install_package(): nothing to do as long as there is no libareg.
-function(areg_install_package)
-    if(NOT TARGET libareg)
-        return()
-    endif()
-    set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/areg)
-    set(generated_dir ${PROJECT_BINARY_DIR}/package)
+set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/areg)
+set(generated_dir ${PROJECT_BINARY_DIR}/package)
 
-    file(RELATIVE_PATH PREFIX_FROM_PKGCONFIG /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
-    configure_file(${PROJECT_SOURCE_DIR}/scripts/package/libareg.pc.in ${generated_dir}/libareg.pc @ONLY)
-    configure_package_config_file(${PROJECT_SOURCE_DIR}/scripts/package/aregConfig.cmake.in
-                                  ${generated_dir}/aregConfig.cmake INSTALL_DESTINATION ${package_dir})
-    # Before 1.0 a minor version may change the interface.
-    write_basic_package_version_file(${generated_dir}/aregConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+file(RELATIVE_PATH PREFIX_FROM_PKGCONFIG /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
+configure_file(${PROJECT_SOURCE_DIR}/scripts/package/libareg.pc.in ${generated_dir}/libareg.pc @ONLY)
+configure_package_config_file(${PROJECT_SOURCE_DIR}/scripts/package/aregConfig.cmake.in
+                              ${generated_dir}/aregConfig.cmake INSTALL_DESTINATION ${package_dir})
+# Programs that were written for a release work with all later ones that have the same SONAME.
+write_basic_package_version_file(${generated_dir}/aregConfigVersion.cmake VERSION ${AREG_VERSION}
+                                 COMPATIBILITY SameMajorVersion)
 
-    install(FILES ${PROJECT_SOURCE_DIR}/include/areg.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
-    install(FILES ${generated_dir}/libareg.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
-    install(FILES ${generated_dir}/aregConfig.cmake ${generated_dir}/aregConfigVersion.cmake DESTINATION ${package_dir})
-    install(EXPORT aregTargets NAMESPACE areg:: DESTINATION ${package_dir})
-endfunction()
+install(FILES ${PROJECT_SOURCE_DIR}/include/areg.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(FILES ${generated_dir}/libareg.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+install(FILES ${generated_dir}/aregConfig.cmake ${generated_dir}/aregConfigVersion.cmake DESTINATION ${package_dir})
+install(EXPORT aregTargets NAMESPACE areg:: DESTINATION ${package_dir})

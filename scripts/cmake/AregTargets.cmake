@@ -1,7 +1,17 @@
-# What every target of the project shares: language, warnings, sanitizers; and the functions that declare one folder's
-# library and program, or the public library.
+# What every target of the project shares: language, warnings, hardening, sanitizers; and the function that declares one
+# folder's library and program. Inside another project, all of this applies to areg's folders alone.
 
+include(CheckCSourceCompiles)
+include(CheckPIESupported)
 include(GNUInstallDirs)
+
+check_c_source_compiles("#include <features.h>\nchar a[__GLIBC_MINOR__ >= 34 ? 1 : -1]; int main(void) { return 0; }"
+                        AREG_HAS_GLIBC)
+if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux OR NOT AREG_HAS_GLIBC)
+    message(FATAL_ERROR "areg needs Linux with glibc 2.34 or later. It cannot work with musl.")
+elseif(NOT CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64|arm64)$" OR NOT CMAKE_SIZEOF_VOID_P EQUAL 8)
+    message(FATAL_ERROR "areg works only as a 64-bit program on x86-64 or arm64; this is ${CMAKE_SYSTEM_PROCESSOR}.")
+endif()
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 
@@ -10,23 +20,26 @@ set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_C_VISIBILITY_PRESET hidden)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-if(NOT CMAKE_BUILD_TYPE)
-    set(CMAKE_BUILD_TYPE RelWithDebInfo)
+if(PROJECT_IS_TOP_LEVEL)
+    set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+    if(NOT CMAKE_BUILD_TYPE)
+        set(CMAKE_BUILD_TYPE RelWithDebInfo)
+    endif()
+    find_program(AREG_CCACHE ccache)
+    if(AREG_CCACHE AND NOT CMAKE_C_COMPILER_LAUNCHER)
+        set(CMAKE_C_COMPILER_LAUNCHER ${AREG_CCACHE})
+    endif()
+    check_pie_supported()
+else()
+    set(CMAKE_COMPILE_WARNING_AS_ERROR OFF)
 endif()
 
 option(AREG_CHECK_SLOW "Also assert invariants that take more than constant time" OFF)
 option(AREG_FUZZ "Instrument for libFuzzer and build the fuzzers (clang)" OFF)
 set(AREG_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 
-find_program(AREG_CCACHE ccache)
-mark_as_advanced(AREG_CCACHE)
-if(AREG_CCACHE AND NOT CMAKE_C_COMPILER_LAUNCHER)
-    set(CMAKE_C_COMPILER_LAUNCHER ${AREG_CCACHE})
-endif()
-
 add_compile_definitions(_GNU_SOURCE)
-add_compile_options(-Wall -Wextra -Werror -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith
+add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith
                     -Wcast-qual -Wwrite-strings -Wvla -Wundef -Wimplicit-fallthrough -fno-strict-aliasing)
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 if(AREG_CHECK_SLOW)
@@ -35,6 +48,15 @@ endif()
 if(AREG_SANITIZE)
     add_compile_options(-fsanitize=${AREG_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
     add_link_options(-fsanitize=${AREG_SANITIZE})
+else()
+    # Debian's hardening. _FORTIFY_SOURCE needs optimisation, and a level that the compiler or CFLAGS set is kept.
+    add_compile_options(-fstack-protector-strong -fstack-clash-protection)
+    add_link_options(LINKER:-z,relro,-z,now)
+    set(CMAKE_REQUIRED_FLAGS -O2)
+    check_c_source_compiles("int main(void) { return _FORTIFY_SOURCE; }" AREG_HAS_FORTIFY_LEVEL)
+    if(NOT AREG_HAS_FORTIFY_LEVEL)
+        add_compile_options("$<$<CONFIG:Release,RelWithDebInfo,MinSizeRel>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2>")
+    endif()
 endif()
 if(AREG_FUZZ)
     # Each fuzzer adds -fsanitize=fuzzer itself, which brings libFuzzer's main().
@@ -57,7 +79,7 @@ function(areg_folder)
     add_library(${name} STATIC ${sources})
     target_include_directories(${name} PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
     target_link_libraries(${name} PUBLIC ${ARG_LIBRARIES})
-    if(ARG_PLANTED)
+    if(ARG_PLANTED AND PROJECT_IS_TOP_LEVEL)
         add_library(${name}_planted STATIC ${sources})
         target_compile_definitions(${name}_planted PUBLIC AREG_PLANTED PRIVATE AREG_CHECK_SLOW)
         foreach(library ${ARG_LIBRARIES})
@@ -74,19 +96,4 @@ function(areg_folder)
         target_link_libraries(${ARG_PROGRAM} PRIVATE ${name})
         install(TARGETS ${ARG_PROGRAM} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
     endif()
-endfunction()
-
-# areg_public_library(SOURCES a.c ... [LIBRARIES ...]): the target libareg: libareg.so, its SONAME, and its installation
-# with areg.h. Programs of the tree link libareg; a consumer outside links areg::areg.
-function(areg_public_library)
-    cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
-    add_library(libareg SHARED ${ARG_SOURCES})
-    set_target_properties(libareg PROPERTIES OUTPUT_NAME areg EXPORT_NAME areg VERSION ${PROJECT_VERSION}
-                          SOVERSION ${PROJECT_VERSION_MAJOR} LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
-    target_include_directories(libareg PRIVATE ${PROJECT_SOURCE_DIR}
-                               PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
-                                      $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-    target_link_libraries(libareg PRIVATE ${ARG_LIBRARIES})
-    add_library(areg::areg ALIAS libareg)
-    install(TARGETS libareg EXPORT aregTargets LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 endfunction()

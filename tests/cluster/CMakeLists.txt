@@ -69,7 +69,12 @@ areg_cluster_test(security)
 areg_cluster_test(torture LABELS repeats)
 # Where the compiler has forgotten the release, most of its time is for building that.
 areg_cluster_test(upgrade LABELS repeats)
-set_tests_properties(cluster.upgrade PROPERTIES SKIP_RETURN_CODE 77)
+areg_cluster_test(upgrade_first LABELS repeats)
+set_tests_properties(cluster.upgrade cluster.upgrade_first PROPERTIES SKIP_RETURN_CODE 77)
+# An areg-lab that binds each function at its first call, so that it starts with an old library that lacks some.
+add_executable(lazy_lab ${PROJECT_SOURCE_DIR}/lab/main.c)
+target_link_libraries(lazy_lab PRIVATE areg_lab)
+target_link_options(lazy_lab PRIVATE LINKER:-z,lazy,--enable-new-dtags)
 # The longest ones begin first, when nothing else has to wait for them.
 set_tests_properties(cluster.torture cluster.upgrade PROPERTIES COST 60)
 # It is the release build's, whatever build the test is of.

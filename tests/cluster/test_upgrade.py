@@ -1,6 +1,6 @@
 """A cluster that is upgraded host by host, and back, while old and new clients use it."""
 
-import contextlib
+import itertools
 import pathlib
 import shutil
 import sys
@@ -8,9 +8,9 @@ import unittest
 
 import harness
 
-RELEASE = "27963f12b80060fe157a5fe283d042b2953eb19c"
+RELEASE = "c87ab9eaba0add084500e2960b6b82216d96a94a"  # 0.1.0
 SOURCE_DIR = pathlib.Path(__file__).parents[2]
-BUILD_DIR = harness.BIN_DIR.parent / f"release-{RELEASE[:7]}"
+LAZY_LAB = harness.BIN_DIR.parent / "tests/cluster/lazy_lab"
 PROGRAMS = ["areg", "areg-reconfig", "aregd"]
 BUILD_SECONDS_MAX = 400
 SKIPPED = 77
@@ -22,38 +22,39 @@ def git(*arguments):
     return harness.run(["git", "-C", str(SOURCE_DIR), *arguments])
 
 
-# Building the release's own would take as long as all of the others together. It is an application like any other: with
-# the release's library it is an old client.
-OLD_LAB = f"""#!/bin/sh
-LD_LIBRARY_PATH='{BUILD_DIR}/lib' exec '{harness.program("areg-lab")}' "$@"
-"""
-
-
-def build_release():
+def build_release(release):
     """The release's programs, from git's store; what was built before is kept. Returns where they are."""
-    source = BUILD_DIR / "source"
+    folder = harness.BIN_DIR.parent / f"release-{release[:7]}"
+    source = folder / "source"
     source.mkdir(parents=True, exist_ok=True)
-    archive = harness.must(git("archive", RELEASE)).stdout
+    archive = harness.must(git("archive", release)).stdout
     harness.must(harness.run(["tar", "-x", "-C", str(source)], stdin=archive))
+    # The release cannot use Debian 13's pkg-config file of msgpack-c, and needs only the headers.
+    (folder / "msgpack-c.pc").write_text("Name: msgpack-c\nDescription: headers\nVersion: 0\n")
     # A compiler that is younger than the release may warn of more.
     settings = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release", "-DBUILD_TESTING=OFF", "-DCMAKE_C_FLAGS=-w"]
-    harness.must(harness.run(["cmake", "-S", str(source), "-B", str(BUILD_DIR), *settings]))
-    build = ["cmake", "--build", str(BUILD_DIR), "--target", *PROGRAMS]
-    harness.must(harness.run(build, seconds_max=BUILD_SECONDS_MAX))
-    lab = BUILD_DIR / "bin/areg-lab"
-    lab.write_text(OLD_LAB)
+    configure = ["env", f"PKG_CONFIG_PATH={folder}", "cmake", "-S", str(source), "-B", str(folder), *settings]
+    harness.must(harness.run(configure, seconds_max=BUILD_SECONDS_MAX))
+    harness.must(harness.run(["cmake", "--build", str(folder), "--target", *PROGRAMS], seconds_max=BUILD_SECONDS_MAX))
+    # Building the release's own areg-lab would take as long as all of the others together. Ours is an application like
+    # any other: with the release's library it is an old client.
+    lab = folder / "bin/areg-lab"
+    lab.write_text(f"#!/bin/sh\nLD_LIBRARY_PATH='{folder}/lib' exec '{LAZY_LAB}' \"$@\"\n")
     lab.chmod(0o755)
-    return BUILD_DIR / "bin"
+    return folder / "bin"
 
 
-class Upgrade(unittest.TestCase):
+class Upgrades:
+    """For a TestCase, whose `release` is the commit of the old programs."""
+
     @classmethod
     def setUpClass(cls):
-        cls.old = build_release()
+        cls.old = build_release(cls.release)
 
     def setUp(self):
         self.installed = harness.Workspace("installed")
         self.addCleanup(shutil.rmtree, self.installed.dir)
+        shutil.copy2(harness.program("areg-lab"), self.installed.dir)
 
     def install(self, bin_dir):
         """Replace the hosts' program, as a package does; those that run go on with what they are."""
@@ -66,8 +67,23 @@ class Upgrade(unittest.TestCase):
         for host in hosts:
             cluster.stop(host)
             load.wait_for_progress()
+            if cluster.is_secure:
+                name = f"client{len(list(cluster.dir.glob('*.secret')))}"
+                key = harness.keygen(cluster.dir, name)
+                harness.must(cluster.reconfig("allow", "add", name, key, "--role", "read"))
             cluster.start_hosts(host)
+            if cluster.is_secure:
+                self.await_one_allow_list(cluster)
             load.wait_for_progress()
+
+    def await_one_allow_list(self, cluster):
+        """A host that missed a change gets it from the others. For the first host, they are of the other release."""
+
+        def is_the_same():
+            lists = [cluster.own_status(host)["security"] for host in cluster.ids]
+            return all(each["is_confirmed"] and each["list"] == lists[0]["list"] for each in lists)
+
+        harness.wait_until(is_the_same, 20, "all hosts have the same, confirmed allow-list")
 
     def check_clients(self, cluster):
         """What one writes, others read."""
@@ -80,11 +96,9 @@ class Upgrade(unittest.TestCase):
             self.assertEqual(reader.areg("get", "greeting").returncode, 3)
             self.assertEqual(harness.must(reader.reconfig("status")).returncode, 0)
 
-    @harness.open_only("the older release has no keys")
-    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one_and_back(self):
-        shutil.copy2(harness.program("areg-lab"), self.installed.dir)
+    def upgrade_and_go_back(self, secure):
         self.install(self.old)
-        with harness.Cluster(name="upgrade", bin_dir=self.installed.dir) as cluster:
+        with harness.Cluster(name="upgrade", bin_dir=self.installed.dir, secure=secure) as cluster:
             old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
             load = harness.Load(cluster, KEYS, bin_dirs=(self.old, harness.BIN_DIR))
             self.check_clients(cluster)
@@ -99,101 +113,44 @@ class Upgrade(unittest.TestCase):
             self.check_clients(cluster)
             load.end()
 
-    @harness.open_only("the older release has no keys")
-    def test_a_decided_pool_takes_no_old_host_or_client_and_other_pools_keep_both(self):
-        with harness.Clients("old-and-decided") as new, contextlib.ExitStack() as stack:
-            addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(4)}
-            genesis = new.dir / "genesis.conf"
-            meta = '{ name = "meta"; prefix = "meta/"; code = "repl:3"; on = [ "s1", "s2", "s3" ]; }'
-            harness.write_genesis(genesis, addresses, "repl:4", more_pools=[meta])
-            new.seeds = ",".join(addresses.values())
-            old = new.with_programs(self.old)
 
-            def start(host, bin_dir):
-                aregd = harness.Aregd(genesis, host, new.dir / host, addresses[host], bin_dir=bin_dir)
-                return stack.enter_context(aregd)
+class Upgrade(Upgrades, unittest.TestCase):
+    release = RELEASE
 
-            def assert_refused(host, *change):
-                result = new.reconfig("apply", "--pool", "meta", "--force", *change)
-                self.assertEqual(result.returncode, 9, result)
-                self.assertIn(f"{host} runs an older release".encode(), result.stderr)
+    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one_and_back(self):
+        self.upgrade_and_go_back(secure=False)
 
-            hosts = {host: start(host, harness.BIN_DIR if host < "s3" else self.old) for host in addresses}
-            tag = harness.must(old.areg("put", "meta/k", "before")).stdout.decode().strip()
-            assert_refused("s3", "decided")
-            assert_refused("s3", "decided", "remove", "s3")
-            hosts["s3"].stop()
-            start("s3", harness.BIN_DIR)
-            assert_refused("s4", "decided", "add", "s4")
-            load = harness.Load(new, ["--keys", 10], clients=1, bin_dirs=(self.old, harness.BIN_DIR))
-            # Clients of both releases also use the pool while it is switched.
-            histories = [new.dir / f"meta-{i}.jsonl" for i in range(2)]
-            flags = ["--prefix", "meta/", "--keys", 2, "--clients", 2, "--no-fill", "--timeout", 500, "--run", "1h"]
-            benches = [clients.bench_begin(*flags, "--first-client", 2 * i, "--history", histories[i])
-                       for i, clients in enumerate((old, new))]  # fmt: skip
-            harness.wait_for_progress(histories[0], ["write"])
-            harness.must(new.reconfig("apply", "--pool", "meta", "decided"))
-            harness.wait_for_progress(histories[1], ["read"])
-            for bench in benches:
-                new.bench_end(bench)
-            self.assertTrue(new.check(*histories)["linearizable"])
-            assert_refused("s4", "add", "s4")
+    def test_hosts_with_keys_also_pass_on_the_allow_list_between_releases(self):
+        self.upgrade_and_go_back(secure=True)
 
-            commands = (["get", "meta/k"], ["put", "meta/k", "lost"], ["del", "meta/k"], ["ls"])
-            for client in [old.areg_begin(*command, "--timeout", 500) for command in commands]:
-                result = harness.finish(client, 30)
-                self.assertEqual(result.returncode, 4, result)
-            self.assertEqual(harness.must(new.areg("get", "meta/k")).stdout, b"before")
-            hosts["s1"].kill()  # Every quorum of the default pool now has the old host.
-            harness.must(new.areg("put", "meta/k", "after", "--base", tag, "--seeds", addresses["s4"]))
-            harness.must(old.areg("put", "other", "value"))
-            load.wait_for_progress()
-            load.end()
-
-    def test_old_clients_and_hosts_work_with_hosts_that_have_keys_until_the_cluster_is_closed(self):
-        with harness.Clients("old-and-keyed", secure=False) as cluster, contextlib.ExitStack() as stack:
-            cluster.addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(3)}
-            cluster.seeds = cluster.where()
-            genesis = cluster.dir / "genesis.conf"
-            harness.write_genesis(genesis, cluster.addresses, "repl:3")
-            harness.write_keys(cluster.dir, cluster.addresses, is_closed=False)
-            old = cluster.with_programs(self.old)
-
-            def start(host, bin_dir):
-                flags = [] if bin_dir == self.old else harness.key_flags(cluster.dir, host)
-                aregd = harness.Aregd(genesis, host, cluster.dir / host, cluster.addresses[host], "--sync", "none",
-                                      *flags, bin_dir=bin_dir)  # fmt: skip
-                stack.enter_context(aregd)
-                return aregd
-
-            def await_health():
-                harness.wait_until(lambda: cluster.reconfig("status").returncode == 0, 20, "every host serves")
-
-            hosts = {host: start(host, harness.BIN_DIR if host == "s1" else self.old) for host in cluster.addresses}
-            await_health()
-            load = harness.Load(cluster, ["--keys", 10, "--value", "100..1MiB"], clients=1, bin_dirs=(self.old,))
-            # Registers move in both directions between old hosts and those with keys.
-            for host, code in (("s2", "rs:3,1"), ("s3", "repl:3")):
-                self.check_clients(cluster)
-                harness.must(old.reconfig("apply", "recode", code))
-                refused = cluster.with_key("admin").reconfig("secure", "--close")
-                self.assertNotEqual(refused.returncode, 0, refused)
-                hosts[host].stop()
-                start(host, harness.BIN_DIR)
-                await_health()
-                load.wait_for_progress()
-            load.end()
-            admin = cluster.with_key("admin")
-            harness.must(old.areg("put", "k", "old"))
-            harness.must(admin.reconfig("secure", "--close"))
-            self.assertEqual(old.areg("put", "k", "lost", "--timeout", 500).returncode, 4)
-            self.assertEqual(harness.must(admin.areg("get", "k")).stdout, b"old")
+    def test_hosts_of_each_release_fence_an_outdated_copy_that_runs_the_other(self):
+        releases = itertools.permutations((self.old, harness.BIN_DIR))
+        for (others, own), secure in itertools.product(releases, (False, True)):
+            self.install(others)
+            cluster = harness.Cluster(3, "repl:3", "upgrade-fence", self.installed.dir, secure)
+            with self.subTest(own=own, secure=secure), cluster:
+                client = cluster.with_programs(harness.BIN_DIR)
+                harness.must(client.areg("put", "k", "old"))
+                cluster.stop("s2", "s3")
+                shutil.copytree(cluster.dir / "s2", cluster.dir / "copy")
+                self.install(own)
+                cluster.start_hosts("s2")
+                harness.must(client.areg("put", "k", "new"))
+                cluster.stop("s2")
+                shutil.rmtree(cluster.dir / "s2")
+                (cluster.dir / "copy").rename(cluster.dir / "s2")
+                cluster.start_hosts("s2")
+                self.assertEqual(cluster.own_status("s2")["fence"]["state"], "went_back")
 
 
-if __name__ == "__main__":
-    found = git("cat-file", "-e", f"{RELEASE}^{{commit}}")
+def main(release):
+    found = git("cat-file", "-e", f"{release}^{{commit}}")
     if found.returncode != 0:
-        print(f"skipped: nothing was upgraded, as git does not have the release {RELEASE[:7]} here (a shallow clone?)")
+        print(f"skipped: nothing was upgraded, as git does not have the release {release[:7]} here (a shallow clone?)")
         print(found.stderr.decode())
         sys.exit(SKIPPED)
     harness.main()
+
+
+if __name__ == "__main__":
+    main(RELEASE)

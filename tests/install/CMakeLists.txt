@@ -1,6 +1,5 @@
-# What an installed prefix is worth to somebody outside this tree.
-if(TARGET libareg)
-    add_test(NAME install.consumer
-             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_install.sh ${PROJECT_BINARY_DIR} ${PROJECT_VERSION})
-    set_tests_properties(install.consumer PROPERTIES LABELS install TIMEOUT 300)
-endif()
+# What an installed prefix, and the source tree, are worth to somebody outside this tree.
+add_test(NAME install.consumer
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_install.sh ${PROJECT_BINARY_DIR} ${AREG_VERSION})
+add_test(NAME install.guest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_guest.sh ${PROJECT_BINARY_DIR} ${AREG_VERSION})
+set_tests_properties(install.consumer install.guest PROPERTIES LABELS install TIMEOUT 300)

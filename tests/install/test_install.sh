@@ -36,6 +36,8 @@ done
 [[ $(find "$prefix/include" -type f | wc -l) == 1 ]] || fail "more than areg.h is in include/"
 soname=$(objdump -p "$lib/libareg.so" | awk '$1 == "SONAME" { print $2 }')
 [[ $soname == "libareg.so.${version%%.*}" ]] || fail "the SONAME is $soname"
+objdump -T "$lib/libareg.so" | grep -E ' AREG_0 +areg_open$' >/dev/null ||
+    fail "programs that were linked with release 0.1.0 need the symbol version AREG_0"
 [[ -e $lib/$soname ]] || fail "$soname does not lead to the library"
 if grep -rIl -e "$work/first" -e "$build" "$prefix"; then
     fail "these files name the place where they were built or installed first"
@@ -61,6 +63,26 @@ expect_version "$work/consumer/consumer_cc"
 for program in "$prefix"/bin/*; do
     env -u LD_LIBRARY_PATH "$program" --version | grep -qF "$version" || fail "$program does not say its version"
 done
+
+# The programs and the library are hardened. A build without optimisation cannot have _FORTIFY_SOURCE.
+marks=(GNU_RELRO BIND_NOW 'Type: +DYN' __stack_chk_fail)
+flags=(-fstack-protector-strong -fstack-clash-protection)
+grep -q '^CMAKE_BUILD_TYPE:.*=Debug$' "$build/CMakeCache.txt" || marks+=('__v?snprintf_chk')
+for file in "$prefix"/bin/* "$lib/libareg.so"; do
+    readelf --wide --file-header --segments --dynamic --dyn-syms "$file" >"$work/elf.txt"
+    for mark in "${marks[@]}"; do
+        grep -qE "$mark" "$work/elf.txt" || fail "$file is not hardened: readelf does not show $mark"
+    done
+done
+for flag in "${flags[@]}"; do
+    ! grep '"command"' "$build/compile_commands.json" | grep -v -e "$flag" || fail "these commands lack $flag"
+done
+
+# The Python package has the same version, also when it is built from its sdist.
+(cd "$consumer/../../../python" && python3 -B -c "import backend; backend.build_sdist('$work')")
+tar -x -C "$work" -f "$work/areg-$version.tar.gz"
+(cd "$work/areg-$version" && python3 -B -c "import backend; backend.build_wheel('$work')")
+[[ -f $work/areg-$version-py3-none-any.whl ]] || fail "the wheel has another version"
 
 # areg-lab finds its Python package in the prefix.
 mkdir "$work/run"

@@ -1,4 +1,5 @@
-areg_unit_tests(LIBRARIES areg_net_wire)
+find_library(MSGPACK_LIBRARY NAMES msgpack-c msgpackc REQUIRED)
+areg_unit_tests(LIBRARIES areg_net_wire ${MSGPACK_LIBRARY})
 foreach(test field request reply packet line seal)
     target_sources(test_net_wire_${test} PRIVATE messages.c notation.c)
 endforeach()
