@@ -52,21 +52,4 @@ static inline void describe_next(struct described *to, const struct config *of, 
     describe(to);
 }
 
-/** A cluster of the hosts s1 to s3, with one pool of rs:3,1. */
-static inline void make_cluster_of_three(struct cluster *cluster, uint32_t shard_count)
-{
-    *cluster = (struct cluster){.name = "test", .host_count = 3, .pool_count = 1};
-    struct pool *pool = &cluster->pools[0];
-    snprintf(pool->name, sizeof pool->name, "pool");
-    CHECK(code_parse("rs:3,1", &pool->code) == AREG_OK);
-    pool->shard_count = shard_count;
-    for (unsigned i = 0; i < 3; i++) {
-        snprintf(cluster->hosts[i].id.text, sizeof cluster->hosts[i].id.text, "s%u", i + 1);
-        snprintf(cluster->hosts[i].address, sizeof cluster->hosts[i].address, "tcp://10.0.0.%u:1", i + 1);
-        pool->member_hosts[i] = (uint8_t)i;
-    }
-    char why[CLUSTER_WHY_BYTES];
-    CHECK(cluster_settle(cluster, why) == AREG_OK);
-}
-
 #endif

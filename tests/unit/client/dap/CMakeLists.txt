@@ -1,7 +1,1 @@
-areg_unit_tests(LIBRARIES areg_client_dap areg_server_dap)
-foreach(test ask ask_next treas treas_fragments treas_rule)
-    target_sources(test_client_dap_${test} PRIVATE members.c)
-endforeach()
-foreach(test config transfer)
-    target_sources(test_client_dap_${test} PRIVATE asked_members.c)
-endforeach()
+areg_unit_tests(LIBRARIES test_fixture)

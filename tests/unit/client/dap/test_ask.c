@@ -2,7 +2,7 @@
  * The common parts of all asks (votes, refusals, retransmissions), and all asks except get-data.
  */
 #include "core/key_page.h"
-#include "members.h"
+#include "tests/unit/fixture/script.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,8 +10,6 @@
 #include <string.h>
 
 #include <cmocka.h>
-
-static struct members members;
 
 static struct voters voters_of(unsigned bits)
 {
@@ -23,115 +21,115 @@ static struct voters voters_of(unsigned bits)
 static void slow_members_are_asked_at_first_only_if_the_quorum_needs_them(void **state)
 {
     (void)state;
-    members_open(&members, "repl:5");
+    script_open("repl:5");
     for (unsigned slow = 0; slow < 32; slow++) {
         for (unsigned kind = 0; kind < 4; kind++) {
-            members_reset(&members);
-            members.slow.bits = slow;
-            members.asks_all = kind == 2;
+            script_reset();
+            asks.options.slow.bits = slow;
+            asks.options.asks_all = kind == 2;
             if (kind == 0)
-                members_begin_get_tag(&members);
+                asks_begin_get_tag(0);
             else if (kind < 3)
-                members_begin_get(&members, true);
+                script_begin_get(true);
             else
-                members_begin_put(&members, 3, (struct voters){0});
-            const bool spares_slow = kind < 2 && voters_count(members.slow) <= 2;
-            assert_int_equal(members.ask.due.bits, spares_slow ? 31 & ~slow : 31);
+                script_begin_put(3, (struct voters){0});
+            const bool spares_slow = kind < 2 && voters_count(asks.options.slow) <= 2;
+            assert_int_equal(ask->due.bits, spares_slow ? 31 & ~slow : 31);
         }
     }
-    members_close(&members);
+    script_close();
 }
 
 /* Members 3 and 4 are slow; 0, 1 and 2 have been asked. */
 static void begin_without_two(void)
 {
-    members_reset(&members);
-    members_hold_all(&members, 3);
-    members.slow = voters_of(1 << 3 | 1 << 4);
-    members_begin_get(&members, true);
-    assert_int_equal(members_take(&members), 3);
-    members_answer(&members, 1);
+    script_reset();
+    script_hold_all(3);
+    asks.options.slow = voters_of(1 << 3 | 1 << 4);
+    script_begin_get(true);
+    assert_int_equal(voters_count(script_take()), 3);
+    script_answer(1);
 }
 
 static void a_tag_takes_one_round_also_if_somebody_is_asked_in_place_of_a_late_member(void **state)
 {
     (void)state;
-    members_open(&members, "repl:5");
-    members_reset(&members);
-    members.slow = voters_of(1 << 3 | 1 << 4);
-    members_begin_get_tag(&members);
-    assert_int_equal(members_take(&members), 3);
-    members_answer(&members, 0);
-    members_answer(&members, 1);
-    members_pass(&members, members.hedge_ns);
-    assert_int_equal(members_take(&members), 2);
-    members_answer(&members, 4);
-    assert_int_equal(members.ask.state, ASK_DONE);
-    assert_int_equal(members.ask.round_count, 1);
-    members_close(&members);
+    script_open("repl:5");
+    script_reset();
+    asks.options.slow = voters_of(1 << 3 | 1 << 4);
+    asks_begin_get_tag(0);
+    assert_int_equal(voters_count(script_take()), 3);
+    script_answer(0);
+    script_answer(1);
+    script_pass(asks.options.hedge_ns);
+    assert_int_equal(voters_count(script_take()), 2);
+    script_answer(4);
+    assert_int_equal(ask->state, ASK_DONE);
+    assert_int_equal(ask->round_count, 1);
+    script_close();
 }
 
 static void the_others_are_asked_when_an_answer_is_late_or_lost_or_a_refusal(void **state)
 {
     (void)state;
-    members_open(&members, "repl:5");
+    script_open("repl:5");
     for (unsigned what = 0; what < 3; what++) {
         begin_without_two();
-        assert_int_equal(members.ask.wake_ns, members.now_ns + members.hedge_ns);
+        assert_int_equal(ask->wake_ns, world.now_ns + asks.options.hedge_ns);
         if (what == 0)
-            members_pass(&members, members.hedge_ns);
+            script_pass(asks.options.hedge_ns);
         else if (what == 1)
-            ask_lost(&members.ask, 0);
+            ask_lost(ask, 0);
         else
-            members_refuse(&members, 0, REPLY_BUSY);
-        assert_int_equal(members.ask.due.bits, 1 << 3 | 1 << 4);
+            script_refuse(0, REPLY_BUSY);
+        assert_int_equal(ask->due.bits, 1 << 3 | 1 << 4);
         /* One of them brings the value, which was to come from member 0. */
-        members_take(&members);
-        members_answer(&members, 3);
-        members_answer(&members, 4);
-        assert_true(members_has_read(&members, 3));
-        assert_int_equal(members.ask.hedge_count, 1);
-        assert_int_equal(members.ask.first.bits, 1 << 1 | 1 << 3 | 1 << 4);
+        script_take();
+        script_answer(3);
+        script_answer(4);
+        assert_true(script_has_read(3));
+        assert_int_equal(ask->hedge_count, 1);
+        assert_int_equal(ask->first.bits, 1 << 1 | 1 << 3 | 1 << 4);
     }
-    members_close(&members);
+    script_close();
 }
 
 static void the_others_are_asked_when_the_answers_do_not_suffice(void **state)
 {
     (void)state;
-    members_open(&members, "repl:5");
+    script_open("repl:5");
     begin_without_two();
-    members.made[2].held_count = 0;
-    members_answer(&members, 0);
-    assert_int_equal(members.ask.due.bits, 0);
-    members_answer(&members, 2);
-    assert_int_equal(members.ask.due.bits, 1 << 3 | 1 << 4);
-    members_take(&members);
-    members_answer(&members, 4);
-    assert_true(members_has_read(&members, 3));
-    assert_true(members.ask.is_complete);
-    assert_int_equal(members.ask.round_count, 2);
-    members_close(&members);
+    script.made[2].held_count = 0;
+    script_answer(0);
+    assert_int_equal(ask->due.bits, 0);
+    script_answer(2);
+    assert_int_equal(ask->due.bits, 1 << 3 | 1 << 4);
+    script_take();
+    script_answer(4);
+    assert_true(script_has_read(3));
+    assert_true(ask->is_complete);
+    assert_int_equal(ask->round_count, 2);
+    script_close();
 }
 
 static void an_undecided_question_goes_to_the_others_before_it_is_asked_again(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
+    script_open("rs:5,3");
     /* Three of the four that are asked may have the value. Only two have it, and decoding needs three. */
-    members_hold(&members, 0, 3);
-    members_hold(&members, 1, 3);
-    members_hold(&members, 4, 3);
-    members.made[2].trimmed = tag_of(3);
-    members.slow = voters_of(1 << 4);
-    members_begin_get(&members, true);
-    members_take(&members);
+    script_hold(0, 3);
+    script_hold(1, 3);
+    script_hold(4, 3);
+    script.made[2].trimmed = tag_of(3);
+    asks.options.slow = voters_of(1 << 4);
+    script_begin_get(true);
+    script_take();
     for (unsigned i = 0; i < 4; i++)
-        members_answer(&members, i);
-    assert_int_equal(members.ask.due.bits, 1 << 4);
-    members_take(&members);
-    assert_int_equal(members.ask.wake_ns, members.now_ns + members.hedge_ns);
-    members_close(&members);
+        script_answer(i);
+    assert_int_equal(ask->due.bits, 1 << 4);
+    script_take();
+    assert_int_equal(ask->wake_ns, world.now_ns + asks.options.hedge_ns);
+    script_close();
 }
 
 /* ---------------------------------------------------------------- votes */
@@ -141,26 +139,26 @@ static void a_quorum_of_different_members_decides(void **state)
     (void)state;
     static const char *const codes[] = {"rs:5,3", "repl:3", "rs:1,1", "rs:4,2", "rs:32,20", "repl:32"};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++) {
-        members_open(&members, codes[i]);
-        const unsigned n = members.config.code.n;
-        const unsigned quorum = code_quorum(members.config.code);
+        script_open(codes[i]);
+        const unsigned n = asks.config.code.n;
+        const unsigned quorum = code_quorum(asks.config.code);
         for (unsigned put = 0; put <= 1; put++) {
-            members_reset(&members);
+            script_reset();
             if (put)
-                members_begin_put(&members, 3, (struct voters){0});
+                script_begin_put(3, (struct voters){0});
             else
-                members_begin_get_tag(&members);
-            assert_int_equal(members_take(&members), n);
+                asks_begin_get_tag(0);
+            assert_int_equal(voters_count(script_take()), n);
             for (unsigned votes = 0; votes < quorum; votes++) {
-                assert_int_equal(members.ask.state, ASK_WAITING);
+                assert_int_equal(ask->state, ASK_WAITING);
                 /* The same vote again and again. */
-                members_answer(&members, n - 1 - votes);
+                script_answer(n - 1 - votes);
                 for (unsigned again = 0; again < n && votes + 1 < quorum; again++)
-                    members_answer(&members, n - 1 - votes);
+                    script_answer(n - 1 - votes);
             }
-            assert_int_equal(members.ask.state, ASK_DONE);
+            assert_int_equal(ask->state, ASK_DONE);
         }
-        members_close(&members);
+        script_close();
     }
 }
 
@@ -169,85 +167,85 @@ static void only_ok_is_a_vote(void **state)
     (void)state;
     static const enum reply_status statuses[] = {REPLY_UNKNOWN_CONFIG, REPLY_RETIRED, REPLY_BUSY,   REPLY_FULL,
                                                  REPLY_INVALID,        REPLY_DENIED,  REPLY_VERSION};
-    members_open(&members, "repl:5");
+    script_open("repl:5");
     for (unsigned i = 0; i < sizeof statuses / sizeof statuses[0]; i++) {
         for (unsigned kind = 0; kind < 3; kind++) {
-            members_reset(&members);
+            script_reset();
             if (kind == 0)
-                members_begin_get_tag(&members);
+                asks_begin_get_tag(0);
             else if (kind == 1)
-                members_begin_get(&members, true);
+                script_begin_get(true);
             else
-                members_begin_put(&members, 3, (struct voters){0});
-            members_take(&members);
-            members_answer(&members, 0);
-            members_answer(&members, 1);
-            members_refuse(&members, 2, statuses[i]);
-            members_refuse(&members, 3, statuses[i]);
-            assert_int_equal(members.ask.state, ASK_WAITING);
-            assert_int_equal(ask_sees_next(&members.ask), statuses[i] == REPLY_RETIRED);
-            members_answer(&members, 4);
-            assert_int_equal(members.ask.state, ASK_DONE);
+                script_begin_put(3, (struct voters){0});
+            script_take();
+            script_answer(0);
+            script_answer(1);
+            script_refuse(2, statuses[i]);
+            script_refuse(3, statuses[i]);
+            assert_int_equal(ask->state, ASK_WAITING);
+            assert_int_equal(ask_sees_next(ask), statuses[i] == REPLY_RETIRED);
+            script_answer(4);
+            assert_int_equal(ask->state, ASK_DONE);
         }
     }
-    members_close(&members);
+    script_close();
 }
 
 static void a_successor_in_any_reply_is_seen(void **state)
 {
     (void)state;
-    members_open(&members, "repl:3");
+    script_open("repl:3");
     for (unsigned which = 0; which < 2; which++) {
-        members_reset(&members);
-        members_begin_get_tag(&members);
-        members_take(&members);
+        script_reset();
+        asks_begin_get_tag(0);
+        script_take();
         for (unsigned i = 0; i < 2; i++) {
-            struct reply *reply = members_reply(&members, i);
+            struct reply *reply = script_reply(i);
             if (i == which)
-                reply->next = members_link(&members);
-            members_give(&members, i, reply);
+                reply->next = script_link();
+            script_give(i);
         }
-        assert_int_equal(members.ask.state, ASK_DONE);
-        assert_true(ask_sees_next(&members.ask));
-        assert_int_equal(members.ask.shown.bits, 1 << which);
-        assert_true(slice_equal(members.ask.next, members.successor));
+        assert_int_equal(ask->state, ASK_DONE);
+        assert_true(ask_sees_next(ask));
+        assert_int_equal(ask->shown.bits, 1 << which);
+        assert_true(slice_equal(ask->next, asks.successor));
     }
-    members_close(&members);
+    script_close();
 }
 
 static void an_answer_to_a_question_that_was_not_asked_is_no_vote(void **state)
 {
     (void)state;
-    members_open(&members, "repl:3");
-    members_begin_get_tag(&members);
+    script_open("repl:3");
+    asks_begin_get_tag(0);
     for (unsigned i = 0; i < 3; i++)
-        members_answer(&members, i);
-    assert_int_equal(members.ask.state, ASK_WAITING);
-    members_close(&members);
+        script_answer(i);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_close();
 }
 
 static void whoever_shuts_us_out_for_good_fails_the_ask_at_once(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3"); /* tolerates one */
-    members_begin_get(&members, true);
-    members_take(&members);
-    members_refuse(&members, 0, REPLY_DENIED);
-    assert_int_equal(members.ask.state, ASK_WAITING);
-    members_refuse(&members, 4, REPLY_DENIED);
-    assert_int_equal(members.ask.state, ASK_FAILED);
-    assert_int_equal(members.ask.error, AREG_EACCES);
-    members_reset(&members);
-    members_begin_get_tag(&members);
-    members_take(&members);
-    members_refuse(&members, 0, REPLY_DENIED);
-    members_refuse(&members, 0, REPLY_DENIED);
-    members_refuse(&members, 1, REPLY_BUSY);
-    assert_int_equal(members.ask.state, ASK_WAITING);
-    members_refuse(&members, 1, REPLY_VERSION);
-    assert_int_equal(members.ask.state, ASK_FAILED);
-    assert_int_equal(members.ask.error, AREG_EVERSION);
-    members_close(&members);
+    script_open("rs:5,3"); /* tolerates one */
+    script_begin_get(true);
+    script_take();
+    script_refuse(0, REPLY_DENIED);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_refuse(4, REPLY_DENIED);
+    assert_int_equal(ask->state, ASK_FAILED);
+    assert_int_equal(ask->error, AREG_EACCES);
+    script_reset();
+    asks_begin_get_tag(0);
+    script_take();
+    script_refuse(0, REPLY_DENIED);
+    script_refuse(0, REPLY_DENIED);
+    script_refuse(1, REPLY_BUSY);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_refuse(1, REPLY_VERSION);
+    assert_int_equal(ask->state, ASK_FAILED);
+    assert_int_equal(ask->error, AREG_EVERSION);
+    script_close();
 }
 
 /* ---------------------------------------------------------------- time */
@@ -255,144 +253,144 @@ static void whoever_shuts_us_out_for_good_fails_the_ask_at_once(void **state)
 static void who_does_not_know_the_configuration_is_asked_again_soon_and_then_ever_more_rarely(void **state)
 {
     (void)state;
-    members_open(&members, "repl:3");
-    members_begin_get_tag(&members);
-    members_take(&members);
-    members_answer(&members, 0);
+    script_open("repl:3");
+    asks_begin_get_tag(0);
+    script_take();
+    script_answer(0);
     uint64_t gap_ns_max = 4 * ASK_BUSY_NS;
     for (unsigned i = 0; i < 12; i++) {
-        const unsigned from = members.sent_count;
-        const uint64_t before_ns = members.now_ns;
-        members_refuse(&members, 1, REPLY_UNKNOWN_CONFIG);
-        while (members_asked(&members, from, 1) == 0) {
-            assert_true(members.ask.wake_ns < UINT64_MAX);
-            members_pass(&members, members.ask.wake_ns - members.now_ns);
-            members_take(&members);
+        const unsigned from = world.log_count;
+        const uint64_t before_ns = world.now_ns;
+        script_refuse(1, REPLY_UNKNOWN_CONFIG);
+        while (script_asked(from, 1) == 0) {
+            assert_true(ask->wake_ns < UINT64_MAX);
+            script_pass(ask->wake_ns - world.now_ns);
+            script_take();
         }
-        assert_in_range(members.now_ns - before_ns, gap_ns_max / 2, gap_ns_max);
+        assert_in_range(world.now_ns - before_ns, gap_ns_max / 2, gap_ns_max);
         if (gap_ns_max < 256 * ASK_BUSY_NS)
             gap_ns_max *= 2;
     }
-    members_answer(&members, 1);
-    assert_int_equal(members.ask.state, ASK_DONE);
-    members_close(&members);
+    script_answer(1);
+    assert_int_equal(ask->state, ASK_DONE);
+    script_close();
 }
 
 static void the_silent_are_asked_again_only_when_a_request_is_lost(void **state)
 {
     (void)state;
-    members_open(&members, "repl:3");
-    members_begin_get_tag(&members);
-    members_take(&members);
-    const uint64_t sent_ns = members.now_ns;
-    members_answer(&members, 0);
-    assert_int_equal(members.ask.wake_ns, UINT64_MAX);
-    members_pass(&members, 3600 * UINT64_C(1000000000));
-    assert_int_equal(members.ask.due.bits, 0);
-    assert_int_equal(ask_awaited_since(&members.ask, 0), 0);
-    assert_int_equal(ask_awaited_since(&members.ask, 1), sent_ns);
-    ask_resend(&members.ask, 0, members.now_ns); /* answered */
-    ask_resend(&members.ask, 1, sent_ns);        /* posted later */
-    assert_int_equal(members.ask.due.bits, 0);
-    ask_resend(&members.ask, 1, sent_ns + 1);
-    assert_int_equal(members.ask.due.bits, 1 << 1);
-    assert_int_equal(ask_awaited_since(&members.ask, 1), 0);
-    assert_int_equal(members_take(&members), 1);
-    assert_int_equal(ask_awaited_since(&members.ask, 1), members.now_ns);
-    assert_int_equal(members.ask.retransmit_count, 1);
-    members_answer(&members, 1);
-    assert_int_equal(members.ask.state, ASK_DONE);
-    members_close(&members);
+    script_open("repl:3");
+    asks_begin_get_tag(0);
+    script_take();
+    const uint64_t sent_ns = world.now_ns;
+    script_answer(0);
+    assert_int_equal(ask->wake_ns, UINT64_MAX);
+    script_pass(3600 * UINT64_C(1000000000));
+    assert_int_equal(ask->due.bits, 0);
+    assert_int_equal(ask_awaited_since(ask, 0), 0);
+    assert_int_equal(ask_awaited_since(ask, 1), sent_ns);
+    ask_resend(ask, 0, world.now_ns); /* answered */
+    ask_resend(ask, 1, sent_ns);      /* posted later */
+    assert_int_equal(ask->due.bits, 0);
+    ask_resend(ask, 1, sent_ns + 1);
+    assert_int_equal(ask->due.bits, 1 << 1);
+    assert_int_equal(ask_awaited_since(ask, 1), 0);
+    assert_int_equal(voters_count(script_take()), 1);
+    assert_int_equal(ask_awaited_since(ask, 1), world.now_ns);
+    assert_int_equal(ask->retransmit_count, 1);
+    script_answer(1);
+    assert_int_equal(ask->state, ASK_DONE);
+    script_close();
 }
 
 static void a_fragment_that_is_late_stays_late_when_it_is_asked_for_again(void **state)
 {
     (void)state;
-    members_open(&members, "repl:3");
-    members_hold_all(&members, 3);
-    members_begin_get(&members, true);
-    members_take(&members);
-    members_answer(&members, 1);
-    members_answer(&members, 2);
+    script_open("repl:3");
+    script_hold_all(3);
+    script_begin_get(true);
+    script_take();
+    script_answer(1);
+    script_answer(2);
     for (unsigned i = 0; i < 9; i++) {
-        members_pass(&members, members.hedge_ns / 10);
-        ask_resend(&members.ask, 0, members.now_ns);
-        assert_int_equal(members_take(&members), 1);
+        script_pass(asks.options.hedge_ns / 10);
+        ask_resend(ask, 0, world.now_ns);
+        assert_int_equal(voters_count(script_take()), 1);
     }
-    const unsigned from = members.sent_count;
-    members_pass(&members, members.hedge_ns / 10);
-    assert_int_equal(members_take(&members), 1);
-    assert_int_equal(members_asked(&members, from, 0), 0);
-    assert_int_equal(members.ask.hedge_count, 1);
-    members_close(&members);
+    const unsigned from = world.log_count;
+    script_pass(asks.options.hedge_ns / 10);
+    assert_int_equal(voters_count(script_take()), 1);
+    assert_int_equal(script_asked(from, 0), 0);
+    assert_int_equal(ask->hedge_count, 1);
+    script_close();
 }
 
 static void the_busy_are_asked_again_soon(void **state)
 {
     (void)state;
-    members_open(&members, "repl:3");
-    members_begin_put(&members, 3, (struct voters){0});
-    members_take(&members);
-    members_answer(&members, 0);
+    script_open("repl:3");
+    script_begin_put(3, (struct voters){0});
+    script_take();
+    script_answer(0);
     for (unsigned i = 0; i < 20; i++) {
-        members_refuse(&members, 1, REPLY_BUSY);
-        const uint64_t refused_ns = members.now_ns;
-        const unsigned from = members.sent_count;
-        while (members_asked(&members, from, 1) == 0) {
-            assert_true(members.ask.wake_ns <= refused_ns + 2 * ASK_BUSY_NS);
-            members_pass(&members, members.ask.wake_ns - members.now_ns);
-            members_take(&members);
+        script_refuse(1, REPLY_BUSY);
+        const uint64_t refused_ns = world.now_ns;
+        const unsigned from = world.log_count;
+        while (script_asked(from, 1) == 0) {
+            assert_true(ask->wake_ns <= refused_ns + 2 * ASK_BUSY_NS);
+            script_pass(ask->wake_ns - world.now_ns);
+            script_take();
         }
-        assert_in_range(members.now_ns, refused_ns + ASK_BUSY_NS, refused_ns + 2 * ASK_BUSY_NS);
+        assert_in_range(world.now_ns, refused_ns + ASK_BUSY_NS, refused_ns + 2 * ASK_BUSY_NS);
     }
-    members_answer(&members, 1);
-    assert_int_equal(members.ask.state, ASK_DONE);
-    members_close(&members);
+    script_answer(1);
+    assert_int_equal(ask->state, ASK_DONE);
+    script_close();
 }
 
 static void a_connection_that_comes_back_brings_the_question_again(void **state)
 {
     (void)state;
-    members_open(&members, "repl:3");
-    members_begin_get_tag(&members);
-    members_take(&members);
-    members_answer(&members, 0);
-    ask_resend(&members.ask, 0, UINT64_MAX); /* answered */
-    ask_resend(&members.ask, 1, UINT64_MAX);
-    assert_int_equal(members.ask.due.bits, 1 << 1);
-    members_close(&members);
+    script_open("repl:3");
+    asks_begin_get_tag(0);
+    script_take();
+    script_answer(0);
+    ask_resend(ask, 0, UINT64_MAX); /* answered */
+    ask_resend(ask, 1, UINT64_MAX);
+    assert_int_equal(ask->due.bits, 1 << 1);
+    script_close();
 }
 
 static void a_reply_without_sense_is_no_vote_and_asked_for_again(void **state)
 {
     (void)state;
-    members_open(&members, "repl:3");
+    script_open("repl:3");
     for (unsigned kind = 0; kind < 2; kind++) {
-        members_reset(&members);
+        script_reset();
         if (kind)
-            members_begin_get(&members, true);
+            script_begin_get(true);
         else
-            members_begin_get_tag(&members);
-        members_take(&members);
-        members_answer(&members, 0);
-        struct reply *reply = members_reply(&members, 1);
+            asks_begin_get_tag(0);
+        script_take();
+        script_answer(0);
+        struct reply *reply = script_reply(1);
         if (kind)
             reply->data.trimmed.z = TAG_Z_MAX;
         else
             reply->tag.newest.z = TAG_Z_MAX;
-        members_give(&members, 1, reply);
-        assert_int_equal(members.ask.state, ASK_WAITING);
+        script_give(1);
+        assert_int_equal(ask->state, ASK_WAITING);
         /* Member 2 stays silent; member 1 now answers correctly. */
-        const unsigned from = members.sent_count;
-        for (unsigned i = 0; i < 20 && members_asked(&members, from, 1) == 0; i++) {
-            members_pass(&members, ASK_REFUSED_NS / 4);
-            members_take(&members);
+        const unsigned from = world.log_count;
+        for (unsigned i = 0; i < 20 && script_asked(from, 1) == 0; i++) {
+            script_pass(ASK_REFUSED_NS / 4);
+            script_take();
         }
-        assert_int_equal(members_asked(&members, from, 1), 1);
-        members_answer(&members, 1);
-        assert_int_equal(members.ask.state, ASK_DONE);
+        assert_int_equal(script_asked(from, 1), 1);
+        script_answer(1);
+        assert_int_equal(ask->state, ASK_DONE);
     }
-    members_close(&members);
+    script_close();
 }
 
 /* ---------------------------------------------------------------- get-tag */
@@ -400,33 +398,33 @@ static void a_reply_without_sense_is_no_vote_and_asked_for_again(void **state)
 static void get_tag_takes_the_largest_of_lists_and_trimmed(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
+    script_open("rs:5,3");
     for (unsigned holder = 0; holder < 4; holder++) {
-        members_reset(&members);
-        members_hold(&members, 0, 2);
-        members_hold(&members, holder, 5);
-        members.made[3].trimmed = tag_of(holder == 0 ? 7 : 1);
-        members_begin_get_tag(&members);
-        members_take(&members);
+        script_reset();
+        script_hold(0, 2);
+        script_hold(holder, 5);
+        script.made[3].trimmed = tag_of(holder == 0 ? 7 : 1);
+        asks_begin_get_tag(0);
+        script_take();
         for (unsigned i = 0; i < 4; i++)
-            members_answer(&members, i);
-        assert_int_equal(members.ask.state, ASK_DONE);
-        assert_int_equal(members.ask.tag.z, holder == 0 ? 7 : 5);
+            script_answer(i);
+        assert_int_equal(ask->state, ASK_DONE);
+        assert_int_equal(ask->tag.z, holder == 0 ? 7 : 5);
     }
-    members_close(&members);
+    script_close();
 }
 
 static void get_tag_tells_who_is_full(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
-    members.made[1].is_full = true;
-    members_begin_get_tag(&members);
-    members_take(&members);
+    script_open("rs:5,3");
+    script.made[1].is_full = true;
+    asks_begin_get_tag(0);
+    script_take();
     for (unsigned i = 0; i < 4; i++)
-        members_answer(&members, i);
-    assert_int_equal(members.ask.full.bits, 1 << 1);
-    members_close(&members);
+        script_answer(i);
+    assert_int_equal(ask->full.bits, 1 << 1);
+    script_close();
 }
 
 /* ---------------------------------------------------------------- put-data */
@@ -434,98 +432,96 @@ static void get_tag_tells_who_is_full(void **state)
 static void a_write_back_goes_only_to_members_that_lack_the_tag(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
-    members_begin_put(&members, 3, voters_of(1 << 0 | 1 << 3));
-    assert_int_equal(members_take(&members), 3);
-    assert_int_equal(members_asked(&members, 0, 0) + members_asked(&members, 0, 3), 0);
-    members_answer(&members, 1);
-    assert_int_equal(members.ask.state, ASK_WAITING);
-    members_answer(&members, 4);
-    assert_int_equal(members.ask.state, ASK_DONE);
-    members_close(&members);
+    script_open("rs:5,3");
+    script_begin_put(3, voters_of(1 << 0 | 1 << 3));
+    assert_int_equal(voters_count(script_take()), 3);
+    assert_int_equal(script_asked(0, 0) + script_asked(0, 3), 0);
+    script_answer(1);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_answer(4);
+    assert_int_equal(ask->state, ASK_DONE);
+    script_close();
 }
 
 static void missing_fragments_of_a_write_back_are_computed(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
+    script_open("rs:5,3");
     for (unsigned lacking = 0; lacking < 5; lacking++) {
-        members_reset(&members);
-        const struct ask_options options = {
-            .config = &members.config, .codec = members.codec, .random = &members.random, .phase = 1};
-        struct coded_value value = {.entry = {.tag = tag_of(4), .value_bytes = (uint32_t)members.values[4].bytes}};
+        script_reset();
+        const struct ask_options options = asks_prepare(0);
+        struct coded_value value = {.entry = {.tag = tag_of(4), .value_bytes = (uint32_t)script.values[4].bytes}};
         for (unsigned i = 0; i < 5 && voters_count(value.present) < 3; i++) {
             if (i == lacking)
                 continue;
             voters_add(&value.present, i);
-            value.fragments[i] = slice_ref(members.fragments[4][i]);
+            value.fragments[i] = slice_ref(script.fragments[4][i]);
         }
         assert_int_equal(
-            ask_begin_put_data(&members.ask, &options, &value, voters_of(31 & ~(1u << lacking) & ~16u), members.now_ns),
-            AREG_OK);
+            ask_begin_put_data(ask, &options, &value, voters_of(31 & ~(1u << lacking) & ~16u), world.now_ns), AREG_OK);
         struct request request;
-        assert_int_equal(ask_request(&members.ask, lacking, members.now_ns, &request), AREG_OK);
-        assert_true(slice_equal(request.payload, members.fragments[4][lacking]));
+        assert_int_equal(ask_request(ask, lacking, world.now_ns, &request), AREG_OK);
+        assert_true(slice_equal(request.payload, script.fragments[4][lacking]));
     }
-    members_close(&members);
+    script_close();
 }
 
-static void begin_new_put(struct members *put_to)
+static void begin_new_put(void)
 {
-    members_begin_put(put_to, 3, (struct voters){0});
-    put_to->ask.is_new_value = true;
+    script_begin_put(3, (struct voters){0});
+    ask->is_new_value = true;
 }
 
 static void a_put_fails_as_full_only_if_too_few_can_have_stored_it(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
-    begin_new_put(&members);
-    members_take(&members);
-    members_refuse(&members, 0, REPLY_FULL);
-    members_refuse(&members, 1, REPLY_FULL);
-    assert_int_equal(members.ask.state, ASK_WAITING);
-    members_refuse(&members, 2, REPLY_FULL);
-    assert_int_equal(members.ask.state, ASK_FAILED);
-    assert_int_equal(members.ask.error, AREG_EFULL);
+    script_open("rs:5,3");
+    begin_new_put();
+    script_take();
+    script_refuse(0, REPLY_FULL);
+    script_refuse(1, REPLY_FULL);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_refuse(2, REPLY_FULL);
+    assert_int_equal(ask->state, ASK_FAILED);
+    assert_int_equal(ask->error, AREG_EFULL);
     /* One that is asked again may store it now. */
-    members_reset(&members);
-    begin_new_put(&members);
-    members_take(&members);
-    members_refuse(&members, 0, REPLY_FULL);
-    members_refuse(&members, 1, REPLY_FULL);
-    members_pass(&members, 3 * ASK_BUSY_NS);
-    members_take(&members);
-    members_refuse(&members, 2, REPLY_FULL);
-    assert_int_equal(members.ask.state, ASK_WAITING);
+    script_reset();
+    begin_new_put();
+    script_take();
+    script_refuse(0, REPLY_FULL);
+    script_refuse(1, REPLY_FULL);
+    script_pass(3 * ASK_BUSY_NS);
+    script_take();
+    script_refuse(2, REPLY_FULL);
+    assert_int_equal(ask->state, ASK_WAITING);
     /* A member that was asked twice and refused once may have stored the other request. */
-    members_reset(&members);
-    begin_new_put(&members);
-    members_take(&members);
+    script_reset();
+    begin_new_put();
+    script_take();
     for (unsigned i = 0; i < 3; i++)
-        ask_resend(&members.ask, i, UINT64_MAX);
-    members_take(&members);
+        ask_resend(ask, i, UINT64_MAX);
+    script_take();
     for (unsigned i = 0; i < 3; i++)
-        members_refuse(&members, i, REPLY_FULL);
-    assert_int_equal(members.ask.state, ASK_WAITING);
-    members_close(&members);
+        script_refuse(i, REPLY_FULL);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_close();
 }
 
 static void a_value_that_exists_is_put_until_there_is_room(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
-    members_begin_put(&members, 3, (struct voters){0});
-    members_take(&members);
+    script_open("rs:5,3");
+    script_begin_put(3, (struct voters){0});
+    script_take();
     for (unsigned i = 0; i < 5; i++)
-        members_refuse(&members, i, REPLY_FULL);
-    assert_int_equal(members.ask.state, ASK_WAITING);
-    members_pass(&members, 3 * ASK_BUSY_NS);
-    members_take(&members);
+        script_refuse(i, REPLY_FULL);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_pass(3 * ASK_BUSY_NS);
+    script_take();
     for (unsigned i = 0; i < 4; i++)
-        members_answer(&members, i);
-    assert_int_equal(members.ask.state, ASK_DONE);
-    members_close(&members);
+        script_answer(i);
+    assert_int_equal(ask->state, ASK_DONE);
+    script_close();
 }
 
 /* ---------------------------------------------------------------- list-keys */
@@ -543,19 +539,18 @@ static struct slice page_of(const char *const *keys, unsigned key_count)
 
 static void give_page(unsigned member_index, const char *const *keys, unsigned key_count, bool has_more)
 {
-    struct reply *reply = members_reply(&members, member_index);
+    struct reply *reply = script_reply(member_index);
     reply->payload = page_of(keys, key_count);
     reply->keys.has_more = has_more;
-    members_give(&members, member_index, reply);
+    script_give(member_index);
 }
 
 static void begin_list(const struct list_keys *asked)
 {
-    const struct ask_options options = {
-        .config = &members.config, .codec = members.codec, .random = &members.random, .phase = 1};
-    members_reset(&members);
-    assert_int_equal(ask_begin_list_keys(&members.ask, &options, asked, members.now_ns), AREG_OK);
-    members_take(&members);
+    script_reset();
+    const struct ask_options options = asks_prepare(0);
+    assert_int_equal(ask_begin_list_keys(ask, &options, asked, world.now_ns), AREG_OK);
+    script_take();
 }
 
 static void a_page_that_makes_no_sense_is_no_vote(void **state)
@@ -582,20 +577,20 @@ static void a_page_that_makes_no_sense_is_no_vote(void **state)
         {&of_a, good, 2, false, true},       {&of_a, foreign, 2, false, false}, {&after_aa, good, 3, false, true},
         {&after_aa, early, 2, false, false}, {&two, good, 2, true, true},       {&two, good, 3, false, false},
     };
-    members_open(&members, "repl:1");
+    script_open("repl:1");
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         begin_list(cases[i].asked);
         give_page(0, cases[i].keys, cases[i].key_count, cases[i].has_more);
-        assert_int_equal(members.ask.state == ASK_DONE, cases[i].is_sound);
+        assert_int_equal(ask->state == ASK_DONE, cases[i].is_sound);
     }
     /* Cut off in the middle. */
     begin_list(&all);
-    struct reply *reply = members_reply(&members, 0);
+    struct reply *reply = script_reply(0);
     reply->payload = page_of(good, 3);
     reply->payload.bytes--;
-    members_give(&members, 0, reply);
-    assert_int_equal(members.ask.state, ASK_WAITING);
-    members_close(&members);
+    script_give(0);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_close();
 }
 
 static void the_first_page_of_each_member_is_kept(void **state)
@@ -603,19 +598,19 @@ static void the_first_page_of_each_member_is_kept(void **state)
     (void)state;
     static const char *const keys[] = {"a", "b"};
     const struct list_keys all = {.key_count_max = 10};
-    members_open(&members, "repl:3");
+    script_open("repl:3");
     begin_list(&all);
     give_page(1, keys, 2, true);
     give_page(1, keys, 1, false);
-    assert_int_equal(members.ask.state, ASK_WAITING);
+    assert_int_equal(ask->state, ASK_WAITING);
     give_page(2, keys, 0, false);
-    assert_int_equal(members.ask.state, ASK_DONE);
-    assert_int_equal(members.ask.more.bits, 1 << 1);
-    struct bytes_reader reader = bytes_reader_on(members.ask.pages[1].at, members.ask.pages[1].bytes);
+    assert_int_equal(ask->state, ASK_DONE);
+    assert_int_equal(ask->more.bits, 1 << 1);
+    struct bytes_reader reader = bytes_reader_on(ask->pages[1].at, ask->pages[1].bytes);
     struct listed_key listed;
     assert_int_equal(key_page_get(&reader, &listed), AREG_OK);
     assert_int_equal(key_page_get(&reader, &listed), AREG_OK);
-    members_close(&members);
+    script_close();
 }
 
 int main(void)

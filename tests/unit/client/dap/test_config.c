@@ -1,7 +1,7 @@
 /*
  * Questions about configurations, sent to fake members. The test controls the time and every reply.
  */
-#include "asked_members.h"
+#include "tests/unit/fixture/script.h"
 
 #include "core/digest.h"
 
@@ -33,35 +33,36 @@ static void each_kind_asks_its_question_and_counts_its_votes(void **state)
     static const char *const codes[] = {"repl:1", "repl:5", "rs:5,3", "rs:32,20", "rs:4,4"};
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         for (unsigned j = 0; j < sizeof codes / sizeof codes[0]; j++) {
-            open_members(codes[j]);
-            const unsigned n = config.member_count;
-            question = (struct config_question){.descriptor = successor, .ballot = {7, 9}};
-            digest_of((struct slice){0}, question.cluster.bytes);
-            begin(kinds[i].kind);
-            assert_int_equal(take().bits, voters_all(n).bits);
+            script_open(codes[j]);
+            const unsigned n = asks.config.member_count;
+            script.question = (struct config_question){.descriptor = asks.successor, .ballot = {7, 9}};
+            digest_of((struct slice){0}, script.question.cluster.bytes);
+            script_begin_question(kinds[i].kind);
+            assert_int_equal(script_take().bits, voters_all(n).bits);
             const unsigned needed = kinds[i].needs_all ? n : n / 2 + 1;
             for (unsigned votes = 0; votes < needed; votes++) {
                 const unsigned member = n - 1 - votes;
-                assert_int_equal(sent[member].kind, kinds[i].message);
-                assert_true(config_id_equal(sent[member].config, config.id));
-                assert_true(
-                    slice_equal(sent[member].descriptor, kinds[i].has_descriptor ? successor : (struct slice){0}));
+                assert_int_equal(script.last[member].kind, kinds[i].message);
+                assert_true(config_id_equal(script.last[member].config, asks.config.id));
+                assert_true(slice_equal(script.last[member].descriptor,
+                                        kinds[i].has_descriptor ? asks.successor : (struct slice){0}));
                 if (kinds[i].kind == ASK_PREPARE)
-                    assert_int_equal(ballot_compare(sent[member].prepare.ballot, (struct ballot){7, 9}), 0);
+                    assert_int_equal(ballot_compare(script.last[member].prepare.ballot, (struct ballot){7, 9}), 0);
                 if (kinds[i].kind == ASK_ACCEPT)
-                    assert_int_equal(ballot_compare(sent[member].accept.ballot, (struct ballot){7, 9}), 0);
-                assert_int_equal(ask.state, ASK_WAITING);
-                blank();
+                    assert_int_equal(ballot_compare(script.last[member].accept.ballot, (struct ballot){7, 9}), 0);
+                assert_int_equal(ask->state, ASK_WAITING);
+                script_reply(member);
                 if (kinds[i].kind == ASK_PREPARE || kinds[i].kind == ASK_ACCEPT)
-                    reply.consensus = (struct consensus_reply){.is_granted = true, .promised = {7, 9}};
+                    script.reply.consensus = (struct consensus_reply){.is_granted = true, .promised = {7, 9}};
                 if (kinds[i].kind == ASK_GREET)
-                    reply.hello = (struct hello_reply){.host = config.members[member].id, .incarnation = 50 + member};
-                give(member);
+                    script.reply.hello =
+                        (struct hello_reply){.host = asks.config.members[member].id, .incarnation = 50 + member};
+                script_give(member);
                 if (votes + 1 < needed)
-                    give(member); /* once only */
+                    script_give(member); /* once only */
             }
-            assert_int_equal(ask.state, ASK_DONE);
-            close_members();
+            assert_int_equal(ask->state, ASK_DONE);
+            script_close();
         }
     }
 }
@@ -72,58 +73,60 @@ static void refusals_are_no_votes(void **state)
     static const enum ask_kind kinds[] = {ASK_READ_CONFIG, ASK_WRITE_CONFIG, ASK_PREPARE, ASK_ACCEPT, ASK_FINALIZE};
     static const enum reply_status statuses[] = {REPLY_UNKNOWN_CONFIG, REPLY_RETIRED, REPLY_BUSY, REPLY_FULL,
                                                  REPLY_INVALID};
-    open_members("repl:5");
+    script_open("repl:5");
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         for (unsigned j = 0; j < sizeof statuses / sizeof statuses[0]; j++) {
-            question = (struct config_question){.descriptor = successor, .ballot = {1, 1}};
-            begin(kinds[i]);
-            take();
-            for (unsigned k = 0; k < 5; k++)
-                refuse(k, statuses[j]);
-            assert_int_equal(ask.replied.bits, 0);
-            assert_int_equal(ask.state, ASK_WAITING);
+            script.question = (struct config_question){.descriptor = asks.successor, .ballot = {1, 1}};
+            script_begin_question(kinds[i]);
+            script_take();
+            for (unsigned k = 0; k < 5; k++) {
+                script_reply(k)->status = statuses[j];
+                script_give(k);
+            }
+            assert_int_equal(ask->replied.bits, 0);
+            assert_int_equal(ask->state, ASK_WAITING);
             /* They are asked again. */
-            pass(ASK_REFUSED_NS);
-            assert_int_equal(take().bits, 0x1f);
+            script_pass(ASK_REFUSED_NS);
+            assert_int_equal(script_take().bits, 0x1f);
         }
     }
-    close_members();
+    script_close();
 }
 
 static void those_who_deny_us_fail_it_once_no_majority_is_left(void **state)
 {
     (void)state;
-    open_members("rs:5,3"); /* whose own quorum is four */
-    question = (struct config_question){0};
-    begin(ASK_READ_CONFIG);
-    take();
-    refuse(0, REPLY_DENIED);
-    refuse(1, REPLY_DENIED);
-    assert_int_equal(ask.state, ASK_WAITING);
-    refuse(2, REPLY_DENIED);
-    assert_int_equal(ask.state, ASK_FAILED);
-    assert_int_equal(ask.error, AREG_EACCES);
-    close_members();
+    script_open("rs:5,3"); /* whose own quorum is four */
+    script.question = (struct config_question){0};
+    script_begin_question(ASK_READ_CONFIG);
+    script_take();
+    script_refuse(0, REPLY_DENIED);
+    script_refuse(1, REPLY_DENIED);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_refuse(2, REPLY_DENIED);
+    assert_int_equal(ask->state, ASK_FAILED);
+    assert_int_equal(ask->error, AREG_EACCES);
+    script_close();
 }
 
 static void the_successor_that_a_majority_reads_is_found_if_any_of_it_shows_it(void **state)
 {
     (void)state;
-    open_members("repl:5");
+    script_open("repl:5");
     for (unsigned shows = 0; shows < 4; shows++) {
-        question = (struct config_question){0};
-        begin(ASK_READ_CONFIG);
-        take();
+        script.question = (struct config_question){0};
+        script_begin_question(ASK_READ_CONFIG);
+        script_take();
         for (unsigned i = 0; i < 3; i++) {
-            blank();
+            script_reply(i);
             if (i == shows)
-                reply.next = (struct link){LINK_PENDING, successor};
-            give(i);
+                script.reply.next = (struct link){LINK_PENDING, asks.successor};
+            script_give(i);
         }
-        assert_int_equal(ask.state, ASK_DONE);
-        assert_true(slice_equal(ask.next, shows < 3 ? successor : (struct slice){0}));
+        assert_int_equal(ask->state, ASK_DONE);
+        assert_true(slice_equal(ask->next, shows < 3 ? asks.successor : (struct slice){0}));
     }
-    close_members();
+    script_close();
 }
 
 /* ---------------------------------------------------------------- consensus */
@@ -131,25 +134,25 @@ static void the_successor_that_a_majority_reads_is_found_if_any_of_it_shows_it(v
 static void a_majority_of_promises_brings_the_value_under_the_largest_ballot(void **state)
 {
     (void)state;
-    open_members("repl:5");
+    script_open("repl:5");
     static const struct ballot accepted[] = {{3, 5}, {4, 1}, {3, 9}};
     /* In any order of arrival. */
     static const unsigned orders[6][3] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
     for (unsigned with = 0; with < 8; with++) {
         for (unsigned order = 0; order < 6; order++) {
-            question = (struct config_question){.ballot = {8, 1}};
-            begin(ASK_PREPARE);
-            take();
+            script.question = (struct config_question){.ballot = {8, 1}};
+            script_begin_question(ASK_PREPARE);
+            script_take();
             char expected = 0;
             for (unsigned i = 0; i < 3; i++) {
                 const unsigned which = orders[order][i];
-                blank();
-                reply.consensus = (struct consensus_reply){.is_granted = true, .promised = {8, 1}};
+                script_reply(i);
+                script.reply.consensus = (struct consensus_reply){.is_granted = true, .promised = {8, 1}};
                 if (with >> which & 1) {
-                    reply.consensus.accepted = accepted[which];
-                    reply.consensus.descriptor = slice_borrow(&"abc"[which], 1);
+                    script.reply.consensus.accepted = accepted[which];
+                    script.reply.consensus.descriptor = slice_borrow(&"abc"[which], 1);
                 }
-                give(i);
+                script_give(i);
             }
             if (with & 1)
                 expected = 'a';
@@ -157,48 +160,48 @@ static void a_majority_of_promises_brings_the_value_under_the_largest_ballot(voi
                 expected = 'c';
             if (with & 2)
                 expected = 'b';
-            assert_int_equal(ask.state, ASK_DONE);
-            assert_int_equal(question.accepted_bytes, expected != 0);
+            assert_int_equal(ask->state, ASK_DONE);
+            assert_int_equal(script.question.accepted_bytes, expected != 0);
             if (expected)
-                assert_int_equal(question.accepted_descriptor[0], expected);
+                assert_int_equal(script.question.accepted_descriptor[0], expected);
         }
     }
-    close_members();
+    script_close();
 }
 
 static void a_refused_ballot_fails_the_question_and_tells_which_was_larger(void **state)
 {
     (void)state;
-    open_members("repl:5");
+    script_open("repl:5");
     static const enum ask_kind kinds[] = {ASK_PREPARE, ASK_ACCEPT};
     for (unsigned i = 0; i < 2; i++) {
-        question = (struct config_question){.descriptor = successor, .ballot = {2, 1}};
-        begin(kinds[i]);
-        take();
-        blank()->consensus = (struct consensus_reply){.is_granted = true, .promised = {2, 1}};
-        give(0);
-        blank()->consensus = (struct consensus_reply){.is_granted = false, .promised = {17, 3}};
-        give(1);
-        assert_int_equal(ask.state, ASK_FAILED);
-        assert_int_equal(ask.error, AREG_EBUSY);
-        assert_int_equal(ballot_compare(question.promised, (struct ballot){17, 3}), 0);
+        script.question = (struct config_question){.descriptor = asks.successor, .ballot = {2, 1}};
+        script_begin_question(kinds[i]);
+        script_take();
+        script_reply(0)->consensus = (struct consensus_reply){.is_granted = true, .promised = {2, 1}};
+        script_give(0);
+        script_reply(1)->consensus = (struct consensus_reply){.is_granted = false, .promised = {17, 3}};
+        script_give(1);
+        assert_int_equal(ask->state, ASK_FAILED);
+        assert_int_equal(ask->error, AREG_EBUSY);
+        assert_int_equal(ballot_compare(script.question.promised, (struct ballot){17, 3}), 0);
     }
-    close_members();
+    script_close();
 }
 
 static void one_that_shows_the_decision_neither_votes_nor_refuses(void **state)
 {
     (void)state;
-    open_members("repl:3");
-    question = (struct config_question){.descriptor = successor, .ballot = {2, 1}};
-    begin(ASK_ACCEPT);
-    take();
-    blank()->next = (struct link){LINK_PENDING, successor};
-    give(0);
-    assert_int_equal(ask.state, ASK_WAITING);
-    assert_int_equal(ask.replied.bits, 0);
-    assert_true(slice_equal(ask.next, successor));
-    close_members();
+    script_open("repl:3");
+    script.question = (struct config_question){.descriptor = asks.successor, .ballot = {2, 1}};
+    script_begin_question(ASK_ACCEPT);
+    script_take();
+    script_reply(0)->next = (struct link){LINK_PENDING, asks.successor};
+    script_give(0);
+    assert_int_equal(ask->state, ASK_WAITING);
+    assert_int_equal(ask->replied.bits, 0);
+    assert_true(slice_equal(ask->next, asks.successor));
+    script_close();
 }
 
 static void ballots_are_ordered_by_round_then_proposer(void **state)
@@ -216,59 +219,60 @@ static void ballots_are_ordered_by_round_then_proposer(void **state)
 static void everybody_must_join_and_one_that_refuses_is_the_end(void **state)
 {
     (void)state;
-    open_members("repl:3");
-    question = (struct config_question){.descriptor = successor};
-    begin(ASK_JOIN);
-    take();
-    answer(0);
-    answer(2);
-    assert_int_equal(ask.state, ASK_WAITING);
-    assert_int_equal(ask_missing(&ask).bits, 1 << 1);
-    refuse(1, REPLY_BUSY); /* too many memberships: perhaps later */
-    assert_int_equal(ask.state, ASK_WAITING);
-    refuse(1, REPLY_INVALID);
-    assert_int_equal(ask.state, ASK_FAILED);
-    assert_int_equal(ask.error, AREG_EINVAL);
-    close_members();
+    script_open("repl:3");
+    script.question = (struct config_question){.descriptor = asks.successor};
+    script_begin_question(ASK_JOIN);
+    script_take();
+    script_answer(0);
+    script_answer(2);
+    assert_int_equal(ask->state, ASK_WAITING);
+    assert_int_equal(ask_missing(ask).bits, 1 << 1);
+    script_refuse(1, REPLY_BUSY); /* too many memberships: perhaps later */
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_refuse(1, REPLY_INVALID);
+    assert_int_equal(ask->state, ASK_FAILED);
+    assert_int_equal(ask->error, AREG_EINVAL);
+    script_close();
 }
 
 static void begin_greeting(void)
 {
-    question = (struct config_question){0};
-    digest_of(slice_borrow("this one", 8), question.cluster.bytes);
-    begin(ASK_GREET);
-    take();
+    script.question = (struct config_question){0};
+    digest_of(slice_borrow("this one", 8), script.question.cluster.bytes);
+    script_begin_question(ASK_GREET);
+    script_take();
 }
 
 static void greet_back(unsigned member_index, struct hello_reply hello, const char *cluster_map)
 {
-    blank()->hello = hello;
-    reply.payload = slice_borrow(cluster_map, strlen(cluster_map));
-    give(member_index);
+    script_reply(member_index)->hello = hello;
+    script.reply.payload = slice_borrow(cluster_map, strlen(cluster_map));
+    script_give(member_index);
 }
 
 static void a_greeting_learns_incarnations_and_who_is_not_who_it_should_be(void **state)
 {
     (void)state;
-    open_members("repl:3");
+    script_open("repl:3");
     begin_greeting();
     for (unsigned i = 0; i < 3; i++) {
-        assert_true(sent[i].hello.wants_cluster);
-        greet_back(i, (struct hello_reply){.host = config.members[i].id, .incarnation = 40 + i}, "this one");
+        assert_true(script.last[i].hello.wants_cluster);
+        greet_back(i, (struct hello_reply){.host = asks.config.members[i].id, .incarnation = 40 + i}, "this one");
     }
-    assert_int_equal(ask.state, ASK_DONE);
+    assert_int_equal(ask->state, ASK_DONE);
     for (unsigned i = 0; i < 3; i++)
-        assert_int_equal(question.incarnations[i], 40 + i);
+        assert_int_equal(script.question.incarnations[i], 40 + i);
     /* Another id at that address, or one without an incarnation. */
     for (unsigned is_nameless = 0; is_nameless <= 1; is_nameless++) {
         begin_greeting();
-        greet_back(
-            1, (struct hello_reply){.host = config.members[is_nameless ? 1 : 0].id, .incarnation = is_nameless ? 0 : 7},
-            "this one");
-        assert_int_equal(ask.state, ASK_FAILED);
-        assert_int_equal(ask.error, AREG_EINVAL);
+        greet_back(1,
+                   (struct hello_reply){.host = asks.config.members[is_nameless ? 1 : 0].id,
+                                        .incarnation = is_nameless ? 0 : 7},
+                   "this one");
+        assert_int_equal(ask->state, ASK_FAILED);
+        assert_int_equal(ask->error, AREG_EINVAL);
     }
-    close_members();
+    script_close();
 }
 
 /* Such a host would take our finalization for its own, and delete its data. */
@@ -276,15 +280,15 @@ static void a_host_of_another_cluster_is_not_taken_for_one_of_ours(void **state)
 {
     (void)state;
     static const char *const clusters[] = {"another one", ""};
-    open_members("repl:3");
+    script_open("repl:3");
     for (unsigned i = 0; i < 2; i++) {
         begin_greeting();
-        greet_back(0, (struct hello_reply){.host = config.members[0].id, .incarnation = 7}, "this one");
-        greet_back(1, (struct hello_reply){.host = config.members[1].id, .incarnation = 7}, clusters[i]);
-        assert_int_equal(ask.state, ASK_FAILED);
-        assert_int_equal(ask.error, AREG_EINVAL);
+        greet_back(0, (struct hello_reply){.host = asks.config.members[0].id, .incarnation = 7}, "this one");
+        greet_back(1, (struct hello_reply){.host = asks.config.members[1].id, .incarnation = 7}, clusters[i]);
+        assert_int_equal(ask->state, ASK_FAILED);
+        assert_int_equal(ask->error, AREG_EINVAL);
     }
-    close_members();
+    script_close();
 }
 
 /* ---------------------------------------------------------------- finalizing */
@@ -292,25 +296,25 @@ static void a_host_of_another_cluster_is_not_taken_for_one_of_ours(void **state)
 static void the_end_is_told_to_all_but_does_not_wait_for_the_dead(void **state)
 {
     (void)state;
-    open_members("repl:5");
+    script_open("repl:5");
     struct config next;
-    assert_int_equal(config_decode(successor, &next), AREG_OK);
+    assert_int_equal(config_decode(asks.successor, &next), AREG_OK);
     for (unsigned answer_count = 2; answer_count <= 5; answer_count++) {
-        question = (struct config_question){.descriptor = successor, .config = next.id};
-        begin(ASK_FINALIZE);
-        take();
+        script.question = (struct config_question){.descriptor = asks.successor, .config = next.id};
+        script_begin_question(ASK_FINALIZE);
+        script_take();
         for (unsigned i = 0; i < answer_count; i++) {
-            assert_true(config_id_equal(sent[i].config, next.id)); /* not that of those who are asked */
-            assert_true(slice_equal(sent[i].descriptor, successor));
-            answer(i);
+            assert_true(config_id_equal(script.last[i].config, next.id)); /* not that of those who are asked */
+            assert_true(slice_equal(script.last[i].descriptor, asks.successor));
+            script_answer(i);
         }
-        assert_int_equal(ask.state, answer_count == 5 ? ASK_DONE : ASK_WAITING);
+        assert_int_equal(ask->state, answer_count == 5 ? ASK_DONE : ASK_WAITING);
         if (answer_count == 5)
             break;
-        pass(ASK_PATIENCE_NS);
-        assert_int_equal(ask.state, answer_count >= 3 ? ASK_DONE : ASK_WAITING);
+        script_pass(ASK_PATIENCE_NS);
+        assert_int_equal(ask->state, answer_count >= 3 ? ASK_DONE : ASK_WAITING);
     }
-    close_members();
+    script_close();
 }
 
 int main(void)

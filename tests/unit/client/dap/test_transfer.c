@@ -1,5 +1,5 @@
 /* Questions about transfers and incarnations. */
-#include "asked_members.h"
+#include "tests/unit/fixture/script.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,20 +11,20 @@
 
 static void report(unsigned member_index, struct transfer_progress progress)
 {
-    blank()->transfer = progress;
-    give(member_index);
+    script_reply(member_index)->transfer = progress;
+    script_give(member_index);
 }
 
 static void begin_transfer(unsigned preferred)
 {
-    question = (struct config_question){.descriptor = successor, .preferred = {preferred}};
-    memset(sent, 0, sizeof sent);
-    begin(ASK_TRANSFER);
-    assert_int_equal(take().bits, voters_all(config.member_count).bits);
+    script.question = (struct config_question){.descriptor = asks.successor, .preferred = {preferred}};
+    memset(script.last, 0, sizeof script.last);
+    script_begin_question(ASK_TRANSFER);
+    assert_int_equal(script_take().bits, voters_all(asks.config.member_count).bits);
     /* The first question gives nothing out. */
-    for (unsigned i = 0; i < config.member_count; i++) {
-        assert_int_equal(sent[i].transfer.parts, 0);
-        assert_int_equal(sent[i].descriptor.bytes, 0);
+    for (unsigned i = 0; i < asks.config.member_count; i++) {
+        assert_int_equal(script.last[i].transfer.parts, 0);
+        assert_int_equal(script.last[i].descriptor.bytes, 0);
     }
 }
 
@@ -32,13 +32,13 @@ static void begin_transfer(unsigned preferred)
 static void assert_all_given(unsigned members)
 {
     uint32_t given = 0;
-    for (unsigned i = 0; i < config.member_count; i++) {
+    for (unsigned i = 0; i < asks.config.member_count; i++) {
         if (!(members >> i & 1)) {
-            assert_int_equal(question.parts_given[i], 0);
+            assert_int_equal(script.question.parts_given[i], 0);
             continue;
         }
-        assert_int_equal(given & question.parts_given[i], 0);
-        given |= question.parts_given[i];
+        assert_int_equal(given & script.question.parts_given[i], 0);
+        given |= script.question.parts_given[i];
     }
     assert_int_equal(given, UINT32_MAX);
 }
@@ -46,23 +46,23 @@ static void assert_all_given(unsigned members)
 static void slices_are_given_to_those_that_must_receive_once_all_were_asked(void **state)
 {
     (void)state;
-    open_members("repl:5");
+    script_open("repl:5");
     begin_transfer(1 << 3);
     for (unsigned i = 0; i < 5; i++) {
-        assert_int_equal(question.parts_given[3], 0);
+        assert_int_equal(script.question.parts_given[3], 0);
         report(i, (struct transfer_progress){0});
     }
     assert_all_given(1 << 3);
-    assert_int_equal(take().bits, 1 << 3);
-    assert_int_equal(sent[3].transfer.parts, UINT32_MAX);
-    assert_true(slice_equal(sent[3].descriptor, successor));
-    close_members();
+    assert_int_equal(script_take().bits, 1 << 3);
+    assert_int_equal(script.last[3].transfer.parts, UINT32_MAX);
+    assert_true(slice_equal(script.last[3].descriptor, asks.successor));
+    script_close();
 }
 
 static void slices_are_shared_evenly(void **state)
 {
     (void)state;
-    open_members("repl:5");
+    script_open("repl:5");
     for (unsigned preferred = 0; preferred < 32; preferred++) {
         begin_transfer(preferred);
         for (unsigned i = 0; i < 5; i++)
@@ -70,34 +70,34 @@ static void slices_are_shared_evenly(void **state)
         const unsigned workers = preferred ? preferred : 0x1f; /* nobody needs to receive: any will do */
         const unsigned worker_count = (unsigned)__builtin_popcount(workers);
         assert_all_given(workers);
-        assert_int_equal(take().bits, workers);
+        assert_int_equal(script_take().bits, workers);
         for (unsigned i = 0; i < 5; i++)
             if (workers >> i & 1)
-                assert_in_range(__builtin_popcount(question.parts_given[i]), 32 / worker_count,
+                assert_in_range(__builtin_popcount(script.question.parts_given[i]), 32 / worker_count,
                                 (32 + worker_count - 1) / worker_count);
     }
-    close_members();
+    script_close();
 }
 
 static void the_dead_are_not_waited_for_and_get_nothing(void **state)
 {
     (void)state;
-    open_members("repl:3");
+    script_open("repl:3");
     begin_transfer(1 << 0);
     report(1, (struct transfer_progress){0});
-    assert_int_equal(ask.due.bits, 0);
-    pass(HEDGE_NS - 1);
-    assert_int_equal(question.parts_given[1], 0);
-    pass(1);
+    assert_int_equal(ask->due.bits, 0);
+    script_pass(HEDGE_NS - 1);
+    assert_int_equal(script.question.parts_given[1], 0);
+    script_pass(1);
     /* The preferred worker is silent, so another gets the parts. */
     assert_all_given(1 << 1);
-    close_members();
+    script_close();
 }
 
 static void what_an_earlier_reconfigurer_gave_out_stays_there(void **state)
 {
     (void)state;
-    open_members("repl:3");
+    script_open("repl:3");
     begin_transfer(7);
     report(0, (struct transfer_progress){.parts_given = 0x0000ffff, .parts_moved = 0x000000ff});
     report(1, (struct transfer_progress){0});
@@ -105,119 +105,119 @@ static void what_an_earlier_reconfigurer_gave_out_stays_there(void **state)
     /* The eight unassigned parts. */
     uint32_t given = 0;
     for (unsigned i = 0; i < 3; i++)
-        given |= question.parts_given[i];
+        given |= script.question.parts_given[i];
     assert_int_equal(given, 0x00ff0000);
-    assert_int_equal(question.parts_moved, 0xff);
-    close_members();
+    assert_int_equal(script.question.parts_moved, 0xff);
+    script_close();
 }
 
 static void a_silent_workers_parts_go_to_others(void **state)
 {
     (void)state;
-    open_members("repl:3");
+    script_open("repl:3");
     begin_transfer(3);
     for (unsigned i = 0; i < 3; i++)
         report(i, (struct transfer_progress){0});
     assert_all_given(3);
-    take();
-    const uint32_t first = question.parts_given[0];
+    script_take();
+    const uint32_t first = script.question.parts_given[0];
     /* Worker 0 has done some; then it is heard no more, while the others answer. */
     const uint32_t done = first & -first;
     report(0, (struct transfer_progress){.parts_given = first, .parts_moved = done});
-    const uint64_t heard_ns = now_ns;
-    while (now_ns < heard_ns + TRANSFER_SILENCE_NS - TRANSFER_POLL_NS) {
-        pass(TRANSFER_POLL_NS);
-        take();
-        report(1, (struct transfer_progress){.parts_given = question.parts_given[1]});
+    const uint64_t heard_ns = world.now_ns;
+    while (world.now_ns < heard_ns + TRANSFER_SILENCE_NS - TRANSFER_POLL_NS) {
+        script_pass(TRANSFER_POLL_NS);
+        script_take();
+        report(1, (struct transfer_progress){.parts_given = script.question.parts_given[1]});
         report(2, (struct transfer_progress){0});
-        assert_int_equal(question.parts_given[1] & first, 0);
+        assert_int_equal(script.question.parts_given[1] & first, 0);
     }
-    const uint32_t second = question.parts_given[1];
-    pass(TRANSFER_POLL_NS);
-    take();
-    assert_int_equal(question.parts_given[2], 0); /* the other preferred one is there */
-    assert_int_equal(question.parts_given[1], second | (first & ~done));
-    assert_int_equal(sent[1].transfer.parts, second | (first & ~done));
-    close_members();
+    const uint32_t second = script.question.parts_given[1];
+    script_pass(TRANSFER_POLL_NS);
+    script_take();
+    assert_int_equal(script.question.parts_given[2], 0); /* the other preferred one is there */
+    assert_int_equal(script.question.parts_given[1], second | (first & ~done));
+    assert_int_equal(script.last[1].transfer.parts, second | (first & ~done));
+    script_close();
 }
 
 static void it_is_done_when_every_slice_is_moved_by_somebody(void **state)
 {
     (void)state;
-    open_members("repl:3");
+    script_open("repl:3");
     begin_transfer(7);
     for (unsigned i = 0; i < 3; i++)
         report(i, (struct transfer_progress){0});
-    take();
+    script_take();
     for (unsigned i = 0; i < 3; i++) {
-        assert_int_equal(ask.state, ASK_WAITING);
-        const uint32_t given = question.parts_given[i];
+        assert_int_equal(ask->state, ASK_WAITING);
+        const uint32_t given = script.question.parts_given[i];
         report(i, (struct transfer_progress){.parts_given = given, .parts_moved = given & (given - 1)});
-        assert_int_equal(ask.state, ASK_WAITING);
+        assert_int_equal(ask->state, ASK_WAITING);
         /* Only what is left is asked for, and it is polled. */
-        pass(TRANSFER_POLL_NS);
-        assert_true(voters_has(take(), i));
-        assert_int_equal(sent[i].transfer.parts, given & -given);
+        script_pass(TRANSFER_POLL_NS);
+        assert_true(voters_has(script_take(), i));
+        assert_int_equal(script.last[i].transfer.parts, given & -given);
         report(i, (struct transfer_progress){.parts_given = given, .parts_moved = given});
     }
-    assert_int_equal(ask.state, ASK_DONE);
-    assert_int_equal(question.parts_moved, UINT32_MAX);
-    close_members();
+    assert_int_equal(ask->state, ASK_DONE);
+    assert_int_equal(script.question.parts_moved, UINT32_MAX);
+    script_close();
 }
 
 static void one_that_was_found_done_needs_no_worker(void **state)
 {
     (void)state;
-    open_members("repl:3");
+    script_open("repl:3");
     begin_transfer(7);
     report(0, (struct transfer_progress){.parts_given = 0xffff, .parts_moved = 0xffff});
     report(1, (struct transfer_progress){.parts_given = 0xffff0000, .parts_moved = 0xffff0000});
-    assert_int_equal(ask.state, ASK_DONE);
-    close_members();
+    assert_int_equal(ask->state, ASK_DONE);
+    script_close();
 }
 
 /* The rate limit is sent only once, because another admin may change it or pause the transfer later. */
 static void workers_are_polled_and_told_the_pace_once(void **state)
 {
     (void)state;
-    open_members("repl:3");
-    question = (struct config_question){
-        .descriptor = successor, .preferred = {7}, .sets_pace = true, .is_paused = true, .bytes_per_s = 12345};
-    begin(ASK_TRANSFER);
-    take();
+    script_open("repl:3");
+    script.question = (struct config_question){
+        .descriptor = asks.successor, .preferred = {7}, .sets_pace = true, .is_paused = true, .bytes_per_s = 12345};
+    script_begin_question(ASK_TRANSFER);
+    script_take();
     for (unsigned i = 0; i < 3; i++) {
-        assert_true(sent[i].transfer.sets_pace && sent[i].transfer.is_paused);
-        assert_int_equal(sent[i].transfer.bytes_per_s, 12345);
+        assert_true(script.last[i].transfer.sets_pace && script.last[i].transfer.is_paused);
+        assert_int_equal(script.last[i].transfer.bytes_per_s, 12345);
         report(i, (struct transfer_progress){0});
     }
-    take();
+    script_take();
     for (unsigned poll = 0; poll < 20; poll++) {
         for (unsigned i = 0; i < 3; i++)
-            report(i, (struct transfer_progress){.parts_given = question.parts_given[i]});
-        assert_true(ask.wake_ns <= now_ns + TRANSFER_POLL_NS);
-        pass(TRANSFER_POLL_NS);
-        assert_int_equal(take().bits, 7); /* polled again, without backoff */
-        assert_false(sent[2].transfer.sets_pace);
+            report(i, (struct transfer_progress){.parts_given = script.question.parts_given[i]});
+        assert_true(ask->wake_ns <= world.now_ns + TRANSFER_POLL_NS);
+        script_pass(TRANSFER_POLL_NS);
+        assert_int_equal(script_take().bits, 7); /* polled again, without backoff */
+        assert_false(script.last[2].transfer.sets_pace);
     }
-    close_members();
+    script_close();
 }
 
 static void progress_is_that_of_all_workers(void **state)
 {
     (void)state;
-    open_members("repl:3");
+    script_open("repl:3");
     begin_transfer(7);
     report(0, (struct transfer_progress){.parts_given = 3, .parts_moved = 1, .register_count = 10, .bytes = 100});
     report(1, (struct transfer_progress){.parts_given = 12, .parts_moved = 4, .register_count = 5, .bytes = 7});
     report(2, (struct transfer_progress){.is_paused = true, .bytes_per_s = 99});
-    const struct transfer_progress all = config_ask_progress(&question, 3);
+    const struct transfer_progress all = config_ask_progress(&script.question, 3);
     assert_int_equal(all.parts_given, 15);
     assert_int_equal(all.parts_moved, 5);
     assert_int_equal(all.register_count, 15);
     assert_int_equal(all.bytes, 107);
     assert_true(all.is_paused);
     assert_int_equal(all.bytes_per_s, 99);
-    close_members();
+    script_close();
 }
 
 /* ---------------------------------------------------------------- incarnations */
@@ -228,21 +228,22 @@ static void progress_is_that_of_all_workers(void **state)
  */
 static unsigned register_last(struct voters knowing)
 {
-    const unsigned own = config.member_count - 1u;
+    const unsigned own = asks.config.member_count - 1u;
     unsigned count = 0;
-    question = (struct config_question){.registration = {.host = config.members[own].id, .incarnation = 4711}};
-    begin(ASK_REGISTER);
-    assert_int_equal(take().bits, voters_all(own).bits);
-    for (unsigned i = 0; i < own && ask.state == ASK_WAITING; i++) {
+    script.question =
+        (struct config_question){.registration = {.host = asks.config.members[own].id, .incarnation = 4711}};
+    script_begin_question(ASK_REGISTER);
+    assert_int_equal(script_take().bits, voters_all(own).bits);
+    for (unsigned i = 0; i < own && ask->state == ASK_WAITING; i++) {
         if (voters_has(knowing, i)) {
-            refuse(i, REPLY_DENIED);
+            script_refuse(i, REPLY_DENIED);
             continue;
         }
-        answer(i);
+        script_answer(i);
         count++;
     }
-    assert_int_not_equal(ask.state, ASK_WAITING);
-    return ask.state == ASK_DONE ? count : 0;
+    assert_int_not_equal(ask->state, ASK_WAITING);
+    return ask->state == ASK_DONE ? count : 0;
 }
 
 /*
@@ -255,16 +256,16 @@ static void an_incarnation_is_remembered_by_enough(void **state)
     char text[CODE_TEXT_BYTES];
     for (unsigned n = 2; n <= MEMBER_COUNT_MAX; n++) {
         for (unsigned k = 1; k <= n; k++) {
-            open_members(code_print((struct code){.dap = DAP_TREAS, .n = (uint8_t)n, .k = (uint8_t)k}, text));
+            script_open(code_print((struct code){.dap = DAP_TREAS, .n = (uint8_t)n, .k = (uint8_t)k}, text));
             const unsigned told_count = register_last((struct voters){0});
             assert_in_range(told_count, 1, n - 1);
-            const unsigned tolerated = code_tolerance(config.code);
+            const unsigned tolerated = code_tolerance(asks.config.code);
             struct voters knowing = voters_all(told_count);
             for (unsigned lost = 1; lost < tolerated; lost++)
                 voters_remove(&knowing, lost - 1);
             assert_int_equal(register_last(knowing), 0);
-            assert_int_equal(ask.error, AREG_EACCES);
-            close_members();
+            assert_int_equal(ask->error, AREG_EACCES);
+            script_close();
         }
     }
 }

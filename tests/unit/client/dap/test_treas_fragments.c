@@ -1,7 +1,7 @@
 /*
  * get-data of TREAS, asking half: fragments that are damaged, wrong or missing, and what is made of the others.
  */
-#include "members.h"
+#include "tests/unit/fixture/script.h"
 
 #include "codec/checksum.h"
 
@@ -11,353 +11,351 @@
 
 #include <cmocka.h>
 
-static struct members members;
-
 static void a_fragment_that_rotted_on_its_member_is_replaced(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
-    members_hold_all(&members, 3);
-    members.made[1].held[0].is_rotten = true;
-    members_begin_get(&members, true);
-    members_take(&members);
-    for (unsigned i = 0; i < 5 && members.ask.state == ASK_WAITING; i++)
-        members_answer(&members, i);
+    script_open("rs:5,3");
+    script_hold_all(3);
+    script.made[1].held[0].is_rotten = true;
+    script_begin_get(true);
+    script_take();
+    for (unsigned i = 0; i < 5 && ask->state == ASK_WAITING; i++)
+        script_answer(i);
     const unsigned from = 5;
-    members_take(&members);
-    assert_int_equal(members_asked_for_fragments(&members, from).bits, 1 << 3);
-    members_answer(&members, 3);
-    assert_true(members_has_read(&members, 3));
-    members_close(&members);
+    script_take();
+    assert_int_equal(script_asked_for_fragments(from).bits, 1 << 3);
+    script_answer(3);
+    assert_true(script_has_read(3));
+    script_close();
 }
 
 static void a_fragment_damaged_on_its_way_is_found_by_its_checksum(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
+    script_open("rs:5,3");
     for (unsigned bent = 0; bent < 3; bent++) {
-        members_reset(&members);
-        members_hold_all(&members, 3);
-        members.made[bent].held[0].is_bent = true;
-        members_begin_get(&members, true);
-        members_take(&members);
-        for (unsigned i = 0; i < 5 && members.ask.state == ASK_WAITING; i++)
-            members_answer(&members, i);
-        assert_int_equal(members.ask.state, ASK_WAITING);
-        assert_int_equal(members_take(&members), 1);
-        members_answer(&members, 3);
-        assert_true(members_has_read(&members, 3));
+        script_reset();
+        script_hold_all(3);
+        script.made[bent].held[0].is_bent = true;
+        script_begin_get(true);
+        script_take();
+        for (unsigned i = 0; i < 5 && ask->state == ASK_WAITING; i++)
+            script_answer(i);
+        assert_int_equal(ask->state, ASK_WAITING);
+        assert_int_equal(voters_count(script_take()), 1);
+        script_answer(3);
+        assert_true(script_has_read(3));
     }
-    members_close(&members);
+    script_close();
 }
 
 static void a_wrong_fragment_with_a_right_checksum_is_found_by_leaving_one_out(void **state)
 {
     (void)state;
-    members_open(&members, "rs:6,3");
+    script_open("rs:6,3");
     for (unsigned wrong = 0; wrong < 6; wrong++) {
         for (unsigned silent = 0; silent < 6; silent++) {
             if (silent == wrong)
                 continue;
-            members_reset(&members);
-            members_hold_all(&members, 3);
-            members.made[wrong].held[0].is_wrong = true;
-            members_begin_get(&members, true);
-            members_settle(&members, (struct voters){1u << silent}, 150 * MS);
-            assert_true(members_has_read(&members, 3));
+            script_reset();
+            script_hold_all(3);
+            script.made[wrong].held[0].is_wrong = true;
+            script_begin_get(true);
+            script_settle((struct voters){1u << silent}, 150 * MS);
+            assert_true(script_has_read(3));
             /* One more fragment than k, and one more for the silent one. */
-            assert_true(members_asked(&members, 6, silent) <= 1);
-            assert_true(members.sent_count <= 6 + 3);
+            assert_true(script_asked(6, silent) <= 1);
+            assert_true(world.log_count <= 6 + 3);
         }
     }
-    members_close(&members);
+    script_close();
 }
 
 static void the_one_more_fragment_is_asked_for_once(void **state)
 {
     (void)state;
-    members_open(&members, "rs:6,3");
-    members_hold_all(&members, 3);
-    members.made[0].held[0].is_wrong = true;
-    members_begin_get(&members, true);
-    members_take(&members);
+    script_open("rs:6,3");
+    script_hold_all(3);
+    script.made[0].held[0].is_wrong = true;
+    script_begin_get(true);
+    script_take();
     for (unsigned i = 0; i < 5; i++)
-        members_answer(&members, i);
-    const unsigned from = members.sent_count;
-    members_take(&members);
-    assert_int_equal(members.sent_count, from + 1);
+        script_answer(i);
+    const unsigned from = world.log_count;
+    script_take();
+    assert_int_equal(world.log_count, from + 1);
     /* News of others is no reason to ask again. */
-    members_answer(&members, 5);
-    members_pass(&members, 1 * MS);
-    members_take(&members);
-    assert_int_equal(members.sent_count, from + 1);
-    members_answer(&members, members.sent[from].member_index);
-    assert_true(members_has_read(&members, 3));
-    members_close(&members);
+    script_answer(5);
+    script_pass(1 * MS);
+    script_take();
+    assert_int_equal(world.log_count, from + 1);
+    script_answer(world.log[from].host_index);
+    assert_true(script_has_read(3));
+    script_close();
 }
 
 static void a_member_that_answers_late_may_bring_the_one_more_fragment(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
+    script_open("rs:5,3");
     for (unsigned i = 0; i < 3; i++)
-        members_hold(&members, i, 3);
-    members_hold(&members, 4, 3);
-    members.made[0].held[0].is_wrong = true;
-    members_begin_get(&members, true);
-    members_take(&members);
+        script_hold(i, 3);
+    script_hold(4, 3);
+    script.made[0].held[0].is_wrong = true;
+    script_begin_get(true);
+    script_take();
     for (unsigned i = 0; i < 4; i++)
-        members_answer(&members, i);
-    members_take(&members);
-    members_answer(&members, 4);
-    members_settle(&members, (struct voters){0}, 200 * MS);
-    assert_true(members_has_read(&members, 3));
-    members_close(&members);
+        script_answer(i);
+    script_take();
+    script_answer(4);
+    script_settle((struct voters){0}, 200 * MS);
+    assert_true(script_has_read(3));
+    script_close();
 }
 
 static void once_the_wrong_one_is_named_no_more_fragments_are_needed(void **state)
 {
     (void)state;
-    members_open(&members, "rs:6,2"); /* quorum 4 */
+    script_open("rs:6,2"); /* quorum 4 */
     for (unsigned i = 0; i < 3; i++)
-        members_hold(&members, i, 3);
-    members.made[0].held[0].is_wrong = true;
-    members_begin_get(&members, true);
+        script_hold(i, 3);
+    script.made[0].held[0].is_wrong = true;
+    script_begin_get(true);
     /* Three holders are no quorum, and one member is silent: it waits a little before it is written back. */
-    members_settle(&members, (struct voters){1 << 5}, 100 * MS);
-    assert_true(members_has_read(&members, 3));
-    assert_false(members.ask.is_complete);
-    assert_int_equal(members.sent_count, 6 + 1);
-    members_close(&members);
+    script_settle((struct voters){1 << 5}, 100 * MS);
+    assert_true(script_has_read(3));
+    assert_false(ask->is_complete);
+    assert_int_equal(world.log_count, 6 + 1);
+    script_close();
 }
 
 static void what_comes_after_the_value_was_put_together_is_not_written_back(void **state)
 {
     (void)state;
-    members_open(&members, "rs:6,2");
+    script_open("rs:6,2");
     for (unsigned i = 0; i < 3; i++)
-        members_hold(&members, i, 3);
-    members.made[0].held[0].is_bent = true;
-    members_begin_get(&members, true);
-    members_take(&members);
+        script_hold(i, 3);
+    script.made[0].held[0].is_bent = true;
+    script_begin_get(true);
+    script_take();
     for (unsigned i = 1; i < 6; i++)
-        members_answer(&members, i);
-    members_pass(&members, members.hedge_ns);
-    members_take(&members);
-    members_answer(&members, 2);
-    assert_int_equal(members.ask.state, ASK_WAITING); /* for member 0, which may have it */
-    members_answer(&members, 0);
-    assert_true(members_has_read(&members, 3));
-    assert_false(members.ask.is_complete);
+        script_answer(i);
+    script_pass(asks.options.hedge_ns);
+    script_take();
+    script_answer(2);
+    assert_int_equal(ask->state, ASK_WAITING); /* for member 0, which may have it */
+    script_answer(0);
+    assert_true(script_has_read(3));
+    assert_false(ask->is_complete);
     /* Member 0's fragment was not verified, so it must not be used to rebuild others. */
-    const struct coded_value *found = &members.ask.candidates[members.ask.chosen].value;
+    const struct coded_value *found = &ask->candidates[ask->chosen].value;
     assert_true(voters_count(found->present) >= 2);
     for (unsigned i = 0; i < 6; i++)
         if (voters_has(found->present, i))
-            assert_true(slice_equal(found->fragments[i], members.fragments[3][i]));
-    members_close(&members);
+            assert_true(slice_equal(found->fragments[i], script.fragments[3][i]));
+    script_close();
 }
 
 static void what_was_left_over_when_the_value_was_put_together_is_not_written_back(void **state)
 {
     (void)state;
-    members_open(&members, "rs:6,2");
+    script_open("rs:6,2");
     for (unsigned i = 0; i < 3; i++)
-        members_hold(&members, i, 3);
-    members.made[2].held[0].is_bent = true;
-    members.made[3].trimmed = members.made[4].trimmed = tag_of(5);
-    members_begin_get(&members, true);
-    members_take(&members);
+        script_hold(i, 3);
+    script.made[2].held[0].is_bent = true;
+    script.made[3].trimmed = script.made[4].trimmed = tag_of(5);
+    script_begin_get(true);
+    script_take();
     static const unsigned first[] = {0, 1, 3, 4}; /* undecided: 5 may have completed */
     for (unsigned i = 0; i < 4; i++)
-        members_answer(&members, first[i]);
-    members.ask.slow.bits = 1 << 0; /* so that members 1 and 2 are asked for fragments now */
+        script_answer(first[i]);
+    ask->slow.bits = 1 << 0; /* so that members 1 and 2 are asked for fragments now */
     for (unsigned i = 0; i < 2; i++)
-        members_pass(&members, members.ask.wake_ns - members.now_ns);
-    assert_int_equal(members_take(&members), 6);
+        script_pass(ask->wake_ns - world.now_ns);
+    assert_int_equal(voters_count(script_take()), 6);
     static const unsigned second[] = {2, 1, 0, 5};
     for (unsigned i = 0; i < 4; i++)
-        members_answer(&members, second[i]);
-    members_pass(&members, members.hedge_ns);
-    assert_true(members_has_read(&members, 3));
-    const struct coded_value *found = &members.ask.candidates[members.ask.chosen].value;
+        script_answer(second[i]);
+    script_pass(asks.options.hedge_ns);
+    assert_true(script_has_read(3));
+    const struct coded_value *found = &ask->candidates[ask->chosen].value;
     for (unsigned i = 0; i < 6; i++)
         if (voters_has(found->present, i))
-            assert_true(slice_equal(found->fragments[i], members.fragments[3][i]));
-    members_close(&members);
+            assert_true(slice_equal(found->fragments[i], script.fragments[3][i]));
+    script_close();
 }
 
 /* Shorten value 3 to this size. */
 static void shorten_value(size_t value_bytes)
 {
-    struct slice *fragments = members.fragments[3];
+    struct slice *fragments = script.fragments[3];
     const struct slice value = slice_copy(slice_borrow("\x5a\xa5", value_bytes));
     assert_non_null(value.owner);
-    for (unsigned i = 0; i < members.config.code.n; i++)
+    for (unsigned i = 0; i < asks.config.code.n; i++)
         slice_unref(&fragments[i]);
-    slice_unref(&members.values[3]);
-    members.values[3] = value;
-    assert_int_equal(codec_encode(members.codec, value, voters_all(members.config.code.n), fragments), AREG_OK);
+    slice_unref(&script.values[3]);
+    script.values[3] = value;
+    assert_int_equal(codec_encode(asks.options.codec, value, voters_all(asks.config.code.n), fragments), AREG_OK);
 }
 
 /* Of 2 bytes in 3 data fragments, the last one is nothing but padding, which the value's digest does not cover. */
 static void damage_where_the_value_has_ended_gets_into_no_other_fragment(void **state)
 {
     (void)state;
-    members_open(&members, "rs:7,3");
+    script_open("rs:7,3");
     shorten_value(2);
     for (unsigned run = 0; run < 4; run++) {
         const bool is_moving = run & 1;
         const bool is_held_by_all = run & 2; /* else it is written back */
-        members_reset(&members);
+        script_reset();
         for (unsigned i = 0; i < (is_held_by_all ? 7 : 4); i++)
-            members_hold(&members, i, 3);
+            script_hold(i, 3);
         for (unsigned i = 0; i < 7; i++)
-            members.made[i].knows_successor = is_moving;
-        members.made[2].held[0].is_bent = true;
-        members.is_moving = is_moving;
-        members_begin_get(&members, true);
-        members_settle(&members, (struct voters){0}, 150 * MS);
-        assert_true(members_has_read(&members, 3));
-        assert_true(is_held_by_all || is_moving || !members.ask.is_complete);
-        const struct coded_value *found = &members.ask.candidates[members.ask.chosen].value;
+            script.made[i].knows_successor = is_moving;
+        script.made[2].held[0].is_bent = true;
+        script.is_moving = is_moving;
+        script_begin_get(true);
+        script_settle((struct voters){0}, 150 * MS);
+        assert_true(script_has_read(3));
+        assert_true(is_held_by_all || is_moving || !ask->is_complete);
+        const struct coded_value *found = &ask->candidates[ask->chosen].value;
         assert_int_equal(voters_count(found->present), 3);
         for (unsigned i = 0; i < 7; i++)
             if (voters_has(found->present, i))
-                assert_true(slice_equal(found->fragments[i], members.fragments[3][i]));
+                assert_true(slice_equal(found->fragments[i], script.fragments[3][i]));
     }
-    members_close(&members);
+    script_close();
 }
 
 static void two_values_under_one_tag_are_never_mixed(void **state)
 {
     (void)state;
-    members_open(&members, "rs:4,2");
+    script_open("rs:4,2");
     /* Any two fragments of one value, and whatever comes first; the values are of one size, or not. */
     for (unsigned other = 4; other <= 5; other++) {
         for (unsigned split = 0; split < 16; split++) {
             for (unsigned first = 0; first < 4; first++) {
-                members_reset(&members);
+                script_reset();
                 for (unsigned i = 0; i < 4; i++)
-                    members_hold(&members, i, split >> i & 1 ? 3 : other)->tag = tag_of(3);
-                members_begin_get(&members, true);
-                members_take(&members);
-                for (unsigned i = 0; i < 4 && members.ask.state == ASK_WAITING; i++)
-                    members_answer(&members, (first + i) % 4);
-                members_settle(&members, (struct voters){0}, 500 * MS);
-                assert_int_equal(members.ask.state, ASK_DONE);
-                assert_true(members_read(&members, 3) || members_read(&members, other));
+                    script_hold(i, split >> i & 1 ? 3 : other)->tag = tag_of(3);
+                script_begin_get(true);
+                script_take();
+                for (unsigned i = 0; i < 4 && ask->state == ASK_WAITING; i++)
+                    script_answer((first + i) % 4);
+                script_settle((struct voters){0}, 500 * MS);
+                assert_int_equal(ask->state, ASK_DONE);
+                assert_true(script_read(3) || script_read(other));
             }
         }
     }
-    members_close(&members);
+    script_close();
 }
 
 static void too_few_intact_fragments_are_told_when_all_members_have_answered(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
+    script_open("rs:5,3");
     for (unsigned kind = 0; kind < 3; kind++) {
         for (unsigned silent = 0; silent <= 1; silent++) {
-            members_reset(&members);
-            members_hold_all(&members, 3);
+            script_reset();
+            script_hold_all(3);
             for (unsigned i = 0; i < 3; i++) {
-                struct held *held = &members.made[i].held[0];
+                struct held *held = &script.made[i].held[0];
                 held->flags = kind == 0 ? ENTRY_DAMAGED : 0;
                 held->is_rotten = kind == 1;
                 held->is_bent = kind == 2;
             }
-            members_begin_get(&members, true);
-            members_settle(&members, (struct voters){silent ? 1 << 4 : 0}, 5000 * MS);
-            assert_int_equal(members.ask.state, silent ? ASK_WAITING : ASK_FAILED);
+            script_begin_get(true);
+            script_settle((struct voters){silent ? 1 << 4 : 0}, 5000 * MS);
+            assert_int_equal(ask->state, silent ? ASK_WAITING : ASK_FAILED);
             if (!silent)
-                assert_int_equal(members.ask.error, AREG_ECORRUPT);
+                assert_int_equal(ask->error, AREG_ECORRUPT);
         }
     }
-    members_close(&members);
+    script_close();
 }
 
 static void what_was_damaged_on_its_way_can_be_had_in_another_round(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
-    members_hold_all(&members, 3);
+    script_open("rs:5,3");
+    script_hold_all(3);
     /* One never got it and one does not answer, so that each of the three fragments is needed; each is bent once. */
     for (unsigned i = 0; i < 3; i++)
-        members.made[i].held[0].is_bent = true;
-    members.made[3] = members.made[4] = (struct made_member){0};
-    members_begin_get(&members, true);
-    members_take(&members);
+        script.made[i].held[0].is_bent = true;
+    script.made[3] = script.made[4] = (struct made_member){0};
+    script_begin_get(true);
+    script_take();
     for (unsigned i = 0; i < 4; i++)
-        members_answer(&members, i);
-    assert_int_equal(members.ask.state, ASK_WAITING);
+        script_answer(i);
+    assert_int_equal(ask->state, ASK_WAITING);
     for (unsigned i = 0; i < 3; i++)
-        members.made[i].held[0].is_bent = false;
-    members_settle(&members, (struct voters){1 << 4}, 1000 * MS);
-    assert_true(members_has_read(&members, 3));
-    members_close(&members);
+        script.made[i].held[0].is_bent = false;
+    script_settle((struct voters){1 << 4}, 1000 * MS);
+    assert_true(script_has_read(3));
+    script_close();
 }
 
 static void nothing_is_called_lost_while_a_member_is_only_busy(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
-    members_hold_all(&members, 3);
-    members.made[0].held[0].flags = members.made[1].held[0].flags = ENTRY_DAMAGED;
-    members_begin_get(&members, true);
+    script_open("rs:5,3");
+    script_hold_all(3);
+    script.made[0].held[0].flags = script.made[1].held[0].flags = ENTRY_DAMAGED;
+    script_begin_get(true);
     for (unsigned i = 0; i < 20; i++) {
-        const unsigned from = members.sent_count;
-        members_take(&members);
-        for (unsigned j = from; j < members.sent_count && members.ask.state == ASK_WAITING; j++) {
-            if (members.sent[j].member_index == 4)
-                members_refuse(&members, 4, REPLY_BUSY);
+        const unsigned from = world.log_count;
+        script_take();
+        for (unsigned j = from; j < world.log_count && ask->state == ASK_WAITING; j++) {
+            if (world.log[j].host_index == 4)
+                script_refuse(4, REPLY_BUSY);
             else
-                members_answer(&members, members.sent[j].member_index);
+                script_answer(world.log[j].host_index);
         }
-        assert_int_equal(members.ask.state, ASK_WAITING);
-        members_pass(&members, members.ask.wake_ns - members.now_ns);
+        assert_int_equal(ask->state, ASK_WAITING);
+        script_pass(ask->wake_ns - world.now_ns);
     }
-    members_settle(&members, (struct voters){0}, 3000 * MS);
-    assert_true(members_has_read(&members, 3));
-    members_close(&members);
+    script_settle((struct voters){0}, 3000 * MS);
+    assert_true(script_has_read(3));
+    script_close();
 }
 
 static void a_damaged_fragment_of_an_abandoned_write_is_no_corruption(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
+    script_open("rs:5,3");
     /* 2 has completed and been dropped by two for a newer 3, which has not arrived everywhere yet; nothing can be had
      * for the moment, but nothing is lost. 5 was abandoned, and its one fragment rots. */
     for (unsigned i = 0; i < 2; i++)
-        members_hold(&members, i, 2);
+        script_hold(i, 2);
     for (unsigned i = 2; i < 4; i++) {
-        members_hold(&members, i, 3);
-        members.made[i].trimmed = tag_of(2);
+        script_hold(i, 3);
+        script.made[i].trimmed = tag_of(2);
     }
-    members.made[4].trimmed = tag_of(2);
-    members_hold(&members, 4, 5)->flags = ENTRY_DAMAGED;
-    members_begin_get(&members, true);
-    members_settle(&members, (struct voters){0}, 500 * MS);
-    assert_int_equal(members.ask.state, ASK_WAITING);
-    members_hold(&members, 0, 3);
-    members_settle(&members, (struct voters){0}, 500 * MS);
-    assert_true(members_has_read(&members, 3));
-    members_close(&members);
+    script.made[4].trimmed = tag_of(2);
+    script_hold(4, 5)->flags = ENTRY_DAMAGED;
+    script_begin_get(true);
+    script_settle((struct voters){0}, 500 * MS);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_hold(0, 3);
+    script_settle((struct voters){0}, 500 * MS);
+    assert_true(script_has_read(3));
+    script_close();
 }
 
 static void an_abandoned_write_that_can_not_be_read_blocks_nobody(void **state)
 {
     (void)state;
-    members_open(&members, "rs:5,3");
+    script_open("rs:5,3");
     /* 3 has completed. 5 was abandoned on three members, one of which has lost its fragment: the four that answer first
      * cannot tell whether it has completed, all five can. */
-    members_hold_all(&members, 3);
+    script_hold_all(3);
     for (unsigned i = 0; i < 3; i++)
-        members_hold(&members, i, 5)->flags = i == 0 ? ENTRY_DAMAGED : 0;
-    members_begin_get(&members, true);
-    members_settle(&members, (struct voters){0}, 20 * MS);
-    assert_true(members_has_read(&members, 3));
-    members_close(&members);
+        script_hold(i, 5)->flags = i == 0 ? ENTRY_DAMAGED : 0;
+    script_begin_get(true);
+    script_settle((struct voters){0}, 20 * MS);
+    assert_true(script_has_read(3));
+    script_close();
 }
 
 int main(void)

@@ -5,16 +5,13 @@
  *
  * The rule is written down a second time here, from its text.
  */
-#include "lost.h"
-#include "members.h"
+#include "tests/unit/fixture/script.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 
 #include <cmocka.h>
-
-static struct members members;
 
 /* What has reached a member of the tags 1..tag_count: it lists those above `trimmed`. */
 struct fate {
@@ -51,7 +48,7 @@ static bool may_have_had(struct fate fate, unsigned z)
 static unsigned t0_of_all(const struct fate *fates, const unsigned *repliers, unsigned replier_count,
                           unsigned tag_count)
 {
-    const struct code code = members.config.code;
+    const struct code code = asks.config.code;
     for (unsigned z = tag_count; z > 0; z--) {
         unsigned maybe = 0;
         bool is_named = false; /* listed by someone, or just what someone has trimmed */
@@ -69,7 +66,7 @@ static unsigned t0_of_all(const struct fate *fates, const unsigned *repliers, un
 static unsigned t0_of(const struct fate *fates, const unsigned *repliers, unsigned replier_count, unsigned tag_count)
 {
     unsigned t0 = tag_count;
-    for (unsigned count = code_quorum(members.config.code); count <= replier_count; count++) {
+    for (unsigned count = code_quorum(asks.config.code); count <= replier_count; count++) {
         const unsigned told = t0_of_all(fates, repliers, count, tag_count);
         t0 = told < t0 ? told : t0;
     }
@@ -93,7 +90,7 @@ static unsigned completed_of(const struct fate *fates, unsigned n, unsigned tag_
         unsigned reached = 0;
         for (unsigned i = 0; i < n; i++)
             reached += fates[i].reached >> (z - 1) & 1;
-        if (reached >= code_quorum(members.config.code))
+        if (reached >= code_quorum(asks.config.code))
             return z;
     }
     return 0;
@@ -103,82 +100,82 @@ static unsigned completed_of(const struct fate *fates, unsigned n, unsigned tag_
 
 static void set_up(const struct fate *fates, unsigned n, unsigned tag_count, unsigned confirmed)
 {
-    members_reset(&members);
+    script_reset();
     for (unsigned i = 0; i < n; i++) {
         for (unsigned z = 1; z <= tag_count; z++)
             if (lists(fates[i], z))
-                members_hold(&members, i, z);
-        members.made[i].trimmed = fates[i].trimmed ? tag_of(fates[i].trimmed) : TAG_ZERO;
+                script_hold(i, z);
+        script.made[i].trimmed = fates[i].trimmed ? tag_of(fates[i].trimmed) : TAG_ZERO;
     }
     if (confirmed)
-        members.made[0].confirmed = tag_of(confirmed);
+        script.made[0].confirmed = tag_of(confirmed);
 }
 
 static void answer_fetches(const bool *is_replier)
 {
-    for (unsigned turn = 0; members.ask.state == ASK_WAITING && members.ask.due.bits; turn++) {
+    for (unsigned turn = 0; ask->state == ASK_WAITING && ask->due.bits; turn++) {
         assert_true(turn < 100);
-        const unsigned from = members.sent_count;
-        members_take(&members);
-        for (unsigned i = from; i < members.sent_count && members.ask.state == ASK_WAITING; i++)
-            if (is_replier[members.sent[i].member_index])
-                members_answer(&members, members.sent[i].member_index);
+        const unsigned from = world.log_count;
+        script_take();
+        for (unsigned i = from; i < world.log_count && ask->state == ASK_WAITING; i++)
+            if (is_replier[world.log[i].host_index])
+                script_answer(world.log[i].host_index);
     }
 }
 
 static void judge(const struct fate *fates, unsigned n, unsigned tag_count, const unsigned *repliers,
                   unsigned replier_count, unsigned confirmed)
 {
-    const unsigned q = code_quorum(members.config.code);
+    const unsigned q = code_quorum(asks.config.code);
     const unsigned t0 = t0_of(fates, repliers, replier_count, tag_count);
     bool has_readable = false;
     for (unsigned z = t0 > 0 ? t0 : 1; z <= tag_count; z++)
-        has_readable = has_readable || holders_of(fates, repliers, replier_count, z) >= members.config.code.k;
+        has_readable = has_readable || holders_of(fates, repliers, replier_count, z) >= asks.config.code.k;
     const bool may_return = t0 == 0 || has_readable;
     assert_true(t0 >= completed_of(fates, n, tag_count));
-    assert_int_equal(members.ask.state, may_return ? ASK_DONE : ASK_WAITING);
+    assert_int_equal(ask->state, may_return ? ASK_DONE : ASK_WAITING);
     if (!may_return) {
         /* It will ask again, and soon. */
-        assert_true(members.ask.again_ns < members.now_ns + 4 * ASK_AGAIN_NS_MIN);
+        assert_true(ask->again_ns < world.now_ns + 4 * ASK_AGAIN_NS_MIN);
         return;
     }
     if (!has_readable) {
-        assert_int_equal(members.ask.chosen, -1);
+        assert_int_equal(ask->chosen, -1);
         return;
     }
-    assert_true(members.ask.chosen >= 0);
-    const unsigned z = (unsigned)members.ask.tag.z;
+    assert_true(ask->chosen >= 0);
+    const unsigned z = (unsigned)ask->tag.z;
     assert_true(z >= t0 && z <= tag_count);
-    assert_true(members_read(&members, z));
+    assert_true(script_read(z));
     unsigned known_holders = 0;
     bool is_known_confirmed = false;
     for (unsigned i = 0; i < replier_count; i++) {
         known_holders += lists(fates[repliers[i]], z);
         is_known_confirmed = is_known_confirmed || (repliers[i] == 0 && confirmed >= z);
     }
-    assert_int_equal(members.ask.is_complete, known_holders >= q || is_known_confirmed);
+    assert_int_equal(ask->is_complete, known_holders >= q || is_known_confirmed);
 }
 
 /* The first q repliers answer, then the others; the rest is silent. */
 static void run_case(const struct fate *fates, unsigned tag_count, const unsigned *repliers, unsigned replier_count)
 {
-    const unsigned n = members.config.code.n;
+    const unsigned n = asks.config.code.n;
     const unsigned completed = completed_of(fates, n, tag_count);
     for (unsigned is_confirmed = 0; is_confirmed <= (completed > 0); is_confirmed++) {
         bool is_replier[MEMBER_COUNT_MAX] = {false};
         set_up(fates, n, tag_count, is_confirmed ? completed : 0);
-        members_begin_get(&members, true);
-        members_take(&members);
+        script_begin_get(true);
+        script_take();
         unsigned heard = 0;
-        for (; heard < replier_count && members.ask.state == ASK_WAITING; heard++) {
+        for (; heard < replier_count && ask->state == ASK_WAITING; heard++) {
             is_replier[repliers[heard]] = true;
-            members_answer(&members, repliers[heard]);
-            assert_true(heard + 1 >= code_quorum(members.config.code) || members.ask.state == ASK_WAITING);
+            script_answer(repliers[heard]);
+            assert_true(heard + 1 >= code_quorum(asks.config.code) || ask->state == ASK_WAITING);
             answer_fetches(is_replier);
         }
         /* The silent are late now. */
-        for (unsigned i = 0; i < 2 && members.ask.state == ASK_WAITING && members.ask.again_ns == UINT64_MAX; i++) {
-            members_pass(&members, members.hedge_ns);
+        for (unsigned i = 0; i < 2 && ask->state == ASK_WAITING && ask->again_ns == UINT64_MAX; i++) {
+            script_pass(asks.options.hedge_ns);
             answer_fetches(is_replier);
         }
         judge(fates, n, tag_count, repliers, heard, is_confirmed ? completed : 0);
@@ -188,8 +185,8 @@ static void run_case(const struct fate *fates, unsigned tag_count, const unsigne
 /* All sets of q repliers in front, with all sets of the others behind. */
 static void run_all_repliers(const struct fate *fates, unsigned tag_count)
 {
-    const unsigned n = members.config.code.n;
-    const unsigned q = code_quorum(members.config.code);
+    const unsigned n = asks.config.code.n;
+    const unsigned q = code_quorum(asks.config.code);
     for (unsigned front = 0; front < 1u << n; front++) {
         if ((unsigned)__builtin_popcount(front) != q)
             continue;
@@ -213,8 +210,8 @@ static void run_all_states(const char *code, unsigned tag_count)
 {
     static struct fate possible[FATE_MAX];
     const unsigned possible_count = all_fates(tag_count, possible);
-    members_open(&members, code);
-    const unsigned n = members.config.code.n;
+    script_open(code);
+    const unsigned n = asks.config.code.n;
     unsigned digits[MEMBER_COUNT_MAX] = {0};
     for (;;) {
         struct fate fates[MEMBER_COUNT_MAX];
@@ -227,7 +224,7 @@ static void run_all_states(const char *code, unsigned tag_count)
         if (i == n)
             break;
     }
-    members_close(&members);
+    script_close();
 }
 
 static void every_state_of_up_to_three_members_and_three_tags_is_answered_by_the_rule(void **state)
@@ -284,9 +281,9 @@ static void random_states_of_many_members_are_answered_by_the_rule(void **state)
     static const char *const codes[] = {"rs:5,3", "rs:5,2", "repl:5", "rs:6,4", "rs:7,3", "rs:9,5", "rs:9,8", "rs:4,3"};
     struct random_source random = test_random();
     for (unsigned which = 0; which < sizeof codes / sizeof codes[0]; which++) {
-        members_open(&members, codes[which]);
-        const unsigned n = members.config.code.n;
-        const unsigned q = code_quorum(members.config.code);
+        script_open(codes[which]);
+        const unsigned n = asks.config.code.n;
+        const unsigned q = code_quorum(asks.config.code);
         for (unsigned run = 0; run < 6000; run++) {
             struct fate fates[MEMBER_COUNT_MAX];
             unsigned order[MEMBER_COUNT_MAX];
@@ -295,7 +292,7 @@ static void random_states_of_many_members_are_answered_by_the_rule(void **state)
             shuffle(&random, order, n);
             run_case(fates, tag_count, order, q + (unsigned)random_below(&random, n - q + 1));
         }
-        members_close(&members);
+        script_close();
     }
 }
 
@@ -307,22 +304,22 @@ struct event {
     struct get_data wanted;
 };
 
-enum { EVENT_MAX = 4096 };
+enum { EVENT_MAX = 4096, SENT_MAX = 4096 };
 
 static struct event events[EVENT_MAX];
 static unsigned event_count;
 
 static void take_to_events(struct random_source *random, const bool *is_silent)
 {
-    unsigned from = members.sent_count;
-    members_take(&members);
-    for (; from < members.sent_count; from++) {
-        const struct sent *sent = &members.sent[from];
-        if (is_silent[sent->member_index] || random_below(random, 20) == 0)
+    unsigned from = world.log_count;
+    script_take();
+    for (; from < world.log_count; from++) {
+        const struct logged *sent = &world.log[from];
+        if (is_silent[sent->host_index] || random_below(random, 20) == 0)
             continue; /* lost */
         for (unsigned copies = 1 + (random_below(random, 10) == 0); copies > 0 && event_count < EVENT_MAX; copies--)
             events[event_count++] =
-                (struct event){members.now_ns + random_below(random, 20 * MS), sent->member_index, sent->wanted};
+                (struct event){world.now_ns + random_below(random, 20 * MS), sent->host_index, sent->wanted};
     }
 }
 
@@ -332,22 +329,22 @@ static void step(struct random_source *random)
     for (unsigned i = 0; i < event_count; i++)
         if (first == event_count || events[i].due_ns < events[first].due_ns)
             first = i;
-    const uint64_t wake_ns = lost_wake_ns(&members.ask);
+    const uint64_t wake_ns = asks_wake_ns(0);
     if (first == event_count || events[first].due_ns > wake_ns) {
         assert_true(wake_ns < UINT64_MAX);
-        members_pass(&members, wake_ns > members.now_ns ? wake_ns - members.now_ns : 0);
-        lost_tell(&members.ask, members.now_ns);
+        script_pass(wake_ns > world.now_ns ? wake_ns - world.now_ns : 0);
+        asks_tell_losses(0);
         return;
     }
     const struct event event = events[first];
     events[first] = events[--event_count];
-    if (event.due_ns > members.now_ns)
-        members.now_ns = event.due_ns;
-    members.last_wanted[event.member_index] = event.wanted;
+    if (event.due_ns > world.now_ns)
+        world.now_ns = event.due_ns;
+    script.last[event.member_index].get_data = event.wanted;
     if (random_below(random, 15) == 0)
-        members_refuse(&members, event.member_index, random_below(random, 2) ? REPLY_BUSY : REPLY_INVALID);
+        script_refuse(event.member_index, random_below(random, 2) ? REPLY_BUSY : REPLY_INVALID);
     else
-        members_answer(&members, event.member_index);
+        script_answer(event.member_index);
 }
 
 /* Some fragments are damaged, each in some way. */
@@ -355,7 +352,7 @@ static unsigned spoil(struct random_source *random, unsigned n)
 {
     unsigned spoiled = 0;
     for (unsigned i = 0; i < n; i++) {
-        struct made_member *made = &members.made[i];
+        struct made_member *made = &script.made[i];
         for (unsigned j = 0; j < made->held_count; j++) {
             if (random_below(random, 12))
                 continue;
@@ -373,8 +370,8 @@ static unsigned intact_holders(const bool *is_silent, unsigned n, unsigned z)
 {
     unsigned count = 0;
     for (unsigned i = 0; i < n; i++)
-        for (unsigned j = 0; j < members.made[i].held_count && !is_silent[i]; j++) {
-            const struct held *held = &members.made[i].held[j];
+        for (unsigned j = 0; j < script.made[i].held_count && !is_silent[i]; j++) {
+            const struct held *held = &script.made[i].held[j];
             count += tag_equal(held->tag, tag_of(z)) && !held->flags && !held->is_rotten && !held->is_bent;
         }
     return count;
@@ -383,11 +380,11 @@ static unsigned intact_holders(const bool *is_silent, unsigned n, unsigned z)
 static void one_that_can_end_ends(struct random_source *random, unsigned silent_max)
 {
     struct fate fates[MEMBER_COUNT_MAX];
-    const unsigned n = members.config.code.n;
+    const unsigned n = asks.config.code.n;
     const unsigned tag_count = 1 + (unsigned)random_below(random, 5);
     draw(random, fates, n, tag_count);
     set_up(fates, n, tag_count, 0);
-    members.random.state = random_next(random);
+    asks.random.state = random_next(random);
     const unsigned spoiled = random_below(random, 2) ? spoil(random, n) : 0;
     bool is_silent[MEMBER_COUNT_MAX] = {false};
     unsigned repliers[MEMBER_COUNT_MAX];
@@ -401,28 +398,28 @@ static void one_that_can_end_ends(struct random_source *random, unsigned silent_
     const unsigned t0_max = t0_of(fates, repliers, replier_count, tag_count);
     bool can_end = t0_max == 0;
     for (unsigned z = t0_max; z > 0 && z <= tag_count; z++)
-        can_end = can_end || intact_holders(is_silent, n, z) >= members.config.code.k;
+        can_end = can_end || intact_holders(is_silent, n, z) >= asks.config.code.k;
 
     event_count = 0;
-    members_begin_get(&members, random_below(random, 4) != 0);
-    const uint64_t until_ns = members.now_ns + 30 * ASK_REFUSED_NS;
-    while (members.ask.state == ASK_WAITING && members.now_ns < until_ns && members.sent_count < SENT_MAX - 64 &&
+    script_begin_get(random_below(random, 4) != 0);
+    const uint64_t until_ns = world.now_ns + 30 * ASK_REFUSED_NS;
+    while (ask->state == ASK_WAITING && world.now_ns < until_ns && world.log_count < SENT_MAX - 64 &&
            event_count < EVENT_MAX - 64) {
         take_to_events(random, is_silent);
         step(random);
     }
     if (can_end)
-        assert_int_equal(members.ask.state, ASK_DONE);
-    if (members.ask.state == ASK_FAILED) {
-        assert_int_equal(members.ask.error, AREG_ECORRUPT);
+        assert_int_equal(ask->state, ASK_DONE);
+    if (ask->state == ASK_FAILED) {
+        assert_int_equal(ask->error, AREG_ECORRUPT);
         assert_true(spoiled > 0);
     }
-    if (members.ask.state != ASK_DONE)
+    if (ask->state != ASK_DONE)
         return;
-    const unsigned z = members.ask.chosen < 0 ? 0 : (unsigned)members.ask.tag.z;
+    const unsigned z = ask->chosen < 0 ? 0 : (unsigned)ask->tag.z;
     assert_true(z >= completed_of(fates, n, tag_count));
-    if (z > 0 && members.ask.wants_value)
-        assert_true(members_read(&members, z));
+    if (z > 0 && ask->wants_value)
+        assert_true(script_read(z));
 }
 
 static void whatever_can_end_ends_and_is_right_in_a_bad_network(void **state)
@@ -431,10 +428,10 @@ static void whatever_can_end_ends_and_is_right_in_a_bad_network(void **state)
     static const char *const codes[] = {"rs:5,3", "repl:3", "rs:7,3", "rs:9,5", "rs:6,6", "rs:4,2"};
     struct random_source random = test_random();
     for (unsigned which = 0; which < sizeof codes / sizeof codes[0]; which++) {
-        members_open(&members, codes[which]);
+        script_open(codes[which]);
         for (unsigned run = 0; run < 1500; run++)
-            one_that_can_end_ends(&random, code_tolerance(members.config.code));
-        members_close(&members);
+            one_that_can_end_ends(&random, code_tolerance(asks.config.code));
+        script_close();
     }
 }
 

@@ -1,8 +1,9 @@
 /*
- * Merging pages, against sorting all keys at once.
+ * Merging the pages of real replicas, against sorting all keys at once.
  */
 #include "client/engine/engine.h"
 #include "core/key.h"
+#include "tests/unit/fixture/world.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -29,25 +30,28 @@ static struct slice key_of(unsigned index, char text[600])
     return slice_borrow(text, bytes);
 }
 
-static struct slice page_of(const struct member_keys *keys, unsigned after, unsigned key_count_max, bool *has_more)
+static void hold_keys(unsigned host_index, const struct member_keys *keys)
 {
-    struct buffer *buffer = buffer_create(KEY_PAGE_BYTES_MAX);
-    struct bytes_writer writer = bytes_writer_on(buffer_at(buffer), KEY_PAGE_BYTES_MAX);
-    unsigned count = 0;
-    *has_more = false;
-    for (unsigned i = after; i < KEY_MAX; i++) {
+    for (unsigned i = 0; i < KEY_MAX; i++) {
         char text[600];
-        if (keys->z[i] == 0)
-            continue;
-        if (count == key_count_max) {
-            *has_more = true;
-            break;
-        }
-        const struct listed_key listed = {key_of(i, text), {keys->z[i], 1}, keys->is_tombstone[i], TAG_ZERO};
-        assert_true(key_page_put(&writer, &listed));
-        count++;
+        const struct entry entry = {.tag = tag_of(keys->z[i]), .flags = keys->is_tombstone[i] ? ENTRY_TOMBSTONE : 0};
+        const struct request put = {.kind = MESSAGE_PUT_DATA, .key = key_of(i, text), .put_data.entry = entry};
+        assert_true(keys->z[i] == 0 || world_request(0, host_index, put) == REPLY_OK);
     }
-    return slice_of(buffer, 0, writer.used_bytes);
+}
+
+/* A host's page of the keys from number `first` on. */
+static struct listing_page page_of(unsigned host_index, unsigned first, unsigned key_count_max)
+{
+    char text[600];
+    struct test_reply answer;
+    const struct request request = {
+        .kind = MESSAGE_LIST_KEYS,
+        .config = world.configs[0].id,
+        .list_keys = {.after = first ? key_of(first - 1, text) : (struct slice){0}, .key_count_max = key_count_max}};
+    test_host_read(world_host(host_index), &request, &answer);
+    assert_true(answer.reply.status == REPLY_OK && answer.kept.bytes == 0);
+    return (struct listing_page){.page = answer.reply.payload, .has_more = answer.reply.keys.has_more};
 }
 
 /* The whole listing, page by page, of the members in `voters`. */
@@ -58,17 +62,18 @@ static unsigned list_all(const struct member_keys *members, struct voters voters
     unsigned pages = 0;
     bool has_more = true;
     memset(found, 0, KEY_MAX * sizeof *found);
+    world_open_hosts((struct pool){0}, "repl:5", NULL);
+    for (unsigned i = 0; i < MEMBER_MAX; i++)
+        if (voters_has(voters, i))
+            hold_keys(i, &members[i]);
     for (; has_more; pages++) {
         assert_true(pages <= KEY_MAX);
         struct client_done outcome = {0};
         struct listing_page listed_pages[MEMBER_MAX];
         unsigned page_count = 0;
-        for (unsigned i = 0; i < MEMBER_MAX; i++) {
-            if (!voters_has(voters, i))
-                continue;
-            struct listing_page *page = &listed_pages[page_count++];
-            page->page = page_of(&members[i], after, key_count_max, &page->has_more);
-        }
+        for (unsigned i = 0; i < MEMBER_MAX; i++)
+            if (voters_has(voters, i))
+                listed_pages[page_count++] = page_of(i, after, key_count_max);
         assert_int_equal(listing_merge(listed_pages, page_count, shows_deleted, key_count_max, &outcome), AREG_OK);
         for (unsigned i = 0; i < page_count; i++)
             slice_unref(&listed_pages[i].page);
@@ -98,6 +103,7 @@ static unsigned list_all(const struct member_keys *members, struct voters voters
         slice_unref(&outcome.page);
         slice_unref(&outcome.more_after);
     }
+    world_close();
     return pages;
 }
 

@@ -286,6 +286,24 @@ static void nothing_is_confirmed_where_a_successor_was_shown(void **state)
     slice_unref(&value);
 }
 
+static void a_delayed_put_meets_the_successor_that_came_meanwhile(void **state)
+{
+    (void)state;
+    struct slice value = value_of(3, 500);
+    world_open("repl:3", "012");
+    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .value = value}, "k");
+    world_exchange(voters_all(1));
+    assert_int_equal(world.flight_count, 2);
+    const unsigned after = world_describe(0, "repl:3", "345");
+    world_install(after, "12");
+    world_restart(1);
+    assert_true(world_run(id, world.now_ns));
+    assert_true(world_holds(after, "345", "k", world.done.tag, value));
+    assert_null(world_newest(0, 0, "k"));
+    world_close();
+    slice_unref(&value);
+}
+
 /* ---------------------------------------------------------------- from one code to another */
 
 static void values_are_cut_anew_byte_for_byte(void **state)
@@ -409,6 +427,7 @@ int main(void)
         cmocka_unit_test(a_put_that_meets_a_successor_goes_on_there_with_the_same_tag),
         cmocka_unit_test(what_is_put_never_counts_where_a_successor_was_shown),
         cmocka_unit_test(nothing_is_confirmed_where_a_successor_was_shown),
+        cmocka_unit_test(a_delayed_put_meets_the_successor_that_came_meanwhile),
         cmocka_unit_test(values_are_cut_anew_byte_for_byte),
         cmocka_unit_test(a_value_of_which_only_k_fragments_are_at_hand_is_cut_for_all),
         cmocka_unit_test(a_conditional_write_compares_with_the_newest_of_both),

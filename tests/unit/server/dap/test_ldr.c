@@ -2,8 +2,8 @@
  * LDR, answering half: what directories and replicas accept, and what replaces a dropped value. The tests of TREAS
  * cover their lists.
  */
-#include "bench.h"
 #include "client/dap/location.h"
+#include "tests/unit/fixture/member.h"
 
 #include "codec/checksum.h"
 
@@ -17,18 +17,12 @@ enum { DIRECTORY = 2, REPLICA = 3 }; /* of "ldr:3,3": the last one, the first on
 
 #define WANT(number) ((struct get_data){.want = WANT_TAG, .tag = tag_of(number)})
 
-static struct bench bench;
 static struct data_reply reply;
-
-static struct tag tag_of(uint64_t z)
-{
-    return (struct tag){z, 1};
-}
 
 static void open_as(unsigned member_index, unsigned delta)
 {
-    bench_open(&bench, "ldr:3,3", delta);
-    bench.member_index = member_index;
+    member_open("ldr:3,3", delta);
+    member_options.index = member_index;
 }
 
 /* ---------------------------------------------------------------- where a value is */
@@ -64,9 +58,9 @@ static void a_location_names_a_majority_of_the_replicas_and_nobody_else(void **s
 
 static bool fits(unsigned member_index, struct entry entry, const uint8_t *fragment, size_t bytes)
 {
-    bench.member_index = member_index;
+    member_options.index = member_index;
     entry.fragment_checksum = checksum_fragment(slice_borrow(fragment, bytes));
-    return bench_fits(&bench, &entry, slice_borrow(fragment, bytes));
+    return member_fits(&entry, slice_borrow(fragment, bytes));
 }
 
 static void each_kind_takes_only_what_is_its_own(void **state)
@@ -97,8 +91,8 @@ static void each_kind_takes_only_what_is_its_own(void **state)
     assert_false(fits(DIRECTORY, damaged, location, 4));
     struct entry entry = five;
     entry.fragment_checksum = checksum_fragment(slice_borrow(location, 4)) ^ 1;
-    assert_false(bench_fits(&bench, &entry, slice_borrow(location, 4)));
-    bench_close(&bench);
+    assert_false(member_fits(&entry, slice_borrow(location, 4)));
+    world_close();
 }
 
 static void a_directory_gives_back_where_the_newest_value_is(void **state)
@@ -109,29 +103,24 @@ static void a_directory_gives_back_where_the_newest_value_is(void **state)
         const uint8_t location[] = {(uint8_t)(0x38 ^ (8 << (z - 1))), 0, 0, 0};
         struct entry entry = {.tag = tag_of(z), .value_bytes = 1000, .value_digest = z};
         entry.fragment_checksum = checksum_fragment(slice_borrow(location, 4));
-        bench_put_entry(&bench, "k", &entry, slice_borrow(location, 4));
+        member_put_entry("k", &entry, slice_borrow(location, 4));
 
-        struct slice payload;
-        struct seat seat = {.slot = bench.slot, .config = &bench.config, .member_index = DIRECTORY};
-        assert_int_equal(store_begin(bench.store, STORE_READ, &seat.txn), AREG_OK);
-        const struct get_data newest = {.want = WANT_NEWEST};
-        assert_int_equal(bench.answer->get_data(&seat, slice_borrow("k", 1), &newest, &reply, &payload), AREG_OK);
-        store_abort(seat.txn);
+        struct slice payload = member_get_payload("k", (struct get_data){.want = WANT_NEWEST}, &reply);
         assert_int_equal(reply.entry_count, z);
         assert_true(reply.has_fragment && tag_equal(reply.fragment_tag, tag_of(z)));
         assert_true(slice_equal(payload, slice_borrow(location, 4)));
         assert_int_equal(reply.entries[z - 1].value_bytes, 1000);
         slice_unref(&payload);
     }
-    assert_true(tag_equal(bench_get_tag(&bench, "k"), tag_of(3)));
-    bench_close(&bench);
+    assert_true(tag_equal(member_get_tag("k"), tag_of(3)));
+    world_close();
 }
 
 /* ---------------------------------------------------------------- what was dropped */
 
 static void assert_gives(uint64_t asked, uint64_t given)
 {
-    bench_get_data(&bench, "k", WANT(asked), &reply);
+    member_get_data("k", WANT(asked), &reply);
     assert_int_equal(reply.has_fragment, given != 0);
     assert_true(given == 0 || tag_equal(reply.fragment_tag, tag_of(given)));
 }
@@ -141,13 +130,13 @@ static void for_a_dropped_value_a_replica_gives_the_newest_that_is_confirmed(voi
     (void)state;
     open_as(REPLICA, 8);
     for (unsigned z = 2; z <= 8; z += 2)
-        bench_put(&bench, "k", tag_of(z), 100 * z);
+        member_put("k", tag_of(z), 100 * z);
     assert_gives(4, 4);
     assert_gives(3, 0); /* never came here, and nothing is confirmed */
-    bench_confirm(&bench, "k", tag_of(6));
+    member_confirm("k", tag_of(6));
     assert_gives(3, 6);
     assert_gives(4, 4);
-    bench_sweep(&bench, "k", tag_of(6));
+    member_sweep("k", tag_of(6));
     assert_gives(2, 6);
     assert_gives(4, 6);
     assert_gives(6, 6);
@@ -156,13 +145,13 @@ static void for_a_dropped_value_a_replica_gives_the_newest_that_is_confirmed(voi
     assert_gives(8, 8);
     assert_gives(9, 0);
     /* The confirmed tag is newer than all stored ones. */
-    bench_confirm(&bench, "k", tag_of(11));
+    member_confirm("k", tag_of(11));
     assert_gives(7, 8);
-    bench_sweep(&bench, "k", tag_of(11));
+    member_sweep("k", tag_of(11));
     assert_gives(8, 0);
     assert_int_equal(reply.entry_count, 0);
     assert_true(tag_equal(reply.confirmed, tag_of(11)));
-    bench_close(&bench);
+    world_close();
 }
 
 static void what_is_not_superseded_stays_whatever_delta_says(void **state)
@@ -170,13 +159,13 @@ static void what_is_not_superseded_stays_whatever_delta_says(void **state)
     (void)state;
     open_as(REPLICA, 0);
     for (unsigned z = 1; z <= 20; z++)
-        bench_put(&bench, "k", tag_of(z), 10);
+        member_put("k", tag_of(z), 10);
     for (unsigned z = 1; z <= 20; z++)
         assert_gives(z, z);
-    bench_confirm(&bench, "k", tag_of(15));
+    member_confirm("k", tag_of(15));
     assert_gives(14, 15);
     assert_int_equal(reply.entry_count, 6);
-    bench_close(&bench);
+    world_close();
 }
 
 int main(void)

@@ -11,7 +11,7 @@
  *
  * And all of them come to an end with as many members down as the code tolerates.
  */
-#include "crew.h"
+#include "tests/unit/fixture/asks.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -30,7 +30,6 @@ struct op {
 
 enum { TAG_MAX = 400 };
 
-static struct crew crew;
 static struct op ops[ASKER_MAX];
 static struct tag put[TAG_MAX]; /* all that were ever begun to be put */
 static unsigned put_count;
@@ -59,16 +58,16 @@ static void begin(struct random_source *random, unsigned asker, bool may_move)
         op->kind = OP_GET_TAG;
     switch (op->kind) {
     case OP_GET_TAG:
-        crew_begin_get_tag(&crew, asker);
+        asks_begin_get_tag(asker);
         break;
     case OP_PUT:
         op->tag = (struct tag){completed.z + random_below(random, 4), 1 + put_count};
         op->tag.z += op->tag.z == 0;
         put[put_count++] = op->tag;
-        crew_begin_put(&crew, asker, op->tag);
+        asks_begin_put(asker, op->tag);
         break;
     default:
-        crew_begin_get(&crew, asker, op->kind != OP_STAT, op->kind == OP_MOVE);
+        asks_begin_get(asker, op->kind != OP_STAT, op->kind == OP_MOVE);
     }
 }
 
@@ -83,10 +82,10 @@ static void note_completed(struct tag tag, bool is_settled)
 
 static void judge_get(const struct op *op, unsigned asker)
 {
-    const struct ask *ask = crew_ask(&crew, asker);
+    const struct ask *ask = &asks.of[asker];
     if (ask->chosen >= 0) {
         assert_true(was_put(ask->tag)); /* C2 */
-        assert_true(op->kind == OP_STAT || crew_has_read(&crew, asker));
+        assert_true(op->kind == OP_STAT || asks_has_read(asker));
     }
     if (op->kind == OP_MOVE) {
         assert_true(tag_compare(ask->tag, settled) >= 0); /* link */
@@ -95,15 +94,15 @@ static void judge_get(const struct op *op, unsigned asker)
         note_completed(ask->tag, true); /* C3' */
     }
     /* LDR's leaves nothing to be written back. */
-    if (crew.config.code.dap == DAP_LDR && op->kind != OP_MOVE && !ask_sees_next(ask))
+    if (asks.config.code.dap == DAP_LDR && op->kind != OP_MOVE && !ask_sees_next(ask))
         assert_true(ask->is_complete);
 }
 
 static void judge(unsigned asker)
 {
     struct op *op = &ops[asker];
-    const struct ask *ask = crew_ask(&crew, asker);
-    if (op->kind == OP_NONE || crew_is_waiting(&crew, asker))
+    const struct ask *ask = &asks.of[asker];
+    if (op->kind == OP_NONE || asks_is_waiting(asker))
         return;
     assert_int_equal(ask->state, ASK_DONE);
     done_counts[op->kind]++;
@@ -122,9 +121,9 @@ static void let_time_pass(void)
 {
     uint64_t wake_ns = UINT64_MAX;
     for (unsigned i = 0; i < ASKER_MAX; i++)
-        if (crew_is_waiting(&crew, i) && crew_ask(&crew, i)->wake_ns < wake_ns)
-            wake_ns = crew_ask(&crew, i)->wake_ns;
-    crew_pass(&crew, wake_ns == UINT64_MAX || wake_ns < crew.now_ns ? 1 : wake_ns - crew.now_ns);
+        if (asks_is_waiting(i) && asks.of[i].wake_ns < wake_ns)
+            wake_ns = asks.of[i].wake_ns;
+    asks_pass(wake_ns == UINT64_MAX || wake_ns < world.now_ns ? 1 : wake_ns - world.now_ns);
 }
 
 static void step(struct random_source *random, bool may_move)
@@ -132,44 +131,44 @@ static void step(struct random_source *random, bool may_move)
     const unsigned asker = (unsigned)random_below(random, ASKER_MAX);
     const unsigned chance = (unsigned)random_below(random, 1000);
     /* Usually one of the oldest: otherwise messages of finished operations delay all others. */
-    const unsigned among = random_below(random, 4) && crew.flight_count > 16 ? 16 : crew.flight_count;
+    const unsigned among = random_below(random, 4) && world.flight_count > 16 ? 16 : world.flight_count;
     const unsigned flight = among ? (unsigned)random_below(random, among) : 0;
     if (chance < 100 && ops[asker].kind == OP_NONE) {
         begin(random, asker, may_move);
     } else if (chance < 105 && ops[asker].kind != OP_NONE) {
-        crew_abandon(&crew, asker);
+        asks_abandon(asker);
         ops[asker].kind = OP_NONE;
     } else if (chance < 125 && !tag_is_zero(settled)) {
-        crew_confirm(&crew, (unsigned)random_below(random, crew.config.member_count), settled);
-    } else if (chance < 130 || crew.flight_count == 0) {
+        asks_confirm((unsigned)random_below(random, asks.config.member_count), settled);
+    } else if (chance < 130 || world.flight_count == 0) {
         let_time_pass();
     } else if (chance < 140) {
-        crew_lose(&crew, flight);
+        world_lose(flight);
     } else {
-        crew_arrive(&crew, flight, chance < 170 && crew.flight_count < FLIGHT_MAX / 2);
+        world_arrive(flight, chance < 170 && world.flight_count < FLIGHT_MAX / 2);
     }
-    crew_pass(&crew, random_below(random, MS / 4));
+    asks_pass(random_below(random, MS / 4));
     for (unsigned i = 0; i < ASKER_MAX; i++) {
-        crew_send(&crew, i);
+        asks_send(i);
         judge(i);
     }
 }
 
 static void end_all(struct random_source *random)
 {
-    struct voters up = voters_all(crew.config.member_count);
-    for (unsigned i = 0; i < code_tolerance(crew.config.code); i++)
-        voters_remove(&up, (unsigned)random_below(random, crew.config.member_count));
+    struct voters up = voters_all(asks.config.member_count);
+    for (unsigned i = 0; i < code_tolerance(asks.config.code); i++)
+        voters_remove(&up, (unsigned)random_below(random, asks.config.member_count));
     for (unsigned i = 0; i < ASKER_MAX; i++) {
-        crew_settle(&crew, i, up, 60000 * MS);
-        assert_false(crew_is_waiting(&crew, i));
+        asks_settle(i, up, 60000 * MS);
+        assert_false(asks_is_waiting(i));
         judge(i);
     }
 }
 
 static void run(struct random_source *random, const char *code)
 {
-    crew_open(&crew, code, (unsigned)random_below(random, 3));
+    asks_open(code, (unsigned)random_below(random, 3));
     memset(ops, 0, sizeof ops);
     put_count = 0;
     completed = settled = TAG_ZERO;
@@ -179,7 +178,7 @@ static void run(struct random_source *random, const char *code)
     for (unsigned i = 0; i < step_count; i++)
         step(random, i > move_after);
     end_all(random);
-    crew_close(&crew);
+    asks_close();
 }
 
 static void check_code(const char *code)

@@ -1,9 +1,9 @@
 /*
  * TREAS, answering half: what a member lists, and what it drops, against a dumb model that forgets nothing.
  */
-#include "bench.h"
 #include "codec/checksum.h"
 #include "core/check.h"
+#include "tests/unit/fixture/member.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -15,11 +15,6 @@
 #define TAGS ((struct get_data){.want = WANT_TAGS})
 #define NEWEST ((struct get_data){.want = WANT_NEWEST})
 #define FETCH(t) ((struct get_data){.want = WANT_TAG, .tag = (t)})
-
-static struct tag tag_of(uint64_t z)
-{
-    return (struct tag){z, 1};
-}
 
 /* ---------------------------------------------------------------- the model */
 
@@ -91,10 +86,10 @@ static unsigned listed_between(const struct model *model, struct tag above, stru
 
 /* ---------------------------------------------------------------- model against member */
 
-static void assert_same(struct bench *bench, const char *key, const struct model *model)
+static void assert_same(const char *key, const struct model *model)
 {
     static struct data_reply reply;
-    bench_get_data(bench, key, TAGS, &reply);
+    member_get_data(key, TAGS, &reply);
     assert_true(tag_equal(reply.trimmed, model->trimmed));
     assert_true(tag_equal(reply.confirmed, model->confirmed));
     unsigned listed_count = 0;
@@ -112,67 +107,66 @@ static void assert_same(struct bench *bench, const char *key, const struct model
     assert_int_equal(reply.entry_count, listed_count);
     for (unsigned j = 1; j < reply.entry_count; j++)
         assert_true(tag_compare(reply.entries[j - 1].tag, reply.entries[j].tag) < 0);
-    assert_true(tag_equal(bench_get_tag(bench, key), newest));
+    assert_true(tag_equal(member_get_tag(key), newest));
 }
 
-static void step_put(struct bench *bench, const char *key, struct model *model, struct random_source *random,
-                     uint64_t z_max)
+static void step_put(const char *key, struct model *model, struct random_source *random, uint64_t z_max)
 {
     const struct tag tag = {1 + random_below(random, z_max), 1 + random_below(random, 3)};
     const uint32_t value_bytes = (uint32_t)random_below(random, 40);
     const bool is_stale = was_put(model, tag) || tag_compare(tag, model->trimmed) <= 0;
     if (!was_put(model, tag)) {
         CHECK(model->put_count < PUT_MAX);
-        model->puts[model->put_count++] = (struct put){tag, codec_fragment_bytes(value_bytes, bench->config.code.k)};
+        model->puts[model->put_count++] = (struct put){tag, codec_fragment_bytes(value_bytes, world.configs[0].code.k)};
     }
     /* Now and then the host knows more than it has stored. */
-    bench->known = random_below(random, 4) ? TAG_ZERO : (struct tag){1 + random_below(random, z_max), 1};
+    member_options.known = random_below(random, 4) ? TAG_ZERO : (struct tag){1 + random_below(random, z_max), 1};
     if (!is_stale)
-        model->confirmed = tag_max(model->confirmed, bench->known);
+        model->confirmed = tag_max(model->confirmed, member_options.known);
     const struct tag before = model->trimmed;
     settle(model, TAG_ZERO);
-    const struct answer_effect effect = bench_put(bench, key, tag, value_bytes);
+    const struct answer_effect effect = member_put(key, tag, value_bytes);
     const bool is_stored = !is_stale && tag_compare(tag, model->trimmed) > 0;
     assert_int_equal(effect.is_stale, !is_stored);
     assert_int_equal(effect.trim_count, is_stale ? 0 : listed_between(model, before, model->trimmed));
 }
 
-static void step(struct bench *bench, const char *key, struct model *model, struct random_source *random,
-                 uint64_t z_max, unsigned confirm_permille)
+static void step(const char *key, struct model *model, struct random_source *random, uint64_t z_max,
+                 unsigned confirm_permille)
 {
     const struct tag tag = {1 + random_below(random, z_max), 1 + random_below(random, 3)};
     const struct tag before = model->trimmed;
     if (random_below(random, 1000) >= confirm_permille) {
-        step_put(bench, key, model, random, z_max);
+        step_put(key, model, random, z_max);
     } else if (random_below(random, 3)) {
         /* A member that has no register forgets what it is told of it. */
         if (model->put_count > 0)
             model->confirmed = tag_max(model->confirmed, tag);
         settle(model, TAG_ZERO);
-        const struct answer_effect effect = bench_confirm(bench, key, tag);
+        const struct answer_effect effect = member_confirm(key, tag);
         assert_int_equal(effect.trim_count, listed_between(model, before, model->trimmed));
         assert_int_equal(effect.forced_count, 0);
     } else {
         settle(model, tag);
-        const struct answer_effect effect = bench_sweep(bench, key, tag);
+        const struct answer_effect effect = member_sweep(key, tag);
         assert_int_equal(effect.trim_count, listed_between(model, before, model->trimmed));
         assert_int_equal(effect.forced_count, 0);
     }
-    assert_same(bench, key, model);
+    assert_same(key, model);
 }
 
 /* Whatever is listed can be had, and is what was put. */
-static void assert_all_fragments(struct bench *bench, const char *key)
+static void assert_all_fragments(const char *key)
 {
     static struct data_reply listed, fetched;
-    bench_get_data(bench, key, TAGS, &listed);
+    member_get_data(key, TAGS, &listed);
     assert_false(listed.has_fragment);
     for (unsigned i = 0; i < listed.entry_count; i++) {
-        bench_get_data(bench, key, FETCH(listed.entries[i].tag), &fetched);
+        member_get_data(key, FETCH(listed.entries[i].tag), &fetched);
         assert_int_equal(fetched.has_fragment, listed.entries[i].value_bytes > 0);
         assert_true(!fetched.has_fragment || tag_equal(fetched.fragment_tag, listed.entries[i].tag));
     }
-    bench_get_data(bench, key, NEWEST, &fetched);
+    member_get_data(key, NEWEST, &fetched);
     if (listed.entry_count > 0 && listed.entries[listed.entry_count - 1].value_bytes > 0) {
         assert_true(fetched.has_fragment);
         assert_true(tag_equal(fetched.fragment_tag, listed.entries[listed.entry_count - 1].tag));
@@ -185,20 +179,19 @@ static void lists_exactly_what_the_rules_leave_of_random_histories(void **state)
     struct random_source random = test_random();
     for (unsigned run = 0; run < 150; run++) {
         static struct model models[2];
-        struct bench bench;
         const unsigned delta = (unsigned)random_below(&random, 5);
         /* Often confirmed: the lists are short. Hardly ever: they meet the hard limit. */
         const unsigned confirm_permille = random_below(&random, 2) ? 400 : 5;
         const uint64_t z_max = 1 + random_below(&random, confirm_permille == 5 ? 150 : 30);
-        bench_open(&bench, "rs:5,3", delta);
+        member_open("rs:5,3", delta);
         models[0] = models[1] = (struct model){.delta = delta};
         for (unsigned i = 0; i < 200; i++) {
             const unsigned which = (unsigned)random_below(&random, 2);
-            step(&bench, which ? "b" : "a", &models[which], &random, z_max, confirm_permille);
+            step(which ? "b" : "a", &models[which], &random, z_max, confirm_permille);
         }
-        assert_all_fragments(&bench, "a");
-        assert_all_fragments(&bench, "b");
-        bench_close(&bench);
+        assert_all_fragments("a");
+        assert_all_fragments("b");
+        world_close();
     }
 }
 
@@ -207,270 +200,257 @@ static void lists_exactly_what_the_rules_leave_of_random_histories(void **state)
 static void a_register_that_was_never_written_is_empty_and_leaves_no_record(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 1);
-    bench_get_data(&bench, "k", NEWEST, &reply);
+    member_open("rs:5,3", 1);
+    member_get_data("k", NEWEST, &reply);
     assert_int_equal(reply.entry_count, 0);
     assert_false(reply.has_fragment);
     assert_true(tag_is_zero(reply.trimmed) && tag_is_zero(reply.confirmed));
-    assert_true(tag_is_zero(bench_get_tag(&bench, "k")));
-    bench_confirm(&bench, "k", tag_of(7));
-    bench_sweep(&bench, "k", tag_of(7));
-    assert_int_equal(bench_stats(&bench).register_count, 0);
-    bench_close(&bench);
+    assert_true(tag_is_zero(member_get_tag("k")));
+    member_confirm("k", tag_of(7));
+    member_sweep("k", tag_of(7));
+    assert_int_equal(test_host_stats(member_host()).register_count, 0);
+    world_close();
 }
 
 static void a_late_old_tag_never_evicts_a_newer_one(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 0);
-    bench_put(&bench, "k", tag_of(5), 30);
-    bench_confirm(&bench, "k", tag_of(5));
-    const struct answer_effect effect = bench_put(&bench, "k", tag_of(3), 30);
+    member_open("rs:5,3", 0);
+    member_put("k", tag_of(5), 30);
+    member_confirm("k", tag_of(5));
+    const struct answer_effect effect = member_put("k", tag_of(3), 30);
     assert_int_equal(effect.trim_count, 1); /* itself */
-    bench_get_data(&bench, "k", NEWEST, &reply);
+    member_get_data("k", NEWEST, &reply);
     assert_int_equal(reply.entry_count, 1);
     assert_true(reply.has_fragment && tag_equal(reply.fragment_tag, tag_of(5)));
     assert_true(tag_equal(reply.trimmed, tag_of(3)));
-    bench_close(&bench);
+    world_close();
 }
 
 static void entries_at_or_above_confirmed_stay_whatever_delta_says(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 1);
-    bench_put(&bench, "k", tag_of(1), 30);
-    bench_confirm(&bench, "k", tag_of(1));
+    member_open("rs:5,3", 1);
+    member_put("k", tag_of(1), 30);
+    member_confirm("k", tag_of(1));
     for (uint64_t z = 2; z <= 40; z++)
-        assert_int_equal(bench_put(&bench, "k", tag_of(z), 30).trim_count, 0);
-    bench_get_data(&bench, "k", TAGS, &reply);
+        assert_int_equal(member_put("k", tag_of(z), 30).trim_count, 0);
+    member_get_data("k", TAGS, &reply);
     assert_int_equal(reply.entry_count, 40);
     /* And when one of them is confirmed, delta counts again. */
-    assert_int_equal(bench_confirm(&bench, "k", tag_of(30)).trim_count, 29);
-    bench_get_data(&bench, "k", TAGS, &reply);
+    assert_int_equal(member_confirm("k", tag_of(30)).trim_count, 29);
+    member_get_data("k", TAGS, &reply);
     assert_true(tag_equal(reply.entries[0].tag, tag_of(30)));
     assert_true(tag_equal(reply.trimmed, tag_of(29)));
-    bench_close(&bench);
+    world_close();
 }
 
 static void delta_superseded_entries_stay_beside_the_newest(void **state)
 {
     (void)state;
     for (unsigned delta = 0; delta <= 4; delta++) {
-        struct bench bench;
         static struct data_reply reply;
-        bench_open(&bench, "rs:5,3", delta);
+        member_open("rs:5,3", delta);
         for (uint64_t z = 1; z <= 10; z++)
-            bench_put(&bench, "k", tag_of(z), 30);
-        bench_confirm(&bench, "k", tag_of(10));
-        bench_get_data(&bench, "k", TAGS, &reply);
+            member_put("k", tag_of(z), 30);
+        member_confirm("k", tag_of(10));
+        member_get_data("k", TAGS, &reply);
         assert_int_equal(reply.entry_count, delta + 1);
         assert_true(tag_equal(reply.entries[0].tag, tag_of(10 - delta)));
-        bench_close(&bench);
+        world_close();
     }
 }
 
 static void past_the_limit_of_entries_the_smallest_goes_and_is_counted(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 0);
+    member_open("rs:5,3", 0);
     for (uint64_t z = 1; z <= ENTRY_COUNT_MAX; z++)
-        assert_int_equal(bench_put(&bench, "k", tag_of(10 * z), 3).forced_count, 0);
-    struct answer_effect effect = bench_put(&bench, "k", tag_of(15), 3);
+        assert_int_equal(member_put("k", tag_of(10 * z), 3).forced_count, 0);
+    struct answer_effect effect = member_put("k", tag_of(15), 3);
     assert_int_equal(effect.trim_count, 1);
     assert_int_equal(effect.forced_count, 1);
     assert_false(effect.is_stale);
-    bench_get_data(&bench, "k", TAGS, &reply);
+    member_get_data("k", TAGS, &reply);
     assert_int_equal(reply.entry_count, ENTRY_COUNT_MAX);
     assert_true(tag_equal(reply.entries[0].tag, tag_of(15)));
     assert_true(tag_equal(reply.trimmed, tag_of(10)));
     /* If the new entry is the oldest, it is dropped itself, and reported as stale. */
-    effect = bench_put(&bench, "k", tag_of(12), 3);
+    effect = member_put("k", tag_of(12), 3);
     assert_true(effect.is_stale);
     assert_int_equal(effect.trim_count, 1);
     assert_int_equal(effect.forced_count, 1);
-    bench_get_data(&bench, "k", TAGS, &reply);
+    member_get_data("k", TAGS, &reply);
     assert_int_equal(reply.entry_count, ENTRY_COUNT_MAX);
     assert_true(tag_equal(reply.entries[0].tag, tag_of(15)));
     assert_true(tag_equal(reply.trimmed, tag_of(12)));
-    bench_close(&bench);
+    world_close();
 }
 
 static void past_the_limit_of_bytes_the_smallest_goes_and_is_counted(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:3,1", 0);
+    member_open("rs:3,1", 0);
     const unsigned fitting_count = ENTRY_FRAGMENT_BYTES_MAX / AREG_VALUE_BYTES_MAX;
     for (uint64_t z = 1; z <= fitting_count; z++)
-        assert_int_equal(bench_put(&bench, "k", tag_of(10 * z), AREG_VALUE_BYTES_MAX).trim_count, 0);
-    struct answer_effect effect = bench_put(&bench, "k", tag_of(15), 1);
+        assert_int_equal(member_put("k", tag_of(10 * z), AREG_VALUE_BYTES_MAX).trim_count, 0);
+    struct answer_effect effect = member_put("k", tag_of(15), 1);
     assert_int_equal(effect.trim_count, 1);
     assert_int_equal(effect.forced_count, 1);
-    bench_get_data(&bench, "k", TAGS, &reply);
+    member_get_data("k", TAGS, &reply);
     assert_int_equal(reply.entry_count, fitting_count);
     assert_true(tag_equal(reply.trimmed, tag_of(10)));
     /* An old entry that arrives late is dropped itself. */
-    effect = bench_put(&bench, "k", tag_of(11), AREG_VALUE_BYTES_MAX);
+    effect = member_put("k", tag_of(11), AREG_VALUE_BYTES_MAX);
     assert_int_equal(effect.trim_count, 1);
-    bench_get_data(&bench, "k", NEWEST, &reply);
+    member_get_data("k", NEWEST, &reply);
     assert_int_equal(reply.entry_count, fitting_count);
     assert_true(tag_equal(reply.trimmed, tag_of(11)));
     assert_true(tag_equal(reply.fragment_tag, tag_of(10 * fitting_count)));
-    assert_true(bench_stats(&bench).fragment_bytes <= ENTRY_FRAGMENT_BYTES_MAX);
-    bench_close(&bench);
+    assert_true(test_host_stats(member_host()).fragment_bytes <= ENTRY_FRAGMENT_BYTES_MAX);
+    world_close();
 }
 
 static void a_put_at_or_below_trimmed_stores_nothing_and_is_acknowledged(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply before, after;
-    bench_open(&bench, "rs:5,3", 0);
-    bench_put(&bench, "k", tag_of(4), 30);
-    bench_put(&bench, "k", tag_of(9), 30);
-    bench_confirm(&bench, "k", tag_of(9));
+    member_open("rs:5,3", 0);
+    member_put("k", tag_of(4), 30);
+    member_put("k", tag_of(9), 30);
+    member_confirm("k", tag_of(9));
     memset(&before, 0, sizeof before);
     memset(&after, 0, sizeof after);
-    bench_get_data(&bench, "k", TAGS, &before);
+    member_get_data("k", TAGS, &before);
     assert_true(tag_equal(before.trimmed, tag_of(4)));
     for (uint64_t z = 1; z <= 4; z++) {
-        const struct answer_effect effect = bench_put(&bench, "k", tag_of(z), 30);
+        const struct answer_effect effect = member_put("k", tag_of(z), 30);
         assert_true(effect.is_stale);
         assert_int_equal(effect.trim_count, 0);
     }
-    bench_get_data(&bench, "k", TAGS, &after);
+    member_get_data("k", TAGS, &after);
     assert_memory_equal(&before, &after, sizeof before);
-    assert_int_equal(bench_stats(&bench).fragment_bytes, 10);
-    bench_close(&bench);
+    assert_int_equal(test_host_stats(member_host()).fragment_bytes, 10);
+    world_close();
 }
 
 static void a_listed_tag_again_changes_nothing(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 0);
-    bench_put(&bench, "k", tag_of(4), 30);
+    member_open("rs:5,3", 0);
+    member_put("k", tag_of(4), 30);
     /* Not even if another value claims it (I6). */
-    struct entry other = bench_entry(&bench, tag_of(8), 60);
+    struct entry other = member_entry(tag_of(8), 60);
     other.tag = tag_of(4);
-    const struct answer_effect effect = bench_put_entry(&bench, "k", &other, bench_fragment(&bench, tag_of(8), 60));
+    const struct answer_effect effect = member_put_entry("k", &other, member_fragment(tag_of(8), 60));
     assert_true(effect.is_stale);
-    bench_get_data(&bench, "k", NEWEST, &reply);
+    member_get_data("k", NEWEST, &reply);
     assert_int_equal(reply.entry_count, 1);
     assert_true(reply.has_fragment);
     assert_int_equal(reply.entries[0].value_bytes, 30);
-    bench_close(&bench);
+    world_close();
 }
 
 static void a_sweep_drops_only_what_is_below_its_tag_and_below_confirmed(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 4);
+    member_open("rs:5,3", 4);
     for (uint64_t z = 1; z <= 5; z++)
-        bench_put(&bench, "k", tag_of(z), 30);
+        member_put("k", tag_of(z), 30);
     /* Nothing is known to have completed: a crash lost it. */
-    assert_int_equal(bench_sweep(&bench, "k", tag_of(5)).trim_count, 0);
-    bench_confirm(&bench, "k", tag_of(3));
-    assert_int_equal(bench_sweep(&bench, "k", tag_of(2)).trim_count, 1);
-    assert_int_equal(bench_sweep(&bench, "k", tag_of(5)).trim_count, 1);
-    bench_get_data(&bench, "k", TAGS, &reply);
+    assert_int_equal(member_sweep("k", tag_of(5)).trim_count, 0);
+    member_confirm("k", tag_of(3));
+    assert_int_equal(member_sweep("k", tag_of(2)).trim_count, 1);
+    assert_int_equal(member_sweep("k", tag_of(5)).trim_count, 1);
+    member_get_data("k", TAGS, &reply);
     assert_int_equal(reply.entry_count, 3);
     assert_true(tag_equal(reply.entries[0].tag, tag_of(3)));
     assert_true(tag_equal(reply.trimmed, tag_of(2)));
-    bench_close(&bench);
+    world_close();
 }
 
 static void confirmed_never_goes_back(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 4);
-    bench_put(&bench, "k", tag_of(4), 30);
-    bench_confirm(&bench, "k", tag_of(9));
-    bench_confirm(&bench, "k", tag_of(4));
-    bench_confirm(&bench, "k", TAG_ZERO);
-    bench_get_data(&bench, "k", TAGS, &reply);
+    member_open("rs:5,3", 4);
+    member_put("k", tag_of(4), 30);
+    member_confirm("k", tag_of(9));
+    member_confirm("k", tag_of(4));
+    member_confirm("k", TAG_ZERO);
+    member_get_data("k", TAGS, &reply);
     assert_true(tag_equal(reply.confirmed, tag_of(9)));
-    bench_close(&bench);
+    world_close();
 }
 
 static void a_late_put_that_leaves_a_superseded_entry_says_below_what(void **state)
 {
     (void)state;
-    struct bench bench;
-    bench_open(&bench, "rs:5,3", 2);
-    assert_true(tag_is_zero(bench_put(&bench, "k", tag_of(5), 30).superseded));
-    bench_confirm(&bench, "k", tag_of(5));
+    member_open("rs:5,3", 2);
+    assert_true(tag_is_zero(member_put("k", tag_of(5), 30).superseded));
+    member_confirm("k", tag_of(5));
     /* A late entry must be reported, or no sweep would find it. */
-    assert_true(tag_equal(bench_put(&bench, "k", tag_of(3), 30).superseded, tag_of(5)));
+    assert_true(tag_equal(member_put("k", tag_of(3), 30).superseded, tag_of(5)));
     /* A newer entry reports nothing: the sweep already tracks the older ones. */
-    assert_true(tag_is_zero(bench_put(&bench, "k", tag_of(7), 30).superseded));
+    assert_true(tag_is_zero(member_put("k", tag_of(7), 30).superseded));
     /* A confirmation that is not stored yet counts, too. */
-    bench.known = tag_of(7);
-    assert_true(tag_equal(bench_put(&bench, "k", tag_of(6), 30).superseded, tag_of(7)));
-    bench_close(&bench);
+    member_options.known = tag_of(7);
+    assert_true(tag_equal(member_put("k", tag_of(6), 30).superseded, tag_of(7)));
+    world_close();
 }
 
 static void puts_trim_by_what_is_known_to_be_confirmed(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 0);
+    member_open("rs:5,3", 0);
     for (uint64_t z = 1; z <= 5; z++)
-        bench_put(&bench, "k", tag_of(z), 30);
-    bench.known = tag_of(4);
-    assert_int_equal(bench_put(&bench, "k", tag_of(6), 30).trim_count, 3);
-    bench_get_data(&bench, "k", TAGS, &reply);
+        member_put("k", tag_of(z), 30);
+    member_options.known = tag_of(4);
+    assert_int_equal(member_put("k", tag_of(6), 30).trim_count, 3);
+    member_get_data("k", TAGS, &reply);
     assert_int_equal(reply.entry_count, 3);
     assert_true(tag_equal(reply.confirmed, tag_of(4)));
     /* A stale put stores nothing, not even the confirmation. */
-    bench.known = tag_of(6);
-    assert_true(bench_put(&bench, "k", tag_of(6), 30).is_stale);
-    bench_get_data(&bench, "k", TAGS, &reply);
+    member_options.known = tag_of(6);
+    assert_true(member_put("k", tag_of(6), 30).is_stale);
+    member_get_data("k", TAGS, &reply);
     assert_int_equal(reply.entry_count, 3);
-    bench_close(&bench);
+    world_close();
 }
 
 static void without_room_only_what_would_be_stored_is_refused(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 0);
-    bench_put(&bench, "k", tag_of(4), 30);
-    bench_put(&bench, "k", tag_of(9), 30);
-    bench_confirm(&bench, "k", tag_of(9));
-    store_set_quota(bench.store, 1, 0);
-    assert_true(bench_put(&bench, "k", tag_of(10), 30).is_refused);
-    assert_true(bench_put(&bench, "other", tag_of(1), 30).is_refused);
+    member_open("rs:5,3", 0);
+    member_put("k", tag_of(4), 30);
+    member_put("k", tag_of(9), 30);
+    member_confirm("k", tag_of(9));
+    store_set_quota(member_host()->store, 1, 0);
+    assert_true(member_put("k", tag_of(10), 30).is_refused);
+    assert_true(member_put("other", tag_of(1), 30).is_refused);
     /* Held already, or dropped already: acknowledged, there is nothing to store. */
-    const struct answer_effect held = bench_put(&bench, "k", tag_of(9), 30);
+    const struct answer_effect held = member_put("k", tag_of(9), 30);
     assert_true(held.is_stale && !held.is_refused);
-    const struct answer_effect dropped = bench_put(&bench, "k", tag_of(3), 30);
+    const struct answer_effect dropped = member_put("k", tag_of(3), 30);
     assert_true(dropped.is_stale && !dropped.is_refused);
     /* A delete makes room in the end. */
-    struct entry entry = bench_entry(&bench, tag_of(11), 0);
+    struct entry entry = member_entry(tag_of(11), 0);
     entry.flags = ENTRY_TOMBSTONE;
-    assert_false(bench_put_entry(&bench, "k", &entry, (struct slice){0}).is_refused);
-    assert_false(bench_confirm(&bench, "k", tag_of(11)).is_refused);
-    bench_get_data(&bench, "k", TAGS, &reply);
+    assert_false(member_put_entry("k", &entry, (struct slice){0}).is_refused);
+    assert_false(member_confirm("k", tag_of(11)).is_refused);
+    member_get_data("k", TAGS, &reply);
     assert_int_equal(reply.entry_count, 1);
     assert_int_equal(reply.entries[0].flags, ENTRY_TOMBSTONE);
-    bench_close(&bench);
+    world_close();
 }
 
 static void a_rotten_fragment_is_listed_as_damaged_and_never_sent(void **state)
@@ -479,99 +459,96 @@ static void a_rotten_fragment_is_listed_as_damaged_and_never_sent(void **state)
     /* Small ones stand in the record, large ones in pieces. */
     static const uint32_t value_sizes[] = {1, 30, 100000};
     for (unsigned i = 0; i < sizeof value_sizes / sizeof value_sizes[0]; i++) {
-        struct bench bench;
         static struct data_reply reply;
-        bench_open(&bench, "rs:5,3", 2);
-        bench_put(&bench, "k", tag_of(4), value_sizes[i]);
-        bench_put(&bench, "k", tag_of(5), value_sizes[i]);
-        bench_rot(&bench, "k", tag_of(5), 12345);
+        member_open("rs:5,3", 2);
+        member_put("k", tag_of(4), value_sizes[i]);
+        member_put("k", tag_of(5), value_sizes[i]);
+        test_host_rot(member_host(), &world.configs[0], "k", tag_of(5), 12345);
         for (unsigned turn = 0; turn < 2; turn++) {
-            bench_get_data(&bench, "k", turn ? FETCH(tag_of(5)) : NEWEST, &reply);
+            member_get_data("k", turn ? FETCH(tag_of(5)) : NEWEST, &reply);
             assert_false(reply.has_fragment);
             assert_int_equal(reply.entry_count, 2);
             assert_int_equal(reply.entries[0].flags, 0);
             assert_int_equal(reply.entries[1].flags, ENTRY_DAMAGED);
         }
-        bench_get_data(&bench, "k", FETCH(tag_of(4)), &reply);
+        member_get_data("k", FETCH(tag_of(4)), &reply);
         assert_true(reply.has_fragment && tag_equal(reply.fragment_tag, tag_of(4)));
-        assert_true(tag_equal(bench_get_tag(&bench, "k"), tag_of(5)));
+        assert_true(tag_equal(member_get_tag("k"), tag_of(5)));
         /* It is still held, as far as puts and sweeps are concerned. */
-        assert_true(bench_put(&bench, "k", tag_of(5), value_sizes[i]).is_stale);
-        bench_confirm(&bench, "k", tag_of(5));
-        assert_int_equal(bench_sweep(&bench, "k", tag_of(5)).trim_count, 1);
-        bench_close(&bench);
+        assert_true(member_put("k", tag_of(5), value_sizes[i]).is_stale);
+        member_confirm("k", tag_of(5));
+        assert_int_equal(member_sweep("k", tag_of(5)).trim_count, 1);
+        world_close();
     }
 }
 
 static void a_fetch_of_a_tag_that_is_not_there_brings_the_list_alone(void **state)
 {
     (void)state;
-    struct bench bench;
     static struct data_reply reply;
-    bench_open(&bench, "rs:5,3", 2);
-    bench_put(&bench, "k", tag_of(4), 30);
-    bench_get_data(&bench, "k", FETCH(tag_of(3)), &reply);
+    member_open("rs:5,3", 2);
+    member_put("k", tag_of(4), 30);
+    member_get_data("k", FETCH(tag_of(3)), &reply);
     assert_false(reply.has_fragment);
     assert_int_equal(reply.entry_count, 1);
-    bench_get_data(&bench, "other", FETCH(tag_of(4)), &reply);
+    member_get_data("other", FETCH(tag_of(4)), &reply);
     assert_false(reply.has_fragment);
     assert_int_equal(reply.entry_count, 0);
-    bench_close(&bench);
+    world_close();
 }
 
 static void each_kind_of_misfit_is_refused(void **state)
 {
     (void)state;
-    struct bench bench;
-    bench_open(&bench, "rs:5,3", 2);
+    member_open("rs:5,3", 2);
     const struct tag tag = tag_of(4);
-    const struct entry good = bench_entry(&bench, tag, 31);
-    const struct slice fragment = bench_fragment(&bench, tag, 31);
+    const struct entry good = member_entry(tag, 31);
+    const struct slice fragment = member_fragment(tag, 31);
     assert_int_equal(fragment.bytes, 11);
-    assert_true(bench_fits(&bench, &good, fragment));
+    assert_true(member_fits(&good, fragment));
 
     struct entry bad = good;
     bad.fragment_checksum ^= 1;
-    assert_false(bench_fits(&bench, &bad, fragment));
+    assert_false(member_fits(&bad, fragment));
     bad = good;
     bad.tag = TAG_ZERO;
-    assert_false(bench_fits(&bench, &bad, fragment));
+    assert_false(member_fits(&bad, fragment));
     bad.tag = (struct tag){TAG_Z_MAX, 1};
-    assert_false(bench_fits(&bench, &bad, fragment));
+    assert_false(member_fits(&bad, fragment));
     bad.tag = (struct tag){TAG_Z_MAX - 1, 1};
-    assert_true(bench_fits(&bench, &bad, fragment));
+    assert_true(member_fits(&bad, fragment));
     bad = good;
     bad.flags = ENTRY_DAMAGED;
-    assert_false(bench_fits(&bench, &bad, fragment));
+    assert_false(member_fits(&bad, fragment));
     bad.flags = 4;
-    assert_false(bench_fits(&bench, &bad, fragment));
+    assert_false(member_fits(&bad, fragment));
     bad.flags = ENTRY_TOMBSTONE; /* with a value */
-    assert_false(bench_fits(&bench, &bad, fragment));
+    assert_false(member_fits(&bad, fragment));
     for (unsigned value_bytes = 0; value_bytes < 60; value_bytes++) {
         bad = good;
         bad.value_bytes = value_bytes;
-        assert_int_equal(bench_fits(&bench, &bad, fragment), value_bytes >= 31 && value_bytes <= 33);
+        assert_int_equal(member_fits(&bad, fragment), value_bytes >= 31 && value_bytes <= 33);
     }
     const struct slice shorter = slice_borrow(fragment.at, 10);
     bad = good;
     bad.fragment_checksum = checksum_fragment(shorter);
-    assert_false(bench_fits(&bench, &bad, shorter));
+    assert_false(member_fits(&bad, shorter));
 
     /* A delete and an empty value both have an empty fragment, with its checksum. */
-    struct entry empty = bench_entry(&bench, tag, 0);
-    assert_true(bench_fits(&bench, &empty, (struct slice){0}));
-    assert_false(bench_fits(&bench, &empty, fragment));
+    struct entry empty = member_entry(tag, 0);
+    assert_true(member_fits(&empty, (struct slice){0}));
+    assert_false(member_fits(&empty, fragment));
     empty.flags = ENTRY_TOMBSTONE;
-    assert_true(bench_fits(&bench, &empty, (struct slice){0}));
+    assert_true(member_fits(&empty, (struct slice){0}));
     empty.fragment_checksum = 1;
-    assert_false(bench_fits(&bench, &empty, (struct slice){0}));
+    assert_false(member_fits(&empty, (struct slice){0}));
 
     /* The value is too large, although its fragment is not. */
-    struct entry large = bench_entry(&bench, tag, AREG_VALUE_BYTES_MAX);
-    assert_true(bench_fits(&bench, &large, bench_fragment(&bench, tag, AREG_VALUE_BYTES_MAX)));
-    large = bench_entry(&bench, tag, AREG_VALUE_BYTES_MAX + 1);
-    assert_false(bench_fits(&bench, &large, bench_fragment(&bench, tag, AREG_VALUE_BYTES_MAX + 1)));
-    bench_close(&bench);
+    struct entry large = member_entry(tag, AREG_VALUE_BYTES_MAX);
+    assert_true(member_fits(&large, member_fragment(tag, AREG_VALUE_BYTES_MAX)));
+    large = member_entry(tag, AREG_VALUE_BYTES_MAX + 1);
+    assert_false(member_fits(&large, member_fragment(tag, AREG_VALUE_BYTES_MAX + 1)));
+    world_close();
 }
 
 int main(void)

@@ -1,6 +1,6 @@
 /* What a member of a decided configuration promises, refuses and lists. */
 #include "core/key_page.h"
-#include "plain_host.h"
+#include "tests/unit/fixture/requests.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,31 +9,25 @@
 
 enum { DECIDED_SHARD = 0, PLAIN_SHARD = 2 };
 
-static struct host host;
+static struct test_host host;
 
 static int open_decided(void **state)
 {
     (void)state;
-    char why[CLUSTER_WHY_BYTES];
-    make_cluster();
-    cluster.pools[0].is_decided = true;
-    assert_int_equal(cluster_settle(&cluster, why), AREG_OK);
-    host.now_ns = START_NS;
-    assert_int_equal(store_memory_open(&host.store, &(struct store_options){.path = "", .sync = true}), AREG_OK);
-    start(&host, 0);
+    open_host(&host, TWO_POOLS_FIRST_DECIDED, 1);
     return 0;
 }
 
 static int close_decided(void **state)
 {
     (void)state;
-    close_host(&host);
+    test_host_close(&host);
     return 0;
 }
 
 static enum reply_status claim(uint32_t shard, uint64_t z, struct tag newest_max, uint32_t needed_bytes)
 {
-    struct request request = request_of(MESSAGE_CLAIM, shard, "k");
+    struct request request = request_to(MESSAGE_CLAIM, shard, "k");
     request.claim = (struct claim){tag_of(z), newest_max, needed_bytes};
     return write_one(&host, request);
 }
@@ -41,7 +35,7 @@ static enum reply_status claim(uint32_t shard, uint64_t z, struct tag newest_max
 static enum reply_status put_over(uint32_t shard, uint64_t z, uint64_t version_z, struct tag dead_min)
 {
     struct lineage lineage;
-    struct request request = put_of(shard, "k", tag_of(z), 100);
+    struct request request = put_to(shard, "k", tag_of(z), 100);
     lineage_init_child(&lineage, (struct slice){0}, tag_of(version_z));
     request.put_data.entry.lineage = lineage_slice(&lineage);
     request.put_data.dead_min = dead_min;
@@ -108,22 +102,21 @@ static void requests_for_the_other_kind_of_pool_are_invalid(void **state)
     (void)state;
     assert_int_equal(claim(PLAIN_SHARD, 5, TAG_ABOVE_ALL, 0), REPLY_INVALID);
     assert_int_equal(put(PLAIN_SHARD, 5, 5), REPLY_INVALID);
-    assert_int_equal(write_one(&host, put_of(DECIDED_SHARD, "k", tag_of(5), 100)), REPLY_INVALID);
-    assert_int_equal(write_one(&host, request_of(MESSAGE_ADOPT, DECIDED_SHARD, "k")), REPLY_INVALID);
+    assert_int_equal(write_one(&host, put_to(DECIDED_SHARD, "k", tag_of(5), 100)), REPLY_INVALID);
+    assert_int_equal(write_one(&host, request_to(MESSAGE_ADOPT, DECIDED_SHARD, "k")), REPLY_INVALID);
 }
 
 static void a_listing_shows_the_version_of_a_value_that_was_put_again(void **state)
 {
     (void)state;
     struct listed_key listed;
-    struct request request = request_of(MESSAGE_LIST_KEYS, DECIDED_SHARD, "");
+    struct request request = request_to(MESSAGE_LIST_KEYS, DECIDED_SHARD, "");
     request.list_keys.key_count_max = 10;
     assert_int_equal(put(DECIDED_SHARD, 9, 5), REPLY_OK);
-    read_one(&host, &request);
+    read_one(&host, request);
     struct bytes_reader page = bytes_reader_on(reply.payload.at, reply.payload.bytes);
     assert_int_equal(key_page_get(&page, &listed), AREG_OK);
     assert_true(tag_equal(listed.tag, tag_of(5)) && tag_equal(listed.stored_tag, tag_of(9)));
-    slice_unref(&reply.payload);
 }
 
 #define DECIDED(test) cmocka_unit_test_setup_teardown(test, open_decided, close_decided)

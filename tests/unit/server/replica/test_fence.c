@@ -3,7 +3,7 @@
  */
 #include "server/replica/fence.h"
 
-#include "changing_host.h"
+#include "tests/unit/fixture/requests.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 struct site {
-    struct host host;
+    struct test_host host;
     struct fence *fence;
 };
 
@@ -21,21 +21,13 @@ static struct site *const s1 = &sites[0], *const s2 = &sites[1], *const s3 = &si
 static uint64_t now_ns;
 static uint64_t last_run;
 
-static struct store_txn *begin(struct store *store, enum store_mode mode)
-{
-    struct store_txn *txn;
-    assert_int_equal(store_begin(store, mode, &txn), AREG_OK);
-    return txn;
-}
-
 static void start_as(struct site *site, uint64_t run, bool is_new)
 {
-    struct fence_options options = {.self.incarnation = 100 + site->host.number,
+    struct fence_options options = {.self = {site->host.options.host, site->host.options.incarnation},
                                     .cluster = genesis[0].config.cluster,
                                     .run = run,
                                     .is_new = is_new};
-    snprintf(options.self.host.text, sizeof options.self.host.text, "s%u", site->host.number);
-    struct store_txn *txn = begin(site->host.store, STORE_READ);
+    struct store_txn *txn = test_host_begin(&site->host, STORE_READ);
     fence_destroy(site->fence);
     assert_int_equal(fence_create(&site->fence, &options, txn, now_ns), AREG_OK);
     store_abort(txn);
@@ -64,7 +56,7 @@ static void bring_back(struct site *site, struct store *copy)
 /* A commit with one request of this kind; 0: with none. */
 static void commit(struct site *site, enum message_kind kind)
 {
-    struct store_txn *txn = begin(site->host.store, STORE_WRITE);
+    struct store_txn *txn = test_host_begin(&site->host, STORE_WRITE);
     if (kind)
         fence_note_write(site->fence, &(struct request){.kind = kind}, &(struct reply){.status = REPLY_INVALID});
     assert_int_equal(fence_record(site->fence, txn, true), AREG_OK);
@@ -135,7 +127,7 @@ static int open_sites(void **state)
     (void)state;
     now_ns = 1000 * MS;
     for (unsigned i = 0; i < 3; i++) {
-        open_host(&sites[i].host, i + 1);
+        open_host(&sites[i].host, ONE_POOL, i + 1);
         start_as(&sites[i], ++last_run, true);
     }
     return 0;
@@ -147,7 +139,7 @@ static int close_sites(void **state)
     for (unsigned i = 0; i < 3; i++) {
         fence_destroy(sites[i].fence);
         sites[i].fence = NULL;
-        close_host(&sites[i].host);
+        test_host_close(&sites[i].host);
     }
     return 0;
 }
@@ -295,7 +287,7 @@ static void an_accepted_directory_is_fenced_by_no_number_from_before(void **stat
     greet(s1, s2);
     commit(s1, 0);
     copy = copy_of(s1);
-    struct store_txn *txn = begin(s1->host.store, STORE_WRITE);
+    struct store_txn *txn = test_host_begin(&s1->host, STORE_WRITE);
     assert_int_equal(fence_accept(txn, 0, &was_fenced), AREG_OK);
     assert_int_equal(store_commit(txn), AREG_OK);
     restart(s1);
@@ -315,8 +307,8 @@ static void an_accepted_copy_at_another_address_does_not_fence_its_original(void
     unsigned contact_index;
     commit(s1, MESSAGE_PUT_DATA);
     greet(s1, s2);
-    struct site trial = {.host = {.number = s1->host.number, .store = copy_of(s1)}};
-    struct store_txn *txn = begin(trial.host.store, STORE_WRITE);
+    struct site trial = {.host = {.options = s1->host.options, .store = copy_of(s1)}};
+    struct store_txn *txn = test_host_begin(&trial.host, STORE_WRITE);
     assert_int_equal(fence_accept(txn, 1, &was_fenced), AREG_OK);
     assert_int_equal(store_commit(txn), AREG_OK);
     restart(&trial);
@@ -347,7 +339,7 @@ static enum reply_status vote(struct site *site, uint64_t round, bool commits)
     struct request request = request_of(MESSAGE_PREPARE, &genesis[0]);
     struct reply granted = {.consensus.is_granted = true};
     request.prepare.ballot = (struct ballot){round, 1};
-    struct store_txn *txn = begin(site->host.store, STORE_WRITE);
+    struct store_txn *txn = test_host_begin(&site->host, STORE_WRITE);
     fence_note_write(site->fence, &request, &granted);
     assert_int_equal(fence_record(site->fence, txn, true), AREG_OK);
     if (commits)

@@ -1,5 +1,5 @@
 /* The earlier configurations that a host keeps for admins. */
-#include "changing_host.h"
+#include "tests/unit/fixture/requests.h"
 
 #include "core/history_page.h"
 #include "server/replica/replica.h"
@@ -12,10 +12,9 @@
 
 enum { CHAIN_COUNT = HISTORY_COUNT_MAX + 10 };
 
-static struct host host;
+static struct test_host host;
 static struct described chain[CHAIN_COUNT + 1]; /* by index, of shard 0 */
 static struct history_page page;
-static struct slice page_payload;
 
 static void make_chain(const char *code, const unsigned *hosts)
 {
@@ -27,7 +26,7 @@ static void make_chain(const char *code, const unsigned *hosts)
 static int set_up(void **state)
 {
     (void)state;
-    open_host(&host, 1);
+    open_host(&host, ONE_POOL, 1);
     make_chain("rs:3,1", HOSTS);
     return 0;
 }
@@ -35,23 +34,16 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    slice_unref(&page_payload);
-    close_host(&host);
+    test_host_close(&host);
     return 0;
 }
 
 static void read_page(uint32_t shard, uint32_t index_max)
 {
     const struct request request = {.kind = MESSAGE_READ_HISTORY, .shard = shard, .read_history.index_max = index_max};
-    struct store_txn *txn;
-    CHECK(store_begin(host.store, STORE_READ, &txn) == AREG_OK);
-    assert_int_equal(replica_read(host.replica, txn, &request, &reply), AREG_OK);
-    store_abort(txn);
-    slice_unref(&page_payload);
-    page_payload = reply.payload;
-    assert_int_equal(reply.status, REPLY_OK);
-    assert_in_range(page_payload.bytes, 0, HISTORY_PAGE_BYTES_MAX);
-    assert_int_equal(history_page_decode(page_payload, &page), AREG_OK);
+    assert_int_equal(read_one(&host, request), REPLY_OK);
+    assert_in_range(reply.payload.bytes, 0, HISTORY_PAGE_BYTES_MAX);
+    assert_int_equal(history_page_decode(reply.payload, &page), AREG_OK);
 }
 
 /* The host has exactly the configurations from `newest` down to `oldest`. */
@@ -90,8 +82,8 @@ static void finalized_configurations_outlive_their_deletion_and_restarts(void **
         assert_int_equal(join(&host, &chain[i]), REPLY_OK);
         assert_int_equal(finalize(&host, &chain[i]), REPLY_OK);
     }
-    crash(&host);
-    assert_int_equal(counters_of(&host).retired, 0);
+    test_host_restart(&host);
+    assert_int_equal(test_host_counters(&host).retired, 0);
     expect_kept(3, 1);
     expect_none(1);
     expect_none(UINT32_MAX);
@@ -123,11 +115,11 @@ static void only_the_latest_are_kept_and_older_ones_never_replace_them(void **st
 static void a_host_that_is_no_member_yet_takes_the_history(void **state)
 {
     (void)state;
-    close_host(&host);
-    open_host(&host, 4);
+    test_host_close(&host);
+    open_host(&host, ONE_POOL, 4);
     assert_int_equal(write_one(&host, offer_of(5, 1)), REPLY_OK);
     assert_int_equal(finalize(&host, &chain[6]), REPLY_OK);
-    crash(&host);
+    test_host_restart(&host);
     expect_kept(6, 1);
 }
 
@@ -189,7 +181,7 @@ static void large_descriptors_are_read_in_pages_that_each_list_all(void **state)
     for (unsigned i = 1; i <= HISTORY_COUNT_MAX; i++)
         assert_int_equal(finalize(&host, &chain[i]), REPLY_OK);
     read_page(0, 0);
-    assert_int_equal(page_payload.bytes, HISTORY_COUNT_MAX * HISTORY_ENTRY_HEAD_BYTES);
+    assert_int_equal(reply.payload.bytes, HISTORY_COUNT_MAX * HISTORY_ENTRY_HEAD_BYTES);
     const struct config *last = &chain[HISTORY_COUNT_MAX].config;
     struct history_trail trail = {last->cluster, 0, last->index, last->id};
     unsigned page_count = 0;

@@ -5,6 +5,7 @@
 #include "server/replica/memberships.h"
 #include "server/replica/replica.h"
 #include "tests/unit/described.h"
+#include "tests/unit/fixture/host.h"
 #include "tests/unit/seed.h"
 #include "tests/unit/server/store/bench.h"
 
@@ -25,7 +26,8 @@ static struct cluster cluster;
 
 static void make_chain(void)
 {
-    make_cluster_of_three(&cluster, 1);
+    test_cluster_init(&cluster, 1, 3);
+    test_cluster_add_pool(&cluster, (struct pool){.name = "pool", .shard_count = 1}, "rs:3,1", NULL);
     cluster_genesis_config(&cluster, 0, &chain[0].config);
     describe(&chain[0]);
     for (unsigned i = 1; i < CHAIN_COUNT; i++)

@@ -1,7 +1,7 @@
 /*
  * A host's half of the protocol over a store in memory.
  */
-#include "plain_host.h"
+#include "tests/unit/fixture/requests.h"
 
 #include "core/check.h"
 #include "core/key_page.h"
@@ -19,40 +19,32 @@
 static void a_host_of_no_configuration_knows_nothing_but_itself(void **state)
 {
     (void)state;
-    struct host host = {.now_ns = START_NS};
-    struct store_txn *txn;
-    const struct store_options store_options = {.path = "", .sync = true};
-    struct replica_options options = {.incarnation = 9, .cluster = &cluster};
-    make_cluster();
-    CHECK(store_memory_open(&host.store, &store_options) == AREG_OK);
-    CHECK(host_id_parse("s9", &options.host));
-    CHECK(store_begin(host.store, STORE_WRITE, &txn) == AREG_OK);
-    assert_int_equal(replica_create(&host.replica, &options, txn), AREG_OK);
-    CHECK(store_commit(txn) == AREG_OK);
-    assert_int_equal(write_one(&host, put_of(0, "k", tag_of(1), 10)), REPLY_UNKNOWN_CONFIG);
-    struct request request = request_of(MESSAGE_HINT, 0, "");
-    read_one(&host, &request);
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 9);
+    assert_int_equal(write_one(&host, put_to(0, "k", tag_of(1), 10)), REPLY_UNKNOWN_CONFIG);
+    struct request request = request_to(MESSAGE_HINT, 0, "");
+    read_one(&host, request);
     assert_int_equal(reply.status, REPLY_UNKNOWN_CONFIG);
     assert_int_equal(reply.next.status, LINK_NONE);
     request.kind = MESSAGE_HELLO;
-    read_one(&host, &request);
+    read_one(&host, request);
     assert_string_equal(reply.hello.host.text, "s9");
-    assert_int_equal(counters_of(&host).memberships, 0);
-    close_host(&host);
+    assert_int_equal(test_host_counters(&host).memberships, 0);
+    test_host_close(&host);
 }
 
 static void a_foreign_configuration_is_unknown_and_nothing_is_stored(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 1); /* "s2": shards 0 and 1, not 2 */
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 2); /* "s2": shards 0 and 1, not 2 */
     struct request foreign[4];
-    foreign[0] = put_of(2, "copy", tag_of(1), 10);
-    foreign[1] = put_of(0, "k", tag_of(1), 10);
+    foreign[0] = put_to(2, "copy", tag_of(1), 10);
+    foreign[1] = put_to(0, "k", tag_of(1), 10);
     foreign[1].shard = 1;
-    foreign[2] = put_of(0, "k", tag_of(1), 10);
+    foreign[2] = put_to(0, "k", tag_of(1), 10);
     foreign[2].shard = 99;
-    foreign[3] = put_of(0, "k", tag_of(1), 10);
+    foreign[3] = put_to(0, "k", tag_of(1), 10);
     foreign[3].config.bytes[5] ^= 1;
     for (unsigned i = 0; i < 4; i++) {
         assert_int_equal(write_one(&host, foreign[i]), REPLY_UNKNOWN_CONFIG);
@@ -61,126 +53,120 @@ static void a_foreign_configuration_is_unknown_and_nothing_is_stored(void **stat
         assert_int_equal(reply.kind, MESSAGE_PUT_DATA);
         foreign[i].kind = MESSAGE_GET_TAG;
         foreign[i].payload = (struct slice){0};
-        read_one(&host, &foreign[i]);
+        read_one(&host, foreign[i]);
         assert_int_equal(reply.status, REPLY_UNKNOWN_CONFIG);
         foreign[i].kind = MESSAGE_CONFIRM;
         foreign[i].confirm.tag = tag_of(1);
         write_one(&host, foreign[i]);
     }
-    assert_int_equal(write_one(&host, put_of(1, "k", tag_of(1), 10)), REPLY_OK);
-    struct store_txn *txn;
-    struct store_stats stats;
-    CHECK(store_begin(host.store, STORE_READ, &txn) == AREG_OK);
-    CHECK(store_stats_get(txn, &stats) == AREG_OK);
-    store_abort(txn);
-    assert_int_equal(stats.register_count, 1);
-    close_host(&host);
+    assert_int_equal(write_one(&host, put_to(1, "k", tag_of(1), 10)), REPLY_OK);
+    assert_int_equal(test_host_stats(&host).register_count, 1);
+    test_host_close(&host);
 }
 
 static void a_greeting_says_who_it_is_and_what_the_cluster_is(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 3);
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 4);
     struct request request = {.kind = MESSAGE_HELLO, .op = 9};
-    read_one(&host, &request);
+    read_one(&host, request);
     assert_int_equal(reply.status, REPLY_OK);
     assert_int_equal(reply.op, 9);
     assert_string_equal(reply.hello.host.text, "s4");
-    assert_int_equal(reply.hello.incarnation, 77);
+    assert_int_equal(reply.hello.incarnation, 104);
     assert_int_equal(reply.hello.version_min, PROTOCOL_VERSION);
     assert_int_equal(reply.payload.bytes, 0);
     request.hello.wants_cluster = true;
-    read_one(&host, &request);
+    read_one(&host, request);
     static struct cluster decoded;
     assert_int_equal(cluster_decode(reply.payload, &decoded), AREG_OK);
     assert_true(config_id_equal(decoded.digest, cluster.digest));
-    slice_unref(&reply.payload);
-    close_host(&host);
+    test_host_close(&host);
 }
 
 static void what_does_not_belong_is_invalid(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 0);
-    struct request request = put_of(0, "k", tag_of(1), 10);
-    read_one(&host, &request);
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 1);
+    struct request request = put_to(0, "k", tag_of(1), 10);
+    read_one(&host, request);
     assert_int_equal(reply.status, REPLY_INVALID);
-    request = request_of(MESSAGE_GET_TAG, 0, "k");
+    request = request_to(MESSAGE_GET_TAG, 0, "k");
     assert_int_equal(write_one(&host, request), REPLY_INVALID);
-    request = request_of(MESSAGE_STATUS, 0, "");
-    read_one(&host, &request);
+    request = request_to(MESSAGE_STATUS, 0, "");
+    read_one(&host, request);
     assert_int_equal(reply.status, REPLY_INVALID);
-    request = put_of(0, "k", tag_of(1), 10);
+    request = put_to(0, "k", tag_of(1), 10);
     request.put_data.entry.fragment_checksum ^= 1;
     assert_int_equal(write_one(&host, request), REPLY_INVALID);
-    assert_int_equal(counters_of(&host).invalid, 1);
+    assert_int_equal(test_host_counters(&host).invalid, 1);
     assert_int_equal(list(&host, 0, "k")->entry_count, 0);
-    close_host(&host);
+    test_host_close(&host);
 }
 
 static void shards_and_pools_are_kept_apart(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 0);
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 1);
     for (uint32_t shard = 0; shard < 3; shard++)
-        assert_int_equal(write_one(&host, put_of(shard, "k", tag_of(10 + shard), 10)), REPLY_OK);
+        assert_int_equal(write_one(&host, put_to(shard, "k", tag_of(10 + shard), 10)), REPLY_OK);
     for (uint32_t shard = 0; shard < 3; shard++) {
         const struct data_reply *data = list(&host, shard, "k");
         assert_int_equal(data->entry_count, 1);
         assert_true(tag_equal(data->entries[0].tag, tag_of(10 + shard)));
     }
-    close_host(&host);
+    test_host_close(&host);
 }
 
 static void damage_is_counted_when_it_is_met(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 0);
-    write_one(&host, put_of(0, "k", tag_of(1), 1000));
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 1);
+    write_one(&host, put_to(0, "k", tag_of(1), 1000));
     assert_int_equal(store_memory_rot(host.store, 1, slice_borrow("k", 1), tag_of(1), 5), AREG_OK);
-    struct request request = request_of(MESSAGE_GET_DATA, 0, "k");
+    struct request request = request_to(MESSAGE_GET_DATA, 0, "k");
     request.get_data.want = WANT_NEWEST;
-    read_one(&host, &request);
+    read_one(&host, request);
     assert_false(reply.data.has_fragment);
     assert_int_equal(reply.data.entries[0].flags, ENTRY_DAMAGED);
-    assert_int_equal(counters_of(&host).damaged, 1);
-    close_host(&host);
+    assert_int_equal(test_host_counters(&host).damaged, 1);
+    test_host_close(&host);
 }
 
 static void a_full_host_refuses_values_and_takes_deletes_and_confirmations(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 0);
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 1);
     for (uint64_t z = 1; z <= 3; z++)
-        write_one(&host, put_of(0, "k", tag_of(z), 1000));
-    struct request get_tag = request_of(MESSAGE_GET_TAG, 0, "k");
-    read_one(&host, &get_tag);
+        write_one(&host, put_to(0, "k", tag_of(z), 1000));
+    struct request get_tag = request_to(MESSAGE_GET_TAG, 0, "k");
+    read_one(&host, get_tag);
     assert_false(reply.tag.is_full);
     store_set_quota(host.store, 1, 0);
-    read_one(&host, &get_tag);
+    read_one(&host, get_tag);
     assert_true(reply.tag.is_full);
     assert_true(tag_equal(reply.tag.newest, tag_of(3)));
-    assert_int_equal(counters_of(&host).full, 0); /* it might be a delete */
+    assert_int_equal(test_host_counters(&host).full, 0); /* it might be a delete */
     get_tag.get_tag.fragment_bytes = 1000;
-    read_one(&host, &get_tag);
+    read_one(&host, get_tag);
     assert_true(reply.tag.is_full);
-    assert_int_equal(counters_of(&host).full, 1);
-    assert_int_equal(write_one(&host, put_of(0, "k", tag_of(4), 1000)), REPLY_FULL);
-    assert_int_equal(counters_of(&host).full, 2);
-    assert_int_equal(write_one(&host, put_of(0, "k", tag_of(3), 1000)), REPLY_OK); /* it has that one */
-    struct request del = put_of(0, "k", tag_of(5), 0);
+    assert_int_equal(test_host_counters(&host).full, 1);
+    assert_int_equal(write_one(&host, put_to(0, "k", tag_of(4), 1000)), REPLY_FULL);
+    assert_int_equal(test_host_counters(&host).full, 2);
+    assert_int_equal(write_one(&host, put_to(0, "k", tag_of(3), 1000)), REPLY_OK); /* it has that one */
+    struct request del = put_to(0, "k", tag_of(5), 0);
     del.put_data.entry.flags = ENTRY_TOMBSTONE;
     assert_int_equal(write_one(&host, del), REPLY_OK);
-    write_one(&host, confirm_of(0, "k", tag_of(5)));
-    pass(&host, 2 * GRACE_NS);
+    write_one(&host, confirm_to(0, "k", tag_of(5)));
+    test_host_pass(&host, 2 * GRACE_NS);
     assert_int_equal(list(&host, 0, "k")->entry_count, 1);
     assert_int_equal(reply.data.entries[0].flags, ENTRY_TOMBSTONE);
-    close_host(&host);
+    test_host_close(&host);
 }
 
 /* ---------------------------------------------------------------- key listings */
@@ -206,17 +192,17 @@ static uint64_t keys_of(const struct slice *payload)
 static void pages_hold_the_keys_after_a_place_in_order(void **state)
 {
     (void)state;
-    struct host host;
+    struct test_host host;
     struct random_source random = test_random();
     uint64_t there = 0;
-    open_host(&host, 0);
+    open_host(&host, TWO_POOLS, 1);
     for (unsigned index = 0; index < 64; index++) {
         if (random_below(&random, 3) == 0)
             continue;
         const char key[3] = {(char)('a' + index / 8), (char)('a' + index % 8), 0};
         there |= UINT64_C(1) << index;
-        write_one(&host, put_of(1, key, tag_of(1), 10)); /* only the newest entry is listed */
-        struct request put = put_of(1, key, tag_of(index + 2), index % 5 ? 10 : 0);
+        write_one(&host, put_to(1, key, tag_of(1), 10)); /* only the newest entry is listed */
+        struct request put = put_to(1, key, tag_of(index + 2), index % 5 ? 10 : 0);
         put.put_data.entry.flags = index % 5 ? 0 : ENTRY_TOMBSTONE;
         assert_int_equal(write_one(&host, put), REPLY_OK);
     }
@@ -232,40 +218,39 @@ static void pages_hold_the_keys_after_a_place_in_order(void **state)
             uint64_t first = 0;
             for (uint32_t i = 0; i < key_count_max && (expected & ~first); i++)
                 first |= (expected & ~first) & -(expected & ~first);
-            struct request request = request_of(MESSAGE_LIST_KEYS, 1, "");
+            struct request request = request_to(MESSAGE_LIST_KEYS, 1, "");
             request.list_keys = (struct list_keys){.prefix = slice_borrow(prefix_text, prefix ? 1 : 0),
                                                    .after = slice_borrow(after_text, after ? 2 : 0),
                                                    .key_count_max = key_count_max};
-            read_one(&host, &request);
+            read_one(&host, request);
             assert_int_equal(reply.status, REPLY_OK);
             assert_int_equal(keys_of(&reply.payload), first);
             assert_int_equal(reply.keys.has_more, first != expected);
-            slice_unref(&reply.payload);
         }
     }
-    close_host(&host);
+    test_host_close(&host);
 }
 
 static void a_page_ends_at_its_limit_of_bytes(void **state)
 {
     (void)state;
-    struct host host;
+    struct test_host host;
     char key[AREG_KEY_BYTES_MAX + 1];
-    open_host(&host, 0);
+    open_host(&host, TWO_POOLS, 1);
     for (unsigned i = 0; i < 400; i++) {
         memset(key, 'x', sizeof key);
         snprintf(key, sizeof key, "%04u", i);
         key[4] = 'x';
         key[AREG_KEY_BYTES_MAX] = 0;
-        write_one(&host, put_of(0, key, tag_of(1), 1));
+        write_one(&host, put_to(0, key, tag_of(1), 1));
     }
     unsigned found = 0;
     bool has_more = true;
     struct slice after = {0};
     while (has_more) {
-        struct request request = request_of(MESSAGE_LIST_KEYS, 0, "");
+        struct request request = request_to(MESSAGE_LIST_KEYS, 0, "");
         request.list_keys = (struct list_keys){.after = after, .key_count_max = KEY_PAGE_COUNT_MAX};
-        read_one(&host, &request);
+        read_one(&host, request);
         assert_true(reply.payload.bytes <= KEY_PAGE_BYTES_MAX);
         struct bytes_reader reader = bytes_reader_on(reply.payload.at, reply.payload.bytes);
         struct listed_key listed;
@@ -274,11 +259,10 @@ static void a_page_ends_at_its_limit_of_bytes(void **state)
         slice_unref(&after);
         after = slice_copy(listed.key);
         has_more = reply.keys.has_more;
-        slice_unref(&reply.payload);
     }
     slice_unref(&after);
     assert_int_equal(found, 400);
-    close_host(&host);
+    test_host_close(&host);
 }
 
 /* ---------------------------------------------------------------- transactions that do not come off */
@@ -326,7 +310,7 @@ static unsigned random_batch(struct random_source *random, struct request *reque
         const struct tag tag = {1 + random_below(random, 40), 1 + random_below(random, 2)};
         /* What is confirmed is remembered whatever becomes of the transaction, so it must come first to make no
          * difference. (One buffer serves all values: they are empty.) */
-        requests[i] = i < count / 3 ? confirm_of(shard, keys[i], tag) : put_of(shard, keys[i], tag, 0);
+        requests[i] = i < count / 3 ? confirm_to(shard, keys[i], tag) : put_to(shard, keys[i], tag, 0);
     }
     return count;
 }
@@ -336,10 +320,10 @@ static void what_was_aborted_and_repeated_is_as_if_done_once(void **state)
     (void)state;
     struct random_source random = test_random();
     for (unsigned run = 0; run < 20; run++) {
-        struct host once, often;
+        struct test_host once, often;
         static struct dump a, b;
-        open_host(&once, 0);
-        open_host(&often, 0);
+        open_host(&once, TWO_POOLS, 1);
+        open_host(&often, TWO_POOLS, 1);
         for (unsigned turn = 0; turn < 200; turn++) {
             struct request requests[8];
             char keys[8][4];
@@ -350,21 +334,21 @@ static void what_was_aborted_and_repeated_is_as_if_done_once(void **state)
             write_all(&often, requests, count, true);
             once.now_ns = often.now_ns = once.now_ns + random_below(&random, 40 * MS);
             if (replica_wake_ns(once.replica) <= once.now_ns) {
-                tick(&once, true);
+                test_host_tick(&once, true);
                 if (random_below(&random, 2))
-                    tick(&often, false);
-                tick(&often, true);
+                    test_host_tick(&often, false);
+                test_host_tick(&often, true);
             }
             dump_store(once.store, &a);
             dump_store(often.store, &b);
             assert_int_equal(a.bytes, b.bytes);
             assert_memory_equal(a.at, b.at, a.bytes);
         }
-        const struct replica_counters x = counters_of(&once);
-        const struct replica_counters y = counters_of(&often);
+        const struct replica_counters x = test_host_counters(&once);
+        const struct replica_counters y = test_host_counters(&often);
         assert_memory_equal(&x, &y, sizeof x);
-        close_host(&once);
-        close_host(&often);
+        test_host_close(&once);
+        test_host_close(&often);
     }
 }
 

@@ -1,5 +1,5 @@
 /* What a host drops of superseded entries, and when; records that do not decode. */
-#include "plain_host.h"
+#include "tests/unit/fixture/requests.h"
 
 #include "core/check.h"
 #include "core/key_page.h"
@@ -13,109 +13,102 @@
 
 #include <cmocka.h>
 
-static void crash(struct host *host)
-{
-    replica_destroy(host->replica);
-    store_memory_crash(host->store);
-    start(host, 0);
-}
-
 /* ---------------------------------------------------------------- sweeping */
 
 static void superseded_entries_stay_for_the_grace_time_and_then_go(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 0);
-    pass(&host, GRACE_NS);
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 1);
+    test_host_pass(&host, GRACE_NS);
     assert_int_equal(replica_wake_ns(host.replica), UINT64_MAX);
     for (uint64_t z = 1; z <= 3; z++)
-        write_one(&host, put_of(0, "k", tag_of(z), 100));
-    write_one(&host, confirm_of(0, "k", tag_of(3)));
+        write_one(&host, put_to(0, "k", tag_of(z), 100));
+    write_one(&host, confirm_to(0, "k", tag_of(3)));
     assert_int_equal(replica_wake_ns(host.replica), host.now_ns + GRACE_NS);
-    pass(&host, GRACE_NS - 1);
+    test_host_pass(&host, GRACE_NS - 1);
     assert_int_equal(list(&host, 0, "k")->entry_count, 3);
-    pass(&host, 1);
+    test_host_pass(&host, 1);
     assert_int_equal(list(&host, 0, "k")->entry_count, 1);
     assert_true(tag_equal(reply.data.entries[0].tag, tag_of(3)));
     assert_true(tag_equal(reply.data.confirmed, tag_of(3)));
     assert_true(tag_equal(reply.data.trimmed, tag_of(2)));
-    assert_int_equal(counters_of(&host).trims, 2);
+    assert_int_equal(test_host_counters(&host).trims, 2);
     assert_int_equal(replica_wake_ns(host.replica), UINT64_MAX);
-    close_host(&host);
+    test_host_close(&host);
 }
 
 static void a_late_put_below_what_is_confirmed_goes_after_the_grace_time(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 0);
-    write_one(&host, put_of(0, "k", tag_of(5), 100));
-    write_one(&host, confirm_of(0, "k", tag_of(5)));
-    pass(&host, 2 * GRACE_NS);
-    write_one(&host, put_of(0, "k", tag_of(3), 100));
-    pass(&host, GRACE_NS - 1);
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 1);
+    write_one(&host, put_to(0, "k", tag_of(5), 100));
+    write_one(&host, confirm_to(0, "k", tag_of(5)));
+    test_host_pass(&host, 2 * GRACE_NS);
+    write_one(&host, put_to(0, "k", tag_of(3), 100));
+    test_host_pass(&host, GRACE_NS - 1);
     assert_int_equal(list(&host, 0, "k")->entry_count, 2);
-    pass(&host, 1);
+    test_host_pass(&host, 1);
     assert_int_equal(list(&host, 0, "k")->entry_count, 1);
-    close_host(&host);
+    test_host_close(&host);
 }
 
 static void absurd_confirmations_are_not_remembered(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 0);
-    write_one(&host, put_of(0, "k", tag_of(5), 100));
-    write_one(&host, confirm_of(0, "k", (struct tag){TAG_Z_MAX, 1}));
-    write_one(&host, put_of(0, "k", tag_of(6), 100));
-    pass(&host, 2 * GRACE_NS);
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 1);
+    write_one(&host, put_to(0, "k", tag_of(5), 100));
+    write_one(&host, confirm_to(0, "k", (struct tag){TAG_Z_MAX, 1}));
+    write_one(&host, put_to(0, "k", tag_of(6), 100));
+    test_host_pass(&host, 2 * GRACE_NS);
     assert_int_equal(list(&host, 0, "k")->entry_count, 2);
     assert_true(tag_is_zero(reply.data.confirmed));
-    assert_int_equal(counters_of(&host).invalid, 1);
-    close_host(&host);
+    assert_int_equal(test_host_counters(&host).invalid, 1);
+    test_host_close(&host);
 }
 
 /* A register whose record says that its first entry is superseded. */
-static void leave_superseded(struct host *host, uint32_t shard, const char *key)
+static void leave_superseded(struct test_host *host, uint32_t shard, const char *key)
 {
-    write_one(host, put_of(shard, key, tag_of(1), 100));
-    write_one(host, put_of(shard, key, tag_of(2), 100));
-    write_one(host, confirm_of(shard, key, tag_of(2)));
-    write_one(host, put_of(shard, key, tag_of(3), 100));
+    write_one(host, put_to(shard, key, tag_of(1), 100));
+    write_one(host, put_to(shard, key, tag_of(2), 100));
+    write_one(host, confirm_to(shard, key, tag_of(2)));
+    write_one(host, put_to(shard, key, tag_of(3), 100));
 }
 
 static void what_was_superseded_before_a_crash_is_swept_after_it(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 0);
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 1);
     char key[8];
     for (unsigned i = 0; i < 900; i++) {
         snprintf(key, sizeof key, "k%03u", i);
         leave_superseded(&host, i % 2, key);
         assert_int_equal(list(&host, i % 2, key)->entry_count, 3);
     }
-    crash(&host);
+    test_host_restart(&host);
     /* In steps: one tick does not look at all. */
-    tick(&host, true);
+    test_host_tick(&host, true);
     assert_true(replica_wake_ns(host.replica) < UINT64_MAX);
-    pass(&host, 4 * GRACE_NS);
+    test_host_pass(&host, 4 * GRACE_NS);
     for (unsigned i = 0; i < 900; i++) {
         snprintf(key, sizeof key, "k%03u", i);
         assert_int_equal(list(&host, i % 2, key)->entry_count, 2);
         assert_true(tag_equal(reply.data.entries[0].tag, tag_of(2)));
     }
     assert_int_equal(replica_wake_ns(host.replica), UINT64_MAX);
-    close_host(&host);
+    test_host_close(&host);
 }
 
-static void fill_the_sweep(struct host *host)
+static void fill_the_sweep(struct test_host *host)
 {
     char key[16];
     for (unsigned i = 0; i < SWEEP_PENDING_MAX; i++) {
         snprintf(key, sizeof key, "nothing%u", i);
-        write_one(host, confirm_of(0, key, tag_of(1)));
+        write_one(host, confirm_to(0, key, tag_of(1)));
     }
 }
 
@@ -124,32 +117,32 @@ static void when_too_many_wait_a_scan_finds_the_rest(void **state)
     (void)state;
     /* The queue overflows while no scan is running, or after the running scan has passed. */
     for (unsigned during = 0; during <= 1; during++) {
-        struct host host;
+        struct test_host host;
         char key[8];
-        open_host(&host, 0);
-        write_one(&host, put_of(0, "a", tag_of(5), 100));
-        write_one(&host, confirm_of(0, "a", tag_of(5)));
-        pass(&host, 2 * GRACE_NS);
+        open_host(&host, TWO_POOLS, 1);
+        write_one(&host, put_to(0, "a", tag_of(5), 100));
+        write_one(&host, confirm_to(0, "a", tag_of(5)));
+        test_host_pass(&host, 2 * GRACE_NS);
         for (unsigned i = 0; i < 600; i++) {
             snprintf(key, sizeof key, "k%03u", i);
-            write_one(&host, put_of(0, key, tag_of(1), 1));
+            write_one(&host, put_to(0, key, tag_of(1), 1));
         }
         if (during) {
-            crash(&host);
-            tick(&host, true);
+            test_host_restart(&host);
+            test_host_tick(&host, true);
         }
         fill_the_sweep(&host);
-        write_one(&host, put_of(0, "a", tag_of(3), 100));
+        write_one(&host, put_to(0, "a", tag_of(3), 100));
         assert_int_equal(list(&host, 0, "a")->entry_count, 2);
-        pass(&host, 10 * GRACE_NS);
+        test_host_pass(&host, 10 * GRACE_NS);
         assert_int_equal(list(&host, 0, "a")->entry_count, 1);
         assert_int_equal(replica_wake_ns(host.replica), UINT64_MAX);
-        close_host(&host);
+        test_host_close(&host);
     }
 }
 
 /* The record of "k1" in shard 0 does not decode any more. */
-static void damage_k1(struct host *host)
+static void damage_k1(struct test_host *host)
 {
     struct store_txn *txn;
     uint8_t *room;
@@ -163,15 +156,15 @@ static void damage_k1(struct host *host)
 static void the_key_of_a_record_that_does_not_decode_is_listed(void **state)
 {
     (void)state;
-    struct host host;
-    open_host(&host, 0);
-    write_one(&host, put_of(0, "k0", tag_of(1), 10));
-    write_one(&host, put_of(0, "k1", tag_of(1), 10));
-    write_one(&host, put_of(0, "k2", tag_of(1), 10));
+    struct test_host host;
+    open_host(&host, TWO_POOLS, 1);
+    write_one(&host, put_to(0, "k0", tag_of(1), 10));
+    write_one(&host, put_to(0, "k1", tag_of(1), 10));
+    write_one(&host, put_to(0, "k2", tag_of(1), 10));
     damage_k1(&host);
-    struct request request = request_of(MESSAGE_LIST_KEYS, 0, "");
+    struct request request = request_to(MESSAGE_LIST_KEYS, 0, "");
     request.list_keys.key_count_max = KEY_PAGE_COUNT_MAX;
-    read_one(&host, &request);
+    read_one(&host, request);
     struct bytes_reader reader = bytes_reader_on(reply.payload.at, reply.payload.bytes);
     for (unsigned i = 0; i < 3; i++) {
         const char key[2] = {'k', (char)('0' + i)};
@@ -182,31 +175,30 @@ static void the_key_of_a_record_that_does_not_decode_is_listed(void **state)
         assert_false(listed.is_tombstone);
     }
     assert_true(bytes_reader_is_done(&reader));
-    slice_unref(&reply.payload);
-    close_host(&host);
+    test_host_close(&host);
 }
 
 static void a_record_that_does_not_decode_is_no_reason_to_leave_other_shards(void **state)
 {
     (void)state;
-    struct host host;
+    struct test_host host;
     struct store_txn *txn;
-    open_host(&host, 0);
+    open_host(&host, TWO_POOLS, 1);
     leave_superseded(&host, 0, "k1");
     leave_superseded(&host, 1, "k2");
     damage_k1(&host);
-    const struct request get_tag = request_of(MESSAGE_GET_TAG, 0, "k1");
+    const struct request get_tag = request_to(MESSAGE_GET_TAG, 0, "k1");
     CHECK(store_begin(host.store, STORE_READ, &txn) == AREG_OK);
     assert_int_equal(replica_read(host.replica, txn, &get_tag, &reply), AREG_ECORRUPT);
     store_abort(txn);
     for (unsigned crashed = 0; crashed <= 1; crashed++) {
-        pass(&host, 3 * GRACE_NS);
+        test_host_pass(&host, 3 * GRACE_NS);
         assert_int_equal(list(&host, 1, "k2")->entry_count, 2 - crashed);
         assert_int_equal(replica_wake_ns(host.replica), UINT64_MAX);
-        crash(&host);
-        write_one(&host, confirm_of(1, "k2", tag_of(3)));
+        test_host_restart(&host);
+        write_one(&host, confirm_to(1, "k2", tag_of(3)));
     }
-    close_host(&host);
+    test_host_close(&host);
 }
 
 int main(void)

@@ -1,5 +1,5 @@
 /* Configurations that are retired on a host: what they answer, and how their data is deleted. */
-#include "changing_host.h"
+#include "tests/unit/fixture/requests.h"
 
 #include "server/replica/replica.h"
 #include "tests/unit/seed.h"
@@ -9,42 +9,14 @@
 
 #include <cmocka.h>
 
-static void tick(struct host *host, bool commits)
+/* The host gets ticks until it wants no more. */
+static void rest(struct test_host *host)
 {
-    struct store_txn *txn;
-    CHECK(store_begin(host->store, STORE_WRITE, &txn) == AREG_OK);
-    CHECK(replica_tick(host->replica, txn, host->now_ns) == AREG_OK);
-    if (commits)
-        CHECK(store_commit(txn) == AREG_OK);
-    else
-        store_abort(txn);
-    replica_settle(host->replica, commits);
+    test_host_pass(host, 1000 * GRACE_NS);
+    CHECK(replica_wake_ns(host->replica) == UINT64_MAX);
 }
 
-/* Ticks come when they are wanted, until none is. */
-static unsigned rest(struct host *host)
-{
-    unsigned ticks = 0;
-    for (; replica_wake_ns(host->replica) != UINT64_MAX; ticks++) {
-        if (replica_wake_ns(host->replica) > host->now_ns)
-            host->now_ns = replica_wake_ns(host->replica);
-        tick(host, true);
-        CHECK(ticks < 100000);
-    }
-    return ticks;
-}
-
-static uint64_t register_count(struct host *host)
-{
-    struct store_stats stats;
-    struct store_txn *txn;
-    CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
-    CHECK(store_stats_get(txn, &stats) == AREG_OK);
-    store_abort(txn);
-    return stats.register_count;
-}
-
-static void fill(struct host *host, const struct described *c, unsigned count)
+static void fill(struct test_host *host, const struct described *c, unsigned count)
 {
     char keys[100][8];
     struct request requests[100];
@@ -61,7 +33,7 @@ static void fill(struct host *host, const struct described *c, unsigned count)
 /* ---------------------------------------------------------------- retiring */
 
 /* Send every kind of request about the configuration, and expect RETIRED. */
-static void expect_retired(struct host *host, const struct described *c, const struct described *final)
+static void expect_retired(struct test_host *host, const struct described *c, const struct described *final)
 {
     static struct described d;
     describe_next(&d, &c->config, "rs:3,1", HOSTS, 77);
@@ -87,8 +59,8 @@ static void a_retired_configuration_answers_nothing_but_where_to_go(void **state
 {
     (void)state;
     static struct described d, e;
-    struct host host;
-    open_host(&host, 1);
+    struct test_host host;
+    open_host(&host, ONE_POOL, 1);
     describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
     describe_next(&e, &d.config, "rs:3,1", HOSTS, 0);
     fill(&host, &genesis[0], 10);
@@ -110,18 +82,18 @@ static void a_retired_configuration_answers_nothing_but_where_to_go(void **state
     expect_next(LINK_NONE, NULL);
     assert_int_equal(read_one(&host, request_of(MESSAGE_HINT, &e)), REPLY_OK);
     expect_next(LINK_FINALIZED, &e);
-    assert_int_equal(counters_of(&host).retired, 2);
-    assert_int_equal(counters_of(&host).memberships, 4);
-    assert_int_equal(register_count(&host), 0);
-    close_host(&host);
+    assert_int_equal(test_host_counters(&host).retired, 2);
+    assert_int_equal(test_host_counters(&host).memberships, 4);
+    assert_int_equal(test_host_stats(&host).register_count, 0);
+    test_host_close(&host);
 }
 
 static void what_has_not_been_committed_has_not_been_retired(void **state)
 {
     (void)state;
     static struct described d;
-    struct host host;
-    open_host(&host, 1);
+    struct test_host host;
+    open_host(&host, ONE_POOL, 1);
     rest(&host);
     describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
     fill(&host, &genesis[0], 10);
@@ -130,19 +102,19 @@ static void what_has_not_been_committed_has_not_been_retired(void **state)
     assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &genesis[0])), REPLY_OK);
     expect_next(LINK_NONE, NULL);
     assert_true(replica_wake_ns(host.replica) == UINT64_MAX);
-    assert_int_equal(counters_of(&host).retired, 0);
-    crash(&host);
+    assert_int_equal(test_host_counters(&host).retired, 0);
+    test_host_restart(&host);
     rest(&host);
-    assert_int_equal(register_count(&host), 10);
-    close_host(&host);
+    assert_int_equal(test_host_stats(&host).register_count, 10);
+    test_host_close(&host);
 }
 
 static void a_configuration_is_retired_in_the_transaction_in_which_it_was_joined(void **state)
 {
     (void)state;
     static struct described d[2], e, f;
-    struct host host;
-    open_host(&host, 1);
+    struct test_host host;
+    open_host(&host, ONE_POOL, 1);
     describe_next(&d[0], &genesis[0].config, "rs:3,1", HOSTS, 0);
     describe_next(&d[1], &genesis[1].config, "rs:3,1", HOSTS, 0);
     describe_next(&e, &d[0].config, "rs:3,1", OTHERS, 0);
@@ -157,25 +129,25 @@ static void a_configuration_is_retired_in_the_transaction_in_which_it_was_joined
     assert_int_equal(read_one(&host, request_of(MESSAGE_READ_CONFIG, &d[1])), REPLY_OK);
     expect_next(LINK_NONE, NULL);
     assert_int_equal(read_one(&host, request_of(MESSAGE_READ_CONFIG, &f)), REPLY_OK);
-    assert_int_equal(counters_of(&host).retired, 2);
-    close_host(&host);
+    assert_int_equal(test_host_counters(&host).retired, 2);
+    test_host_close(&host);
 }
 
 static void a_host_that_is_no_member_learns_what_is_finalized(void **state)
 {
     (void)state;
     static struct described d;
-    struct host host;
-    open_host(&host, 9);
+    struct test_host host;
+    open_host(&host, ONE_POOL, 9);
     describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
     assert_int_equal(finalize(&host, &d), REPLY_OK);
-    crash(&host);
+    test_host_restart(&host);
     assert_int_equal(read_one(&host, request_of(MESSAGE_HINT, &d)), REPLY_OK);
     expect_next(LINK_FINALIZED, &d);
     assert_int_equal(write_one(&host, put_of(&genesis[0], "k", 1)), REPLY_UNKNOWN_CONFIG);
     expect_next(LINK_FINALIZED, &d);
     assert_int_equal(read_one(&host, request_of(MESSAGE_HINT, &genesis[1])), REPLY_UNKNOWN_CONFIG);
-    close_host(&host);
+    test_host_close(&host);
 }
 
 /* ---------------------------------------------------------------- deleting */
@@ -187,9 +159,9 @@ static void data_of_a_retired_configuration_is_deleted_in_small_steps(void **sta
     (void)state;
     for (unsigned crashes = 0; crashes <= 1; crashes++) {
         static struct described d;
-        struct host host;
+        struct test_host host;
         struct random_source random = test_random();
-        open_host(&host, 1);
+        open_host(&host, ONE_POOL, 1);
         describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
         fill(&host, &genesis[0], MANY);
         fill(&host, &genesis[1], MANY);
@@ -200,23 +172,23 @@ static void data_of_a_retired_configuration_is_deleted_in_small_steps(void **sta
         unsigned ticks = 0;
         for (; replica_wake_ns(host.replica) != UINT64_MAX; ticks++) {
             host.now_ns += GRACE_NS;
-            tick(&host, false);
-            assert_int_equal(register_count(&host), left);
+            test_host_tick(&host, false);
+            assert_int_equal(test_host_stats(&host).register_count, left);
             host.now_ns += GRACE_NS;
-            tick(&host, true);
-            const uint64_t now_left = register_count(&host);
+            test_host_tick(&host, true);
+            const uint64_t now_left = test_host_stats(&host).register_count;
             assert_true(now_left <= left && left - now_left <= DELETED_AT_ONCE_MAX);
             left = now_left;
             if (crashes && random_below(&random, 8) == 0)
-                crash(&host);
+                test_host_restart(&host);
             assert_true(ticks < 1000);
         }
         assert_true(ticks >= MANY / DELETED_AT_ONCE_MAX);
         assert_int_equal(left, 2 * MANY);
         if (!crashes)
-            assert_int_equal(counters_of(&host).registers_deleted, MANY);
+            assert_int_equal(test_host_counters(&host).registers_deleted, MANY);
         assert_int_equal(read_one(&host, request_of(MESSAGE_LIST_KEYS, &d)), REPLY_OK);
-        close_host(&host);
+        test_host_close(&host);
     }
 }
 
@@ -224,18 +196,18 @@ static void what_is_left_of_a_retired_configuration_goes_with_the_next_start(voi
 {
     (void)state;
     static struct described d;
-    struct host host;
-    open_host(&host, 1);
+    struct test_host host;
+    open_host(&host, ONE_POOL, 1);
     describe_next(&d, &genesis[0].config, "rs:3,1", OTHERS, 0);
     fill(&host, &genesis[0], MANY);
     finalize(&host, &d);
     /* With data it stays, and so does the pointer. */
-    crash(&host);
+    test_host_restart(&host);
     expect_retired(&host, &genesis[0], &d);
     rest(&host);
     expect_retired(&host, &genesis[0], &d);
     for (unsigned i = 0; i < 3; i++) {
-        crash(&host);
+        test_host_restart(&host);
         rest(&host);
         /* Genesis does not recreate it either: that would be a member that has lost its data. */
         assert_int_equal(write_one(&host, put_of(&genesis[0], "k", 1)), REPLY_UNKNOWN_CONFIG);
@@ -246,17 +218,17 @@ static void what_is_left_of_a_retired_configuration_goes_with_the_next_start(voi
         struct request prepare = request_of(MESSAGE_PREPARE, &genesis[0]);
         prepare.prepare.ballot.round = 9;
         assert_int_equal(write_one(&host, prepare), REPLY_UNKNOWN_CONFIG);
-        assert_int_equal(counters_of(&host).memberships, 1);
+        assert_int_equal(test_host_counters(&host).memberships, 1);
     }
-    close_host(&host);
+    test_host_close(&host);
 }
 
 static void confirmations_of_what_was_retired_meanwhile_do_no_harm(void **state)
 {
     (void)state;
     static struct described d;
-    struct host host;
-    open_host(&host, 1);
+    struct test_host host;
+    open_host(&host, ONE_POOL, 1);
     describe_next(&d, &genesis[0].config, "rs:3,1", HOSTS, 0);
     join(&host, &d);
     for (unsigned i = 0; i < 2; i++) {
@@ -269,10 +241,10 @@ static void confirmations_of_what_was_retired_meanwhile_do_no_harm(void **state)
     }
     finalize(&host, &d);
     rest(&host);
-    assert_int_equal(register_count(&host), 1);
-    assert_int_equal(counters_of(&host).trims, 2); /* in the new one */
-    assert_int_equal(counters_of(&host).registers_deleted, 1);
-    close_host(&host);
+    assert_int_equal(test_host_stats(&host).register_count, 1);
+    assert_int_equal(test_host_counters(&host).trims, 2); /* in the new one */
+    assert_int_equal(test_host_counters(&host).registers_deleted, 1);
+    test_host_close(&host);
 }
 
 int main(void)
