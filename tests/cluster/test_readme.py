@@ -13,17 +13,21 @@ import harness
 
 SOURCE_DIR = pathlib.Path(__file__).parents[2]
 README = (SOURCE_DIR / "README.md").read_text()
+DOCS_DIR = SOURCE_DIR / "docs"
+
+# The manual must stay short enough to be read. The pages that are made from the product's tables do not count.
+WORD_COUNT_MAX = 33_000
+GENERATED = {DOCS_DIR / "reference" / name for name in ("commands.md", "settings.md", "status.md")}
 
 
-def block(heading, language):
-    """The first code block of a language below a heading."""
-    below = README.split(f"\n## {heading}\n", 1)[1]
-    return re.search(rf"```{language}\n(.*?)```", below, re.DOTALL).group(1)
+def boxes(page, language):
+    """The code blocks of a language in the text of a page."""
+    return re.findall(rf"```{language}\n(.*?)```", page, re.DOTALL)
 
 
 def commands_on_a_cluster():
     """The commands of "Five minutes", except those that build and set the path: the test uses its own build."""
-    lines = block("Five minutes", "sh").splitlines()
+    lines = boxes(README.split("\n## Five minutes\n")[1], "sh")[0].splitlines()
     kept = [line for line in lines if not line.startswith(("./scripts/", "export PATH="))]
     assert len(lines) - len(kept) == 2, lines
     return kept
@@ -32,7 +36,7 @@ def commands_on_a_cluster():
 def console(page):
     """The commands of a page's boxes, each with the lines that it is said to print."""
     commands = []
-    for box in re.findall(r"```console\n(.*?)```", page, re.DOTALL):
+    for box in boxes(page, "console"):
         for line in box.splitlines():
             if line.startswith("$ "):
                 commands.append((line[2:], []))
@@ -94,7 +98,7 @@ class Readme(unittest.TestCase):
 
     def run_page(self, name, page=None):
         """All boxes of a page, or of a version of it, one after the other, in one shell."""
-        commands = console(page or (SOURCE_DIR / "docs" / name).read_text())
+        commands = console(page or (DOCS_DIR / name).read_text())
         lines = ["set +e"]
         for i, (command, _) in enumerate(commands):
             lines += [f"printf '\\n@@ {i}\\n'", command]  # a value may end without a newline
@@ -120,10 +124,10 @@ class Readme(unittest.TestCase):
         harness.must(harness.run(["env", f"MAINPID={host.pid}", *wait]))
 
     def test_the_first_cluster_is_as_its_page_shows(self):
-        page = (SOURCE_DIR / "docs/operate/deploy.md").read_text()
+        page = (DOCS_DIR / "operate/deploy.md").read_text()
         for i in range(1, 7):
             page = page.replace(f"10.0.0.{i}:7600", f"127.0.0.{i}:{harness.free_port()}")
-        genesis, first, sixth = re.findall(r"```conf\n(.*?)```", page, re.DOTALL)
+        genesis, first, sixth = boxes(page, "conf")
         for i in range(1, 6):
             self.start_by_unit(first.replace('"s1"', f'"s{i}"'), genesis)
         self.start_by_unit(sixth, "")
@@ -139,29 +143,58 @@ class Readme(unittest.TestCase):
         notes.unlink()
 
     def test_the_example_in_c_writes_and_reads(self):
-        (self.directory / "app.c").write_text(block("Use from C", "c"))
+        page = (DOCS_DIR / "use/c.md").read_text()
+        (self.directory / "app.c").write_text(boxes(page, "c")[0])
         (self.directory / "build").mkdir()
         (self.directory / "build" / "release").symlink_to(harness.BIN_DIR.parent)
-        result = self.run_script(["unset LD_LIBRARY_PATH", block("Use from C", "sh")])
+        result = self.run_script(["unset LD_LIBRARY_PATH", boxes(page, "sh")[0]])
         self.assertEqual(result.returncode, 0, result.stdout)
         self.assertTrue(result.stdout.rstrip().endswith("hello"), result.stdout)
 
-    def test_the_table_of_pages_is_complete(self):
-        listed = re.findall(r"^\| \[.*?\]\(docs/(.*?)\)", README, re.MULTILINE)
-        self.assertCountEqual(listed, [f"{page.parent.name}/{page.name}" for page in SOURCE_DIR.glob("docs/*/*.md")])
+        (self.directory / "CMakeLists.txt").write_text(boxes(page, "cmake")[0])
+        result = self.run_script(['cmake -B build/app -G Ninja -DCMAKE_PREFIX_PATH="$PWD/build/prefix"',
+                                  "cmake --build build/app"])
+        self.assertEqual(result.returncode, 0, result.stdout)
 
-    def test_reconfiguration_is_as_its_page_shows(self):
+    def test_a_project_can_have_areg_as_a_guest(self):
+        """Only configured, which needs the target: tests/install builds such a project."""
+        page = (DOCS_DIR / "use/c.md").read_text()
+        project, *guests = boxes(page, "cmake")
+        self.assertEqual(len(guests), 2)
+        (self.directory / "app.c").write_text(boxes(page, "c")[0])
+        (self.directory / "areg").symlink_to(SOURCE_DIR)
+        for i, guest in enumerate(guests):
+            (self.directory / "CMakeLists.txt").write_text(re.sub("find_package.*", guest, project))
+            result = self.run_script([f'cmake -B build{i} -G Ninja -DFETCHCONTENT_SOURCE_DIR_AREG="$PWD/areg"'])
+            self.assertEqual(result.returncode, 0, result.stdout)
+
+    def test_the_index_lists_every_page(self):
+        listed = re.findall(r"\]\((.*?)\)", (DOCS_DIR / "README.md").read_text())
+        pages = [str(page.relative_to(DOCS_DIR)) for page in DOCS_DIR.rglob("*.md")]
+        self.assertCountEqual(["README.md", *listed], pages)
+
+    def test_the_manual_is_within_its_limit_of_words(self):
+        pages = {*SOURCE_DIR.glob("*.md"), *DOCS_DIR.rglob("*.md")} - GENERATED
+        self.assertLessEqual(sum(len(page.read_text().split()) for page in pages), WORD_COUNT_MAX)
+
+    def test_the_start_is_as_its_page_shows(self):
+        self.run_page("start.md")
+
+    def test_changes_are_as_their_page_shows(self):
         self.run_page("operate/change.md")
 
-    def test_operations_are_as_their_page_shows(self):
+    def test_monitoring_is_as_its_page_shows(self):
         self.run_page("operate/monitor.md")
+
+    def test_recovery_is_as_its_page_shows(self):
+        self.run_page("operate/recover.md")
 
     def test_experiments_are_as_their_page_shows(self):
         self.run_page("research/experiments.md")
 
     def test_the_commands_of_the_simulators_page_work(self):
-        page = (SOURCE_DIR / "docs" / "research/simulator.md").read_text()
-        lines = "\n".join(re.findall(r"```sh\n(.*?)```", page, re.DOTALL)).splitlines()
+        page = (DOCS_DIR / "research/simulator.md").read_text()
+        lines = "\n".join(boxes(page, "sh")).splitlines()
         planted = [line for line in lines if "--plant " in line]
         self.assertEqual(len(planted), 1)
         result = self.run_script([line for line in lines if line not in planted])
