@@ -4,6 +4,7 @@
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/key.h"
+#include "core/minmax.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -34,10 +35,8 @@ struct client *client_create(const struct client_options *options, uint64_t now_
     client->peers = calloc(2 * HOST_COUNT_MAX, sizeof *client->peers);
     client->operations = calloc(options->inflight_max, sizeof(struct operation *));
     client->free_slots = calloc(options->inflight_max, sizeof *client->free_slots);
-    client->timers.heap = calloc(options->inflight_max, sizeof(struct operation *));
     client->confirmations.items = calloc(CONFIRM_PENDING_MAX, sizeof *client->confirmations.items);
-    if (!client->peers || !client->operations || !client->free_slots || !client->timers.heap ||
-        !client->confirmations.items) {
+    if (!client->peers || !client->operations || !client->free_slots || !client->confirmations.items) {
         client_destroy(client);
         return NULL;
     }
@@ -74,7 +73,7 @@ void client_destroy(struct client *client)
     free(client->hinted_ns);
     free(client->cluster);
     free(client->confirmations.items);
-    free(client->timers.heap);
+    timer_heap_fini(&client->timers);
     free(client->free_slots);
     free(client->operations);
     free(client->peers);
@@ -88,11 +87,11 @@ static struct operation *take_slot(struct client *client)
     if (client->free_count > 0)
         return client->operations[client->free_slots[--client->free_count]];
     CHECK(client->slot_count < client->inflight_max);
-    struct operation *operation = calloc(1, sizeof *operation);
+    const bool has_room = timer_heap_reserve(&client->timers, client->slot_count + 1) == AREG_OK;
+    struct operation *operation = has_room ? calloc(1, sizeof *operation) : NULL;
     if (!operation)
         return NULL;
     ask_init(&operation->ask);
-    operation->timer_index = TIMER_NONE;
     operation->id = client->slot_count;
     client->operations[client->slot_count++] = operation;
     return operation;
@@ -486,13 +485,11 @@ void client_tick(struct client *client, uint64_t now_ns)
 {
     confirm_tick(&client->confirmations, now_ns);
     peer_forget_refusals(client, now_ns);
-    for (;;) {
-        struct operation *operation = timers_first(&client->timers);
-        if (!operation || operation->wake_ns > now_ns)
-            break;
+    while (client->timers.count > 0 && client->timers.at[0].due_ns <= now_ns) {
+        struct operation *operation = client->timers.at[0].subject;
         dispatch_tick(client, operation, now_ns);
         /* By now it has ended, or has a later timer. If it is due again at once, its requests must be taken first. */
-        if (timers_first(&client->timers) == operation && operation->wake_ns <= now_ns)
+        if (client->timers.count > 0 && client->timers.at[0].subject == operation)
             break;
     }
 }
@@ -501,14 +498,8 @@ void client_tick(struct client *client, uint64_t now_ns)
 
 uint64_t client_wake_ns(const struct client *client)
 {
-    uint64_t wake_ns = peer_wake_ns(client);
-    const uint64_t confirm_ns = confirm_wake_ns(&client->confirmations);
-    const struct operation *operation = timers_first(&client->timers);
-    if (confirm_ns < wake_ns)
-        wake_ns = confirm_ns;
-    if (operation && operation->wake_ns < wake_ns)
-        wake_ns = operation->wake_ns;
-    return wake_ns;
+    const uint64_t wake_ns = u64_min(peer_wake_ns(client), confirm_wake_ns(&client->confirmations));
+    return u64_min(wake_ns, timer_heap_due_ns(&client->timers));
 }
 
 bool client_next_send(struct client *client, uint64_t now_ns, struct client_send *send)
@@ -605,13 +596,13 @@ const struct client_counters *client_counters(const struct client *client)
 
 void client_check(const struct client *client)
 {
-    timers_check(&client->timers);
+    timer_heap_check(&client->timers);
     uint32_t in_use = 0;
     for (uint32_t i = 0; i < client->slot_count; i++) {
         const struct operation *operation = client->operations[i];
         in_use += operation->state != OP_FREE;
         const bool is_timed = operation->state != OP_FREE && operation->state != OP_ENDED;
-        CHECK((operation->timer_index != TIMER_NONE) == is_timed);
+        CHECK((operation->timer_place != 0) == is_timed);
     }
     CHECK(in_use == client->inflight_count); /* I12 */
 }

@@ -19,7 +19,6 @@
  *   listing.c      merges the pages of a key listing
  *   sequence.c     the configurations of a shard, as far as this client knows them
  *   peers.c        the hosts and their latency; fetches the cluster map
- *   timers.c       which operation is due next
  *   cut.c          the fragments of a value
  *
  * Comments name invariants (I1 to I12) and schedules (S1 to S19): docs/internals/protocol.md, "What is cited".
@@ -31,6 +30,7 @@
 #include "client/engine/client.h"
 #include "core/hedge.h"
 #include "core/random.h"
+#include "core/timer_heap.h"
 
 /* ---------------------------------------------------------------- peers */
 
@@ -242,11 +242,8 @@ struct operation {
     bool is_ready;  /* on the list of those with requests to send */
     struct operation *ready_next;
     struct operation *done_next;
-    uint64_t wake_ns;
-    unsigned timer_index; /* in the heap; TIMER_NONE: not in it */
+    size_t timer_place; /* 0: it has no timer */
 };
-
-enum { TIMER_NONE = UINT32_MAX };
 
 struct operation_list {
     struct operation *first;
@@ -271,13 +268,6 @@ struct confirmations {
     uint32_t first;
     uint32_t ready; /* items before this index are due now */
     uint32_t end;
-};
-
-/* ---------------------------------------------------------------- timers */
-
-struct timers {
-    struct operation **heap;
-    unsigned count;
 };
 
 /* ---------------------------------------------------------------- the engine */
@@ -333,17 +323,11 @@ struct client {
     struct operation_list ready;
     struct operation_list done;
     struct operation *next_write; /* a write that may begin, because its predecessor has ended; NULL: none */
-    struct timers timers;
+    struct timer_heap timers;     /* their subjects are operations; there is room for every slot */
     struct confirmations confirmations;
     struct client_counters counters;
     struct seen_tag seen_tags[SEEN_TAG_COUNT]; /* by the hash of the key */
 };
-
-/* timers.c */
-void timers_set(struct timers *timers, struct operation *operation, uint64_t wake_ns);
-void timers_remove(struct timers *timers, struct operation *operation);
-struct operation *timers_first(const struct timers *timers); /* NULL: none */
-void timers_check(const struct timers *timers);
 
 /* chain.c */
 void chain_join(struct client *client, struct operation *write);

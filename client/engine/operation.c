@@ -5,6 +5,7 @@
 
 #include "core/ablation.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <stdio.h>
@@ -119,19 +120,18 @@ void operation_close_ask(struct client *client, struct operation *operation)
 
 static uint64_t wake_ns_of(const struct operation *operation)
 {
-    uint64_t wake_ns = operation->deadline_ns;
     if (!operation_is_asking(operation))
-        return wake_ns;
+        return operation->deadline_ns;
     const uint64_t next_ns = operation->ask.config ? operation->ask.wake_ns : operation->again_ns;
-    if (next_ns < wake_ns)
-        wake_ns = next_ns;
-    return operation->hint_ns < wake_ns ? operation->hint_ns : wake_ns;
+    return u64_min(operation->deadline_ns, u64_min(next_ns, operation->hint_ns));
 }
 
 void operation_settle(struct client *client, struct operation *operation)
 {
     CHECK(operation->state != OP_FREE && operation->state != OP_ENDED);
-    timers_set(&client->timers, operation, wake_ns_of(operation));
+    const struct timer timer = {
+        .due_ns = wake_ns_of(operation), .place = &operation->timer_place, .subject = operation};
+    timer_heap_set(&client->timers, &timer);
     if (!operation_is_asking(operation) || operation->ask.due.bits == 0 || operation->is_ready)
         return;
     operation->is_ready = true;
@@ -340,7 +340,7 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     change_state(operation, OP_ENDED);
     outcome->is_decided = operation->decision.view || (operation->source && operation->source->config.is_decided);
     release_means(operation);
-    timers_remove(&client->timers, operation);
+    timer_heap_remove(&client->timers, &operation->timer_place);
     outcome->error = error;
     if (error != AREG_OK)
         drop_pieces(outcome);

@@ -8,7 +8,7 @@
 #ifndef LAB_LOAD_LOAD_H
 #define LAB_LOAD_LOAD_H
 
-#include "lab/load/histogram.h"
+#include "core/histogram.h"
 #include "lab/load/key_choice.h"
 
 #include <areg.h>

@@ -8,10 +8,12 @@
  * take less than a second, are not modelled. Neither is client traffic, for which the rate limit leaves room.
  */
 #include "core/check.h"
-#include "lab/scale/agenda.h"
+#include "core/minmax.h"
+#include "core/timer_heap.h"
 #include "lab/scale/field.h"
 #include "lab/scale/study.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,10 +45,14 @@ struct gate {
 };
 
 enum event_kind { EVENT_ARRIVED, EVENT_STORED };
+/* The words of an event's timer. */
+enum { WORD_KIND, WORD_WORKER, WORD_SLOT, WORD_OTHER };
 
 struct recovery {
     const struct scale_options *options;
-    struct agenda agenda;
+    struct timer_heap events;
+    uint64_t planned_count; /* events of one instant happen in the order of their planning */
+    uint64_t now_ns;
     struct gate *gates;
     unsigned worker_count;
     struct shard_worker *workers;
@@ -63,25 +69,23 @@ static uint64_t gate_ns(const struct recovery *recovery, double bytes)
 }
 
 /* Queue one portion at the sender's rate limiter, and plan its arrival at the receiver. */
-static void send(struct recovery *recovery, uint16_t from, uint32_t worker, unsigned slot, enum event_kind kind,
-                 unsigned other)
+static void send(struct recovery *recovery, uint16_t from, uint32_t worker, unsigned slot, unsigned other)
 {
     const double bytes = recovery->workers[worker].fragment_bytes;
     struct gate *gate = &recovery->gates[from];
-    const uint64_t now_ns = recovery->agenda.now_ns;
-    gate->sends_until_ns = (gate->sends_until_ns > now_ns ? gate->sends_until_ns : now_ns) + gate_ns(recovery, bytes);
+    gate->sends_until_ns = u64_max(gate->sends_until_ns, recovery->now_ns) + gate_ns(recovery, bytes);
     gate->sent_bytes += bytes;
-    agenda_plan(&recovery->agenda, gate->sends_until_ns + recovery->options->delay_max_ns,
-                (struct agenda_event){.kind = kind, .subject = worker, .part = slot, .detail = other});
+    const struct timer event = {.due_ns = gate->sends_until_ns + recovery->options->delay_max_ns,
+                                .tie = recovery->planned_count++,
+                                .words = {EVENT_ARRIVED, worker, slot, other}};
+    timer_heap_set(&recovery->events, &event);
 }
 
 /* Queue bytes at the receiver's rate limiter. Returns when all of them are received. */
 static uint64_t receive(struct recovery *recovery, uint16_t at, double bytes)
 {
     struct gate *gate = &recovery->gates[at];
-    const uint64_t now_ns = recovery->agenda.now_ns;
-    gate->receives_until_ns =
-        (gate->receives_until_ns > now_ns ? gate->receives_until_ns : now_ns) + gate_ns(recovery, bytes);
+    gate->receives_until_ns = u64_max(gate->receives_until_ns, recovery->now_ns) + gate_ns(recovery, bytes);
     gate->received_bytes += bytes;
     return gate->receives_until_ns;
 }
@@ -94,32 +98,37 @@ static void begin_portion(struct recovery *recovery, uint32_t index)
     const unsigned slot = worker->portions_begun++ % PORTIONS_UNDER_WAY;
     worker->missing[slot] = worker->source_count + worker->other_count;
     for (unsigned i = 0; i < worker->source_count; i++)
-        send(recovery, worker->sources[i], index, slot, EVENT_ARRIVED, PLACEMENT_NOBODY);
+        send(recovery, worker->sources[i], index, slot, PLACEMENT_NOBODY);
 }
 
 static void end_portion(struct recovery *recovery, uint32_t index)
 {
     struct shard_worker *worker = &recovery->workers[index];
     if (++worker->portions_ended == PORTION_COUNT && --recovery->open_workers[worker->shard] == 0)
-        recovery->whole_ns[recovery->whole_count++] = recovery->agenda.now_ns;
+        recovery->whole_ns[recovery->whole_count++] = recovery->now_ns;
     begin_portion(recovery, index);
 }
 
-static void happen(struct recovery *recovery, const struct agenda_event *event)
+static void happen(struct recovery *recovery, struct timer event)
 {
-    struct shard_worker *worker = &recovery->workers[event->subject];
-    if (event->kind == EVENT_ARRIVED) {
-        const uint16_t at = event->detail == PLACEMENT_NOBODY ? worker->host : worker->others[event->detail];
-        const uint64_t at_ns = receive(recovery, at, worker->fragment_bytes);
-        agenda_plan(&recovery->agenda, at_ns,
-                    (struct agenda_event){.kind = EVENT_STORED, .subject = event->subject, .part = event->part});
+    const uint32_t index = event.words[WORD_WORKER];
+    const uint32_t slot = event.words[WORD_SLOT];
+    const uint32_t other = event.words[WORD_OTHER];
+    struct shard_worker *worker = &recovery->workers[index];
+    recovery->now_ns = event.due_ns;
+    if (event.words[WORD_KIND] == EVENT_ARRIVED) {
+        const uint16_t at = other == PLACEMENT_NOBODY ? worker->host : worker->others[other];
+        event.due_ns = receive(recovery, at, worker->fragment_bytes);
+        event.tie = recovery->planned_count++;
+        event.words[WORD_KIND] = EVENT_STORED;
+        timer_heap_set(&recovery->events, &event);
         return;
     }
-    if (--worker->missing[event->part] == worker->other_count)
+    if (--worker->missing[slot] == worker->other_count)
         for (unsigned i = 0; i < worker->other_count; i++)
-            send(recovery, worker->host, event->subject, event->part, EVENT_ARRIVED, i);
-    if (worker->missing[event->part] == 0)
-        end_portion(recovery, event->subject);
+            send(recovery, worker->host, index, slot, i);
+    if (worker->missing[slot] == 0)
+        end_portion(recovery, index);
 }
 
 /* The workers of one shard, each for an equal part of its registers. */
@@ -170,8 +179,7 @@ static void tell(const struct recovery *recovery, const struct field *field, str
     unsigned senders = 0;
     for (unsigned i = 0; i < field->host_count; i++) {
         const struct gate *gate = &recovery->gates[i];
-        const double bytes = gate->sent_bytes > gate->received_bytes ? gate->sent_bytes : gate->received_bytes;
-        busiest_bytes = bytes > busiest_bytes ? bytes : busiest_bytes;
+        busiest_bytes = fmax(busiest_bytes, fmax(gate->sent_bytes, gate->received_bytes));
         network_bytes += gate->sent_bytes;
         receivers += gate->received_bytes > 0;
         senders += gate->sent_bytes > 0;
@@ -227,13 +235,12 @@ enum areg_error study_recovery(const struct scale_options *options, struct scale
         for (uint32_t i = 0; i < recovery.worker_count; i++)
             for (unsigned j = 0; j < PORTIONS_UNDER_WAY; j++)
                 begin_portion(&recovery, i);
-        struct agenda_event event;
-        while (agenda_next(&recovery.agenda, &event))
-            happen(&recovery, &event);
+        for (struct timer event; timer_heap_pop(&recovery.events, &event);)
+            happen(&recovery, event);
         CHECK(recovery.whole_count == recovery.shard_count - recovery.lost_count);
         tell(&recovery, &field, result);
     }
-    agenda_fini(&recovery.agenda);
+    timer_heap_fini(&recovery.events);
     free(before);
     free(recovery.gates);
     free(recovery.workers);

@@ -1,8 +1,8 @@
 #include "lab/scale/traffic.h"
 
 #include "core/check.h"
+#include "core/timer_heap.h"
 #include "lab/load/key_choice.h"
-#include "lab/scale/agenda.h"
 #include "reconfig/plan/latency.h"
 
 #include <math.h>
@@ -28,7 +28,7 @@ struct traffic {
     uint64_t end_ns; /* no operation begins after this */
     struct latency_model model;
     struct loaded_host *hosts;
-    struct agenda ends; /* the end times of operations in flight */
+    struct timer_heap ends; /* the end times of operations in flight */
 };
 
 /* Generate the next operation of a Poisson process; false at the end. The sequence depends only on `choices`. */
@@ -88,7 +88,7 @@ static void run_op(struct traffic *traffic, const struct op *op)
     const uint64_t message_count = model->message_count;
     const uint64_t hedge_count = model->hedge_count;
     const uint64_t latency_ns = (uint64_t)(op->is_read ? latency_draw_read(model) : latency_draw_write(model));
-    agenda_plan(&traffic->ends, op->begin_ns + latency_ns, (struct agenda_event){0});
+    timer_heap_set(&traffic->ends, &(struct timer){.due_ns = op->begin_ns + latency_ns});
     if (op->begin_ns < traffic->options->duration_ns / 10)
         return;
     struct traffic_tally *tally = &traffic->report->kinds[op->is_read ? TRAFFIC_READ : TRAFFIC_WRITE];
@@ -103,11 +103,11 @@ static void run_all(struct traffic *traffic)
 {
     struct traffic_report *report = traffic->report;
     struct random_source choices = {.state = traffic->options->seed};
-    struct agenda_event event;
+    struct timer last_end = {0};
     double in_flight_sum = 0;
     for (struct op op = {0}; next_op(traffic, &choices, &op);) {
-        while (traffic->ends.count > 0 && traffic->ends.events[0].at_ns <= op.begin_ns)
-            agenda_next(&traffic->ends, &event);
+        while (timer_heap_due_ns(&traffic->ends) <= op.begin_ns)
+            report->ended_count += timer_heap_pop(&traffic->ends, &last_end);
         in_flight_sum += (double)traffic->ends.count;
         report->begun_count++;
         if (traffic->ends.count == OP_MAX)
@@ -115,11 +115,10 @@ static void run_all(struct traffic *traffic)
         else
             run_op(traffic, &op);
     }
-    while (agenda_next(&traffic->ends, &event))
-        continue;
-    report->ended_count = traffic->ends.event_count;
-    report->event_count = traffic->ends.event_count + traffic->model.message_count;
-    report->virtual_ns = traffic->ends.now_ns;
+    while (timer_heap_pop(&traffic->ends, &last_end))
+        report->ended_count++;
+    report->event_count = report->ended_count + traffic->model.message_count;
+    report->virtual_ns = last_end.due_ns;
     report->in_flight_mean = report->begun_count ? in_flight_sum / (double)report->begun_count : 0;
     CHECK(report->begun_count == report->ended_count + report->refused_count);
 }
@@ -159,6 +158,6 @@ void traffic_run(const struct traffic_options *options, const struct field *fiel
     traffic.model.overtakes *= (double)scale->code.n / field->host_count;
     init_hosts(&traffic);
     run_all(&traffic);
-    agenda_fini(&traffic.ends);
+    timer_heap_fini(&traffic.ends);
     free(traffic.hosts);
 }

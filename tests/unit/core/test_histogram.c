@@ -1,5 +1,5 @@
 /* Quantiles from buckets, against all values sorted. */
-#include "lab/load/histogram.h"
+#include "core/histogram.h"
 
 #include "core/random.h"
 

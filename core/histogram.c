@@ -1,4 +1,5 @@
-#include "lab/load/histogram.h"
+#include "core/histogram.h"
+#include "core/minmax.h"
 
 #include "core/check.h"
 
@@ -28,8 +29,7 @@ void histogram_add(struct histogram *histogram, uint64_t value)
     CHECK_SLOW(value <= bucket_end(bucket) && (bucket == 0 || value > bucket_end(bucket - 1)));
     histogram->buckets[bucket]++;
     histogram->count++;
-    if (value > histogram->max)
-        histogram->max = value;
+    histogram->max = u64_max(histogram->max, value);
 }
 
 void histogram_merge(struct histogram *histogram, const struct histogram *from)
@@ -37,8 +37,7 @@ void histogram_merge(struct histogram *histogram, const struct histogram *from)
     for (unsigned i = 0; i < HISTOGRAM_BUCKET_COUNT; i++)
         histogram->buckets[i] += from->buckets[i];
     histogram->count += from->count;
-    if (from->max > histogram->max)
-        histogram->max = from->max;
+    histogram->max = u64_max(histogram->max, from->max);
 }
 
 uint64_t histogram_quantile(const struct histogram *histogram, uint32_t per_100000)
@@ -49,7 +48,7 @@ uint64_t histogram_quantile(const struct histogram *histogram, uint32_t per_1000
         seen += histogram->buckets[i];
         /* seen / count >= per_100000 / 100000, in integers. */
         if (seen && seen * 100000 >= histogram->count * per_100000)
-            return bucket_end(i) < histogram->max ? bucket_end(i) : histogram->max;
+            return u64_min(bucket_end(i), histogram->max);
     }
     return 0;
 }
@@ -73,7 +72,7 @@ double histogram_mean(const struct histogram *histogram)
     for (unsigned i = 0; i < HISTOGRAM_BUCKET_COUNT; i++) {
         if (!histogram->buckets[i])
             continue;
-        const uint64_t end = bucket_end(i) < histogram->max ? bucket_end(i) : histogram->max;
+        const uint64_t end = u64_min(bucket_end(i), histogram->max);
         sum += (double)histogram->buckets[i] * ((double)bucket_begin(i) + (double)end) / 2;
     }
     return histogram->count ? sum / (double)histogram->count : 0;
