@@ -2,6 +2,7 @@
 
 #include "client/dap/list.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <stdlib.h>
@@ -21,14 +22,23 @@ void coded_value_move(struct coded_value *to, struct coded_value *from)
     from->present = from->summed = (struct voters){0};
 }
 
+void coded_value_drop(struct coded_value *value, struct voters members)
+{
+    for (uint32_t bits = voters_common(value->present, members).bits; bits; bits &= bits - 1)
+        slice_unref(&value->fragments[__builtin_ctz(bits)]);
+    value->present = voters_minus(value->present, members);
+}
+
 void coded_value_fini(struct coded_value *value)
 {
-    for (unsigned i = 0; i < MEMBER_COUNT_MAX && value->present.bits; i++) {
-        if (!voters_has(value->present, i))
-            continue;
-        slice_unref(&value->fragments[i]);
-        voters_remove(&value->present, i);
-    }
+    coded_value_drop(value, value->present);
+}
+
+void pieces_drop(struct slice *pieces, unsigned *count)
+{
+    for (unsigned i = 0; i < *count; i++)
+        slice_unref(&pieces[i]);
+    *count = 0;
 }
 
 void ask_init(struct ask *ask)
@@ -52,9 +62,7 @@ void ask_fini(struct ask *ask)
     ask->candidate_count = 0;
     if (ask->candidate_room > CANDIDATE_KEPT_MAX)
         free_candidates(ask);
-    for (unsigned i = 0; i < ask->piece_count; i++)
-        slice_unref(&ask->pieces[i]);
-    ask->piece_count = 0;
+    pieces_drop(ask->pieces, &ask->piece_count);
     coded_value_fini(&ask->value);
     if (ask->kind == ASK_LIST_KEYS && ask->config)
         for (unsigned i = 0; i < ask->config->member_count; i++)
@@ -113,10 +121,21 @@ void ask_want(struct ask *ask, unsigned member_index)
     voters_add(&ask->due, member_index);
 }
 
+void ask_want_data(struct ask *ask, unsigned member_index, struct get_data wanted)
+{
+    ask->members[member_index].wanted = wanted;
+    ask->members[member_index].is_awaited = false;
+    ask_want(ask, member_index);
+}
+
+uint64_t ask_limit_patience_ns(const struct ask *ask, uint64_t usual_ns)
+{
+    return u64_min(usual_ns, u64_max(ask->hedge_ns, ask->hedge_ns_max));
+}
+
 void ask_wake_at(struct ask *ask, uint64_t at_ns)
 {
-    if (at_ns < ask->wake_ns)
-        ask->wake_ns = at_ns;
+    ask->wake_ns = u64_min(ask->wake_ns, at_ns);
 }
 
 /* ---------------------------------------------------------------- a quorum first */
@@ -498,7 +517,7 @@ static void receive_refusal(struct ask *ask, uint64_t now_ns, unsigned member_in
     struct ask_member *member = &ask->members[member_index];
     member->status = status;
     ask_spared(ask, now_ns);
-    const unsigned doublings = member->sent_count < 7 ? member->sent_count : 7;
+    const uint64_t doublings = u64_min(member->sent_count, 7);
     const uint64_t soon_ns = ASK_BUSY_NS + random_below(ask->random, ASK_BUSY_NS);
     if (status == REPLY_BUSY)
         member->retry_ns = now_ns + soon_ns;

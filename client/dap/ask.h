@@ -77,7 +77,11 @@ struct coded_value {
 
 /** `to` must be empty; `from` is empty afterwards. */
 void coded_value_move(struct coded_value *to, struct coded_value *from);
+/** Release the fragments of these members, as far as they are present. */
+void coded_value_drop(struct coded_value *value, struct voters members);
 void coded_value_fini(struct coded_value *value);
+/** Release the pieces of a decoded value, and set their count to 0. */
+void pieces_drop(struct slice *pieces, unsigned *count);
 
 /** One tag that some member has listed in reply to a get-data. */
 struct candidate {
@@ -326,6 +330,10 @@ void ask_fail(struct ask *ask, enum areg_error error);
 bool ask_awaits_someone(const struct ask *ask);
 /** Make a request to this member due, also if one was sent before. */
 void ask_want(struct ask *ask, unsigned member_index);
+/** The same for a new GET_DATA, which is no retransmission. */
+void ask_want_data(struct ask *ask, unsigned member_index, struct get_data wanted);
+/** How long to wait for a reply that may take `usual_ns`: no longer than leaves time for asking another member. */
+uint64_t ask_limit_patience_ns(const struct ask *ask, uint64_t usual_ns);
 /** Lower `wake_ns` to this time. */
 void ask_wake_at(struct ask *ask, uint64_t at_ns);
 

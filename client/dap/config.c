@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/digest.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <string.h>
@@ -324,8 +325,7 @@ struct transfer_progress config_ask_progress(const struct config_question *quest
         all.bytes += one->bytes;
         all.stuck_count += one->stuck_count;
         all.is_paused |= one->is_paused;
-        if (one->bytes_per_s > all.bytes_per_s)
-            all.bytes_per_s = one->bytes_per_s;
+        all.bytes_per_s = u64_max(all.bytes_per_s, one->bytes_per_s);
     }
     return all;
 }

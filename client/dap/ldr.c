@@ -79,25 +79,18 @@ static unsigned draw_replica(const struct ask *ask)
     return ask_draw(ask, among);
 }
 
-static void want_data(struct ask *ask, unsigned member_index, struct get_data wanted)
-{
-    ask->members[member_index].wanted = wanted;
-    ask->members[member_index].is_awaited = false;
-    ask_want(ask, member_index);
-}
-
 static void ask_directories(struct ask *ask)
 {
     for (unsigned i = 0; i < ask->config->member_count; i++)
         if (is_directory(ask, i))
-            want_data(ask, i, (struct get_data){.want = WANT_NEWEST});
+            ask_want_data(ask, i, (struct get_data){.want = WANT_NEWEST});
 }
 
 static void ask_for_data(struct ask *ask)
 {
     ask_directories(ask);
     if (ask->wants_value)
-        want_data(ask, draw_replica(ask), (struct get_data){.want = WANT_NEWEST});
+        ask_want_data(ask, draw_replica(ask), (struct get_data){.want = WANT_NEWEST});
 }
 
 /* PUT_DATA: a majority of the replicas has the value. Send its location to the directories. */
@@ -173,28 +166,15 @@ static bool is_complete(const struct ask *ask, const struct candidate *candidate
 
 static enum areg_error ldr_request(struct ask *ask, unsigned member_index, struct request *request)
 {
-    switch (ask->kind) {
-    case ASK_GET_TAG:
-        request->get_tag.fragment_bytes = is_directory(ask, member_index) ? LOCATION_BYTES : ask->fragment_bytes;
-        return AREG_OK;
-    case ASK_GET_DATA:
-        if (ask->writes_back && is_directory(ask, member_index) && lacks_target(ask, member_index))
-            request_location(ask, request);
-        else
-            request->get_data = ask->members[member_index].wanted;
-        return AREG_OK;
-    case ASK_PUT_DATA:
-        if (!is_directory(ask, member_index))
-            return list_request_put(ask, member_index, request);
+    if (!is_directory(ask, member_index))
+        return list_request(ask, member_index, request);
+    if (ask->kind == ASK_GET_TAG)
+        request->get_tag.fragment_bytes = LOCATION_BYTES;
+    else if (ask->kind == ASK_PUT_DATA || (ask->writes_back && lacks_target(ask, member_index)))
         request_location(ask, request);
-        return AREG_OK;
-    case ASK_LIST_KEYS:
-        request->list_keys = ask->list_keys;
-        return AREG_OK;
-    default:
-        CHECK(!"questions about configurations have a table of their own");
-        return AREG_OK;
-    }
+    else
+        return list_request(ask, member_index, request);
+    return AREG_OK;
 }
 
 /* ---------------------------------------------------------------- get-data: replies */
@@ -290,17 +270,13 @@ static enum areg_error hear_replica(struct ask *ask, unsigned member_index, cons
 
 static enum areg_error hear_data(struct ask *ask, unsigned member_index, const struct reply *reply)
 {
-    struct ask_member *member = &ask->members[member_index];
     if (!list_is_sound(&reply->data))
         return AREG_OK;
     const enum areg_error error = is_directory(ask, member_index) ? hear_directory(ask, member_index, reply)
                                                                   : hear_replica(ask, member_index, reply);
-    if (error != AREG_OK)
-        return error;
-    member->trimmed = tag_max(member->trimmed, reply->data.trimmed);
-    member->confirmed = tag_max(member->confirmed, reply->data.confirmed);
-    voters_add(&ask->replied, member_index);
-    return AREG_OK;
+    if (error == AREG_OK)
+        list_count_data(ask, member_index, &reply->data);
+    return error;
 }
 
 /* A directory has stored the target's location. */
@@ -314,12 +290,8 @@ static void hear_written_back(struct ask *ask, unsigned member_index)
 }
 
 /* The tags of replicas do not count: a value that no directory knows cannot be found by any read. */
-static void hear_tag(struct ask *ask, unsigned member_index, const struct reply *reply)
+static void hear_replica_tag(struct ask *ask, unsigned member_index, const struct reply *reply)
 {
-    if (is_directory(ask, member_index)) {
-        list_hear_tag(ask, member_index, reply);
-        return;
-    }
     if (reply->tag.is_full)
         voters_add(&ask->full, member_index);
     voters_add(&ask->replied, member_index);
@@ -328,24 +300,14 @@ static void hear_tag(struct ask *ask, unsigned member_index, const struct reply 
 static enum areg_error ldr_reply(struct ask *ask, uint64_t now_ns, unsigned member_index, const struct reply *reply)
 {
     (void)now_ns;
-    switch (ask->kind) {
-    case ASK_GET_TAG:
-        hear_tag(ask, member_index, reply);
-        break;
-    case ASK_GET_DATA:
-        if (reply->kind != MESSAGE_PUT_DATA)
-            return hear_data(ask, member_index, reply);
+    if (ask->kind == ASK_GET_DATA && reply->kind != MESSAGE_PUT_DATA)
+        return hear_data(ask, member_index, reply);
+    if (ask->kind == ASK_GET_DATA)
         hear_written_back(ask, member_index);
-        break;
-    case ASK_PUT_DATA:
-        voters_add(&ask->replied, member_index);
-        break;
-    case ASK_LIST_KEYS:
-        list_hear_keys(ask, member_index, reply);
-        break;
-    default:
-        CHECK(!"questions about configurations have a table of their own");
-    }
+    else if (ask->kind == ASK_GET_TAG && !is_directory(ask, member_index))
+        hear_replica_tag(ask, member_index, reply);
+    else
+        list_hear(ask, member_index, reply);
     return AREG_OK;
 }
 
@@ -427,18 +389,11 @@ static int ready_candidate(const struct ask *ask)
 /* Whether a replica has been asked for a value, and may still deliver it in time. */
 static bool promises(struct ask *ask, unsigned member_index, uint64_t now_ns)
 {
-    const struct ask_member *member = &ask->members[member_index];
-    if (is_directory(ask, member_index) || member->wanted.want == WANT_TAGS)
+    if (is_directory(ask, member_index) || ask->members[member_index].wanted.want == WANT_TAGS)
         return false;
-    if (voters_has(ask->due, member_index))
-        return true;
     const int target = target_of(ask);
     const uint64_t value_bytes = target < 0 ? 0 : ask->candidates[target].value.entry.value_bytes;
-    const uint64_t late_ns = list_payload_late_ns(ask, member_index, value_bytes);
-    if (!member->is_awaited || now_ns >= late_ns)
-        return false;
-    ask_wake_at(ask, late_ns);
-    return true;
+    return list_awaits_payload(ask, member_index, value_bytes, now_ns);
 }
 
 /* The tag to fetch from a replica: the newest complete tag that it lists, or else the target. */
@@ -491,7 +446,7 @@ static void fetch(struct ask *ask, uint64_t now_ns)
         return;
     }
     const struct tag tag = tag_to_fetch(ask, (unsigned)replica);
-    want_data(ask, (unsigned)replica, (struct get_data){.want = WANT_TAG, .tag = tag});
+    ask_want_data(ask, (unsigned)replica, (struct get_data){.want = WANT_TAG, .tag = tag});
     ask->again_ns = UINT64_MAX;
     ask->round_count++;
     ask->hedge_count += is_hedge;

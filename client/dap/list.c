@@ -3,15 +3,17 @@
  */
 #include "client/dap/list.h"
 #include "codec/checksum.h"
+#include "core/check.h"
 #include "core/key.h"
 #include "core/key_page.h"
+#include "core/minmax.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 /* ---------------------------------------------------------------- tags and keys */
 
-void list_hear_tag(struct ask *ask, unsigned member_index, const struct reply *reply)
+static void hear_tag(struct ask *ask, unsigned member_index, const struct reply *reply)
 {
     if (reply->tag.newest.z >= TAG_Z_MAX)
         return;
@@ -44,7 +46,8 @@ static bool page_is_sound(const struct ask *ask, const struct reply *reply)
     }
 }
 
-void list_hear_keys(struct ask *ask, unsigned member_index, const struct reply *reply)
+/* Only a member's first page counts. */
+static void hear_keys(struct ask *ask, unsigned member_index, const struct reply *reply)
 {
     if (voters_has(ask->replied, member_index) || !page_is_sound(ask, reply))
         return;
@@ -54,7 +57,27 @@ void list_hear_keys(struct ask *ask, unsigned member_index, const struct reply *
     voters_add(&ask->replied, member_index);
 }
 
+void list_hear(struct ask *ask, unsigned member_index, const struct reply *reply)
+{
+    if (ask->kind == ASK_GET_TAG) {
+        hear_tag(ask, member_index, reply);
+    } else if (ask->kind == ASK_LIST_KEYS) {
+        hear_keys(ask, member_index, reply);
+    } else {
+        CHECK(ask->kind == ASK_PUT_DATA);
+        voters_add(&ask->replied, member_index);
+    }
+}
+
 /* ---------------------------------------------------------------- lists */
+
+void list_count_data(struct ask *ask, unsigned member_index, const struct data_reply *data)
+{
+    struct ask_member *member = &ask->members[member_index];
+    member->trimmed = tag_max(member->trimmed, data->trimmed);
+    member->confirmed = tag_max(member->confirmed, data->confirmed);
+    voters_add(&ask->replied, member_index);
+}
 
 bool list_is_sound(const struct data_reply *data)
 {
@@ -162,11 +185,20 @@ struct voters list_last_hopes(const struct ask *ask)
 uint64_t list_payload_late_ns(const struct ask *ask, unsigned member_index, uint64_t payload_bytes)
 {
     const uint64_t sent_ns = ask->members[member_index].sent_ns;
-    const uint64_t patience_ns = ask->hedge_ns + payload_bytes * ask->hedge_kib_ns / 1024;
-    const uint64_t patience_ns_max = ask->hedge_ns > ask->hedge_ns_max ? ask->hedge_ns : ask->hedge_ns_max;
     if (sent_ns == 0)
         return 0; /* the member is down */
-    return sent_ns + (patience_ns < patience_ns_max ? patience_ns : patience_ns_max);
+    return sent_ns + ask_limit_patience_ns(ask, ask->hedge_ns + payload_bytes * ask->hedge_kib_ns / 1024);
+}
+
+bool list_awaits_payload(struct ask *ask, unsigned member_index, uint64_t payload_bytes, uint64_t now_ns)
+{
+    if (voters_has(ask->due, member_index))
+        return true;
+    const uint64_t late_ns = list_payload_late_ns(ask, member_index, payload_bytes);
+    if (!ask->members[member_index].is_awaited || now_ns >= late_ns)
+        return false;
+    ask_wake_at(ask, late_ns);
+    return true;
 }
 
 bool list_is_late(const struct ask *ask, uint64_t since_ns, uint64_t now_ns)
@@ -182,9 +214,7 @@ void list_plan_again(struct ask *ask, uint64_t now_ns)
         return;
     }
     if (ask->again_ns == UINT64_MAX) {
-        const unsigned doublings = ask->round_count < 16 ? ask->round_count : 16;
-        const uint64_t doubled_ns = ASK_AGAIN_NS_MIN << doublings;
-        const uint64_t delay_ns = doubled_ns < ASK_AGAIN_NS_MAX ? doubled_ns : ASK_AGAIN_NS_MAX;
+        const uint64_t delay_ns = u64_min(ASK_AGAIN_NS_MIN << u64_min(ask->round_count, 16), ASK_AGAIN_NS_MAX);
         ask->again_ns = now_ns + delay_ns / 2 + random_below(ask->random, delay_ns);
     }
     ask_wake_at(ask, ask->again_ns);
@@ -206,9 +236,9 @@ struct slice list_fragment_of(struct code code, const struct reply *reply, const
     return (struct slice){0};
 }
 
-/* ---------------------------------------------------------------- put-data */
+/* ---------------------------------------------------------------- requests */
 
-enum areg_error list_request_put(struct ask *ask, unsigned member_index, struct request *request)
+static enum areg_error request_put(struct ask *ask, unsigned member_index, struct request *request)
 {
     struct coded_value *value = &ask->value;
     const bool is_empty = value->entry.value_bytes == 0; /* and so are all fragments, at hand or not */
@@ -229,5 +259,20 @@ enum areg_error list_request_put(struct ask *ask, unsigned member_index, struct 
         voters_add(&value->summed, member_index);
     }
     request->put_data.entry.fragment_checksum = value->checksums[member_index];
+    return AREG_OK;
+}
+
+enum areg_error list_request(struct ask *ask, unsigned member_index, struct request *request)
+{
+    if (ask->kind == ASK_PUT_DATA)
+        return request_put(ask, member_index, request);
+    if (ask->kind == ASK_GET_TAG) {
+        request->get_tag.fragment_bytes = ask->fragment_bytes;
+    } else if (ask->kind == ASK_GET_DATA) {
+        request->get_data = ask->members[member_index].wanted;
+    } else {
+        CHECK(ask->kind == ASK_LIST_KEYS);
+        request->list_keys = ask->list_keys;
+    }
     return AREG_OK;
 }

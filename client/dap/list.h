@@ -4,10 +4,12 @@
 
 #include "client/dap/ask.h"
 
-/** GET_TAG: handle a reply. */
-void list_hear_tag(struct ask *ask, unsigned member_index, const struct reply *reply);
-/** LIST_KEYS: handle a reply. A member's first page counts, if it is sorted and matches the request. */
-void list_hear_keys(struct ask *ask, unsigned member_index, const struct reply *reply);
+/** Fill in the usual request of the ask's kind. AREG_ENOMEM only. */
+enum areg_error list_request(struct ask *ask, unsigned member_index, struct request *request) MUST_USE;
+/** Handle a reply of any kind except GET_DATA. */
+void list_hear(struct ask *ask, unsigned member_index, const struct reply *reply);
+/** GET_DATA: count a sound reply, after its entries have been noted. */
+void list_count_data(struct ask *ask, unsigned member_index, const struct data_reply *data);
 /** GET_DATA: whether the tags and sizes in a reply are valid. */
 bool list_is_sound(const struct data_reply *data);
 bool list_is_candidate_of(const struct candidate *candidate, const struct entry *entry);
@@ -25,6 +27,8 @@ struct voters list_last_hopes(const struct ask *ask);
 void list_plan_again(struct ask *ask, uint64_t now_ns);
 /** The time at which a member's reply with a payload of this size is late. */
 uint64_t list_payload_late_ns(const struct ask *ask, unsigned member_index, uint64_t payload_bytes);
+/** Whether the payload that a member was asked for may still come in time. If so, wake up when it is late. */
+bool list_awaits_payload(struct ask *ask, unsigned member_index, uint64_t payload_bytes, uint64_t now_ns);
 /** Whether `hedge_ns` has passed since `since_ns`. */
 bool list_is_late(const struct ask *ask, uint64_t since_ns, uint64_t now_ns);
 /**
@@ -32,7 +36,5 @@ bool list_is_late(const struct ask *ask, uint64_t since_ns, uint64_t now_ns);
  * all entries. Empty if it is missing.
  */
 struct slice list_fragment_of(struct code code, const struct reply *reply, const struct entry *entry);
-/** PUT_DATA: fill in the request with a member's fragment. AREG_ENOMEM only. */
-enum areg_error list_request_put(struct ask *ask, unsigned member_index, struct request *request) MUST_USE;
 
 #endif

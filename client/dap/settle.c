@@ -4,6 +4,8 @@
  */
 #include "client/dap/ask.h"
 
+#include "core/minmax.h"
+
 /* A worker needs several rounds and a commit, and may move the value twice. */
 enum { SETTLE_ROUND_COUNT = 8, SETTLE_DOUBLINGS_MAX = 4 };
 
@@ -22,9 +24,7 @@ static uint64_t patience_ns_of(const struct ask *ask)
     const unsigned asked_count = ask->config->member_count - voters_count(unasked(ask));
     const unsigned more_count = asked_count > 0 ? asked_count - 1 : 0;
     const uint64_t usual_ns = SETTLE_ROUND_COUNT * ask->hedge_ns + ask->settle.value_bytes * ask->hedge_kib_ns / 512;
-    const uint64_t patience_ns = usual_ns << (more_count < SETTLE_DOUBLINGS_MAX ? more_count : SETTLE_DOUBLINGS_MAX);
-    const uint64_t patience_ns_max = ask->hedge_ns > ask->hedge_ns_max ? ask->hedge_ns : ask->hedge_ns_max;
-    return patience_ns < patience_ns_max ? patience_ns : patience_ns_max;
+    return ask_limit_patience_ns(ask, usual_ns << u64_min(more_count, SETTLE_DOUBLINGS_MAX));
 }
 
 static enum areg_error settle_decide(struct ask *ask, uint64_t now_ns)

@@ -82,26 +82,11 @@ static enum areg_error treas_begin(struct ask *ask, uint64_t now_ns)
 
 static enum areg_error treas_request(struct ask *ask, unsigned member_index, struct request *request)
 {
-    switch (ask->kind) {
-    case ASK_GET_TAG:
-        request->get_tag.fragment_bytes = ask->fragment_bytes;
-        return AREG_OK;
-    case ASK_GET_DATA:
-        request->get_data = ask->members[member_index].wanted;
-        if (ask->is_claim && request->get_data.want == WANT_TAGS) {
-            request->kind = MESSAGE_CLAIM;
-            request->claim = ask->claim;
-        }
-        return AREG_OK;
-    case ASK_PUT_DATA:
-        return list_request_put(ask, member_index, request);
-    case ASK_LIST_KEYS:
-        request->list_keys = ask->list_keys;
-        return AREG_OK;
-    default:
-        CHECK(!"questions about configurations have a table of their own");
-        return AREG_OK;
-    }
+    if (!ask->is_claim || ask->members[member_index].wanted.want != WANT_TAGS)
+        return list_request(ask, member_index, request);
+    request->kind = MESSAGE_CLAIM;
+    request->claim = ask->claim;
+    return AREG_OK;
 }
 
 /* ---------------------------------------------------------------- get-data: replies */
@@ -174,35 +159,21 @@ static enum areg_error reply_get_data(struct ask *ask, unsigned member_index, co
         if (error != AREG_OK)
             return error;
     }
-    member->trimmed = tag_max(member->trimmed, data->trimmed);
-    member->confirmed = tag_max(member->confirmed, data->confirmed);
     ask->promised = tag_max(ask->promised, data->promised);
     ask->is_denied |= ask->is_claim && !tag_equal(data->promised, ask->claim.ballot);
     if (member->wanted.want == WANT_TAG)
         note_absence(ask, member_index, member->wanted.tag, data);
-    voters_add(&ask->replied, member_index);
+    list_count_data(ask, member_index, data);
     return AREG_OK;
 }
 
 static enum areg_error treas_reply(struct ask *ask, uint64_t now_ns, unsigned member_index, const struct reply *reply)
 {
     (void)now_ns;
-    switch (ask->kind) {
-    case ASK_GET_TAG:
-        list_hear_tag(ask, member_index, reply);
-        return AREG_OK;
-    case ASK_GET_DATA:
+    if (ask->kind == ASK_GET_DATA)
         return reply_get_data(ask, member_index, reply);
-    case ASK_PUT_DATA:
-        voters_add(&ask->replied, member_index);
-        return AREG_OK;
-    case ASK_LIST_KEYS:
-        list_hear_keys(ask, member_index, reply);
-        return AREG_OK;
-    default:
-        CHECK(!"questions about configurations have a table of their own");
-        return AREG_OK;
-    }
+    list_hear(ask, member_index, reply);
+    return AREG_OK;
 }
 
 /* ---------------------------------------------------------------- get-data: rule R */
@@ -307,19 +278,9 @@ static bool is_complete(const struct ask *ask, const struct candidate *candidate
 /* Whether a member has been asked for a fragment that may be the target's, and may still bring it in time. */
 static bool promises(struct ask *ask, unsigned member_index, const struct candidate *target, uint64_t now_ns)
 {
-    const struct ask_member *member = &ask->members[member_index];
-    const bool is_asked = member->wanted.want == WANT_NEWEST ||
-                          (member->wanted.want == WANT_TAG && tag_equal(member->wanted.tag, target->value.entry.tag));
-    if (!is_asked)
-        return false;
-    if (voters_has(ask->due, member_index))
-        return true;
-    const uint64_t fragment_bytes = codec_fragment_bytes(target->value.entry.value_bytes, ask->config->code.k);
-    const uint64_t late_ns = list_payload_late_ns(ask, member_index, fragment_bytes);
-    if (!member->is_awaited || now_ns >= late_ns)
-        return false;
-    ask_wake_at(ask, late_ns);
-    return true;
+    const bool is_asked = ask->members[member_index].wanted.want == WANT_NEWEST ||
+                          list_was_asked_for(ask, member_index, target->value.entry.tag);
+    return is_asked && list_awaits_payload(ask, member_index, candidate_fragment_bytes(ask, target), now_ns);
 }
 
 /*
@@ -366,13 +327,10 @@ static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_
     const struct voters holders = voters_minus(sources_of(target), target->value.present);
     for (int is_slow = 0; is_slow <= 1; is_slow++) {
         for (unsigned i = 0; i < ask->config->member_count && count < target->needed_count; i++) {
-            struct ask_member *member = &ask->members[i];
             if (!voters_has(holders, i) || voters_has(ask->slow, i) != (is_slow == 1) ||
                 list_was_asked_for(ask, i, target->value.entry.tag))
                 continue;
-            member->wanted = (struct get_data){.want = WANT_TAG, .tag = target->value.entry.tag};
-            member->is_awaited = false;
-            ask_want(ask, i);
+            ask_want_data(ask, i, (struct get_data){.want = WANT_TAG, .tag = target->value.entry.tag});
             count++;
             asked_count++;
         }
@@ -409,13 +367,6 @@ static bool is_corrupt(const struct ask *ask)
 
 /* ---------------------------------------------------------------- get-data: decoding */
 
-static void drop_pieces(struct ask *ask)
-{
-    for (unsigned i = 0; i < ask->piece_count; i++)
-        slice_unref(&ask->pieces[i]);
-    ask->piece_count = 0;
-}
-
 /* The first `count` members: those whose fragments codec_decode() uses. */
 static struct voters first_of(struct voters members, unsigned count)
 {
@@ -439,7 +390,7 @@ static enum areg_error decode(struct ask *ask, const struct candidate *candidate
     *matches = checksum_value_pieces(ask->pieces, ask->piece_count) == candidate->value.entry.value_digest ||
                PLANTED(PLANT_MIXED_DECODE);
     if (!*matches)
-        drop_pieces(ask);
+        pieces_drop(ask->pieces, &ask->piece_count);
     return AREG_OK;
 }
 
@@ -506,7 +457,7 @@ static enum areg_error settle_value(struct ask *ask, struct candidate *candidate
     *matches = true;
     if (ask->piece_count > 0 && list_is_candidate_of(candidate, &ask->decoded))
         return AREG_OK;
-    drop_pieces(ask);
+    pieces_drop(ask->pieces, &ask->piece_count);
     if (!PLANTED(PLANT_MIXED_DECODE) && discard_bent(ask, candidate)) {
         *matches = false;
         return AREG_OK;
@@ -519,21 +470,12 @@ static enum areg_error settle_value(struct ask *ask, struct candidate *candidate
 
 /* ---------------------------------------------------------------- get-data: deciding */
 
-/* Keep only the fragments that were decoded. The others were not checked, and must not be written back. */
-static void keep_decoded(struct ask *ask, struct coded_value *value)
-{
-    for (unsigned i = 0; i < ask->config->member_count; i++) {
-        if (!voters_has(value->present, i) || voters_has(ask->decoded_from, i))
-            continue;
-        slice_unref(&value->fragments[i]);
-        voters_remove(&value->present, i);
-    }
-}
-
 static void finish_get_data(struct ask *ask, int chosen, bool complete)
 {
+    /* Keep only the fragments that were decoded. The others were not checked, and must not be written back. */
+    const struct voters unchecked = voters_minus(voters_all(ask->config->member_count), ask->decoded_from);
     if (chosen >= 0 && ask->piece_count > 0)
-        keep_decoded(ask, &ask->candidates[chosen].value);
+        coded_value_drop(&ask->candidates[chosen].value, unchecked);
     ask->chosen = chosen;
     ask->is_complete = complete;
     if (chosen >= 0)

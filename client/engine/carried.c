@@ -11,8 +11,7 @@
 void carried_fini(struct carried *carried)
 {
     coded_value_fini(&carried->value);
-    view_unref(carried->view);
-    carried->view = NULL;
+    view_set(&carried->view, NULL);
 }
 
 void carried_take(struct carried *carried, struct view *view, struct coded_value *value)
@@ -40,8 +39,7 @@ void carried_take_pieces(struct operation *operation)
     struct client_done *outcome = &operation->outcome;
     if (operation->kind != CLIENT_GET)
         return;
-    for (unsigned i = 0; i < outcome->piece_count; i++)
-        slice_unref(&outcome->pieces[i]);
+    pieces_drop(outcome->pieces, &outcome->piece_count);
     memcpy(outcome->pieces, ask->pieces, ask->piece_count * sizeof ask->pieces[0]);
     outcome->piece_count = ask->piece_count;
     ask->piece_count = 0;

@@ -504,12 +504,8 @@ uint64_t client_wake_ns(const struct client *client)
 
 bool client_next_send(struct client *client, uint64_t now_ns, struct client_send *send)
 {
-    if (confirm_next_send(client, send)) {
-        client->counters.messages_sent++;
-        return true;
-    }
-    if (peer_next_hello(client, now_ns, send) || peer_next_greeting(client, now_ns, send) ||
-        sequence_next_hint(client, send)) {
+    if (confirm_next_send(client, send) || peer_next_hello(client, now_ns, send) ||
+        peer_next_greeting(client, now_ns, send) || sequence_next_hint(client, send)) {
         client->counters.messages_sent++;
         return true;
     }

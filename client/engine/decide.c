@@ -14,6 +14,7 @@
 
 #include "core/check.h"
 #include "core/key.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <stdio.h>
@@ -84,19 +85,12 @@ static struct ask_options prepare(struct client *client, struct operation *opera
     return operation_ask_options(client, operation, now_ns);
 }
 
-static void enter(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns)
-{
-    if (error == AREG_OK)
-        operation_enter(client, operation, OP_DECIDING, now_ns);
-    else
-        operation_give_up(client, operation, error);
-}
-
 static void look(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask_options options = prepare(client, operation, DECISION_LOOK, now_ns);
     const bool wants_value = operation->decision.wants_value;
-    enter(client, operation, ask_begin_get_data(&operation->ask, &options, wants_value, now_ns), now_ns);
+    const enum areg_error error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
+    operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
 
 /* Only closed members count, so no put can complete in the predecessor without being seen here (S1). */
@@ -106,7 +100,8 @@ static void inherit(struct client *client, struct operation *operation, uint64_t
     if (!PLANTED(PLANT_CAS_OPEN_PARENT))
         options.link = operation->decision.view->descriptor;
     const bool wants_value = operation->decision.wants_value || operation->kind == CLIENT_MOVE;
-    enter(client, operation, ask_begin_get_data(&operation->ask, &options, wants_value, now_ns), now_ns);
+    const enum areg_error error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
+    operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
 
 static unsigned doublings_of(const struct decision *decision)
@@ -159,13 +154,8 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
         wanted.newest_max = decision->newest;
     if (decision->will_write && operation->kind == CLIENT_PUT)
         wanted.needed_bytes = 1 + (uint32_t)codec_fragment_bytes(operation->write.value.bytes, options.config->code.k);
-    enter(client, operation, ask_begin_claim(&operation->ask, &options, &wanted, decision->wants_value, now_ns),
-          now_ns);
-}
-
-static uint64_t shorter(uint64_t a_ns, uint64_t b_ns)
-{
-    return a_ns < b_ns ? a_ns : b_ns;
+    const enum areg_error error = ask_begin_claim(&operation->ask, &options, &wanted, decision->wants_value, now_ns);
+    operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
 
 /* Let a rival finish: wait for a random number of rounds, then LOOK or CLAIM. */
@@ -173,9 +163,9 @@ static void pause_before(struct client *client, struct operation *operation, enu
 {
     struct decision *decision = &operation->decision;
     const uint64_t left_ns = operation->deadline_ns > now_ns ? operation->deadline_ns - now_ns : 0;
-    const uint64_t round_ns = shorter(decision->round_ns, ROUND_NS_USUAL_MAX + peer_hedge_ns(client));
-    const uint64_t spread_ns = shorter(2 * round_ns << doublings_of(decision), left_ns / 8);
-    const uint64_t patience_ns = has_rival(decision) ? shorter(patience_ns_of(decision->promised.z), left_ns / 2) : 0;
+    const uint64_t round_ns = u64_min(decision->round_ns, ROUND_NS_USUAL_MAX + peer_hedge_ns(client));
+    const uint64_t spread_ns = u64_min(2 * round_ns << doublings_of(decision), left_ns / 8);
+    const uint64_t patience_ns = has_rival(decision) ? u64_min(patience_ns_of(decision->promised.z), left_ns / 2) : 0;
     operation->again_ns = now_ns + 1 + round_ns + patience_ns + random_below(&client->random, 1 + spread_ns);
     decision->pause_count++;
     decision->step = step;
@@ -204,7 +194,7 @@ static void put(struct client *client, struct operation *operation, struct tag t
     operation->ask.dead_min = dead_min;
     operation->ask.is_new_value = decision->will_write;
     operation->outcome.wrote_back |= !decision->will_write;
-    enter(client, operation, error, now_ns);
+    operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
 
 /* Put the write's own value on top of the found one. Its version changes only if the value below it has changed. */

@@ -450,6 +450,9 @@ struct voters operation_absent(struct client *client, const struct operation *op
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns);
 /** Enter `state`, after its ask has begun. */
 void operation_enter(struct client *client, struct operation *operation, enum operation_state state, uint64_t now_ns);
+/** The same, if `error` of the ask's beginning is AREG_OK; else operation_give_up(). */
+void operation_enter_or_give_up(struct client *client, struct operation *operation, enum operation_state state,
+                                enum areg_error error, uint64_t now_ns);
 /** Call after any change: sets the operation's timer, and queues the operation if it has requests to send. */
 void operation_settle(struct client *client, struct operation *operation);
 /** Add the costs of the ask to the operation and the counters, and empty the ask. */

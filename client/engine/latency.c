@@ -3,6 +3,7 @@
  */
 #include "client/engine/engine.h"
 
+#include "core/minmax.h"
 #include "net/link/throttle.h"
 
 uint64_t client_hurry_ns(const struct client *client)
@@ -13,7 +14,7 @@ uint64_t client_hurry_ns(const struct client *client)
         if (operation->state == OP_FREE || operation->state == OP_ENDED)
             continue;
         const uint64_t one_ns = throttle_hurry_ns(operation->outcome.begin_ns, operation->deadline_ns);
-        hurry_ns = one_ns < hurry_ns ? one_ns : hurry_ns;
+        hurry_ns = u64_min(one_ns, hurry_ns);
     }
     return hurry_ns;
 }

@@ -103,10 +103,7 @@ static void ask_members(struct client *client, struct operation *operation, enum
         error = ask_begin_list_keys(&operation->ask, &options, &operation->list.keys, now_ns);
     else
         error = ask_begin_get_data(&operation->ask, &options, operation->move.needs_value || is_in_target, now_ns);
-    if (error == AREG_OK)
-        operation_enter(client, operation, state, now_ns);
-    else
-        operation_end(client, operation, error);
+    operation_enter_or_give_up(client, operation, state, error, now_ns);
 }
 
 void move_begin(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -153,10 +150,7 @@ static void put(struct client *client, struct operation *operation, uint64_t now
         error = ask_begin_move(&operation->ask, &options, &value, is_there ? nobody : adopters, now_ns);
     coded_value_fini(&value);
     carried_fini(&operation->carried);
-    if (error == AREG_OK)
-        operation_enter(client, operation, OP_PUTTING, now_ns);
-    else
-        operation_end(client, operation, error);
+    operation_enter_or_give_up(client, operation, OP_PUTTING, error, now_ns);
 }
 
 /*

@@ -154,6 +154,15 @@ void operation_enter(struct client *client, struct operation *operation, enum op
     operation_settle(client, operation);
 }
 
+void operation_enter_or_give_up(struct client *client, struct operation *operation, enum operation_state state,
+                                enum areg_error error, uint64_t now_ns)
+{
+    if (error == AREG_OK)
+        operation_enter(client, operation, state, now_ns);
+    else
+        operation_give_up(client, operation, error);
+}
+
 /* ---------------------------------------------------------------- error details */
 
 static const char *silence_of(enum reply_status status)
@@ -288,17 +297,9 @@ static void release_means(struct operation *operation)
     operation->question = NULL;
     view_set(&operation->decision.view, NULL);
     view_set(&operation->decision.parent, NULL);
-    view_unref(operation->view);
-    view_unref(operation->source);
-    view_unref(operation->target);
-    operation->view = operation->source = operation->target = NULL;
-}
-
-static void drop_pieces(struct client_done *outcome)
-{
-    for (unsigned i = 0; i < outcome->piece_count; i++)
-        slice_unref(&outcome->pieces[i]);
-    outcome->piece_count = 0;
+    view_set(&operation->view, NULL);
+    view_set(&operation->source, NULL);
+    view_set(&operation->target, NULL);
 }
 
 void operation_release(struct operation *operation)
@@ -306,7 +307,7 @@ void operation_release(struct operation *operation)
     struct client_done *outcome = &operation->outcome;
     release_means(operation);
     slice_unref(&operation->key);
-    drop_pieces(outcome);
+    pieces_drop(outcome->pieces, &outcome->piece_count);
     slice_unref(&outcome->page);
     slice_unref(&outcome->more_after);
     slice_unref(&outcome->current);
@@ -343,7 +344,7 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     timer_heap_remove(&client->timers, &operation->timer_place);
     outcome->error = error;
     if (error != AREG_OK)
-        drop_pieces(outcome);
+        pieces_drop(outcome->pieces, &outcome->piece_count);
     count(&client->counters, operation);
     operation->done_next = NULL;
     if (client->done.last)

@@ -79,10 +79,7 @@ static void put_carried(struct client *client, struct operation *operation, uint
         error = ask_begin_put_data(&operation->ask, &options, &value, holders, now_ns);
     operation->ask.is_new_value = operation_has_new_value(operation);
     coded_value_fini(&value); /* Already empty if the ask took it. */
-    if (error == AREG_OK)
-        operation_enter(client, operation, OP_PUTTING, now_ns);
-    else
-        operation_give_up(client, operation, error);
+    operation_enter_or_give_up(client, operation, OP_PUTTING, error, now_ns);
 }
 
 /* Before returning a value, write it back to the members that lack it [ARES, read]. */
@@ -144,10 +141,7 @@ static void begin(struct client *client, struct operation *operation, enum opera
         return;
     }
     const enum areg_error error = begin_ask(client, operation, phase, now_ns);
-    if (error == AREG_OK)
-        operation_enter(client, operation, phase, now_ns);
-    else
-        operation_give_up(client, operation, error);
+    operation_enter_or_give_up(client, operation, phase, error, now_ns);
 }
 
 void phase_begin(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -385,10 +379,7 @@ static void leave_for_next(struct client *client, struct operation *operation, u
     }
     if (error == AREG_OK)
         error = begin_question(client, operation, ASK_WRITE_CONFIG, now_ns);
-    if (error == AREG_OK)
-        operation_enter(client, operation, OP_LINKING, now_ns);
-    else
-        operation_give_up(client, operation, error);
+    operation_enter_or_give_up(client, operation, OP_LINKING, error, now_ns);
 }
 
 static void end_reading(struct client *client, struct operation *operation, uint64_t now_ns)

@@ -13,6 +13,7 @@
 #include "client/engine/engine.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <stdio.h>
@@ -200,8 +201,7 @@ static void extend_while_heard(struct operation *operation)
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     uint64_t heard_ns = 0;
     for (unsigned i = 0; i < reconfiguration->target->config.member_count; i++)
-        if (reconfiguration->question.heard_ns[i] > heard_ns)
-            heard_ns = reconfiguration->question.heard_ns[i];
+        heard_ns = u64_max(heard_ns, reconfiguration->question.heard_ns[i]);
     if (heard_ns > 0)
         extend(operation, heard_ns);
 }
@@ -335,8 +335,7 @@ static void prepare(struct client *client, struct operation *operation, uint64_t
     struct config_question *question = &reconfiguration->question;
     operation->again_ns = UINT64_MAX;
     /* Larger than all ballots that members have named; a proposer never uses a ballot twice. */
-    if (question->promised.round > reconfiguration->ballot.round)
-        reconfiguration->ballot.round = question->promised.round;
+    reconfiguration->ballot.round = u64_max(reconfiguration->ballot.round, question->promised.round);
     reconfiguration->ballot.round++;
     question->ballot = reconfiguration->ballot;
     question->accepted = (struct ballot){0};

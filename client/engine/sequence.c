@@ -115,10 +115,8 @@ struct view *sequence_current(struct client *client, uint32_t shard)
 void sequence_advance(struct client *client, struct view *view)
 {
     struct view **current = &client->current[view->config.shard];
-    if (*current && (*current)->config.index >= view->config.index)
-        return;
-    view_unref(*current);
-    *current = view_ref(view);
+    if (!*current || (*current)->config.index < view->config.index)
+        view_set(current, view_ref(view));
 }
 
 struct view *sequence_successor(struct client *client, struct view *view, struct slice descriptor)

@@ -10,10 +10,7 @@ static void begin(struct client *client, struct operation *operation, const stru
 {
     const struct ask_options options = operation_ask_options(client, operation, now_ns);
     const enum areg_error error = ask_begin_settle(&operation->ask, &options, settle, now_ns);
-    if (error == AREG_OK)
-        operation_enter(client, operation, OP_SETTLING, now_ns);
-    else
-        operation_give_up(client, operation, error);
+    operation_enter_or_give_up(client, operation, OP_SETTLING, error, now_ns);
 }
 
 void settle_successor(struct client *client, struct operation *operation, uint64_t now_ns)

@@ -1,5 +1,7 @@
 #include "net/link/inside.h"
 
+#include "core/minmax.h"
+
 #include <stdlib.h>
 
 _Static_assert(sizeof(struct peer_link) < 1024, "a host has thousands of them");
@@ -159,8 +161,7 @@ static void note_host_line(struct peer_link *link, const struct packet_line *lin
     link->id = line->id;
     client->silent_ns = 0; /* only accepted lines count: if all are refused, the host is silent */
     client->unasked_bytes = line->room;
-    if (line->grant > client->granted)
-        client->granted = line->grant;
+    client->granted = u64_max(client->granted, line->grant);
     if (line->done > 0)
         pulse_note_lost(link, line->done);
 }
@@ -169,14 +170,14 @@ static void note_host_line(struct peer_link *link, const struct packet_line *lin
 static void ask_room(struct peer_link *link, uint64_t wanted_end, uint64_t given, uint64_t now_ns)
 {
     struct host_end *host = &link->host;
-    const uint64_t begun_end = host->begun_end > given ? host->begun_end : given;
+    const uint64_t begun_end = u64_max(host->begun_end, given);
     if (wanted_end <= begun_end || host->wanted > 0 || host->seat.kept_bytes > FRAME_BYTES_MAX)
         return;
     if (wanted_end <= host->granted) {
         link->must_tell = true; /* the client has missed its grant: repeat it */
         return;
     }
-    const uint64_t bytes = wanted_end - (host->granted > begun_end ? host->granted : begun_end);
+    const uint64_t bytes = wanted_end - u64_max(host->granted, begun_end);
     host->wanted = wanted_end;
     room_ask(link->room, &host->seat, bytes, now_ns);
 }

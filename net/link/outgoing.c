@@ -9,6 +9,8 @@
  */
 #include "net/link/inside.h"
 
+#include "core/minmax.h"
+
 #include <stdlib.h>
 
 /* ---------------------------------------------------------------- batches */
@@ -95,15 +97,11 @@ void outgoing_drop(struct peer_link *link)
 
 uint64_t outgoing_oldest_ns(const struct peer_link *link, uint64_t now_ns)
 {
-    uint64_t oldest_ns = now_ns;
-    if (link->small.first && link->small.first->posted_ns < oldest_ns)
-        oldest_ns = link->small.first->posted_ns;
-    if (link->medium.first && link->medium.first->posted_ns < oldest_ns)
-        oldest_ns = link->medium.first->posted_ns;
-    if (link->large.first && link->large.first->posted_ns < oldest_ns)
-        oldest_ns = link->large.first->posted_ns;
-    if (link->leaving.payload.bytes > 0 && link->leaving.posted_ns < oldest_ns)
-        oldest_ns = link->leaving.posted_ns;
+    const struct batch *const firsts[] = {link->small.first, link->medium.first, link->large.first};
+    uint64_t oldest_ns = link->leaving.payload.bytes > 0 ? u64_min(now_ns, link->leaving.posted_ns) : now_ns;
+    for (unsigned i = 0; i < sizeof firsts / sizeof firsts[0]; i++)
+        if (firsts[i])
+            oldest_ns = u64_min(oldest_ns, firsts[i]->posted_ns);
     return oldest_ns;
 }
 
@@ -237,8 +235,7 @@ enum areg_error link_post_request(struct peer_link *link, uint64_t now_ns, const
     struct client_end *client = &link->client;
     CHECK(is_client(link));
     pulse_note_posted(link, now_ns);
-    if (client->kept_bytes > link->queued_bytes)
-        client->kept_bytes = link->queued_bytes;
+    client->kept_bytes = u64_min(client->kept_bytes, link->queued_bytes);
     if (link_is_crowded(link))
         client->wake_ns = 1;
     return post(link, now_ns, &(struct message){.request = request, .payload_bytes = request->payload.bytes});
@@ -302,7 +299,7 @@ static size_t take_window(struct peer_link *link, uint64_t now_ns, struct packet
     const size_t left_bytes = leaving->payload.bytes - leaving->sent_bytes;
     const size_t piece_bytes =
         throttle_is_on(link->throttle, now_ns) ? window_piece_bytes_min(link->piece_bytes) : link->window.piece_bytes;
-    const size_t bytes = left_bytes < piece_bytes ? left_bytes : piece_bytes;
+    const size_t bytes = u64_min(left_bytes, piece_bytes);
     link->throttled.may_send = false;
     throttle_note_piece(link->throttle, now_ns);
     const bool has_more = (bytes < left_bytes || may_begin_large(link)) && window_give_more(&link->window, bytes);
@@ -434,7 +431,7 @@ static void obey_throttle(struct peer_link *link, uint64_t now_ns)
     if (throttled->slot_ns != 0 && throttled->slot_ns <= now_ns) {
         throttled->slot_ns = 0;
         throttled->may_send = true;
-        throttled->held_bytes -= throttled->held_bytes < slot_bytes ? throttled->held_bytes : slot_bytes;
+        throttled->held_bytes -= u64_min(throttled->held_bytes, slot_bytes);
     }
     if (throttled->slot_ns == 0 && (throttled->held_bytes > 0 || (has_piece(link) && !throttled->may_send)))
         throttled->slot_ns = throttle_reserve(link->throttle, now_ns);

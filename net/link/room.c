@@ -1,5 +1,6 @@
 #include "net/link/room.h"
 
+#include "core/minmax.h"
 #include "net/link/inside.h"
 
 #include <stdatomic.h>
@@ -122,8 +123,7 @@ uint64_t room_unasked_bytes(const struct room *room)
 {
     const uint64_t used_bytes = room_used_bytes(room);
     const uint64_t half_bytes = room->total_bytes / 2;
-    const uint64_t eighth_bytes = room->total_bytes / 8;
-    const uint64_t most_bytes = eighth_bytes < ROOM_UNASKED_BYTES_MAX ? eighth_bytes : ROOM_UNASKED_BYTES_MAX;
+    const uint64_t most_bytes = u64_min(room->total_bytes / 8, ROOM_UNASKED_BYTES_MAX);
     if (room->first_waiting || used_bytes >= room->total_bytes)
         return 0;
     if (used_bytes <= half_bytes)
@@ -148,9 +148,9 @@ static bool grant_first(struct room *room, uint64_t now_ns)
 
 void room_ask(struct room *room, struct room_seat *seat, uint64_t bytes, uint64_t now_ns)
 {
-    const uint64_t most_bytes = room->total_bytes < FRAME_BYTES_MAX ? room->total_bytes : FRAME_BYTES_MAX;
+    const uint64_t most_bytes = u64_min(room->total_bytes, FRAME_BYTES_MAX);
     CHECK(bytes > 0);
-    seat->wanted_bytes = bytes < most_bytes ? bytes : most_bytes;
+    seat->wanted_bytes = u64_min(bytes, most_bytes);
     enter(&room->first_waiting, &room->last_waiting, &seat->waiting);
     if (seat_waiting(room->first_waiting) == seat)
         grant_first(room, now_ns);

@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/limits.h"
+#include "core/minmax.h"
 
 /* Pieces may queue up for a quarter of the time that one takes alone, within these bounds: on a slow link one leaves
  * while one waits, and no more. */
@@ -64,11 +65,8 @@ bool window_give_more(struct window *window, size_t bytes)
 
 static uint64_t wanted_queue_ns(const struct window *window)
 {
-    const uint64_t quarter_ns = window->delay_min_ns / 4;
     const uint64_t least_ns = window->is_bulk ? QUEUE_NS_MIN_BULK : QUEUE_NS_MIN;
-    if (quarter_ns < least_ns)
-        return least_ns;
-    return quarter_ns < QUEUE_NS_MAX ? quarter_ns : QUEUE_NS_MAX;
+    return u64_min(u64_max(window->delay_min_ns / 4, least_ns), QUEUE_NS_MAX);
 }
 
 void window_set_bulk(struct window *window, bool is_bulk)
@@ -79,8 +77,7 @@ void window_set_bulk(struct window *window, bool is_bulk)
     if (after_ns >= before_ns)
         return;
     /* Small operations have begun, and adapt() would need many round trips to shorten the queue. */
-    const uint64_t bytes = window->bytes * after_ns / before_ns;
-    window->bytes = bytes > 2 * window->piece_bytes ? bytes : 2 * window->piece_bytes;
+    window->bytes = u64_max(window->bytes * after_ns / before_ns, 2 * window->piece_bytes);
 }
 
 /* Resize the window in proportion to the distance from the wanted delay. A step shows its effect only after a round
@@ -99,8 +96,8 @@ static void adapt(struct window *window, uint64_t queue_ns, uint64_t taken_bytes
         return;
     window->long_count = 0;
     const uint64_t excess_ns = window->long_least_ns - wanted_ns;
-    const uint64_t less_bytes = taken_bytes * (excess_ns < wanted_ns ? excess_ns : wanted_ns) / wanted_ns;
-    window->bytes -= less_bytes < window->bytes / 2 ? less_bytes : window->bytes / 2;
+    const uint64_t less_bytes = taken_bytes * u64_min(excess_ns, wanted_ns) / wanted_ns;
+    window->bytes -= u64_min(less_bytes, window->bytes / 2);
 }
 
 static void fit_pieces(struct window *window, uint64_t delay_ns, uint64_t taken_bytes)
@@ -110,9 +107,7 @@ static void fit_pieces(struct window *window, uint64_t delay_ns, uint64_t taken_
     /* The end of a payload, which may be small, does not tell that a connection is slow. */
     if (bytes < window->piece_bytes && taken_bytes < window->piece_bytes)
         return;
-    window->piece_bytes = bytes < window->piece_bytes_max ? (size_t)bytes : window->piece_bytes_max;
-    if (window->piece_bytes < least_bytes)
-        window->piece_bytes = least_bytes;
+    window->piece_bytes = u64_max(u64_min(bytes, window->piece_bytes_max), least_bytes);
 }
 
 void window_take(struct window *window, uint64_t position, uint64_t now_ns)
@@ -132,8 +127,5 @@ void window_take(struct window *window, uint64_t position, uint64_t now_ns)
     fit_pieces(window, delay_ns, taken_bytes);
     if (window->was_full)
         adapt(window, delay_ns - window->delay_min_ns, taken_bytes);
-    if (window->bytes < 2 * window->piece_bytes)
-        window->bytes = 2 * window->piece_bytes;
-    if (window->bytes > LINK_WINDOW_BYTES_MAX)
-        window->bytes = LINK_WINDOW_BYTES_MAX;
+    window->bytes = u64_min(u64_max(window->bytes, 2 * window->piece_bytes), LINK_WINDOW_BYTES_MAX);
 }

@@ -50,9 +50,9 @@ static void add(struct numbers *numbers, const struct addrinfo *found, const cha
     numbers->count += bytes > 0 && bytes <= ADDRESS_BYTES_MAX;
 }
 
-void numbers_find(const char *address, struct numbers *numbers)
+/** Blocks without a timeout. IPv4 addresses come before IPv6. */
+static void numbers_find(const char *address, struct numbers *numbers)
 {
-    *numbers = (struct numbers){.count = 0};
     if (numbers_of_number(address, numbers))
         return;
     char host[ADDRESS_BYTES_MAX + 1];

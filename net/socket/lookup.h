@@ -21,8 +21,6 @@ struct numbers {
 
 /** Whether the host in "tcp://HOST:PORT" is a numeric address. If so, `*numbers` holds just that address. */
 bool numbers_of_number(const char *address, struct numbers *numbers);
-/** Resolve the name, blocking without a timeout. IPv4 addresses come before IPv6. */
-void numbers_find(const char *address, struct numbers *numbers);
 
 /** One running lookup. */
 struct lookup;
