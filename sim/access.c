@@ -240,8 +240,8 @@ static void watch_denial(struct sim *sim, const struct caller *from, const struc
 
 enum { TOKEN_FIELD_BITS = 24, TOKEN_FIELD_MASK = (1 << TOKEN_FIELD_BITS) - 1 };
 
-/* As in aregd, the reply to a ping waits for the worker. The token holds the caller, and the turn of its link. */
-static enum areg_error pass_to_worker(struct sim *sim, const struct caller *from, const struct request *request)
+/* As in aregd, the reply to a ping waits for the task. The token holds the caller, and the turn of its link. */
+static enum areg_error pass_to_tasks(struct sim *sim, const struct caller *from, const struct request *request)
 {
     const uint32_t agent = agent_of_host(sim, from->host_index);
     CHECK(from->client_life <= TOKEN_FIELD_MASK && from->connection <= TOKEN_FIELD_MASK);
@@ -249,9 +249,10 @@ static enum areg_error pass_to_worker(struct sim *sim, const struct caller *from
     CHECK(turn <= 1);
     const uint64_t process = (uint64_t)from->client_index << TOKEN_FIELD_BITS | from->client_life;
     const uint64_t token = (process << TOKEN_FIELD_BITS | from->connection) << 1 | turn;
-    /* Like aregd's agent thread, the worker runs after the network thread. */
+    /* As in aregd, the task runs after the network thread. */
     sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_CLIENT_WAKE, .a = agent, .b = sim->clients[agent].life});
-    const enum areg_error error = worker_settle(sim->clients[agent].worker, process_now(sim, agent), token, request);
+    const enum areg_error error =
+        tasks_request(sim->hosts[from->host_index].repairer.tasks, process_now(sim, agent), token, request);
     if (error != AREG_OK)
         connection_end_work(sim, from, turn, 1);
     return error;
@@ -262,7 +263,7 @@ bool access_intercept(struct sim *sim, const struct caller *from, const struct r
     const enum denial denial = guard_judge(&sim->clients[from->client_index].access.grant, request);
     if (denial == DENIAL_NONE && request->kind != MESSAGE_SETTLE)
         return false;
-    if (denial == DENIAL_NONE && pass_to_worker(sim, from, request) == AREG_OK)
+    if (denial == DENIAL_NONE && pass_to_tasks(sim, from, request) == AREG_OK)
         return true;
     if (denial != DENIAL_NONE) {
         sim->report->roles.denied++;
@@ -278,24 +279,19 @@ bool access_intercept(struct sim *sim, const struct caller *from, const struct r
     return true;
 }
 
-void access_send_settled(struct sim *sim, uint32_t client_index)
+void access_send_settled(struct sim *sim, uint32_t host_index, uint64_t token, const struct reply *reply)
 {
-    static struct reply reply;
-    uint64_t token;
-    while (worker_next_settled(sim->clients[client_index].worker, &token, &reply)) {
-        const unsigned turn = token & 1;
-        token >>= 1;
-        const struct caller to = {.client_index = (uint32_t)(token >> 2 * TOKEN_FIELD_BITS),
-                                  .client_life = token >> TOKEN_FIELD_BITS & TOKEN_FIELD_MASK,
-                                  .host_index = agent_host(sim, client_index),
-                                  .connection = token & TOKEN_FIELD_MASK};
-        if ((reply.op & OP_MASK) != FORGED_OP)
-            sim->report->roles.settled[reply.settle.result]++;
-        connection_answer(sim, &to, &reply);
-        connection_end_work(sim, &to, turn, 1);
-        connection_send_replies(sim, &to);
-        slice_unref(&reply.payload);
-    }
+    const unsigned turn = token & 1;
+    token >>= 1;
+    const struct caller to = {.client_index = (uint32_t)(token >> 2 * TOKEN_FIELD_BITS),
+                              .client_life = token >> TOKEN_FIELD_BITS & TOKEN_FIELD_MASK,
+                              .host_index = host_index,
+                              .connection = token & TOKEN_FIELD_MASK};
+    if ((reply->op & OP_MASK) != FORGED_OP)
+        sim->report->roles.settled[reply->settle.result]++;
+    connection_answer(sim, &to, reply);
+    connection_end_work(sim, &to, turn, 1);
+    connection_send_replies(sim, &to);
 }
 
 /* ---------------------------------------------------------------- outcomes */

@@ -40,11 +40,11 @@ void access_ask(struct sim *sim, uint32_t client_index, uint32_t host_index, str
 /** The host whose address a reply from `host_index` seems to come from; UINT32_MAX: its connection is gone. */
 uint32_t access_sender(const struct sim *sim, uint32_t client_index, uint32_t host_index, struct reply *reply);
 
-/** Deny a request, or pass a SETTLE to the worker. False: the request is for the replica. */
+/** Deny a request, or pass a SETTLE to the tasks. False: the request is for the replica. */
 bool access_intercept(struct sim *sim, const struct caller *from, const struct request *request);
-/** Send the replies to SETTLE that an agent's worker has ready. */
-void access_send_settled(struct sim *sim, uint32_t client_index);
-/** Check a worker's read like one of a client. */
+/** Send a task's reply to a SETTLE. */
+void access_send_settled(struct sim *sim, uint32_t host_index, uint64_t token, const struct reply *reply);
+/** Check a task's read like one of a client. */
 void access_watch_read(struct sim *sim, const struct client_done *done);
 /** Check the outcome of an operation against the grant. */
 void access_watch_outcome(struct sim *sim, const struct sim_op *op);

@@ -1,12 +1,12 @@
 /*
- * A host's agent: the client engine that runs the host's worker, which moves registers to the next configuration. Like
- * aregd's agent thread, it starts and stops with its host, uses the host's clock, and passes its progress to the host's
- * writer.
+ * A host's agent: the client engine beside the host's background tasks (server/tasks/tasks.h). Like aregd's threads
+ * for them, it starts and stops with its host, uses the host's clock, and passes their notes to the host's writer.
  */
 #include "sim/inside.h"
 
-/* A worker that takes this many steps without waiting is in an endless loop. */
+/* Tasks that take this many steps without waiting are in an endless loop. */
 enum { STEP_COUNT_MAX = 10000 };
+enum { SCRUB_EVERY_S_MAX = 40 };
 
 static uint32_t first_agent(const struct sim *sim)
 {
@@ -25,17 +25,33 @@ uint32_t agent_host(const struct sim *sim, uint32_t client_index)
     return client_index - first_agent(sim);
 }
 
+static void load_lane(const struct sim *sim, const struct sim_host *host, enum task_lane lane)
+{
+    const struct task_input input = {.configs = host->snapshot,
+                                     .scrub_pace =
+                                         sim->scrub_pace.bytes_per_s ? sim->scrub_pace : host->repairer.scrub_pace};
+    struct store_txn *txn;
+    const char *failed;
+    CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
+    CHECK(tasks_load(host->repairer.tasks, lane, &input, txn, &failed) == AREG_OK);
+    store_abort(txn);
+}
+
 void agent_start(struct sim *sim, uint32_t host_index)
 {
     const uint32_t client_index = agent_of_host(sim, host_index);
     if (client_index == PROCESS_NONE)
         return;
-    const char *seed = sim->hosts[host_index].address;
-    const struct registration self = {.host = sim->hosts[host_index].id,
-                                      .incarnation = sim->hosts[host_index].incarnation};
-    sim->clients[client_index].worker = worker_create(&self);
-    CHECK(sim->clients[client_index].worker != NULL);
-    repairs_start(sim, host_index);
+    struct sim_host *host = &sim->hosts[host_index];
+    const char *seed = host->address;
+    if (sim->options.repairs == SIM_REPAIRS_ON) {
+        host->repairer.scrub_pace.every_s = draw_between(sim, 1, SCRUB_EVERY_S_MAX);
+        host->repairer.scrub_pace.bytes_per_s = draw_scale(sim, 1 << 20, 64 << 20);
+    }
+    host->repairer.tasks = tasks_create(&(struct task_host){{host->id, host->incarnation}, host->store, host->replica});
+    CHECK(host->repairer.tasks != NULL);
+    sim->clients[client_index].worker = worker_create(&(struct registration){0});
+    load_lane(sim, host, TASK_LANE_DISK); /* It needs no engine. */
     process_open(sim, client_index, &seed, 1);
     agent_load(sim, host_index);
 }
@@ -55,50 +71,74 @@ void agent_stop(struct sim *sim, uint32_t host_index)
 
 void agent_load(struct sim *sim, uint32_t host_index)
 {
-    const uint32_t client_index = agent_of_host(sim, host_index);
-    struct store_txn *txn;
-    if (client_index == PROCESS_NONE)
+    if (!sim->hosts[host_index].repairer.tasks)
         return;
-    CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
-    CHECK(worker_load(sim->clients[client_index].worker, txn) == AREG_OK);
-    repairs_load(sim, host_index, txn);
-    store_abort(txn);
-    process_drain(sim, client_index);
+    for (enum task_lane lane = 0; lane < TASK_LANE_COUNT; lane++)
+        load_lane(sim, &sim->hosts[host_index], lane);
+    process_drain(sim, agent_of_host(sim, host_index));
 }
 
 void agent_done(struct sim *sim, uint32_t client_index, struct client_done *done)
 {
-    struct sim_client *agent = &sim->clients[client_index];
     access_watch_read(sim, done);
-    if (repairs_done(sim, agent_host(sim, client_index), done))
-        return;
-    CHECK(done->context == worker_context(agent->worker));
-    worker_done(agent->worker, agent->engine, process_now(sim, client_index), done);
+    repairs_watch_rebuild(sim, done);
+    tasks_done(process_now(sim, client_index), done);
+}
+
+/* In a run without repairs, the tasks that need a serving host never run. */
+static struct task_turn turn_of(const struct sim *sim, uint32_t client_index, enum task_lane lane)
+{
+    const uint64_t now_ns = process_now(sim, client_index);
+    return (struct task_turn){.lane = lane,
+                              .may_serve = sim->options.repairs == SIM_REPAIRS_ON &&
+                                           warden_serves(sim, agent_host(sim, client_index)),
+                              .now_ns = now_ns,
+                              .wall_s = 1 + now_ns / SECOND};
 }
 
 uint64_t agent_wake_ns(const struct sim *sim, uint32_t client_index)
 {
-    const uint64_t work_ns = worker_wake_ns(sim->clients[client_index].worker);
-    const uint64_t repair_ns = repairs_wake_ns(sim, agent_host(sim, client_index));
-    return work_ns < repair_ns ? work_ns : repair_ns;
+    uint64_t wake_ns = UINT64_MAX;
+    for (enum task_lane lane = 0; lane < TASK_LANE_COUNT; lane++) {
+        const struct task_turn turn = turn_of(sim, client_index, lane);
+        wake_ns = u64_min(wake_ns, tasks_wake_ns(sim->hosts[agent_host(sim, client_index)].repairer.tasks, &turn));
+    }
+    return wake_ns;
+}
+
+struct taker {
+    struct sim *sim;
+    uint32_t host_index;
+};
+
+/* The simulator keeps no log, and its stores have no index. */
+static bool take_effect(const struct task_effect *effect, void *arg)
+{
+    const struct taker *taker = arg;
+    if (effect->kind == TASK_EFFECT_NOTE)
+        host_note(taker->sim, taker->host_index, &effect->note);
+    else if (effect->kind == TASK_EFFECT_REPLY)
+        access_send_settled(taker->sim, taker->host_index, effect->answer.token, &effect->answer.reply);
+    else if (effect->kind == TASK_EFFECT_ASK)
+        tasks_ask(taker->sim->hosts[taker->host_index].repairer.tasks, effect->asked);
+    return true;
 }
 
 void agent_step(struct sim *sim, uint32_t client_index)
 {
-    struct sim_client *agent = &sim->clients[client_index];
-    const uint64_t now_ns = process_now(sim, client_index);
-    struct request note;
+    struct taker taker = {sim, agent_host(sim, client_index)};
+    const struct sim_host *host = &sim->hosts[taker.host_index];
     unsigned step_count = 0;
     do {
-        worker_step(agent->worker, agent->engine, now_ns);
-        repairs_step(sim, agent_host(sim, client_index));
-        access_send_settled(sim, client_index);
-        while (worker_next_note(agent->worker, &note))
-            host_note(sim, agent_host(sim, client_index), &note);
+        for (enum task_lane lane = TASK_LANE_COUNT; lane-- > 0;) {
+            const struct task_turn turn = turn_of(sim, client_index, lane);
+            tasks_read(host->repairer.tasks, &turn);
+            tasks_step(host->repairer.tasks, &turn, sim->clients[client_index].engine);
+            tasks_deliver(host->repairer.tasks, lane, take_effect, &taker);
+        }
         if (++step_count == STEP_COUNT_MAX) {
-            broken(sim, "liveness", "the worker of %s is in an endless loop",
-                   sim->hosts[agent_host(sim, client_index)].id.text);
+            broken(sim, "liveness", "the tasks of %s are in an endless loop", host->id.text);
             return;
         }
-    } while (agent_wake_ns(sim, client_index) <= now_ns);
+    } while (agent_wake_ns(sim, client_index) <= process_now(sim, client_index));
 }

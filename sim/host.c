@@ -182,7 +182,7 @@ static void answer_read(struct sim *sim, const struct request *request, const st
     slice_unref(&reply.payload);
     store_abort(txn);
     struct request note;
-    if (host->repairer.mender && replica_damage_note(request, &reply, &note))
+    if (sim->options.repairs == SIM_REPAIRS_ON && replica_damage_note(request, &reply, &note))
         queue_note(sim, host_index, &note);
 }
 
@@ -347,7 +347,7 @@ static void refuse_batch(struct sim *sim, struct host_job *jobs)
     }
 }
 
-/* Put the worker's notes back at the front of the queue, because they are never resent. Returns the other jobs. */
+/* Put the tasks' notes back at the front of the queue, because they are never resent. Returns the other jobs. */
 static struct host_job *keep_notes(struct sim_host *host, struct host_job *jobs)
 {
     struct host_job *notes = NULL;
@@ -403,7 +403,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     jobs_free(batch);
     if (has_news && host_is_up(sim, host_index))
         agent_load(sim, host_index);
-    else if (repairs_wake_ns(sim, host_index) == 0)
+    else if (host->repairer.tasks && agent_wake_ns(sim, agent_of_host(sim, host_index)) == 0)
         process_drain(sim, agent_of_host(sim, host_index));
     host_wake(sim, host_index);
 }
@@ -505,7 +505,12 @@ static void end_process(struct sim *sim, struct sim_host *host)
         return;
     replica_counters(host->replica, &counters);
     sim->report->trims_forced += counters.trims_forced;
-    repairs_stop(sim, (uint32_t)(host - sim->hosts));
+    struct task_status status = {0};
+    if (host->repairer.tasks)
+        tasks_status(host->repairer.tasks, TASK_LANE_MAIN, &status);
+    sim->report->rebuilt_count += status.counters.fragment_count;
+    tasks_destroy(host->repairer.tasks);
+    host->repairer.tasks = NULL;
     replica_destroy(host->replica);
     host->replica = NULL;
     config_snapshot_unref(host->snapshot);

@@ -4,82 +4,9 @@
 
 /* Several scrubs and routine surveys, with a clock at half speed. */
 #define WHOLE_NS (300 * SECOND)
-enum { SCRUB_EVERY_S_MAX = 40 };
 
-static struct sim_repairer *repairer_of(struct sim *sim, uint32_t host_index)
+void repairs_watch_rebuild(struct sim *sim, const struct client_done *done)
 {
-    return &sim->hosts[host_index].repairer;
-}
-
-void repairs_start(struct sim *sim, uint32_t host_index)
-{
-    struct sim_host *host = &sim->hosts[host_index];
-    if (sim->options.repairs != SIM_REPAIRS_ON)
-        return;
-    const struct registration self = {.host = host->id, .incarnation = host->incarnation};
-    const struct scrub_pace drawn = {.every_s = draw_between(sim, 1, SCRUB_EVERY_S_MAX),
-                                     .bytes_per_s = draw_scale(sim, 1 << 20, 64 << 20)};
-    host->repairer.mender = mender_create(&self, replica_suspects(host->replica));
-    struct store_txn *txn;
-    CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
-    host->repairer.scrubber = scrubber_create(sim->scrub_pace.bytes_per_s ? sim->scrub_pace : drawn, txn);
-    store_abort(txn);
-    CHECK(host->repairer.mender && host->repairer.scrubber);
-}
-
-void repairs_stop(struct sim *sim, uint32_t host_index)
-{
-    struct sim_repairer *repairer = repairer_of(sim, host_index);
-    if (repairer->mender)
-        sim->report->rebuilt_count += mender_counters(repairer->mender)->fragment_count;
-    mender_destroy(repairer->mender);
-    scrubber_destroy(repairer->scrubber);
-    *repairer = (struct sim_repairer){0};
-}
-
-void repairs_load(struct sim *sim, uint32_t host_index, struct store_txn *txn)
-{
-    struct mender *mender = repairer_of(sim, host_index)->mender;
-    if (mender)
-        CHECK(mender_load(mender, txn) == AREG_OK);
-}
-
-void repairs_step(struct sim *sim, uint32_t host_index)
-{
-    struct sim_repairer *repairer = repairer_of(sim, host_index);
-    struct store_txn *txn;
-    struct request note;
-    if (!repairer->mender || !warden_serves(sim, host_index))
-        return;
-    const uint32_t agent = agent_of_host(sim, host_index);
-    const uint64_t now_ns = process_now(sim, agent);
-    CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
-    struct replica_counters counters;
-    replica_counters(sim->hosts[host_index].replica, &counters);
-    if (scrubber_wake_ns(repairer->scrubber) <= now_ns &&
-        scrubber_step(repairer->scrubber, txn, now_ns, 1 + now_ns / SECOND, counters.puts))
-        mender_ask(repairer->mender);
-    if (mender_is_due(repairer->mender, now_ns))
-        mender_inspect(repairer->mender, txn, now_ns);
-    store_abort(txn);
-    mender_step(repairer->mender, sim->clients[agent].engine, now_ns);
-    while (scrubber_next_note(repairer->scrubber, &note) || mender_next_note(repairer->mender, now_ns, &note))
-        host_note(sim, host_index, &note);
-}
-
-uint64_t repairs_wake_ns(const struct sim *sim, uint32_t host_index)
-{
-    const struct sim_repairer *repairer = &sim->hosts[host_index].repairer;
-    if (!repairer->mender || !warden_serves(sim, host_index))
-        return UINT64_MAX;
-    const uint64_t mend_ns = mender_wake_ns(repairer->mender);
-    return mend_ns < scrubber_wake_ns(repairer->scrubber) ? mend_ns : scrubber_wake_ns(repairer->scrubber);
-}
-
-bool repairs_done(struct sim *sim, uint32_t host_index, struct client_done *done)
-{
-    struct mender *mender = repairer_of(sim, host_index)->mender;
-    /* A repair that finds a value complete confirms it, so it has to pass the checks of a read. */
     if (done->kind == CLIENT_REBUILD && done->error == AREG_OK && done->is_complete && !done->is_decided &&
         !tag_is_zero(done->entry.tag)) {
         const struct client_done stat = {.kind = CLIENT_STAT,
@@ -88,10 +15,7 @@ bool repairs_done(struct sim *sim, uint32_t host_index, struct client_done *done
                                          .value_bytes = done->entry.value_bytes};
         access_watch_read(sim, &stat);
     }
-    return mender && mender_done(mender, done);
 }
-
-/* ---------------------------------------------------------------- the check */
 
 /* Whether the host has an intact fragment with this tag. */
 static bool has_fragment(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag)

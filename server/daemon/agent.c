@@ -4,56 +4,91 @@
 #include "core/check.h"
 #include "core/figures.h"
 #include "core/os/clock.h"
-#include "server/tasks/worker.h"
+#include "core/text/units.h"
 
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 /* The retry delay after running out of memory, or finding the writer's queue full. */
 #define AGAIN_NS UINT64_C(20000000)
 
-/* The interval at which the worker reloads its jobs from the store. */
+/* Tasks load at least this often, because the writer drops their notes without notice if the disk is full. */
 #define LOAD_NS UINT64_C(60000000000)
 
 #define GREET_NS (GREETING_INTERVAL_MS * UINT64_C(1000000))
+
+struct lane {
+    struct agent *agent;
+    enum task_lane id;
+    pthread_t thread;
+    bool is_started;
+    int wake_fd;
+    _Atomic uint64_t load_ns; /* of the next load */
+    struct log_limit trouble;
+};
 
 struct agent {
     struct host *host;
     struct work_queue *jobs;
     struct errands *errands;
-    struct areg_client *client;
-    struct worker *worker;
-    struct repairs *repairs;
-    pthread_t thread;
-    int wake_fd;
+    struct areg_client *client; /* the main lane's */
+    struct tasks *tasks;
+    struct lane lanes[TASK_LANE_COUNT];
     atomic_bool is_stopping;
-    atomic_bool has_news;
     atomic_bool is_curious; /* send a HELLO to all peers, to see which are reachable */
-    struct job *unsent;     /* a note that the writer's queue had no room for */
-    uint64_t load_ns;       /* time of the next periodic reload */
-    uint64_t rested_ns;     /* no reload before this */
     uint64_t greet_ns;      /* time of the next periodic greeting */
-    struct log_limit trouble;
+    atomic_bool checks_index;
+    pthread_mutex_t lock;      /* for the rest */
+    bool is_asked[TASK_COUNT]; /* and its lane has not passed that on yet */
+    struct task_status status;
 };
+
+/* ---------------------------------------------------------------- any thread */
+
+static void nudge(struct lane *lane)
+{
+    eventfd_write(lane->wake_fd, 1); /* If the counter is full, the thread wakes anyway. */
+}
 
 void agent_nudge(struct agent *agent)
 {
-    const uint64_t one = 1;
-    if (write(agent->wake_fd, &one, sizeof one) < 0)
-        return; /* The counter is full, so the thread wakes anyway. */
+    nudge(&agent->lanes[TASK_LANE_MAIN]);
 }
 
 void agent_wake(struct agent *agent)
 {
-    atomic_store(&agent->has_news, true);
-    agent_nudge(agent);
+    for (unsigned i = 0; i < TASK_LANE_COUNT; i++) {
+        atomic_store(&agent->lanes[i].load_ns, 0);
+        nudge(&agent->lanes[i]);
+    }
 }
+
+void agent_ask(struct agent *agent, enum task_id id)
+{
+    pthread_mutex_lock(&agent->lock);
+    agent->is_asked[id] = true;
+    pthread_mutex_unlock(&agent->lock);
+    nudge(&agent->lanes[tasks_lane_of(id)]);
+}
+
+void agent_status(struct agent *agent, struct task_status *status)
+{
+    pthread_mutex_lock(&agent->lock);
+    *status = agent->status;
+    status->is_asked |= agent->is_asked[TASK_REPAIR];
+    if (agent->is_asked[TASK_SCRUB])
+        status->scrub.figures = (struct scrub_figures){.is_running = true, .ended_s = status->scrub.figures.ended_s};
+    pthread_mutex_unlock(&agent->lock);
+    status->scrub.checks_index = atomic_load(&agent->checks_index);
+    status->scrub.pace = host_settings(agent->host).scrub;
+}
+
+/* ---------------------------------------------------------------- greetings */
 
 bool agent_print_heard(struct agent *agent, char *to, size_t room_bytes)
 {
@@ -73,38 +108,6 @@ bool agent_print_heard(struct agent *agent, char *to, size_t room_bytes)
     atomic_store(&agent->is_curious, true);
     agent_wake(agent);
     return used_bytes < room_bytes;
-}
-
-static void worker_ended(struct areg_client *client, struct client_done *done, void *arg)
-{
-    struct agent *agent = arg;
-    hub_lock(client);
-    if (!mender_done(repairs_mender(agent->repairs), done))
-        worker_done(agent->worker, client->engine, clock_now_ns(), done);
-    hub_unlock(client);
-}
-
-/* Reload the worker's jobs from the store. */
-static void load(struct agent *agent)
-{
-    struct store_txn *txn = NULL;
-    uint64_t hidden_count;
-    const uint64_t began_ns = clock_thread_ns();
-    agent->load_ns = clock_now_ns() + LOAD_NS;
-    enum areg_error error = store_begin(agent->host->store, STORE_READ, &txn);
-    if (error == AREG_OK)
-        error = worker_load(agent->worker, txn);
-    if (error == AREG_OK)
-        error = mender_load(repairs_mender(agent->repairs), txn);
-    store_abort(txn);
-    agent->rested_ns = clock_rested_ns(began_ns);
-    if (error == AREG_OK)
-        return;
-    atomic_store(&agent->has_news, true);
-    if (log_limit_take(&agent->trouble, clock_now_ns(), &hidden_count))
-        log_write(agent->host->log, LOG_ERROR,
-                  "cannot read which registers to transfer: %s (similar messages suppressed: %" PRIu64 ")",
-                  error_name(error), hidden_count);
 }
 
 static void tell_other_clusters(struct agent *agent)
@@ -146,167 +149,207 @@ static void greet(struct agent *agent)
     store_abort(txn);
 }
 
-/* Pass the worker's notes to the writer. Returns whether all were accepted. */
-static bool send_notes(struct agent *agent)
+/* ---------------------------------------------------------------- effects */
+
+/* Only an admin can repair that. */
+static void tell_lost_data(struct host *host, uint32_t shard)
 {
-    struct request note;
-    for (;;) {
-        if (!agent->unsent) {
-            if (!worker_next_note(agent->worker, &note))
-                return true;
-            agent->unsent = job_of_note(&note); /* work that is not recorded is repeated after a restart */
-        }
-        if (!agent->unsent || !work_queue_offer(agent->jobs, agent->unsent))
+    atomic_store(&host->has_lost_data, true);
+    log_write(host->log, LOG_ERROR,
+              "this host has lost its data: shard %" PRIu32
+              " has another incarnation of %s as its member, so this one does not serve it. To rebuild the data, "
+              "run: areg-reconfig apply replace %s %s",
+              shard, host->id.text, host->id.text, host->id.text);
+}
+
+/* Damage in the index stops the host (store_on_damage). */
+static void end_scrub(struct agent *agent, const struct scrub_figures *figures)
+{
+    char bytes[UNITS_TEXT_BYTES];
+    atomic_store(&agent->checks_index, true);
+    const enum areg_error error = store_index_verify(agent->host->store);
+    atomic_store(&agent->checks_index, false);
+    if (error != AREG_OK)
+        log_write(agent->host->log, LOG_WARN, "the scrub could not check the store's index: %s", error_sentence(error));
+    const enum log_level level = figures->register_count ? LOG_INFO : LOG_DEBUG;
+    log_write(agent->host->log, figures->damaged_count ? LOG_WARN : level,
+              "scrub finished: %" PRIu64 " register%s read (%s), %" PRIu64 " damaged", figures->register_count,
+              figures->register_count == 1 ? "" : "s", units_print_bytes(figures->bytes, bytes),
+              figures->damaged_count);
+}
+
+static bool take_effect(const struct task_effect *effect, void *arg)
+{
+    struct agent *agent = arg;
+    struct host *host = agent->host;
+    switch (effect->kind) {
+    case TASK_EFFECT_NOTE:
+        if (!work_queue_offer_note(agent->jobs, &effect->note))
             return false;
-        agent->unsent = NULL;
+        if (effect->note.kind == MESSAGE_MARK && effect->note.mark.is_damaged)
+            troubles_note_damage(&host->troubles, clock_now_ns(), &effect->note);
+        break;
+    case TASK_EFFECT_REPLY:
+        errands_end(agent->errands, &(struct worker){.reply = effect});
+        break;
+    case TASK_EFFECT_LOG:
+        log_write(host->log, LOG_ERROR, "%s", effect->text);
+        break;
+    case TASK_EFFECT_ASK:
+        agent_ask(agent, effect->asked);
+        break;
+    case TASK_EFFECT_DATA_LOST:
+        tell_lost_data(host, effect->lost.shard);
+        break;
+    case TASK_EFFECT_REPAIRED:
+        troubles_note_repairs(&host->troubles, clock_now_ns(), &host->id, &effect->repaired);
+        break;
+    case TASK_EFFECT_SCRUBBED:
+        end_scrub(agent, &effect->scrubbed);
+        break;
     }
+    return true;
 }
 
-/* Log that this host has lost its data. Only an admin can repair that. */
-static void tell_refusals(struct agent *agent)
+/* ---------------------------------------------------------------- a lane's thread */
+
+static void load(struct lane *lane)
 {
-    struct config config;
-    while (worker_next_refusal(agent->worker, &config)) {
-        atomic_store(&agent->host->has_lost_data, true);
-        log_write(agent->host->log, LOG_ERROR,
-                  "this host has lost its data: shard %" PRIu32
-                  " has another incarnation of %s as its member, so this one does not serve it. To rebuild the data, "
-                  "run: areg-reconfig apply replace %s %s",
-                  config.shard, agent->host->id.text, agent->host->id.text, agent->host->id.text);
+    struct host *host = lane->agent->host;
+    struct store_txn *txn = NULL;
+    const char *failed = "store";
+    uint64_t hidden_count;
+    atomic_store(&lane->load_ns, clock_now_ns() + LOAD_NS); /* first, so that no later agent_wake() is missed */
+    const struct task_input input = {.configs = host_configs(host), .scrub_pace = host_settings(host).scrub};
+    enum areg_error error = store_begin(host->store, STORE_READ, &txn);
+    if (error == AREG_OK)
+        error = tasks_load(lane->agent->tasks, lane->id, &input, txn, &failed);
+    store_abort(txn);
+    config_snapshot_unref(input.configs);
+    if (error == AREG_OK)
+        return;
+    atomic_store(&lane->load_ns, clock_now_ns() + AGAIN_NS);
+    if (log_limit_take(&lane->trouble, clock_now_ns(), &hidden_count))
+        log_write(host->log, LOG_ERROR,
+                  "cannot read the background work of the %s: %s (similar messages suppressed: %" PRIu64 ")", failed,
+                  error_name(error), hidden_count);
+}
+
+/* Pass on the asks, and publish the status. One lock covers both, so that every status shows an open ask. */
+static void publish(struct lane *lane)
+{
+    struct agent *agent = lane->agent;
+    pthread_mutex_lock(&agent->lock);
+    for (enum task_id id = 0; id < TASK_COUNT; id++) {
+        if (!agent->is_asked[id] || tasks_lane_of(id) != lane->id)
+            continue;
+        agent->is_asked[id] = false;
+        tasks_ask(agent->tasks, id);
     }
+    tasks_status(agent->tasks, lane->id, &agent->status);
+    pthread_mutex_unlock(&agent->lock);
 }
 
-static void tell_stuck(struct agent *agent)
+static void take_outcome(struct areg_client *client, struct client_done *done, void *arg)
 {
-    struct worker_stuck stuck;
-    while (worker_next_stuck(agent->worker, &stuck))
-        log_write(agent->host->log, LOG_ERROR,
-                  "%" PRIu32 " register%s of shard %" PRIu32
-                  " cannot be moved; the first is \"%s\": %s%s%s. The transfer keeps trying; to let it end, write "
-                  "such registers anew or delete them",
-                  stuck.count, stuck.count == 1 ? "" : "s", stuck.shard, stuck.key, error_name(stuck.error),
-                  stuck.detail[0] ? ", " : "", stuck.detail);
+    (void)client;
+    (void)arg;
+    tasks_done(clock_now_ns(), done);
 }
 
-static void sleep_until(struct agent *agent, uint64_t wake_ns)
+/* The main lane's part of a turn. Returns when it is due again, apart from the tasks. */
+static uint64_t run_client(struct agent *agent, struct task_turn *turn)
 {
-    struct pollfd fds[2] = {{.fd = agent->wake_fd, .events = POLLIN}, {.fd = areg_fd(agent->client), .events = POLLIN}};
+    if (atomic_exchange(&agent->is_curious, false) || clock_now_ns() >= agent->greet_ns)
+        greet(agent);
+    errands_begin(agent->errands, &(struct worker){.tasks = agent->tasks}, clock_now_ns());
+    hub_lock(agent->client);
+    turn->now_ns = clock_now_ns();
+    tasks_step(agent->tasks, turn, agent->client->engine);
+    hub_unlock(agent->client);
+    areg_run(agent->client, AREG_NO_WAIT);
+    tell_other_clusters(agent);
+    host_watch_descriptors(agent->host);
+    return agent->greet_ns;
+}
+
+/* `wake_ns` is at most LOAD_NS away. */
+static void sleep_until(struct lane *lane, uint64_t wake_ns)
+{
+    struct pollfd fds[2] = {{.fd = lane->wake_fd, .events = POLLIN},
+                            {.fd = lane->id == TASK_LANE_MAIN ? areg_fd(lane->agent->client) : -1, .events = POLLIN}};
     const uint64_t now_ns = clock_now_ns();
-    int wait_ms = -1;
-    if (wake_ns != UINT64_MAX)
-        wait_ms = wake_ns <= now_ns
-                      ? 0
-                      : (int)((wake_ns - now_ns) / 1000000 < 1000 ? (wake_ns - now_ns) / 1000000 + 1 : 1000);
-    if (poll(fds, 2, wait_ms) > 0 && fds[0].revents) {
-        uint64_t count;
-        if (read(agent->wake_fd, &count, sizeof count) < 0)
-            return;
-    }
+    eventfd_t count;
+    if (poll(fds, 2, wake_ns <= now_ns ? 0 : (int)((wake_ns - now_ns) / 1000000 + 1)) > 0 && fds[0].revents)
+        eventfd_read(lane->wake_fd, &count);
 }
 
 static void *run(void *arg)
 {
-    struct agent *agent = arg;
+    struct lane *lane = arg;
+    struct agent *agent = lane->agent;
     while (!atomic_load(&agent->is_stopping)) {
-        const bool is_rested = clock_now_ns() >= agent->rested_ns;
-        if ((is_rested && atomic_exchange(&agent->has_news, false)) || clock_now_ns() >= agent->load_ns)
-            load(agent);
-        if (atomic_exchange(&agent->is_curious, false) || clock_now_ns() >= agent->greet_ns)
-            greet(agent);
-        errands_begin(agent->errands, agent->worker, clock_now_ns());
-        const bool may_repair = host_may_serve(agent->host);
-        const bool may_work = !host_is_fenced(agent->host); /* it may find out that the host waits in vain */
-        if (may_repair)
-            repairs_turn(agent->repairs);
-        hub_lock(agent->client);
-        if (may_work)
-            worker_step(agent->worker, agent->client->engine, clock_now_ns());
-        hub_unlock(agent->client);
-        areg_run(agent->client, AREG_NO_WAIT);
-        tell_other_clusters(agent);
-        errands_end(agent->errands, agent->worker);
-        tell_refusals(agent);
-        tell_stuck(agent);
-        host_watch_descriptors(agent->host);
-        uint64_t wake_ns = may_work ? worker_wake_ns(agent->worker) : UINT64_MAX;
-        const uint64_t mend_ns = may_repair ? mender_wake_ns(repairs_mender(agent->repairs)) : UINT64_MAX;
-        wake_ns = mend_ns < wake_ns ? mend_ns : wake_ns;
-        wake_ns = agent->load_ns < wake_ns ? agent->load_ns : wake_ns;
-        wake_ns = agent->greet_ns < wake_ns ? agent->greet_ns : wake_ns;
-        if (!is_rested && atomic_load(&agent->has_news) && agent->rested_ns < wake_ns)
-            wake_ns = agent->rested_ns;
-        if (!send_notes(agent) || atomic_load(&agent->has_news)) {
-            const uint64_t again_ns = clock_now_ns() + AGAIN_NS;
-            wake_ns = again_ns < wake_ns ? again_ns : wake_ns;
-        }
-        sleep_until(agent, wake_ns);
+        if (clock_now_ns() >= atomic_load(&lane->load_ns))
+            load(lane);
+        struct task_turn turn = {.lane = lane->id,
+                                 .is_fenced = host_is_fenced(agent->host),
+                                 .may_serve = host_may_serve(agent->host),
+                                 .now_ns = clock_now_ns(),
+                                 .wall_s = clock_wall_ns() / 1000000000};
+        tasks_read(agent->tasks, &turn);
+        uint64_t wake_ns = lane->id == TASK_LANE_MAIN ? run_client(agent, &turn) : UINT64_MAX;
+        if (!tasks_deliver(agent->tasks, lane->id, take_effect, agent))
+            wake_ns = u64_min(wake_ns, clock_now_ns() + AGAIN_NS);
+        publish(lane);
+        wake_ns = u64_min(wake_ns, atomic_load(&lane->load_ns));
+        sleep_until(lane, u64_min(wake_ns, tasks_wake_ns(agent->tasks, &turn)));
     }
     return NULL;
 }
 
 /* ---------------------------------------------------------------- start, stop */
 
-static void agent_free(struct agent *agent)
+static enum areg_error start(struct agent *agent, const char *address)
 {
-    areg_close(agent->client);
-    repairs_destroy(agent->repairs);
-    worker_destroy(agent->worker);
-    if (agent->unsent)
-        job_destroy(agent->unsent);
-    if (agent->wake_fd >= 0)
-        close(agent->wake_fd);
-    free(agent);
-}
-
-static void nudge(void *arg)
-{
-    agent_nudge(arg);
-}
-
-/* The host is its own seed for the cluster map. */
-static enum areg_error open_client(struct agent *agent, const char *address)
-{
-    const char *seeds[] = {address};
-    const enum areg_error error = handle_open_sealed(&agent->client, seeds, 1, agent->host->keyring);
+    static const char *const NAMES[] = {"aregd agent", "aregd scrub"}; /* for top -H and profilers */
+    struct host *host = agent->host;
+    for (enum task_lane id = 0; id < TASK_LANE_COUNT; id++)
+        agent->lanes[id] = (struct lane){.agent = agent, .id = id, .wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
+    for (enum task_lane id = 0; id < TASK_LANE_COUNT; id++)
+        if (agent->lanes[id].wake_fd < 0)
+            return AREG_EIO;
+    agent->tasks = tasks_create(&(struct task_host){{host->id, host->incarnation}, host->store, host->replica});
+    /* The host is its own seed for the cluster map. */
+    const enum areg_error error =
+        agent->tasks ? handle_open_sealed(&agent->client, &address, 1, host->keyring) : AREG_ENOMEM;
     if (error != AREG_OK)
         return error;
-    agent->client->direct = worker_ended;
-    agent->client->direct_arg = agent;
-    const struct repairs_options options = {
-        .host = agent->host, .jobs = agent->jobs, .client = agent->client, .wake = nudge, .arg = agent};
-    return repairs_create(&agent->repairs, &options);
+    agent->client->direct = take_outcome;
+    for (struct lane *lane = agent->lanes; lane < agent->lanes + TASK_LANE_COUNT; lane++) {
+        load(lane); /* already the first status shows the stored figures */
+        publish(lane);
+        lane->is_started = pthread_create(&lane->thread, NULL, run, lane) == 0;
+        if (!lane->is_started)
+            return AREG_ENOMEM;
+        pthread_setname_np(lane->thread, NAMES[lane->id]);
+    }
+    return AREG_OK;
 }
 
 enum areg_error agent_start(struct agent **agent, struct host *host, struct work_queue *jobs, struct errands *errands,
                             const char *address)
 {
-    struct agent *made = calloc(1, sizeof *made);
+    struct agent *made = malloc(sizeof *made);
     if (!made)
         return AREG_ENOMEM;
-    made->host = host;
-    made->jobs = jobs;
-    made->errands = errands;
-    atomic_init(&made->has_news, true);
-    const struct registration self = {.host = host->id, .incarnation = host->incarnation};
-    made->worker = worker_create(&self);
-    made->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    enum areg_error error = made->worker ? made->wake_fd >= 0 ? AREG_OK : AREG_EIO : AREG_ENOMEM;
+    *made = (struct agent){.host = host, .jobs = jobs, .errands = errands};
+    pthread_mutex_init(&made->lock, NULL);
+    const enum areg_error error = start(made, address);
     if (error == AREG_OK)
-        error = open_client(made, address);
-    if (error == AREG_OK && pthread_create(&made->thread, NULL, run, made) != 0)
-        error = AREG_ENOMEM;
-    if (error != AREG_OK) {
-        agent_free(made);
-        return error;
-    }
-    pthread_setname_np(made->thread, "aregd agent"); /* for top -H and profilers */
-    *agent = made;
-    return AREG_OK;
-}
-
-struct repairs *agent_repairs(struct agent *agent)
-{
-    return agent->repairs;
+        *agent = made;
+    else
+        agent_stop(made);
+    return error;
 }
 
 void agent_stop(struct agent *agent)
@@ -315,6 +358,13 @@ void agent_stop(struct agent *agent)
         return;
     atomic_store(&agent->is_stopping, true);
     agent_wake(agent);
-    CHECK(pthread_join(agent->thread, NULL) == 0);
-    agent_free(agent);
+    for (unsigned i = 0; i < TASK_LANE_COUNT; i++)
+        CHECK(!agent->lanes[i].is_started || pthread_join(agent->lanes[i].thread, NULL) == 0);
+    for (unsigned i = 0; i < TASK_LANE_COUNT; i++)
+        if (agent->lanes[i].wake_fd >= 0)
+            close(agent->lanes[i].wake_fd);
+    areg_close(agent->client);
+    tasks_destroy(agent->tasks);
+    pthread_mutex_destroy(&agent->lock);
+    free(agent);
 }

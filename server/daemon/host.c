@@ -506,7 +506,6 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
                           .configs_lock = PTHREAD_MUTEX_INITIALIZER,
                           .seeds = settings->join};
     host->troubles.log = log;
-    host->first_pace = settings->scrub;
     why[0] = 0;
     CHECK(host_id_parse(settings->id, &host->id));
     if (!settings->join && cluster_host_index(cluster, &host->id) < 0) {

@@ -27,11 +27,10 @@ struct host {
     uint64_t incarnation;
     uint64_t started_ns;
     pthread_mutex_t settings_lock;
-    struct settings settings;     /* under that lock: see host_settings() */
-    struct scrub_pace first_pace; /* as at the start */
-    const struct log *log;        /* borrowed */
-    struct cluster *cluster;      /* borrowed */
-    const char *data;             /* borrowed: the path of the directory */
+    struct settings settings; /* under that lock: see host_settings() */
+    const struct log *log;    /* borrowed */
+    struct cluster *cluster;  /* borrowed */
+    const char *data;         /* borrowed: the path of the directory */
     /* These three are NULL in FENCE_DAMAGED. A joined host then does not know `cluster` either. */
     struct store *store;
     struct replica *replica;

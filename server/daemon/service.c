@@ -675,10 +675,8 @@ void service_reload(struct service *service, const struct credentials *credentia
     work_queue_set_limit(service->jobs, (unsigned)settings.inflight_max);
     if (credentials)
         keeper_reload(service->keeper, credentials);
-    if (service->agent) {
-        repairs_set_pace(agent_repairs(service->agent), settings.scrub);
+    if (service->agent)
         agent_wake(service->agent);
-    }
 }
 
 void service_dump(struct service *service)

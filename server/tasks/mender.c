@@ -1,7 +1,9 @@
-#include "server/tasks/mender.h"
-
-#include "core/minmax.h"
-#include "server/dap/config.h"
+/*
+ * The mender is the task that rebuilds a host's damaged and missing fragments from the other members
+ * (docs/internals/repair.md). It decides when to survey each configuration (survey.h), runs the repairs (repair.h), and
+ * counts what remains. If it is asked, it surveys all configurations at once.
+ */
+#include "server/replica/suspects.h"
 #include "server/tasks/survey.h"
 
 #include <stdlib.h>
@@ -25,7 +27,7 @@ enum { LISTING_DOUBLINGS_MAX = 2 };
 /* The interval at which repairs look whether their notes are committed, and the delay after the engine had no room. */
 #define POLL_NS UINT64_C(2000000)
 #define BUSY_NS UINT64_C(50000000)
-/* Look-ups in one mender_inspect(), since the driver has other work, too. */
+/* Look-ups in one inspect(), since the driver has other work, too. */
 enum { LOOKUP_COUNT_MAX = 256 };
 
 /** A configuration in the mender's care. */
@@ -34,11 +36,11 @@ struct ward {
     bool is_stored; /* if not, it is dropped when its last operation has ended */
     bool is_final;  /* only then is it surveyed: a pending one is still being filled */
     bool is_catching_up;
-    bool is_asked;       /* the next survey serves mender_ask() */
+    bool is_asked;       /* the next survey serves tasks_ask() */
     bool is_serving_ask; /* the running one does */
     struct survey survey;
     uint64_t due_ns;    /* of the next survey */
-    uint64_t rested_ns; /* no cause but mender_ask() makes it earlier than this */
+    uint64_t rested_ns; /* no cause but tasks_ask() makes it earlier than this */
     uint64_t rest_ns;   /* what the running or the last survey costs, with its failed repairs */
     uint64_t key_count; /* of the last survey */
     unsigned listing_failure_count;
@@ -53,7 +55,7 @@ struct ward {
     uint64_t told_counts[LACK_COUNT];
 };
 
-struct task {
+struct job {
     struct repair repair;
     struct ward *ward;
     bool is_of_survey;
@@ -61,18 +63,17 @@ struct task {
 };
 
 struct mender {
-    struct registration self;
-    struct suspects *suspects;
-    bool has_loaded;
+    struct task task;
     unsigned ward_count;
     struct ward **wards; /* ascending by slot */
     unsigned turn;       /* the ward that is served first */
     unsigned survey_count;
-    unsigned task_count;
-    struct task tasks[REPAIR_COUNT_MAX];
-    uint64_t wake_ns;
-    bool has_work;                        /* for mender_step() */
+    unsigned job_count;
+    struct job jobs[REPAIR_COUNT_MAX];
+    bool has_work;                        /* for step() */
     uint64_t told_ns[2 * HOST_COUNT_MAX]; /* of the engine's peers, at the last step */
+    uint64_t return_count;
+    bool has_return;
     struct mender_counters counters;
 };
 
@@ -84,15 +85,9 @@ static uint64_t total_of(const uint64_t counts[LACK_COUNT])
     return total;
 }
 
-struct mender *mender_create(const struct registration *self, struct suspects *suspects)
+static bool is_idle(const struct ward *ward)
 {
-    struct mender *mender = calloc(1, sizeof *mender);
-    if (!mender)
-        return NULL;
-    mender->self = *self;
-    mender->suspects = suspects;
-    mender->wake_ns = UINT64_MAX;
-    return mender;
+    return ward->survey.state == SURVEY_OFF && total_of(ward->repair_counts) == 0;
 }
 
 static void ward_destroy(struct ward *ward)
@@ -102,16 +97,14 @@ static void ward_destroy(struct ward *ward)
     free(ward);
 }
 
-void mender_destroy(struct mender *mender)
+static void fini(struct task *task)
 {
-    if (!mender)
-        return;
+    struct mender *mender = (struct mender *)task;
     for (unsigned i = 0; i < REPAIR_COUNT_MAX; i++)
-        repair_fini(&mender->tasks[i].repair);
+        repair_fini(&mender->jobs[i].repair);
     for (unsigned i = 0; i < mender->ward_count; i++)
         ward_destroy(mender->wards[i]);
     free(mender->wards);
-    free(mender);
 }
 
 /* ---------------------------------------------------------------- loading */
@@ -136,11 +129,10 @@ static struct ward *find_ward(const struct mender *mender, uint32_t slot)
     return at < mender->ward_count && mender->wards[at]->post.slot == slot ? mender->wards[at] : NULL;
 }
 
-static enum areg_error add_ward(struct mender *mender, uint32_t slot, const struct config *config,
-                                struct slice descriptor)
+static enum areg_error add_ward(struct mender *mender, const struct config_entry *entry)
 {
-    const unsigned own = (unsigned)config_member_index(config, &mender->self.host);
-    const unsigned at = position_of(mender, slot);
+    struct config config;
+    const unsigned at = position_of(mender, entry->slot);
     struct ward **wards = realloc(mender->wards, (mender->ward_count + 1) * sizeof(struct ward *));
     if (!wards)
         return AREG_ENOMEM;
@@ -148,69 +140,42 @@ static enum areg_error add_ward(struct mender *mender, uint32_t slot, const stru
     struct ward *ward = calloc(1, sizeof *ward);
     if (!ward)
         return AREG_ENOMEM;
-    ward->post = (struct post){.slot = slot,
-                               .shard = config->shard,
-                               .id = config->id,
-                               .code = config->code,
-                               .is_decided = config->is_decided,
-                               .is_holder = voters_has(code_holders(config->code), own),
-                               .descriptor = slice_copy(descriptor),
-                               .self = &mender->self};
-    if (!ward->post.descriptor.owner) {
-        free(ward);
-        return AREG_ENOMEM;
-    }
+    config_entry_decode(entry, &config);
+    ward->post = (struct post){.slot = entry->slot,
+                               .shard = config.shard,
+                               .id = config.id,
+                               .code = config.code,
+                               .is_decided = config.is_decided,
+                               .is_holder = voters_has(code_holders(config.code), entry->member_index),
+                               .descriptor = slice_ref(entry->descriptor),
+                               .task = &mender->task};
     /* A later configuration that the host joins while it runs is filled by the transfer. */
-    ward->is_catching_up = !mender->has_loaded || config->index == 0;
+    ward->is_catching_up = !mender->task.is_loaded || config.index == 0;
     memmove(wards + at + 1, wards + at, (mender->ward_count++ - at) * sizeof(struct ward *));
     wards[at] = ward;
     return AREG_OK;
 }
 
-/* Add a ward if the host serves the configuration (docs/internals/protocol.md, "Who may answer"). */
-static enum areg_error add_if_served(struct mender *mender, struct store_txn *txn, uint32_t slot,
-                                     struct slice descriptor)
-{
-    struct config config;
-    uint64_t incarnations[MEMBER_COUNT_MAX];
-    const int own =
-        config_decode(descriptor, &config) == AREG_OK ? config_member_index(&config, &mender->self.host) : -1;
-    if (own < 0)
-        return AREG_OK;
-    if (config.member_count > 1 && config.members[own].incarnation == 0) {
-        const enum areg_error error = store_incarnations_get(txn, slot, incarnations);
-        if (error != AREG_OK || incarnations[own] == 0)
-            return error;
-    }
-    return add_ward(mender, slot, &config, descriptor);
-}
-
-static enum areg_error load_ward(struct mender *mender, struct store_txn *txn, uint32_t slot, struct slice descriptor)
-{
-    struct link link;
-    enum areg_error error = store_link_get(txn, slot, &link);
-    const bool is_retired = error == AREG_OK && link.status == LINK_FINALIZED;
-    if (error == AREG_OK && !is_retired && !find_ward(mender, slot))
-        error = add_if_served(mender, txn, slot, descriptor);
-    struct ward *ward = find_ward(mender, slot);
-    if (error != AREG_OK || !ward)
-        return error;
-    ward->is_stored = !is_retired;
-    error = config_final_get(txn, ward->post.shard, &link);
-    ward->is_final = error == AREG_OK && link.status == LINK_FINALIZED && slice_equal(link.descriptor, descriptor);
-    return error;
-}
-
 /* The store deletes a configuration only at the host's start, so every ward's slot is visited. */
-enum areg_error mender_load(struct mender *mender, struct store_txn *txn)
+static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
-    enum areg_error error = AREG_OK;
-    struct slice descriptor;
-    for (uint32_t slot = 1; !error && (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK; slot++)
-        error = load_ward(mender, txn, slot, descriptor);
-    mender->wake_ns = 0;
-    mender->has_loaded |= error == AREG_ENOTFOUND;
-    return error == AREG_ENOTFOUND ? AREG_OK : error;
+    (void)txn;
+    struct mender *mender = (struct mender *)task;
+    task->wake_ns = 0;
+    mender->has_return |= mender->return_count != input->return_count;
+    mender->return_count = input->return_count;
+    for (uint32_t i = 0; i < input->configs->joined_count; i++) {
+        const struct config_entry *entry = &input->configs->joined[i];
+        const bool is_served = entry->next != LINK_FINALIZED && !entry->must_register;
+        if (is_served && !find_ward(mender, entry->slot) && add_ward(mender, entry) != AREG_OK)
+            return AREG_ENOMEM;
+        struct ward *ward = find_ward(mender, entry->slot);
+        if (!ward)
+            continue;
+        ward->is_stored = is_served;
+        ward->is_final = config_snapshot_is_final(input->configs, entry);
+    }
+    return AREG_OK;
 }
 
 /* ---------------------------------------------------------------- when to survey */
@@ -218,7 +183,7 @@ enum areg_error mender_load(struct mender *mender, struct store_txn *txn)
 static void survey_soon(struct mender *mender, struct ward *ward, uint64_t at_ns)
 {
     ward->due_ns = u64_min(ward->due_ns, u64_max(at_ns, ward->rested_ns));
-    mender->wake_ns = 0;
+    mender->task.wake_ns = 0;
 }
 
 static void survey_all_soon(struct mender *mender, uint64_t at_ns)
@@ -227,21 +192,13 @@ static void survey_all_soon(struct mender *mender, uint64_t at_ns)
         survey_soon(mender, mender->wards[i], at_ns);
 }
 
-void mender_ask(struct mender *mender)
+static void take_ask(struct mender *mender)
 {
+    mender->task.is_asked = false;
     for (unsigned i = 0; i < mender->ward_count; i++) {
         mender->wards[i]->is_asked = mender->wards[i]->is_final;
         mender->wards[i]->due_ns = 0;
     }
-    mender->wake_ns = 0;
-}
-
-bool mender_is_asked(const struct mender *mender)
-{
-    for (unsigned i = 0; i < mender->ward_count; i++)
-        if (mender->wards[i]->is_final && (mender->wards[i]->is_asked || mender->wards[i]->is_serving_ask))
-            return true;
-    return false;
 }
 
 /* After a partition or a pause, nobody tells a host what it has missed. And a member's return may end a loss. */
@@ -332,13 +289,13 @@ static void note_failure(struct ward *ward, bool is_of_survey, enum lack lack, s
     add_lack(&ward->left, lack, key);
 }
 
-/* There must be a free task. */
+/* There must be a free job. */
 static void begin_repair(struct mender *mender, struct ward *ward, struct slice key, enum lack lack, bool is_of_survey)
 {
-    for (struct task *task = mender->tasks; task < mender->tasks + REPAIR_COUNT_MAX; task++) {
-        if (task->repair.state == REPAIR_FREE || task->ward != ward || !slice_equal(task->repair.key, key))
+    for (struct job *job = mender->jobs; job < mender->jobs + REPAIR_COUNT_MAX; job++) {
+        if (job->repair.state == REPAIR_FREE || job->ward != ward || !slice_equal(job->repair.key, key))
             continue;
-        task->is_of_survey |= is_of_survey; /* It is being repaired already. */
+        job->is_of_survey |= is_of_survey; /* It is being repaired already. */
         return;
     }
     const struct slice copy = lack == LACK_BAD_RECORD ? (struct slice){0} : slice_copy(key);
@@ -346,23 +303,23 @@ static void begin_repair(struct mender *mender, struct ward *ward, struct slice 
         note_failure(ward, is_of_survey, lack, key);
         return;
     }
-    struct task *task = mender->tasks;
-    while (task->repair.state != REPAIR_FREE)
-        task++;
-    repair_init(&task->repair, &ward->post, copy, lack);
-    task->ward = ward;
-    task->is_of_survey = is_of_survey;
-    task->first_lack = lack;
+    struct job *job = mender->jobs;
+    while (job->repair.state != REPAIR_FREE)
+        job++;
+    repair_init(&job->repair, &ward->post, copy, lack);
+    job->ward = ward;
+    job->is_of_survey = is_of_survey;
+    job->first_lack = lack;
     ward->repair_counts[lack]++;
-    mender->task_count++;
+    mender->job_count++;
 }
 
-static void end_repair(struct mender *mender, struct task *task, uint64_t now_ns)
+static void end_repair(struct mender *mender, struct job *job, uint64_t now_ns)
 {
-    const struct repair *repair = &task->repair;
-    struct ward *ward = task->ward;
+    const struct repair *repair = &job->repair;
+    struct ward *ward = job->ward;
     if (repair->has_stored) {
-        ward->has_fetched_missing |= task->first_lack == LACK_MISSING;
+        ward->has_fetched_missing |= job->first_lack == LACK_MISSING;
         ward->rebuilt_count++;
         ward->news_ns = now_ns + SECOND_NS;
         mender->counters.fragment_count++;
@@ -371,18 +328,19 @@ static void end_repair(struct mender *mender, struct task *task, uint64_t now_ns
         ward->rest_ns += SECOND_NS / REST_FAILURES_PER_S + repair_busy_bytes(repair) * SECOND_NS / REST_BYTES_PER_S;
     }
     if (repair->lack != LACK_NOTHING) {
-        note_failure(ward, task->is_of_survey, repair->lack, repair->key);
+        note_failure(ward, job->is_of_survey, repair->lack, repair->key);
         survey_soon(mender, ward, now_ns + AGAIN_NS);
     }
-    ward->repair_counts[task->first_lack]--;
-    mender->task_count--;
-    repair_fini(&task->repair);
+    ward->repair_counts[job->first_lack]--;
+    mender->job_count--;
+    repair_fini(&job->repair);
 }
 
 static void take_suspects(struct mender *mender, uint64_t now_ns)
 {
     struct suspect suspect;
-    while (mender->task_count < REPAIR_COUNT_MAX && suspects_take(mender->suspects, &suspect)) {
+    while (mender->job_count < REPAIR_COUNT_MAX &&
+           suspects_take(replica_suspects(mender->task.host->replica), &suspect)) {
         struct ward *ward = find_ward(mender, suspect.slot);
         if (suspect.slot == 0)
             survey_all_soon(mender, now_ns);
@@ -396,15 +354,10 @@ static void take_suspects(struct mender *mender, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- working */
 
-bool mender_is_due(const struct mender *mender, uint64_t now_ns)
+static bool has_input(const struct task *task)
 {
-    return mender_wake_ns(mender) <= now_ns;
-}
-
-uint64_t mender_wake_ns(const struct mender *mender)
-{
-    const bool may_take = mender->has_loaded && mender->task_count < REPAIR_COUNT_MAX;
-    return may_take && suspects_are_waiting(mender->suspects) ? 0 : mender->wake_ns;
+    return ((const struct mender *)task)->job_count < REPAIR_COUNT_MAX &&
+           suspects_are_waiting(replica_suspects(task->host->replica));
 }
 
 /*
@@ -446,7 +399,7 @@ static void note_missing(struct ward *ward, uint64_t now_ns)
 
 static bool may_read(const struct mender *mender, const struct survey *survey)
 {
-    return survey->state == SURVEY_READING && (survey->is_counting || mender->task_count < REPAIR_COUNT_MAX);
+    return survey->state == SURVEY_READING && (survey->is_counting || mender->job_count < REPAIR_COUNT_MAX);
 }
 
 static void inspect_ward(struct mender *mender, struct ward *ward, struct store_txn *txn, uint64_t now_ns,
@@ -467,9 +420,9 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
         end_survey(mender, ward, now_ns);
     note_missing(ward, now_ns);
     if (may_read(mender, survey))
-        mender->wake_ns = 0;
+        mender->task.wake_ns = 0;
     else if (ward->news_ns > now_ns)
-        mender->wake_ns = u64_min(mender->wake_ns, ward->news_ns);
+        task_wake_at(&mender->task, ward->news_ns);
 }
 
 static void plan_surveys(struct mender *mender, uint64_t now_ns)
@@ -481,7 +434,7 @@ static void plan_surveys(struct mender *mender, uint64_t now_ns)
         if (ward->due_ns <= now_ns)
             begin_survey(mender, ward);
         else
-            mender->wake_ns = u64_min(mender->wake_ns, ward->due_ns);
+            task_wake_at(&mender->task, ward->due_ns);
     }
 }
 
@@ -490,7 +443,7 @@ static void drop_retired(struct mender *mender)
     unsigned kept_count = 0;
     for (unsigned i = 0; i < mender->ward_count; i++) {
         struct ward *ward = mender->wards[i];
-        if (ward->is_stored || ward->survey.state != SURVEY_OFF || total_of(ward->repair_counts) > 0)
+        if (ward->is_stored || !is_idle(ward))
             mender->wards[kept_count++] = ward;
         else
             ward_destroy(ward);
@@ -498,26 +451,44 @@ static void drop_retired(struct mender *mender)
     mender->ward_count = kept_count;
 }
 
-void mender_inspect(struct mender *mender, struct store_txn *txn, uint64_t now_ns)
+static void tell_news(struct mender *mender, struct ward *ward, uint64_t now_ns)
 {
+    const bool has_changed = memcmp(ward->told_counts, ward->left.counts, sizeof ward->told_counts) != 0;
+    if (!is_idle(ward) || !ward->is_stored || ward->news_ns > now_ns || (!has_changed && ward->rebuilt_count == 0))
+        return;
+    const struct mender_news news = {ward->post.shard, ward->rebuilt_count, has_changed, ward->left};
+    task_emit(&mender->task, &(struct task_effect){.kind = TASK_EFFECT_REPAIRED, .repaired = news});
+    ward->rebuilt_count = 0;
+    memcpy(ward->told_counts, ward->left.counts, sizeof ward->told_counts);
+}
+
+static void inspect(struct task *task, const struct task_turn *turn, struct store_txn *txn)
+{
+    struct mender *mender = (struct mender *)task;
+    const uint64_t now_ns = turn->now_ns;
     unsigned lookup_count = 0;
-    mender->wake_ns = UINT64_MAX;
     mender->has_work = true;
-    for (struct task *task = mender->tasks; task < mender->tasks + REPAIR_COUNT_MAX; task++) {
-        struct repair *repair = &task->repair;
+    if (task->is_asked)
+        take_ask(mender);
+    if (mender->has_return)
+        survey_all_soon(mender, now_ns);
+    mender->has_return = false;
+    for (struct job *job = mender->jobs; job < mender->jobs + REPAIR_COUNT_MAX; job++) {
+        struct repair *repair = &job->repair;
         repair_inspect(repair, txn, now_ns);
         if (repair->state == REPAIR_ENDED)
-            end_repair(mender, task, now_ns);
+            end_repair(mender, job, now_ns);
         else if (repair->state != REPAIR_FREE && repair->step == REPAIR_STORE)
-            mender->wake_ns = u64_min(mender->wake_ns, now_ns + POLL_NS);
+            task_wake_at(&mender->task, now_ns + POLL_NS);
     }
-    if (mender->has_loaded)
-        take_suspects(mender, now_ns);
+    take_suspects(mender, now_ns);
     mender->turn++;
     for (unsigned i = 0; i < mender->ward_count; i++)
         inspect_ward(mender, mender->wards[(mender->turn + i) % mender->ward_count], txn, now_ns, &lookup_count);
     drop_retired(mender);
     plan_surveys(mender, now_ns);
+    for (unsigned i = 0; i < mender->ward_count; i++)
+        tell_news(mender, mender->wards[i], now_ns);
 }
 
 /* Returns false if the engine has had no room. */
@@ -525,11 +496,11 @@ static bool submit_repairs(struct mender *mender, struct client *client, uint64_
 {
     uint64_t busy_bytes = 0;
     for (unsigned i = 0; i < REPAIR_COUNT_MAX; i++)
-        busy_bytes += repair_busy_bytes(&mender->tasks[i].repair);
+        busy_bytes += repair_busy_bytes(&mender->jobs[i].repair);
     for (unsigned i = 0; i < REPAIR_COUNT_MAX; i++) {
-        struct repair *repair = &mender->tasks[(mender->turn + i) % REPAIR_COUNT_MAX].repair;
+        struct repair *repair = &mender->jobs[(mender->turn + i) % REPAIR_COUNT_MAX].repair;
         const bool has_to_wait = repair->step == REPAIR_FETCH && busy_bytes >= REPAIR_BYTES_MAX;
-        if (repair->state != REPAIR_DUE || repair->step == REPAIR_STORE || has_to_wait)
+        if (repair->state != REPAIR_DUE || has_to_wait)
             continue;
         if (!repair_submit(repair, client, now_ns))
             return false;
@@ -538,8 +509,9 @@ static bool submit_repairs(struct mender *mender, struct client *client, uint64_
     return true;
 }
 
-void mender_step(struct mender *mender, struct client *client, uint64_t now_ns)
+static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
+    struct mender *mender = (struct mender *)task;
     watch_returns(mender, client, now_ns);
     if (!mender->has_work)
         return;
@@ -552,36 +524,23 @@ void mender_step(struct mender *mender, struct client *client, uint64_t now_ns)
     }
     mender->has_work = !has_room;
     if (!has_room)
-        mender->wake_ns = u64_min(mender->wake_ns, now_ns + BUSY_NS);
+        task_wake_at(&mender->task, now_ns + BUSY_NS);
 }
 
-bool mender_done(struct mender *mender, struct client_done *done)
+static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
-    for (unsigned i = 0; i < REPAIR_COUNT_MAX && mender->task_count > 0; i++) {
-        struct repair *repair = &mender->tasks[i].repair;
-        if (repair->state != REPAIR_RUNNING || repair->step == REPAIR_STORE || repair->id != done->id)
-            continue;
-        repair_done(repair, done);
-        mender->wake_ns = 0;
-        return true;
+    (void)now_ns;
+    struct mender *mender = (struct mender *)task;
+    for (unsigned i = 0; i < REPAIR_COUNT_MAX; i++) {
+        struct repair *repair = &mender->jobs[i].repair;
+        if (repair->state == REPAIR_RUNNING && repair->id == done->id)
+            repair_done(repair, done);
     }
     for (unsigned i = 0; i < mender->ward_count && done->kind == CLIENT_LIST; i++) {
         struct survey *survey = &mender->wards[i]->survey;
-        if (survey->state != SURVEY_LISTING || survey->id != done->id)
-            continue;
-        survey_done(survey, done);
-        mender->wake_ns = 0;
-        return true;
+        if (survey->state == SURVEY_LISTING && survey->id == done->id)
+            survey_done(survey, done);
     }
-    return false;
-}
-
-bool mender_next_note(struct mender *mender, uint64_t now_ns, struct request *note)
-{
-    for (unsigned i = 0; i < REPAIR_COUNT_MAX && mender->task_count > 0; i++)
-        if (repair_take_note(&mender->tasks[i].repair, now_ns, note))
-            return true;
-    return false;
 }
 
 /* ---------------------------------------------------------------- figures */
@@ -594,45 +553,61 @@ bool examples_next(const struct examples *examples, size_t *cursor, struct slice
     return !reader.failed;
 }
 
-bool mender_next_lacks(const struct mender *mender, unsigned *cursor, struct shard_lacks *lacks)
+/* A shard with a pending change has two wards. */
+static void report_ward(struct task_status *status, const struct ward *ward, const struct lacks *lacks)
 {
-    while (*cursor < mender->ward_count) {
-        const struct ward *ward = mender->wards[(*cursor)++];
-        if (!ward->is_catching_up && ward->survey.state == SURVEY_OFF && ward->left.examples.lack == LACK_NOTHING &&
-            total_of(ward->repair_counts) == 0)
-            continue;
-        lacks->shard = ward->post.shard;
-        lacks->is_catching_up = ward->is_final && ward->is_catching_up;
-        lacks->missing_since_ns = ward->missing_since_ns;
-        count_lacks(ward, &lacks->lacks);
-        if (ward->is_stored && (lacks->is_catching_up || total_of(lacks->lacks.counts) > 0))
-            return true;
+    const bool is_catching_up = ward->is_final && ward->is_catching_up;
+    if (!is_catching_up && total_of(lacks->counts) == 0)
+        return;
+    unsigned at = 0;
+    while (at < status->named_count && status->shards[at].shard != ward->post.shard)
+        at++;
+    struct reported_lacks *sum = &status->shards[at];
+    status->shard_count += at == status->shard_count;
+    status->named_count += at == status->named_count && at < REPORTED_SHARD_COUNT_MAX;
+    sum->shard = ward->post.shard;
+    sum->is_catching_up |= is_catching_up;
+    if (ward->missing_since_ns != 0 && (sum->missing_since_ns == 0 || ward->missing_since_ns < sum->missing_since_ns))
+        sum->missing_since_ns = ward->missing_since_ns;
+    for (unsigned i = 0; i < LACK_COUNT; i++)
+        sum->counts[i] += lacks->counts[i];
+    if (lacks->examples.lack > status->examples.lack) {
+        status->example_shard = ward->post.shard;
+        status->examples = lacks->examples;
     }
-    return false;
 }
 
-const struct mender_counters *mender_counters(const struct mender *mender)
+static void fill_status(const struct task *task, struct task_status *status)
 {
-    return &mender->counters;
+    const struct mender *mender = (const struct mender *)task;
+    struct lacks lacks;
+    *status = (struct task_status){.scrub = status->scrub, .is_asked = task->is_asked, .counters = mender->counters};
+    if (mender->turn == 0) { /* It has not looked at any shard yet. */
+        status->shards[status->shard_count++].is_catching_up = true;
+        return;
+    }
+    for (int has_lost = 1; has_lost >= 0; has_lost--) { /* These come first, in case not all fit. */
+        for (unsigned i = 0; i < mender->ward_count; i++) {
+            const struct ward *ward = mender->wards[i];
+            status->is_asked |= ward->is_final && (ward->is_asked || ward->is_serving_ask);
+            if (!ward->is_stored || (is_idle(ward) && !ward->is_catching_up && !ward->left.examples.lack))
+                continue;
+            count_lacks(ward, &lacks);
+            if ((lacks.counts[LACK_LOST] > 0) == has_lost)
+                report_ward(status, ward, &lacks);
+        }
+    }
 }
 
-bool mender_next_news(struct mender *mender, uint64_t now_ns, struct mender_news *news)
-{
-    for (unsigned i = 0; i < mender->ward_count; i++) {
-        struct ward *ward = mender->wards[i];
-        if (ward->survey.state != SURVEY_OFF || total_of(ward->repair_counts) > 0 || ward->news_ns > now_ns ||
-            !ward->is_stored)
-            continue;
-        const bool has_changed = memcmp(ward->told_counts, ward->left.counts, sizeof ward->told_counts) != 0;
-        if (!has_changed && ward->rebuilt_count == 0)
-            continue;
-        *news = (struct mender_news){.shard = ward->post.shard,
-                                     .rebuilt_count = ward->rebuilt_count,
-                                     .has_changed = has_changed,
-                                     .lacks = ward->left};
-        ward->rebuilt_count = 0;
-        memcpy(ward->told_counts, ward->left.counts, sizeof ward->told_counts);
-        return true;
-    }
-    return false;
-}
+const struct task_type repair_task = {
+    .name = "repair",
+    .state_bytes = sizeof(struct mender),
+    .needs_serving = true,
+    .fini = fini,
+    .load = load,
+    .has_input = has_input,
+    .read = inspect,
+    .step = step,
+    .done = take_outcome,
+    .status = fill_status,
+};

@@ -77,11 +77,14 @@ static void end(struct repair *repair, enum lack lack)
 bool repair_submit(struct repair *repair, struct client *client, uint64_t now_ns)
 {
     const uint64_t transit_ns = repair->mend.entry.value_bytes * UINT64_C(1000000000) / SLOWEST_BYTES_PER_S;
-    struct client_op op = {.kind = CLIENT_STAT, .key = repair->key, .deadline_ns = now_ns + PATIENCE_NS + transit_ns};
+    struct client_op op = {.kind = CLIENT_STAT,
+                           .key = repair->key,
+                           .deadline_ns = now_ns + PATIENCE_NS + transit_ns,
+                           .context = repair->post->task};
     if (repair->step != REPAIR_COMPLETE) {
         op.kind = CLIENT_REBUILD;
         op.source = repair->step == REPAIR_SUCCESSOR ? repair->successor : repair->post->descriptor;
-        op.registration = *repair->post->self;
+        op.registration = repair->post->task->host->self;
         op.wants_fragment = repair->step == REPAIR_FETCH;
     }
     if (client_submit(client, now_ns, &op, &repair->id) != AREG_OK)
@@ -90,7 +93,7 @@ bool repair_submit(struct repair *repair, struct client *client, uint64_t now_ns
     return true;
 }
 
-void repair_done(struct repair *repair, struct client_done *done)
+void repair_done(struct repair *repair, const struct client_done *done)
 {
     if (repair->step == REPAIR_COMPLETE) {
         repair->has_completed = true;
@@ -175,6 +178,24 @@ static void look_in_successor(struct repair *repair, struct store_txn *txn)
         end(repair, LACK_LOST);
 }
 
+/* If the note is lost, the repair fails after STORE_NS, and the next survey repeats it. */
+static void send_note(struct repair *repair, uint64_t now_ns)
+{
+    repair->state = REPAIR_RUNNING;
+    repair->until_ns = now_ns + STORE_NS;
+    repair->stored_bytes = (uint32_t)repair->fragment.bytes;
+    struct request note = {.shard = repair->post->shard, .config = repair->post->id, .key = repair->key};
+    if (repair->is_unmarking) {
+        note.kind = MESSAGE_MARK;
+        note.mark = (struct mark){.tag = repair->mend.entry.tag};
+    } else {
+        note.kind = MESSAGE_MEND;
+        note.mend = repair->mend;
+        note.payload = repair->fragment;
+    }
+    task_note(repair->post->task, &note);
+}
+
 void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_ns)
 {
     const bool is_storing = repair->step == REPAIR_STORE && repair->state == REPAIR_RUNNING;
@@ -194,29 +215,12 @@ void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_n
     if (!is_storing) {
         repair->lack = lack;
         choose_step(repair, txn, &held);
+        if (repair->step == REPAIR_STORE)
+            send_note(repair, now_ns);
         return;
     }
     drop_result(repair);
     repair->has_stored = lack == LACK_NOTHING && !repair->is_unmarking;
     if (lack == LACK_NOTHING || now_ns >= repair->until_ns)
         end(repair, repair->is_unmarking ? LACK_NOTHING : lack);
-}
-
-bool repair_take_note(struct repair *repair, uint64_t now_ns, struct request *note)
-{
-    if (repair->step != REPAIR_STORE || repair->state != REPAIR_DUE)
-        return false;
-    repair->state = REPAIR_RUNNING;
-    repair->until_ns = now_ns + STORE_NS;
-    repair->stored_bytes = (uint32_t)repair->fragment.bytes;
-    *note = (struct request){.shard = repair->post->shard, .config = repair->post->id, .key = repair->key};
-    if (repair->is_unmarking) {
-        note->kind = MESSAGE_MARK;
-        note->mark = (struct mark){.tag = repair->mend.entry.tag};
-    } else {
-        note->kind = MESSAGE_MEND;
-        note->mend = repair->mend;
-        note->payload = repair->fragment;
-    }
-    return true;
 }

@@ -1,5 +1,5 @@
 /*
- * The repair of one register on this host (docs/internals/protocol.md, "Repair"). It is part of the mender (mender.h).
+ * The repair of one register on this host (docs/internals/protocol.md, "Repair"). It is part of the mender (mender.c).
  *
  *   LOOK --> FETCH --> STORE --> the end      LOOK finds the value's tag, and FETCH its fragment
  *    | ^`---------------^                     the host has that fragment: only a mark on another entry is removed
@@ -7,23 +7,12 @@
  *   COMPLETE                                  a stat, once: a decided configuration takes only complete values
  *
  * If the value is lost and a change is pending, SUCCESSOR looks there: clients' new values go to the successor only.
- * Each step is DUE, then RUNNING, then ANSWERED. STORE runs until the store shows the result.
+ * Each step is DUE, then RUNNING, then ANSWERED. STORE runs from its note until the store shows the result.
  */
 #ifndef SERVER_TASKS_REPAIR_H
 #define SERVER_TASKS_REPAIR_H
 
-#include "client/engine/client.h"
-#include "server/store/store.h"
-
-/** What a host lacks of a register. Later constants are worse. */
-enum lack {
-    LACK_NOTHING,
-    LACK_MISSING,    /* it does not have the value's entry */
-    LACK_DAMAGED,    /* its fragment fails the checksum */
-    LACK_BAD_RECORD, /* the record is corrupt, and only a change of the configuration may replace it */
-    LACK_LOST,       /* missing or damaged, and the members that serve have too few intact fragments */
-    LACK_COUNT,
-};
+#include "server/tasks/task.h"
 
 /** A configuration in which this host serves. */
 struct post {
@@ -34,7 +23,7 @@ struct post {
     bool is_decided;
     bool is_holder;          /* it stores fragments of values, not their locations */
     struct slice descriptor; /* counted */
-    const struct registration *self;
+    struct task *task;       /* the mender */
 };
 
 /** Whether the host has this tag, or needs it no more. */
@@ -69,13 +58,11 @@ void repair_fini(struct repair *repair);
 /** The size of the value that it fetches or stores now; 0 in other steps, and before FETCH is submitted. */
 uint32_t repair_busy_bytes(const struct repair *repair);
 
-/** Submit the operation of a step that is DUE, except STORE. False: the engine has no room for it now. */
+/** Submit the operation of a step that is DUE. False: the engine has no room for it now. */
 bool repair_submit(struct repair *repair, struct client *client, uint64_t now_ns);
 /** Take the outcome of that operation. */
-void repair_done(struct repair *repair, struct client_done *done);
-/** Compare with the store, and choose the next step. Does nothing if the repair waits for something else. */
+void repair_done(struct repair *repair, const struct client_done *done);
+/** Compare with the store, and choose the next step; STORE begins at once. Does nothing while the repair waits. */
 void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_ns);
-/** The note of a STORE that is DUE. Its slices are lent until repair_inspect(). */
-bool repair_take_note(struct repair *repair, uint64_t now_ns, struct request *note);
 
 #endif

@@ -1,10 +1,12 @@
-#include "server/tasks/scrubber.h"
-
+/*
+ * The scrubber is the task that reads all fragments of a host at a limited rate, and marks the damaged ones for the
+ * mender (docs/internals/repair.md). Its position is on the host's disk, so a restart does not make it begin again. If
+ * it is asked, it begins a scrub at once, also if one is running.
+ */
 #include "core/bytes.h"
-#include "server/replica/replica.h"
 #include "server/store/record.h"
+#include "server/tasks/task.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #define SECOND_NS UINT64_C(1000000000)
@@ -26,17 +28,11 @@ enum { WAIT_S_MAX = 60 };
 /* The stored progress: 1, is_running, the figures, the slot, the key. Later releases may append to it. */
 enum { PROGRESS_BYTES_MAX = 2 + 5 * 8 + 4 + 2 + AREG_KEY_BYTES_MAX };
 
-struct pending_mark {
-    uint32_t shard;
-    struct config_id config;
-    struct tag tag;
-    struct slice key; /* counted */
-};
-
 struct scrubber {
+    struct task task;
     struct scrub_pace pace;
-    bool is_asked;
-    bool is_ending; /* all is read, and the store does not show that yet */
+    struct config_snapshot *configs; /* counted */
+    bool is_ending;                  /* all is read, and the store does not show that yet */
     struct scrub_figures figures;
     uint32_t slot; /* the scrub goes on in the first configuration from this slot on, */
     size_t after_bytes;
@@ -44,41 +40,15 @@ struct scrubber {
     bool is_host_busy;
     uint64_t put_count; /* of the host, at the last step */
     uint64_t step_ns;
-    uint64_t wake_ns;
     uint64_t save_ns;
     struct slice progress; /* counted; as it was last handed out */
-    bool has_progress_note;
-    unsigned mark_count;
-    unsigned told_count;
-    struct pending_mark marks[FRAGMENT_PROBE_COUNT_MAX];
 };
 
-static void drop_marks(struct scrubber *scrubber)
+static void fini(struct task *task)
 {
-    while (scrubber->mark_count > 0)
-        slice_unref(&scrubber->marks[--scrubber->mark_count].key);
-    scrubber->told_count = 0;
-}
-
-void scrubber_destroy(struct scrubber *scrubber)
-{
-    if (!scrubber)
-        return;
-    drop_marks(scrubber);
+    struct scrubber *scrubber = (struct scrubber *)task;
+    config_snapshot_unref(scrubber->configs);
     slice_unref(&scrubber->progress);
-    free(scrubber);
-}
-
-void scrubber_set_pace(struct scrubber *scrubber, struct scrub_pace pace)
-{
-    scrubber->pace = pace;
-    scrubber->wake_ns = 0;
-}
-
-void scrubber_ask(struct scrubber *scrubber)
-{
-    scrubber->is_asked = true;
-    scrubber->wake_ns = 0;
 }
 
 /* ---------------------------------------------------------------- the stored progress */
@@ -99,12 +69,13 @@ static void save(struct scrubber *scrubber, uint64_t now_ns)
     bytes_put_text(&writer, scrubber->after, scrubber->after_bytes);
     slice_unref(&scrubber->progress);
     scrubber->progress = slice_copy(slice_borrow(encoded, writer.used_bytes));
-    scrubber->has_progress_note = scrubber->progress.owner != NULL;
+    if (scrubber->progress.owner)
+        task_note(&scrubber->task, &(struct request){.kind = MESSAGE_SCRUBBED, .payload = scrubber->progress});
     scrubber->save_ns = now_ns + (scrubber->is_ending ? END_AGAIN_NS : SAVE_NS);
 }
 
 /* Without a progress that can be read, there has never been a scrub. */
-static void load(struct scrubber *scrubber, struct store_txn *txn)
+static void load_progress(struct scrubber *scrubber, struct store_txn *txn)
 {
     struct slice stored;
     struct scrub_figures figures;
@@ -129,14 +100,17 @@ static void load(struct scrubber *scrubber, struct store_txn *txn)
         memcpy(scrubber->after, after.at, after.bytes);
 }
 
-struct scrubber *scrubber_create(struct scrub_pace pace, struct store_txn *txn)
+static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
-    struct scrubber *scrubber = calloc(1, sizeof *scrubber);
-    if (!scrubber)
-        return NULL;
-    scrubber->pace = pace;
-    load(scrubber, txn);
-    return scrubber;
+    struct scrubber *scrubber = (struct scrubber *)task;
+    if (!task->is_loaded)
+        load_progress(scrubber, txn);
+    if (memcmp(&scrubber->pace, &input->scrub_pace, sizeof scrubber->pace) != 0)
+        task->wake_ns = 0;
+    scrubber->pace = input->scrub_pace;
+    config_snapshot_unref(scrubber->configs);
+    scrubber->configs = config_snapshot_ref(input->configs);
+    return AREG_OK;
 }
 
 /* ---------------------------------------------------------------- reading */
@@ -145,7 +119,7 @@ struct scrubber *scrubber_create(struct scrub_pace pace, struct store_txn *txn)
 struct visit {
     struct scrubber *scrubber;
     struct store_txn *txn;
-    struct config config;
+    const struct config_entry *config;
     uint64_t register_count;
     uint64_t bytes;
     uint64_t padding_bytes; /* up to BUSY_READ_BYTES_MIN */
@@ -162,7 +136,7 @@ static uint64_t paced_ns(const struct visit *visit)
 {
     const uint64_t bytes_ns = (visit->bytes + visit->padding_bytes) * SECOND_NS / visit->scrubber->pace.bytes_per_s;
     const uint64_t registers_ns = visit->register_count * (SECOND_NS / SCRUB_REGISTERS_PER_S);
-    return bytes_ns > registers_ns ? bytes_ns : registers_ns;
+    return u64_max(bytes_ns, registers_ns);
 }
 
 static bool choose_register(struct slice key, const struct stored_register *found, void *arg)
@@ -200,12 +174,14 @@ static bool check_entry(struct visit *visit, struct slice key, const struct stor
     const enum areg_error error = store_fragment_verify(visit->txn, scrubber->slot, key, stored);
     if (error != AREG_ECORRUPT)
         return error != AREG_ENOMEM;
-    const struct slice copy = slice_copy(key);
-    if (!copy.owner)
+    const struct request note = {.kind = MESSAGE_MARK,
+                                 .shard = visit->config->shard,
+                                 .config = visit->config->id,
+                                 .key = key,
+                                 .mark = {.tag = stored->entry.tag, .is_damaged = true}};
+    if (!task_note(&scrubber->task, &note))
         return false;
     scrubber->figures.damaged_count++;
-    scrubber->marks[scrubber->mark_count++] = (struct pending_mark){
-        .shard = visit->config.shard, .config = visit->config.id, .tag = stored->entry.tag, .key = copy};
     return true;
 }
 
@@ -222,15 +198,11 @@ static bool check_register(struct slice key, const struct stored_register *found
     return --visit->chosen_count > 0;
 }
 
-/* Read on in the present configuration, unless it is retired. Returns whether it has more registers. */
-static bool read_config(struct visit *visit, struct slice descriptor)
+/* Read on in the present configuration. Returns whether it has more registers. */
+static bool read_config(struct visit *visit)
 {
     struct scrubber *scrubber = visit->scrubber;
     uint8_t copy[AREG_KEY_BYTES_MAX];
-    struct link link;
-    if (store_link_get(visit->txn, scrubber->slot, &link) != AREG_OK || link.status == LINK_FINALIZED ||
-        config_decode(descriptor, &visit->config) != AREG_OK)
-        return false;
     const struct slice after = slice_borrow(memcpy(copy, scrubber->after, sizeof copy), scrubber->after_bytes);
     enum areg_error error =
         store_register_scan(visit->txn, scrubber->slot, (struct slice){0}, after, choose_register, visit);
@@ -245,19 +217,20 @@ static bool read_config(struct visit *visit, struct slice descriptor)
 static bool read_some(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns)
 {
     struct visit visit = {.scrubber = scrubber, .txn = txn};
-    struct slice descriptor;
-    enum areg_error error;
-    for (uint32_t slot = scrubber->slot; (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK; slot++) {
-        if (slot != scrubber->slot)
+    bool has_more = false;
+    for (uint32_t i = 0; i < scrubber->configs->joined_count && !has_more; i++) {
+        visit.config = &scrubber->configs->joined[i];
+        if (visit.config->slot < scrubber->slot)
+            continue;
+        if (visit.config->slot != scrubber->slot)
             scrubber->after_bytes = 0;
-        scrubber->slot = slot;
-        if (read_config(&visit, descriptor))
-            break;
+        scrubber->slot = visit.config->slot;
+        has_more = visit.config->next != LINK_FINALIZED && read_config(&visit);
     }
     scrubber->figures.register_count += visit.register_count;
     scrubber->figures.bytes += visit.bytes;
-    scrubber->wake_ns = now_ns + (visit.register_count > 0 ? paced_ns(&visit) : STEP_NS);
-    return error != AREG_ENOTFOUND;
+    scrubber->task.wake_ns = now_ns + (visit.register_count > 0 ? paced_ns(&visit) : STEP_NS);
+    return has_more;
 }
 
 /* ---------------------------------------------------------------- steps */
@@ -278,75 +251,66 @@ static void begin(struct scrubber *scrubber, uint64_t wall_s)
 {
     scrubber->figures =
         (struct scrub_figures){.is_running = true, .began_s = wall_s, .ended_s = scrubber->figures.ended_s};
-    scrubber->is_asked = scrubber->is_ending = false;
+    scrubber->task.is_asked = scrubber->is_ending = false;
     scrubber->slot = 0;
     scrubber->after_bytes = 0;
     scrubber->save_ns = 0;
 }
 
-/* The last note follows all marks, so they are stored when it is. */
-static bool await_end(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns)
+/* The last note follows all marks, so they are stored when it is. A survey then finds what is missing, too. */
+static void await_end(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns)
 {
     struct slice stored;
-    scrubber->wake_ns = now_ns + END_POLL_NS;
-    if (store_meta_get(txn, REPLICA_SCRUB_NAME, &stored) == AREG_OK && slice_equal(stored, scrubber->progress))
+    scrubber->task.wake_ns = now_ns + END_POLL_NS;
+    const struct task_effect ended = {.kind = TASK_EFFECT_SCRUBBED, .scrubbed = scrubber->figures};
+    if (store_meta_get(txn, REPLICA_SCRUB_NAME, &stored) == AREG_OK && slice_equal(stored, scrubber->progress) &&
+        task_emit(&scrubber->task, &ended) &&
+        task_emit(&scrubber->task, &(struct task_effect){.kind = TASK_EFFECT_ASK, .asked = TASK_REPAIR}))
         scrubber->figures.is_running = scrubber->is_ending = false;
     else if (now_ns >= scrubber->save_ns)
         save(scrubber, now_ns);
-    return !scrubber->is_ending;
 }
 
-bool scrubber_step(struct scrubber *scrubber, struct store_txn *txn, uint64_t now_ns, uint64_t wall_s,
-                   uint64_t put_count)
+static void step(struct task *task, const struct task_turn *turn, struct store_txn *txn)
 {
-    drop_marks(scrubber);
+    struct scrubber *scrubber = (struct scrubber *)task;
+    const uint64_t now_ns = turn->now_ns;
+    struct replica_counters counters;
+    replica_counters(task->host->replica, &counters);
     scrubber->is_host_busy =
-        put_count - scrubber->put_count > (now_ns - scrubber->step_ns) / (SECOND_NS / BUSY_PUTS_PER_S);
-    scrubber->put_count = put_count;
+        counters.puts - scrubber->put_count > (now_ns - scrubber->step_ns) / (SECOND_NS / BUSY_PUTS_PER_S);
+    scrubber->put_count = counters.puts;
     scrubber->step_ns = now_ns;
-    const uint64_t wait_s = wait_s_of(scrubber, wall_s);
-    if (scrubber->is_asked || (!scrubber->figures.is_running && wait_s == 0))
-        begin(scrubber, wall_s);
+    const uint64_t wait_s = wait_s_of(scrubber, turn->wall_s);
+    if (scrubber->task.is_asked || (!scrubber->figures.is_running && wait_s == 0))
+        begin(scrubber, turn->wall_s);
     if (!scrubber->figures.is_running) {
-        scrubber->wake_ns = now_ns + (wait_s < WAIT_S_MAX ? wait_s : WAIT_S_MAX) * SECOND_NS;
-        return false;
+        task->wake_ns = now_ns + u64_min(wait_s, WAIT_S_MAX) * SECOND_NS;
+    } else if (scrubber->is_ending) {
+        await_end(scrubber, txn, now_ns);
+    } else {
+        scrubber->is_ending = !read_some(scrubber, txn, now_ns);
+        if (scrubber->is_ending)
+            scrubber->figures.ended_s = turn->wall_s;
+        if (scrubber->is_ending || now_ns >= scrubber->save_ns)
+            save(scrubber, now_ns);
     }
-    if (scrubber->is_ending)
-        return await_end(scrubber, txn, now_ns);
-    scrubber->is_ending = !read_some(scrubber, txn, now_ns);
-    if (scrubber->is_ending)
-        scrubber->figures.ended_s = wall_s;
-    if (scrubber->is_ending || now_ns >= scrubber->save_ns)
-        save(scrubber, now_ns);
-    return false;
 }
 
-bool scrubber_next_note(struct scrubber *scrubber, struct request *note)
+static void fill_status(const struct task *task, struct task_status *status)
 {
-    if (scrubber->told_count < scrubber->mark_count) {
-        const struct pending_mark *mark = &scrubber->marks[scrubber->told_count++];
-        *note = (struct request){.kind = MESSAGE_MARK,
-                                 .shard = mark->shard,
-                                 .config = mark->config,
-                                 .key = mark->key,
-                                 .mark = {.tag = mark->tag, .is_damaged = true}};
-        return true;
-    }
-    if (!scrubber->has_progress_note)
-        return false;
-    scrubber->has_progress_note = false;
-    *note = (struct request){.kind = MESSAGE_SCRUBBED, .payload = scrubber->progress};
-    return true;
+    const struct scrub_figures *figures = &((const struct scrubber *)task)->figures;
+    const struct scrub_figures asked = {.is_running = true, .ended_s = figures->ended_s};
+    status->scrub.figures = task->is_asked ? asked : *figures;
 }
 
-uint64_t scrubber_wake_ns(const struct scrubber *scrubber)
-{
-    return scrubber->wake_ns;
-}
-
-struct scrub_figures scrubber_figures(const struct scrubber *scrubber)
-{
-    struct scrub_figures figures = scrubber->figures;
-    figures.is_running |= scrubber->is_asked;
-    return figures;
-}
+const struct task_type scrub_task = {
+    .name = "scrub",
+    .state_bytes = sizeof(struct scrubber),
+    .lane = TASK_LANE_DISK,
+    .needs_serving = true,
+    .fini = fini,
+    .load = load,
+    .read = step,
+    .status = fill_status,
+};

@@ -30,7 +30,8 @@ bool survey_submit(struct survey *survey, const struct post *post, struct client
                                  .shard = post->shard,
                                  .after = survey->after,
                                  .key_count_max = KEY_PAGE_COUNT_MAX,
-                                 .deadline_ns = now_ns + patience_ns};
+                                 .deadline_ns = now_ns + patience_ns,
+                                 .context = post->task};
     if (client_submit(client, now_ns, &op, &survey->id) != AREG_OK)
         return false;
     survey->state = SURVEY_LISTING;

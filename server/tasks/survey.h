@@ -1,6 +1,6 @@
 /*
  * A survey finds the registers that a host lacks in one configuration. It lists them on a quorum of the members, page
- * by page, and looks each up in the host's own store. It is part of the mender (mender.h).
+ * by page, and looks each up in the host's own store. It is part of the mender (mender.c).
  *
  * The first walk over the keys only counts, so that the figures are complete long before the repairs are. If it finds
  * anything, a second walk hands the registers out for repair.

@@ -19,7 +19,7 @@ static void set_pace(struct calm *calm, struct scrub_pace pace)
 {
     calm->sim->scrub_pace = pace;
     for (uint32_t i = 0; i < calm->sim->host_count; i++)
-        scrubber_set_pace(calm->sim->hosts[i].repairer.scrubber, pace);
+        agent_load(calm->sim, i);
 }
 
 static void begin(struct calm *calm, const char *code, enum sim_pool pool, unsigned key_count)
@@ -67,27 +67,32 @@ static unsigned count_intact(struct calm *calm, uint32_t host_index)
     return count;
 }
 
-static struct shard_lacks lacks_of(const struct calm *calm, uint32_t host_index)
+static struct task_status status_of(const struct calm *calm, uint32_t host_index)
 {
-    struct shard_lacks lacks;
-    unsigned cursor = 0;
-    return mender_next_lacks(calm->sim->hosts[host_index].repairer.mender, &cursor, &lacks) ? lacks
-                                                                                            : (struct shard_lacks){0};
+    struct task_status status = {0};
+    for (enum task_lane lane = 0; lane < TASK_LANE_COUNT; lane++)
+        tasks_status(calm->sim->hosts[host_index].repairer.tasks, lane, &status);
+    return status;
+}
+
+static struct reported_lacks lacks_of(const struct calm *calm, uint32_t host_index)
+{
+    return status_of(calm, host_index).shards[0];
 }
 
 static uint64_t rebuilt_by(const struct calm *calm, uint32_t host_index)
 {
-    return mender_counters(calm->sim->hosts[host_index].repairer.mender)->fragment_count;
+    return status_of(calm, host_index).counters.fragment_count;
 }
 
 static struct scrub_figures scrub_of(const struct calm *calm, uint32_t host_index)
 {
-    return scrubber_figures(calm->sim->hosts[host_index].repairer.scrubber);
+    return status_of(calm, host_index).scrub.figures;
 }
 
 static void ask_scrub(struct calm *calm, uint32_t host_index)
 {
-    scrubber_ask(calm->sim->hosts[host_index].repairer.scrubber);
+    tasks_ask(calm->sim->hosts[host_index].repairer.tasks, TASK_SCRUB);
     process_drain(calm->sim, agent_of_host(calm->sim, host_index));
 }
 
@@ -122,7 +127,7 @@ static void a_survey_counts_all_that_is_missing_before_it_repairs_more_than_one_
     calm_start_host(&calm, 2);
     while (rebuilt_by(&calm, 2) == 0)
         assert_true(sim_step(calm.sim, UINT64_MAX));
-    assert_int_equal(lacks_of(&calm, 2).lacks.counts[LACK_MISSING] + rebuilt_by(&calm, 2), SIM_KEY_MAX);
+    assert_int_equal(lacks_of(&calm, 2).counts[LACK_MISSING] + rebuilt_by(&calm, 2), SIM_KEY_MAX);
     assert_true(lacks_of(&calm, 2).missing_since_ns != 0);
     calm_idle(&calm, SECOND);
     assert_int_equal(count_intact(&calm, 2), SIM_KEY_MAX);
@@ -181,13 +186,13 @@ static void a_lost_value_is_reported_across_restarts_until_it_is_written_anew(vo
         calm_idle(&calm, SECOND);
         const uint64_t packet_count = calm.report.packet_count;
         for (uint64_t until_ns = calm.sim->now_ns + 10 * SECOND; sim_step(calm.sim, until_ns);)
-            assert_int_equal(lacks_of(&calm, 0).lacks.counts[LACK_LOST], 1);
+            assert_int_equal(lacks_of(&calm, 0).counts[LACK_LOST], 1);
         assert_in_range(calm.report.packet_count - packet_count, 1, 2000); /* The hosts do not chase each other. */
-        const struct shard_lacks lacks = lacks_of(&calm, 0);
-        assert_true(examples_next(&lacks.lacks.examples, &cursor, &key) && slice_equal(key, key_of(&calm, 1)));
+        const struct task_status status = status_of(&calm, 0);
+        assert_true(examples_next(&status.examples, &cursor, &key) && slice_equal(key, key_of(&calm, 1)));
         assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 1, VALUE_BYTES)->error, AREG_OK);
         calm_idle(&calm, 4 * SECOND);
-        assert_int_equal(lacks_of(&calm, 0).lacks.counts[LACK_LOST], 0);
+        assert_int_equal(lacks_of(&calm, 0).counts[LACK_LOST], 0);
         assert_int_equal(count_intact(&calm, 0), 3);
         calm_fini(&calm);
     }
@@ -210,7 +215,7 @@ static void a_value_that_needs_a_member_that_is_down_counts_as_lost_until_it_ret
         rot(&calm, host + 1, 0);
         ask_scrub(&calm, host);
         calm_idle(&calm, 3 * SECOND);
-        assert_int_equal(lacks_of(&calm, host).lacks.counts[LACK_LOST], 1);
+        assert_int_equal(lacks_of(&calm, host).counts[LACK_LOST], 1);
         calm_start_host(&calm, host + 2);
         calm_idle(&calm, 4 * SECOND);
         assert_int_equal(count_intact(&calm, host) + count_intact(&calm, host + 1), 2);
@@ -228,7 +233,7 @@ static void marks_do_not_lose_a_value_that_the_disks_can_read_again(void **state
         rot(&calm, host, 0);
     ask_scrub(&calm, 0);
     calm_idle(&calm, SECOND);
-    assert_int_equal(lacks_of(&calm, 2).lacks.counts[LACK_LOST], 1);
+    assert_int_equal(lacks_of(&calm, 2).counts[LACK_LOST], 1);
     for (uint32_t host = 0; host < 3; host++)
         rot(&calm, host, 0);
     assert_int_equal(calm_do(&calm, 0, CLIENT_GET, 0, 0)->error, AREG_OK);
@@ -251,7 +256,7 @@ static void a_full_host_fetches_nothing_until_it_has_room_but_mends_damage(void 
     const uint64_t since_ns = lacks_of(&calm, 4).missing_since_ns;
     const uint64_t answered_bytes = calm.report.payload_bytes_answered;
     calm_idle(&calm, 60 * SECOND);
-    assert_int_equal(lacks_of(&calm, 4).lacks.counts[LACK_MISSING], 2);
+    assert_int_equal(lacks_of(&calm, 4).counts[LACK_MISSING], 2);
     assert_true(since_ns != 0 && lacks_of(&calm, 4).missing_since_ns == since_ns);
     assert_int_equal(calm.report.payload_bytes_answered, answered_bytes);
     rot(&calm, 4, 0);

@@ -1,4 +1,4 @@
-areg_unit_tests(LIBRARIES areg_server_tasks)
+areg_unit_tests(LIBRARIES areg_server_tasks test_fixture)
 foreach(test worker registration settler)
-    target_sources(test_server_tasks_${test} PRIVATE working_host.c ../../client/engine/stand_in.c)
+    target_sources(test_server_tasks_${test} PRIVATE working_host.c)
 endforeach()

@@ -1,10 +1,8 @@
 /* Transfers that others have finished first, registration of incarnations, and missed finalizations. */
 #include "working_host.h"
 
-#include "server/tasks/worker.h"
-
 #include "server/dap/config.h"
-#include "tests/unit/client/engine/stand_in.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -112,8 +110,7 @@ static void open_genesis_host(unsigned host_index)
     assert_int_equal(store_commit(txn), AREG_OK);
     finalized_count = 0;
     const struct registration self = {.host = world.cluster.hosts[host_index].id, .incarnation = 4711};
-    worker = worker_create(&self);
-    assert_non_null(worker);
+    create_tasks(self);
     records = false;
     load();
 }
@@ -123,20 +120,20 @@ static void a_host_registers_with_a_majority_of_the_others(void **state)
     (void)state;
     open_genesis_host(1);
     struct request note;
-    struct config refused;
+    struct config_id refused;
     world.hosts[0].is_silent = world.hosts[2].is_silent = true;
     run_for(1000 * MS);
     assert_int_equal(world_sent(0, MESSAGE_REGISTER, 0).bits, 0x1d); /* all but itself */
     /* Two of the four others know it: that is no majority of them. */
-    assert_false(worker_next_note(worker, &note));
+    assert_false(next_note(&note));
     world.hosts[0].is_silent = false;
     run_for(10000 * MS);
-    assert_true(worker_next_note(worker, &note));
+    assert_true(next_note(&note));
     assert_int_equal(note.kind, MESSAGE_REGISTERED);
     assert_true(config_id_equal(note.config, world.configs[0].id));
-    assert_false(worker_next_note(worker, &note));
-    assert_false(worker_next_refusal(worker, &refused));
-    assert_int_equal(world.hosts[3].seats[0].registered[1], 4711);
+    assert_false(next_note(&note));
+    assert_false(next_refusal(&refused));
+    assert_int_equal(world_state(0, 3).incarnations[1], 4711);
     /* Once is enough. */
     const unsigned from = world.log_count;
     load();
@@ -150,13 +147,15 @@ static void one_that_others_know_under_another_incarnation_is_refused(void **sta
     (void)state;
     open_genesis_host(1);
     struct request note;
-    struct config refused;
-    world.hosts[0].seats[0].registered[1] = world.hosts[3].seats[0].registered[1] = 1;
+    struct config_id refused;
+    const struct request earlier = {.kind = MESSAGE_REGISTER, .registration = {world.cluster.hosts[1].id, 1}};
+    assert_int_equal(world_request(0, 0, earlier), REPLY_OK);
+    assert_int_equal(world_request(0, 3, earlier), REPLY_OK);
     run_for(10000 * MS);
-    assert_false(worker_next_note(worker, &note));
-    assert_true(worker_next_refusal(worker, &refused));
-    assert_true(config_id_equal(refused.id, world.configs[0].id));
-    assert_false(worker_next_refusal(worker, &refused));
+    assert_false(next_note(&note));
+    assert_true(next_refusal(&refused));
+    assert_true(config_id_equal(refused, world.configs[0].id));
+    assert_false(next_refusal(&refused));
     close_worker();
 }
 
@@ -165,7 +164,7 @@ static void one_whose_key_is_refused_registers_when_the_key_is_listed(void **sta
     (void)state;
     open_genesis_host(1);
     struct request note;
-    struct config refused;
+    struct config_id refused;
     for (unsigned i = 0; i < client_peer_count(world.client); i++)
         client_peer_down(world.client, world.now_ns, i);
     for (unsigned attempt = 0; attempt < 5; attempt++) {
@@ -175,8 +174,8 @@ static void one_whose_key_is_refused_registers_when_the_key_is_listed(void **sta
     }
     world.told_count = 0; /* All peers come up. */
     run_for(1000 * MS);
-    assert_false(worker_next_refusal(worker, &refused));
-    assert_true(worker_next_note(worker, &note));
+    assert_false(next_refusal(&refused));
+    assert_true(next_note(&note));
     assert_int_equal(note.kind, MESSAGE_REGISTERED);
     close_worker();
 }
@@ -194,17 +193,17 @@ static void one_that_comes_after_the_end_tells_its_host_and_stays_silent(void **
     run_for(1000 * MS);
     assert_int_not_equal(world_sent(0, MESSAGE_REGISTER, 0).bits, 0);
     /* The host must not learn it from others alone, who may lose their disks as well. */
-    assert_true(worker_next_note(worker, &note));
+    assert_true(next_note(&note));
     assert_int_equal(note.kind, MESSAGE_FINALIZE);
     assert_true(config_id_equal(note.config, world.configs[target].id));
-    assert_false(worker_next_note(worker, &note));
+    assert_false(next_note(&note));
     load(); /* there is news of something else */
     run_for(500 * MS);
-    assert_false(worker_next_note(worker, &note));
+    assert_false(next_note(&note));
     close_worker();
 }
 
-/* ---------------------------------------------------------------- the lookout */
+/* ---------------------------------------------------------------- the poll */
 
 static void what_a_host_has_missed_it_learns_within_a_minute_or_after_a_start(void **state)
 {
@@ -228,7 +227,7 @@ static void one_that_has_lost_its_disk_after_the_first_change_is_told_so_once(vo
     (void)state;
     for (unsigned i = 0; i < 2; i++) {
         const bool is_same = i == 1;
-        struct config refused;
+        struct config_id refused;
         open_genesis_host(1);
         records = true;
         world.hosts[1].incarnation = is_same ? 4711 : 1; /* which the configuration names */
@@ -236,10 +235,10 @@ static void one_that_has_lost_its_disk_after_the_first_change_is_told_so_once(vo
         world_install(target, "01234");
         world_finalize(target, "0123456");
         run_for(10000 * MS);
-        assert_int_equal(worker_next_refusal(worker, &refused), !is_same);
-        assert_true(is_same || config_id_equal(refused.id, world.configs[target].id));
+        assert_int_equal(next_refusal(&refused), !is_same);
+        assert_true(is_same || config_id_equal(refused, world.configs[target].id));
         run_for(200000 * MS);
-        assert_false(worker_next_refusal(worker, &refused));
+        assert_false(next_refusal(&refused));
         close_worker();
     }
 }

@@ -1,9 +1,7 @@
 /* The worker's answers to SETTLE, and their limits. */
 #include "working_host.h"
 
-#include "server/tasks/settler.h"
-#include "server/tasks/worker.h"
-#include "tests/unit/client/engine/stand_in.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,7 +15,7 @@ static enum areg_error ask(uint64_t token, const char *key, struct settle settle
 {
     const struct request request = {
         .kind = MESSAGE_SETTLE, .op = token + 1, .phase = 7, .key = slice_borrow(key, strlen(key)), .settle = settle};
-    return worker_settle(worker, world.now_ns, token, &request);
+    return tasks_request(tasks, world.now_ns, token, &request);
 }
 
 static enum settle_result result_of(const char *key, struct settle settle)
@@ -26,7 +24,7 @@ static enum settle_result result_of(const char *key, struct settle settle)
     slice_unref(&reply.payload);
     assert_int_equal(ask(41, key, settle), AREG_OK);
     run_for(1500 * MS);
-    assert_true(worker_next_settled(worker, &token, &reply));
+    assert_true(next_reply(&token, &reply));
     assert_true(token == 41 && reply.op == 42 && reply.phase == 7 && reply.status == REPLY_OK);
     return reply.settle.result;
 }
@@ -59,7 +57,7 @@ static void a_successor_that_one_member_stores_is_written_to_all(void **state)
     world_install(world_describe(target, "repl:3", "567"), "5");
     assert_int_equal(result_of("", settle), SETTLED_SAME);
     for (unsigned i = 3; i <= 5; i++)
-        assert_int_equal(world.hosts[i].seats[target].link.status, LINK_PENDING);
+        assert_int_equal(world_state(target, i).link.status, LINK_PENDING);
     assert_int_equal(world_count(0, MESSAGE_TRANSFER, -1), 0);
     close_worker();
 }
@@ -71,12 +69,12 @@ static void requests_share_a_stat_that_begins_after_they_have_arrived(void **sta
     const struct settle settle = {.goal = SETTLE_TAG, .tag = {1, 1}};
     for (unsigned i = 0; i < 10; i++) {
         assert_int_equal(ask(i, "k", settle), AREG_OK);
-        worker_step(worker, world.client, world.now_ns);
+        step_tasks();
     }
     run_for(100 * MS);
     uint64_t token;
     unsigned count = 0;
-    while (worker_next_settled(worker, &token, &reply))
+    while (next_reply(&token, &reply))
         count++;
     assert_int_equal(count, 10);
     assert_int_equal(client_counters(world.client)->reads, 2);
@@ -89,23 +87,23 @@ static void requests_are_limited_in_number_bytes_and_time(void **state)
     open_worker("repl:3", "repl:3");
     const struct settle settle = {.goal = SETTLE_VALUE, .tag = {1, 1}, .value_bytes = SETTLE_BYTES_MAX / 4};
     char key[16];
-    for (unsigned i = 0; i < STAND_IN_COUNT; i++)
+    for (unsigned i = 0; i < WORLD_HOST_COUNT; i++)
         world.hosts[i].is_silent = true;
     for (unsigned i = 0; i <= SETTLE_COUNT_MAX; i++)
         assert_int_equal(ask(i, key_of(i, key), settle), i < SETTLE_COUNT_MAX ? AREG_OK : AREG_EBUSY);
     const unsigned room = client_room(world.client);
-    worker_step(worker, world.client, world.now_ns);
+    step_tasks();
     assert_int_equal(room - client_room(world.client), 4);
-    run_for(SETTLE_NS);
+    run_for(TASK_REQUEST_NS);
     bool is_answered[SETTLE_COUNT_MAX] = {0};
     uint64_t token;
     for (unsigned i = 0; i < SETTLE_COUNT_MAX; i++) {
-        assert_true(worker_next_settled(worker, &token, &reply));
+        assert_true(next_reply(&token, &reply));
         assert_int_equal(reply.settle.result, SETTLED_NOTHING);
         assert_false(is_answered[token]);
         is_answered[token] = true;
     }
-    assert_false(worker_next_settled(worker, &token, &reply));
+    assert_false(next_reply(&token, &reply));
     assert_int_equal(ask(0, "k", settle), AREG_OK);
     close_worker();
 }

@@ -4,9 +4,7 @@
  */
 #include "working_host.h"
 
-#include "server/tasks/worker.h"
-
-#include "tests/unit/client/engine/stand_in.h"
+#include "tests/unit/fixture/world.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -56,7 +54,7 @@ static void it_moves_the_registers_of_its_parts_and_no_others(void **state)
         assert_int_equal(progress.register_count, count_in(parts, COUNT));
         /* Fragments of half a value came, twice; two copies went, and one stayed here. */
         assert_int_equal(progress.bytes, (2 * 20 + 2 * 40) * count_in(parts, COUNT));
-        assert_true(worker_wake_ns(worker) > world.now_ns + LOOKOUT_NS / 2); /* the lookout's */
+        assert_true(wake_ns_of_tasks() > world.now_ns + CONFIG_POLL_NS / 2); /* the poll's */
         close_worker();
     }
 }
@@ -236,7 +234,7 @@ static void a_register_that_can_not_be_moved_has_its_page_repeated_until_it_can(
     (void)state;
     open_worker("repl:3", "repl:3");
     hold(300, 10);
-    world_damage(0, "k00010", true);
+    world_damage(0, "012", "k00010");
     give(UINT32_MAX, false, 0);
     run_for(1000 * MS);
     const unsigned from = world.log_count;
@@ -245,19 +243,19 @@ static void a_register_that_can_not_be_moved_has_its_page_repeated_until_it_can(
     assert_int_equal(note_count, 1);
     assert_int_equal(stored_progress().stuck_count, 1);
     assert_int_equal(stored_progress().parts_moved, 0);
-    struct worker_stuck stuck;
-    assert_true(worker_next_stuck(worker, &stuck));
-    assert_int_equal(stuck.count, 1);
-    assert_string_equal(stuck.key, "k00010");
-    assert_int_equal(stuck.error, AREG_ECORRUPT);
-    assert_false(worker_next_stuck(worker, &stuck));
-    assert_null(world_kept(target, 3, "k00010"));
+    const struct task_effect *stuck = next_effect(TASK_EFFECT_LOG);
+    assert_non_null(stuck);
+    assert_ptr_equal(strstr(stuck->text, "1 register of shard 0 cannot be moved"), stuck->text);
+    assert_non_null(strstr(stuck->text, "the first is \"k00010\""));
+    assert_non_null(strstr(stuck->text, error_name(AREG_ECORRUPT)));
+    assert_null(next_effect(TASK_EFFECT_LOG));
+    assert_null(world_newest(target, 3, "k00010"));
     assert_true(moved_count(300) > 200);
     /* Only that register is retried, with backoff. */
     assert_int_equal(world_count(0, MESSAGE_LIST_KEYS, 0), 3);
     assert_in_range(world_count(from, MESSAGE_GET_DATA, 0) / 3, 3, 12);
     assert_int_equal(world_count(from, MESSAGE_PUT_DATA, (int)target), 0);
-    world_damage(0, "k00010", false);
+    world_damage(0, "012", "k00010");
     run(FOREVER);
     assert_moved(UINT32_MAX, 300, 10);
     assert_int_equal(stored_progress().parts_moved, UINT32_MAX);
@@ -315,11 +313,11 @@ static void without_the_cluster_it_waits(void **state)
     const struct client_options options = {.random_seed = 2, .inflight_max = 256, .seeds = seeds, .seed_count = 1};
     world.client = client_create(&options, world.now_ns);
     world.told_count = 0;
-    for (unsigned i = 0; i < STAND_IN_COUNT; i++)
+    for (unsigned i = 0; i < WORLD_HOST_COUNT; i++)
         world.hosts[i].is_silent = true;
     give(UINT32_MAX, false, 0);
     run_for(2000 * MS);
-    for (unsigned i = 0; i < STAND_IN_COUNT; i++)
+    for (unsigned i = 0; i < WORLD_HOST_COUNT; i++)
         world.hosts[i].is_silent = false;
     run(FOREVER);
     assert_moved(UINT32_MAX, 10, 10);

@@ -1,10 +1,8 @@
 #include "working_host.h"
 
-#include "server/tasks/worker.h"
-
 #include "server/dap/config.h"
 #include "server/dap/transfer.h"
-#include "tests/unit/client/engine/stand_in.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,7 +13,11 @@
 
 static const struct tag tag = {7, 1};
 struct store *store;
-struct worker *worker;
+struct tasks *tasks;
+static struct host_id own_id;
+static struct task_effect effects[2 * SETTLE_COUNT_MAX]; /* delivered, and not taken yet; no notes */
+static unsigned effect_count;
+static bool has_news;
 uint32_t slot;
 unsigned target;
 bool records; /* the host's writer makes notes durable */
@@ -32,7 +34,11 @@ struct store_txn *begin(enum store_mode mode)
 void load(void)
 {
     struct store_txn *txn = begin(STORE_READ);
-    assert_int_equal(worker_load(worker, txn), AREG_OK);
+    struct task_input input = {0};
+    const char *failed;
+    assert_int_equal(config_snapshot_load(&input.configs, NULL, txn, &own_id, 1), AREG_OK);
+    assert_int_equal(tasks_load(tasks, TASK_LANE_MAIN, &input, txn, &failed), AREG_OK);
+    config_snapshot_unref(input.configs);
     store_abort(txn);
 }
 
@@ -79,15 +85,89 @@ void record(const struct request *note)
         .parts = moved->parts, .register_count = moved->register_count, .bytes = moved->bytes, .at_ns = world.now_ns};
     if (moved->after.bytes)
         memcpy(kept->after, moved->after.at, moved->after.bytes);
-    load(); /* there is news */
+    has_news = true;
+}
+
+void create_tasks(struct registration self)
+{
+    own_id = self.host;
+    effect_count = 0;
+    tasks = tasks_create(&(struct task_host){.self = self, .store = store});
+    assert_non_null(tasks);
+}
+
+void step_tasks(void)
+{
+    tasks_step(tasks, &(struct task_turn){.now_ns = world.now_ns}, world.client);
+}
+
+uint64_t wake_ns_of_tasks(void)
+{
+    return tasks_wake_ns(tasks, &(struct task_turn){.now_ns = world.now_ns});
+}
+
+/* `*arg` is where one note is wanted, or NULL. */
+static bool take(const struct task_effect *effect, void *arg)
+{
+    struct request **wanted = arg;
+    if (effect->kind != TASK_EFFECT_NOTE) {
+        assert_true(effect_count < sizeof effects / sizeof effects[0]);
+        effects[effect_count++] = *effect;
+        if (effect->kind == TASK_EFFECT_REPLY)
+            slice_ref(effect->answer.reply.payload);
+    } else if (*wanted) {
+        **wanted = effect->note;
+        *wanted = NULL;
+    } else if (records) {
+        record(&effect->note);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+bool next_note(struct request *note)
+{
+    tasks_deliver(tasks, TASK_LANE_MAIN, take, &note);
+    return note == NULL;
+}
+
+const struct task_effect *next_effect(enum task_effect_kind kind)
+{
+    static struct task_effect taken;
+    for (unsigned i = 0; i < effect_count; i++) {
+        if (effects[i].kind != kind)
+            continue;
+        taken = effects[i];
+        memmove(&effects[i], &effects[i + 1], (--effect_count - i) * sizeof effects[0]);
+        return &taken;
+    }
+    return NULL;
+}
+
+bool next_refusal(struct config_id *config)
+{
+    const struct task_effect *effect = next_effect(TASK_EFFECT_DATA_LOST);
+    if (effect)
+        *config = effect->lost.config;
+    return effect != NULL;
+}
+
+bool next_reply(uint64_t *token, struct reply *reply)
+{
+    const struct task_effect *effect = next_effect(TASK_EFFECT_REPLY);
+    if (effect) {
+        *token = effect->answer.token;
+        *reply = effect->answer.reply;
+    }
+    return effect != NULL;
 }
 
 void start_worker(void)
 {
     const struct registration self = {.host = world.cluster.hosts[OWN_HOST].id,
                                       .incarnation = world.hosts[OWN_HOST].incarnation};
-    worker = worker_create(&self);
-    assert_non_null(worker);
+    create_tasks(self);
     load();
 }
 
@@ -97,7 +177,7 @@ void stop_worker(void)
     client_cancel_all(world.client, world.now_ns);
     while (client_next_done(world.client, &done))
         drop_done(&done);
-    worker_destroy(worker);
+    tasks_destroy(tasks);
 }
 
 void open_worker(const char *code, const char *code_after)
@@ -125,22 +205,22 @@ void close_worker(void)
 
 bool turn(void)
 {
-    struct request note;
+    struct request *no_note = NULL;
     struct client_done done;
     bool did = false;
     world_settle();
     while (client_next_done(world.client, &done)) {
-        assert_ptr_equal(done.context, worker_context(worker));
-        worker_done(worker, world.client, world.now_ns, &done);
+        assert_non_null(done.context);
+        tasks_done(world.now_ns, &done);
         drop_done(&done);
         did = true;
     }
-    worker_step(worker, world.client, world.now_ns);
-    while (records && worker_next_note(worker, &note)) {
-        record(&note);
-        did = true;
-    }
-    return did || worker_wake_ns(worker) <= world.now_ns;
+    step_tasks();
+    tasks_deliver(tasks, TASK_LANE_MAIN, take, &no_note);
+    if (has_news)
+        load();
+    has_news = false;
+    return did || wake_ns_of_tasks() <= world.now_ns;
 }
 
 void run(uint64_t until_ns)
@@ -154,10 +234,10 @@ void run(uint64_t until_ns)
         if (turn())
             continue;
         uint64_t wake_ns = client_wake_ns(world.client);
-        if (worker_wake_ns(worker) < wake_ns)
-            wake_ns = worker_wake_ns(worker);
-        /* The lookout never ends. */
-        if (wake_ns > until_ns || (until_ns == FOREVER && wake_ns > world.now_ns + LOOKOUT_NS / 2))
+        if (wake_ns_of_tasks() < wake_ns)
+            wake_ns = wake_ns_of_tasks();
+        /* The poll never ends. */
+        if (wake_ns > until_ns || (until_ns == FOREVER && wake_ns > world.now_ns + CONFIG_POLL_NS / 2))
             break;
         assert_true(wake_ns > 0);
         world.now_ns = wake_ns > world.now_ns ? wake_ns : world.now_ns;
@@ -198,7 +278,7 @@ void assert_moved(uint32_t parts, unsigned count, size_t value_bytes)
     char text[16];
     for (unsigned i = 0; i < count; i++) {
         if (!is_in(parts, key_of(i, text))) {
-            assert_null(world_kept(target, 3, text));
+            assert_null(world_newest(target, 3, text));
             continue;
         }
         struct slice value = value_of(i, value_bytes);
@@ -212,6 +292,6 @@ unsigned moved_count(unsigned count)
     char text[16];
     unsigned moved = 0;
     for (unsigned i = 0; i < count; i++)
-        moved += world_kept(target, 3, key_of(i, text)) != NULL;
+        moved += world_newest(target, 3, key_of(i, text)) != NULL;
     return moved;
 }

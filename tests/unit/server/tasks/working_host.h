@@ -1,16 +1,17 @@
 /*
- * A worker and the store of its host, among hosts that are made by hand.
+ * The tasks and the store of a host, among hosts that are made by hand.
  */
 #ifndef TESTS_WORKING_HOST_H
 #define TESTS_WORKING_HOST_H
 
-#include "server/tasks/lookout.h"
+#include "server/tasks/config_poll.h"
+#include "server/tasks/tasks.h"
 
 enum { NOTE_MAX = 256, OWN_HOST = 3 };
 #define FOREVER (UINT64_MAX - 1)
 
 extern struct store *store;
-extern struct worker *worker;
+extern struct tasks *tasks;
 extern uint32_t slot;
 extern unsigned target;
 extern bool records; /* the host's writer makes notes durable */
@@ -24,6 +25,18 @@ struct note {
 };
 extern unsigned note_count;
 extern struct note notes[NOTE_MAX];
+
+/** Without a fence or a replica, so the repair and the scrub do not run. */
+void create_tasks(struct registration self);
+void step_tasks(void);
+uint64_t wake_ns_of_tasks(void);
+/** The oldest effect of this kind that was not taken yet, lent until the next call; NULL: none. */
+const struct task_effect *next_effect(enum task_effect_kind kind);
+/** The same. Notes wait in their tasks while `records` is false. Their slices are not valid. */
+bool next_note(struct request *note);
+bool next_refusal(struct config_id *config);
+/** The caller takes the payload's reference. */
+bool next_reply(uint64_t *token, struct reply *reply);
 
 struct store_txn *begin(enum store_mode mode);
 void load(void);

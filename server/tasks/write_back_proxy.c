@@ -1,25 +1,59 @@
-#include "server/tasks/settler.h"
-
-#include "core/check.h"
+/*
+ * The task that serves SETTLE: it takes the helping steps that the roles of readers and writers forbid
+ * (docs/internals/protocol.md, "Limited roles"). It stores only what it has read from hosts, never anything from a
+ * request.
+ */
 #include "core/plant.h"
+#include "server/tasks/task.h"
 
-void settler_fini(struct settler *settler)
+/*
+ *   FREE --> WAITING --> RUNNING --> ANSWERED --> FREE
+ *              | ^----------'           ^          back to WAITING: a stat has shown that the sender needs the value
+ *              `------------------------'          at the deadline
+ */
+enum settle_state { SETTLE_FREE, SETTLE_WAITING, SETTLE_RUNNING, SETTLE_ANSWERED };
+
+struct settle_item {
+    enum settle_state state;
+    uint64_t token;
+    uint64_t op;
+    uint32_t phase;
+    uint32_t shard;
+    struct slice key; /* counted */
+    struct settle asked;
+    uint64_t deadline_ns;
+    bool needs_value;
+    uint64_t id;            /* RUNNING: of the engine's operation, which several items may share */
+    uint32_t charged_bytes; /* RUNNING: its part of `running_bytes` */
+    struct settle_reply answer;
+    struct slice value; /* ANSWERED: counted */
+};
+
+struct proxy {
+    struct task task;
+    unsigned used_count;
+    uint64_t running_bytes;
+    struct settle_item items[SETTLE_COUNT_MAX];
+};
+
+static void fini(struct task *task)
 {
+    struct proxy *proxy = (struct proxy *)task;
     for (unsigned i = 0; i < SETTLE_COUNT_MAX; i++) {
-        slice_unref(&settler->items[i].key);
-        slice_unref(&settler->items[i].value);
+        slice_unref(&proxy->items[i].key);
+        slice_unref(&proxy->items[i].value);
     }
 }
 
-enum areg_error settler_add(struct settler *settler, uint64_t now_ns, uint64_t token, const struct request *request)
+static enum areg_error take_request(struct task *task, uint64_t now_ns, uint64_t token, const struct request *request)
 {
-    CHECK(request->kind == MESSAGE_SETTLE);
-    if (settler->used_count == SETTLE_COUNT_MAX)
+    struct proxy *proxy = (struct proxy *)task;
+    if (proxy->used_count == SETTLE_COUNT_MAX)
         return AREG_EBUSY;
     const struct slice key = slice_copy(request->key);
     if (request->key.bytes > 0 && !key.owner)
         return AREG_ENOMEM;
-    struct settle_item *item = settler->items;
+    struct settle_item *item = proxy->items;
     while (item->state != SETTLE_FREE)
         item++;
     *item = (struct settle_item){.state = SETTLE_WAITING,
@@ -29,8 +63,8 @@ enum areg_error settler_add(struct settler *settler, uint64_t now_ns, uint64_t t
                                  .shard = request->shard,
                                  .key = key,
                                  .asked = request->settle,
-                                 .deadline_ns = now_ns + SETTLE_NS};
-    settler->used_count++;
+                                 .deadline_ns = now_ns + TASK_REQUEST_NS};
+    proxy->used_count++;
     return AREG_OK;
 }
 
@@ -47,8 +81,7 @@ static bool has_same_subject(const struct settle_item *a, const struct settle_it
  * requests and the readers of a hot key must not multiply the work. A request never joins a running operation, which
  * could miss a write that completed before the request was sent.
  */
-static void begin(struct settler *settler, struct settle_item *first, struct client *client, uint64_t now_ns,
-                  void *context)
+static void begin(struct proxy *proxy, struct settle_item *first, struct client *client, uint64_t now_ns)
 {
     struct settle_item *batch[SETTLE_COUNT_MAX];
     unsigned batch_count = 0;
@@ -59,15 +92,15 @@ static void begin(struct settler *settler, struct settle_item *first, struct cli
                            .shard = first->shard,
                            .config_index = first->asked.config_index,
                            .deadline_ns = UINT64_MAX,
-                           .context = context};
-    for (struct settle_item *item = settler->items; item < settler->items + SETTLE_COUNT_MAX; item++) {
+                           .context = &proxy->task};
+    for (struct settle_item *item = proxy->items; item < proxy->items + SETTLE_COUNT_MAX; item++) {
         if (item->state == SETTLE_FREE || item->state == SETTLE_ANSWERED || !has_same_subject(item, first))
             continue;
         if (item->state == SETTLE_RUNNING)
             return;
         batch[batch_count++] = item;
         op.kind = item->needs_value ? CLIENT_GET : op.kind;
-        op.deadline_ns = item->deadline_ns < op.deadline_ns ? item->deadline_ns : op.deadline_ns;
+        op.deadline_ns = u64_min(op.deadline_ns, item->deadline_ns);
         value_bytes = item->asked.value_bytes > value_bytes ? item->asked.value_bytes : value_bytes;
     }
     uint64_t id = 0;
@@ -77,24 +110,39 @@ static void begin(struct settler *settler, struct settle_item *first, struct cli
         batch[i]->id = id;
     }
     first->charged_bytes = is_running ? value_bytes : 0;
-    settler->running_bytes += first->charged_bytes;
+    proxy->running_bytes += first->charged_bytes;
 }
 
-uint64_t settler_step(struct settler *settler, struct client *client, uint64_t now_ns, void *context)
+static void send_answer(struct proxy *proxy, struct settle_item *item, uint64_t now_ns)
 {
-    uint64_t wake_ns = UINT64_MAX;
-    if (settler->used_count == 0)
-        return wake_ns;
-    for (struct settle_item *item = settler->items; item < settler->items + SETTLE_COUNT_MAX; item++)
+    const struct reply reply = {
+        .kind = MESSAGE_SETTLE, .op = item->op, .phase = item->phase, .settle = item->answer, .payload = item->value};
+    if (!task_emit(&proxy->task, &(struct task_effect){.kind = TASK_EFFECT_REPLY, .answer = {item->token, reply}})) {
+        task_wake_at(&proxy->task, now_ns + TASK_RETRY_NS);
+        return;
+    }
+    slice_unref(&item->key);
+    slice_unref(&item->value);
+    *item = (struct settle_item){0};
+    proxy->used_count--;
+}
+
+static void step(struct task *task, struct client *client, uint64_t now_ns)
+{
+    struct proxy *proxy = (struct proxy *)task;
+    if (proxy->used_count == 0)
+        return;
+    for (struct settle_item *item = proxy->items; item < proxy->items + SETTLE_COUNT_MAX; item++)
         if (item->state == SETTLE_WAITING && now_ns >= item->deadline_ns)
             item->state = SETTLE_ANSWERED;
-    for (struct settle_item *item = settler->items; item < settler->items + SETTLE_COUNT_MAX; item++) {
-        if (item->state == SETTLE_WAITING && settler->running_bytes < SETTLE_BYTES_MAX)
-            begin(settler, item, client, now_ns, context);
-        if (item->state == SETTLE_WAITING && item->deadline_ns < wake_ns)
-            wake_ns = item->deadline_ns;
+    for (struct settle_item *item = proxy->items; item < proxy->items + SETTLE_COUNT_MAX; item++) {
+        if (item->state == SETTLE_WAITING && proxy->running_bytes < SETTLE_BYTES_MAX)
+            begin(proxy, item, client, now_ns);
+        if (item->state == SETTLE_WAITING)
+            task_wake_at(task, item->deadline_ns);
+        if (item->state == SETTLE_ANSWERED)
+            send_answer(proxy, item, now_ns);
     }
-    return wake_ns;
 }
 
 /* ---------------------------------------------------------------- answering */
@@ -131,39 +179,28 @@ static void answer(struct settle_item *item, const struct client_done *done, str
     }
 }
 
-bool settler_done(struct settler *settler, const struct client_done *done)
+static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
-    bool is_own = false;
+    (void)now_ns;
+    struct proxy *proxy = (struct proxy *)task;
     struct slice value = {0};
-    for (unsigned i = 0; i < SETTLE_COUNT_MAX && settler->used_count > 0; i++) {
-        struct settle_item *item = &settler->items[i];
+    for (unsigned i = 0; i < SETTLE_COUNT_MAX; i++) {
+        struct settle_item *item = &proxy->items[i];
         if (item->state != SETTLE_RUNNING || item->id != done->id)
             continue;
-        is_own = true;
-        settler->running_bytes -= item->charged_bytes;
+        proxy->running_bytes -= item->charged_bytes;
         item->charged_bytes = 0;
         answer(item, done, &value);
     }
     slice_unref(&value);
-    return is_own;
 }
 
-bool settler_next_reply(struct settler *settler, uint64_t *token, struct reply *reply)
-{
-    for (unsigned i = 0; i < SETTLE_COUNT_MAX && settler->used_count > 0; i++) {
-        struct settle_item *item = &settler->items[i];
-        if (item->state != SETTLE_ANSWERED)
-            continue;
-        *token = item->token;
-        *reply = (struct reply){.kind = MESSAGE_SETTLE,
-                                .op = item->op,
-                                .phase = item->phase,
-                                .settle = item->answer,
-                                .payload = item->value};
-        slice_unref(&item->key);
-        *item = (struct settle_item){0};
-        settler->used_count--;
-        return true;
-    }
-    return false;
-}
+const struct task_type write_back_task = {
+    .name = "write-back proxy",
+    .state_bytes = sizeof(struct proxy),
+    .request_kind = MESSAGE_SETTLE,
+    .fini = fini,
+    .request = take_request,
+    .step = step,
+    .done = take_outcome,
+};

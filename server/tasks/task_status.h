@@ -1,0 +1,100 @@
+/* What the background tasks show in `status` and in the log. */
+#ifndef SERVER_TASKS_TASK_STATUS_H
+#define SERVER_TASKS_TASK_STATUS_H
+
+#include "core/buffer.h"
+#include "core/limits.h"
+
+#include <stdbool.h>
+
+/* ---------------------------------------------------------------- the scrub */
+
+struct scrub_pace {
+    uint64_t every_s;     /* from the beginning of one scrub to the next; 0: only on request */
+    uint64_t bytes_per_s; /* not 0 */
+};
+enum { SCRUB_REGISTERS_PER_S = 2000 };
+
+/** Of the running scrub, or else of the last one. */
+struct scrub_figures {
+    bool is_running;
+    uint64_t began_s; /* since 1970; 0: never */
+    uint64_t ended_s; /* the last whole one; 0: none */
+    uint64_t register_count;
+    uint64_t bytes;
+    uint64_t damaged_count; /* fragments and records */
+};
+
+struct scrub_state {
+    struct scrub_figures figures;
+    struct scrub_pace pace; /* the driver fills in these two */
+    bool checks_index;      /* the last step of a scrub, in which the figures do not move */
+};
+
+/* ---------------------------------------------------------------- the repair */
+
+/** What a host lacks of a register. Later constants are worse. */
+enum lack {
+    LACK_NOTHING,
+    LACK_MISSING,    /* it does not have the value's entry */
+    LACK_DAMAGED,    /* its fragment fails the checksum */
+    LACK_BAD_RECORD, /* the record is corrupt, and only a change of the configuration may replace it */
+    LACK_LOST,       /* missing or damaged, and the members that serve have too few intact fragments */
+    LACK_COUNT,
+};
+
+/* So many fit a status. */
+enum { EXAMPLE_COUNT_MAX = 8, REPORTED_SHARD_COUNT_MAX = 16 };
+
+/** Some keys of registers with the same lack. Read them with examples_next(). */
+struct examples {
+    enum lack lack;
+    unsigned count;
+    size_t used_bytes;
+    uint8_t keys[2 + AREG_KEY_BYTES_MAX];
+};
+/** The next key, lent by `examples`. `*cursor` begins at 0. */
+bool examples_next(const struct examples *examples, size_t *cursor, struct slice *key);
+
+/** Registers that the host lacks. Each counts once. */
+struct lacks {
+    uint64_t counts[LACK_COUNT];
+    struct examples examples; /* of the worst lack */
+};
+
+/** What has changed in a shard. It is told when no survey or repair is under way in its configuration. */
+struct mender_news {
+    uint32_t shard;
+    uint64_t rebuilt_count; /* since the last news */
+    bool has_changed;       /* other lacks remain than at the last news */
+    struct lacks lacks;
+};
+
+struct reported_lacks {
+    uint32_t shard;
+    bool is_catching_up;       /* the first survey since the host's start has not ended */
+    uint64_t missing_since_ns; /* 0: no repair has found anything missing */
+    uint64_t counts[LACK_COUNT];
+};
+
+struct mender_counters {
+    uint64_t compared_count; /* look-ups by surveys */
+    uint64_t fragment_count; /* rebuilt */
+    uint64_t fragment_bytes;
+};
+
+/* ---------------------------------------------------------------- all tasks */
+
+struct task_status {
+    struct scrub_state scrub;
+    /* The repair. */
+    bool is_asked; /* the surveys of tasks_ask(), or their repairs, are under way */
+    struct mender_counters counters;
+    unsigned shard_count;
+    unsigned named_count; /* the one after these, if there is one, sums up all other shards */
+    struct reported_lacks shards[REPORTED_SHARD_COUNT_MAX + 1];
+    uint32_t example_shard;
+    struct examples examples; /* of the worst lack in any shard */
+};
+
+#endif

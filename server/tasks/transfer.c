@@ -1,0 +1,436 @@
+/*
+ * The task that moves registers from a configuration to its successor [ARES, update-config]: those in the parts that
+ * are assigned to this host. It reads and writes them on the other hosts, with the engine that clients use.
+ *
+ * The jobs and their progress are on the host's disk, so the transfer continues after a restart.
+ */
+#include "core/check.h"
+#include "core/key.h"
+#include "server/tasks/config_poll.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Keys per page. Progress is recorded after each page. */
+enum { PAGE_KEY_COUNT = 256 };
+/* Transfers that one host works on at a time, one for each shard. Further ones begin when others have ended. */
+enum { JOB_COUNT_MAX = 64 };
+/* Each job lists one page at a time. */
+enum { RUNNING_COUNT_MAX = JOB_COUNT_MAX + TRANSFER_INFLIGHT_MAX };
+/* A page that fails again waits twice as long each time. */
+enum { RETRY_DOUBLINGS_MAX = 6 };
+/*
+ * Too many concurrent moves only queue up, and delay clients. So their number is reduced when a move takes this much
+ * longer than twice the fastest one.
+ */
+#define QUEUED_NS UINT64_C(50000000)
+enum { MOVING_COUNT_FIRST = 4 };
+/* A job that has fallen below its rate limit may catch up by this much time. */
+#define PACE_SLACK_NS UINT64_C(100000000)
+
+/** The registers that could not be moved at this attempt of a page. */
+struct stuck {
+    uint32_t count;
+    enum areg_error error; /* these describe the first of them */
+    char key[KEY_TEXT_BYTES];
+    char detail[256];
+};
+
+/** One transfer. It lists the source's keys page by page, and moves those that belong to `parts_at_work`. */
+struct job {
+    bool is_known; /* the store still has the job; if not, it is dropped when its last operation has ended */
+    bool is_superseded;
+    struct slice source;        /* counted */
+    struct config_entry target; /* its descriptor is counted */
+    struct transfer_progress progress;
+    uint32_t parts_at_work;
+    uint32_t unrecorded_parts; /* moved, but the store does not show that */
+    struct slice after;        /* counted; the current page begins after this key */
+    bool has_page;
+    bool is_listing;
+    unsigned failure_count; /* of this page, in a row */
+    struct stuck stuck;
+    bool has_more;
+    struct slice page; /* counted */
+    struct slice page_end;
+    struct bytes_reader reader;
+    bool has_key; /* read, and not submitted yet */
+    struct listed_key key;
+    unsigned key_count;                            /* read on the page, with `key` */
+    uint64_t is_moved[(PAGE_KEY_COUNT + 63) / 64]; /* a bit for each key of the page */
+    unsigned moving_count;
+    uint64_t again_ns;       /* do not retry before this time */
+    uint64_t register_count; /* since the last note */
+    uint64_t bytes;
+    uint64_t pace_ns; /* the rate limit allows the next move at this time */
+};
+
+/** A running LIST or MOVE. */
+struct running {
+    uint64_t id; /* 0: free */
+    struct job *job;
+    struct slice key; /* MOVE: lent by the job's page */
+    unsigned key_index;
+    uint64_t charged_ns; /* estimate added to the job's `pace_ns`; corrected when the register's size is known */
+};
+
+struct transfers {
+    struct task task;
+    unsigned job_count;
+    struct job *jobs[JOB_COUNT_MAX];
+    struct running running[RUNNING_COUNT_MAX];
+    unsigned moving_count;     /* of all jobs */
+    unsigned turn;             /* the job that is served first; jobs take turns */
+    uint64_t usual_bytes;      /* moving average of the bytes per move */
+    uint64_t least_ns;         /* duration of the fastest move */
+    unsigned moving_count_max; /* the adaptive limit of concurrent moves */
+};
+
+static void drop_page(struct job *job)
+{
+    slice_unref(&job->page);
+    slice_unref(&job->page_end);
+    job->has_page = job->has_key = false;
+}
+
+static void job_destroy(struct job *job)
+{
+    drop_page(job);
+    slice_unref(&job->source);
+    slice_unref(&job->target.descriptor);
+    slice_unref(&job->after);
+    free(job);
+}
+
+static void fini(struct task *task)
+{
+    struct transfers *all = (struct transfers *)task;
+    for (unsigned i = 0; i < all->job_count; i++)
+        job_destroy(all->jobs[i]);
+}
+
+/* ---------------------------------------------------------------- loading jobs */
+
+static bool has_job(const struct transfers *all, uint32_t slot)
+{
+    for (unsigned i = 0; i < all->job_count; i++)
+        if (all->jobs[i]->target.slot == slot)
+            return true;
+    return false;
+}
+
+static enum areg_error add_job(struct transfers *all, const struct config_entry *target,
+                               const struct stored_transfer *stored)
+{
+    struct job *job = malloc(sizeof *job);
+    if (!job)
+        return AREG_ENOMEM;
+    *job = (struct job){.is_known = true,
+                        .source = slice_copy(stored->source),
+                        .target = *target,
+                        .progress = stored->progress,
+                        .parts_at_work = stored->parts_at_work,
+                        .after = slice_copy(stored->after)};
+    slice_ref(target->descriptor);
+    if (!job->source.owner || (stored->after.bytes > 0 && !job->after.owner)) {
+        job_destroy(job);
+        return AREG_ENOMEM;
+    }
+    all->jobs[all->job_count++] = job;
+    all->least_ns = UINT64_MAX; /* the new job's registers may have another size */
+    return AREG_OK;
+}
+
+static bool is_done(const struct stored_transfer *stored)
+{
+    return (stored->progress.parts_given & ~stored->progress.parts_moved) == 0;
+}
+
+/* Reload the assigned parts and the rate limit. Keep the progress, which may be ahead of the stored one. */
+static void refresh_job(struct job *job, const struct stored_transfer *stored)
+{
+    job->is_known = !is_done(stored);
+    job->progress.parts_given |= stored->progress.parts_given;
+    job->progress.is_paused = stored->progress.is_paused;
+    /* A note is lost if its commit fails for lack of room. */
+    job->unrecorded_parts = job->progress.parts_moved & ~stored->progress.parts_moved;
+    if (job->progress.bytes_per_s != stored->progress.bytes_per_s)
+        job->pace_ns = 0;
+    job->progress.bytes_per_s = stored->progress.bytes_per_s;
+}
+
+static void drop_ended_jobs(struct transfers *all)
+{
+    for (unsigned i = all->job_count; i-- > 0;) {
+        struct job *job = all->jobs[i];
+        if (job->is_known || job->moving_count > 0 || job->is_listing)
+            continue;
+        job_destroy(job);
+        all->jobs[i] = all->jobs[--all->job_count];
+    }
+}
+
+static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
+{
+    struct transfers *all = (struct transfers *)task;
+    struct stored_transfer stored;
+    enum areg_error error = AREG_OK;
+    task->wake_ns = 0;
+    if (!task->is_loaded)
+        all->moving_count_max = MOVING_COUNT_FIRST;
+    for (unsigned i = 0; i < all->job_count; i++) {
+        error = store_transfer_get(txn, all->jobs[i]->target.slot, &stored);
+        if (error != AREG_OK)
+            return error;
+        refresh_job(all->jobs[i], &stored);
+    }
+    drop_ended_jobs(all);
+    for (uint32_t slot = 1; error == AREG_OK && all->job_count < JOB_COUNT_MAX; slot++) {
+        error = store_transfer_next(txn, &slot, &stored);
+        if (error != AREG_OK || is_done(&stored) || has_job(all, slot))
+            continue;
+        /* If the transaction is ahead of the snapshot, another load follows. */
+        const struct config_entry *target = config_snapshot_find(input->configs, slot);
+        if (target)
+            error = add_job(all, target, &stored);
+    }
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
+/* ---------------------------------------------------------------- submitting */
+
+/* The time that these bytes take at the job's rate limit. */
+static uint64_t paced_ns(const struct job *job, uint64_t bytes)
+{
+    return job->progress.bytes_per_s ? bytes * UINT64_C(1000000000) / job->progress.bytes_per_s : 0;
+}
+
+static struct running *find_running(struct transfers *all, uint64_t id)
+{
+    unsigned at = 0;
+    while (all->running[at].id != id)
+        CHECK(++at < RUNNING_COUNT_MAX);
+    return &all->running[at];
+}
+
+static bool submit(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns, struct client_op op)
+{
+    uint64_t id;
+    op.source = job->source;
+    op.target = job->target.descriptor;
+    op.shard = job->target.shard;
+    op.deadline_ns = UINT64_MAX;
+    op.context = &all->task;
+    if (client_submit(client, now_ns, &op, &id) != AREG_OK) {
+        job->again_ns = now_ns + TASK_RETRY_NS; /* The cluster is not known yet, or there is no memory. */
+        return false;
+    }
+    const uint64_t charged_ns = op.kind == CLIENT_MOVE ? paced_ns(job, all->usual_bytes) : 0;
+    *find_running(all, 0) = (struct running){id, job, op.key, job->key_count - 1, charged_ns};
+    job->pace_ns += charged_ns;
+    return true;
+}
+
+/* Find the next register on the page that belongs to the parts at work and was not moved at an earlier attempt. */
+static bool next_key(struct job *job)
+{
+    while (!job->has_key && key_page_get(&job->reader, &job->key) == AREG_OK) {
+        const unsigned index = job->key_count++;
+        CHECK(index < PAGE_KEY_COUNT); /* the limit in the request */
+        const bool is_moved = job->is_moved[index / 64] >> index % 64 & 1;
+        job->has_key = (job->parts_at_work >> key_part(job->key.key) & 1) && !is_moved;
+    }
+    return job->has_key;
+}
+
+/* Whether the rate limit allows another move now. If not, wake the task when it does. */
+static bool may_go_on(struct task *task, struct job *job, uint64_t now_ns)
+{
+    if (job->progress.bytes_per_s == 0)
+        return true;
+    if (job->pace_ns + PACE_SLACK_NS < now_ns)
+        job->pace_ns = now_ns - PACE_SLACK_NS; /* unused allowance does not accumulate */
+    if (job->pace_ns > now_ns)
+        task_wake_at(task, job->pace_ns);
+    return job->pace_ns <= now_ns;
+}
+
+static void move_some(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
+{
+    const uint64_t fitting_count = u64_max(1, TRANSFER_INFLIGHT_BYTES_MAX / (all->usual_bytes + 1));
+    while (all->moving_count < u64_min(fitting_count, all->moving_count_max) && next_key(job) &&
+           may_go_on(&all->task, job, now_ns)) {
+        const struct client_op op = {.kind = CLIENT_MOVE, .key = job->key.key, .registration = all->task.host->self};
+        if (!submit(all, job, client, now_ns, op))
+            return;
+        job->has_key = false;
+        job->moving_count++;
+        all->moving_count++;
+    }
+}
+
+/* ---------------------------------------------------------------- pages */
+
+/* Note the progress, with what was moved since the last note. False: out of memory; the job tries again later. */
+static bool note_progress(struct task *task, struct job *job, uint64_t now_ns, struct transferred progress)
+{
+    progress.register_count = job->register_count;
+    progress.bytes = job->bytes;
+    const struct request note = {
+        .kind = MESSAGE_TRANSFERRED, .shard = job->target.shard, .config = job->target.id, .transferred = progress};
+    if (!task_note(task, &note)) {
+        job->again_ns = now_ns + TASK_RETRY_NS;
+        return false;
+    }
+    job->register_count = job->bytes = 0;
+    return true;
+}
+
+/* Read the page from its first key. */
+static void begin_page(struct job *job)
+{
+    job->reader = bytes_reader_on(job->page.at, job->page.bytes);
+    job->key_count = job->stuck.count = 0;
+    job->has_page = true;
+    job->has_key = false;
+}
+
+/* All registers of the page have been moved: note the progress, and go to the next page. */
+static void turn_page(struct task *task, struct job *job, uint64_t now_ns)
+{
+    const struct slice after = job->has_more ? job->page_end : (struct slice){0};
+    if (!note_progress(task, job, now_ns, (struct transferred){.after = after, .parts = job->parts_at_work}))
+        return;
+    slice_unref(&job->after);
+    job->after = slice_ref(after);
+    job->failure_count = job->progress.stuck_count = 0;
+    if (!job->has_more) {
+        job->progress.parts_moved |= job->parts_at_work;
+        job->parts_at_work = 0;
+    }
+    drop_page(job);
+    task->wake_ns = 0; /* Continue as soon as the driver has taken the note. */
+}
+
+/* Some registers of the page could not be moved: try these again after a while. Report it if their number changes. */
+static void repeat_page(struct task *task, struct job *job, uint64_t now_ns)
+{
+    const struct stuck *stuck = &job->stuck;
+    if (stuck->count != job->progress.stuck_count &&
+        note_progress(task, job, now_ns, (struct transferred){.stuck_count = stuck->count})) {
+        job->progress.stuck_count = stuck->count;
+        task_log(task,
+                 "%" PRIu32 " register%s of shard %" PRIu32
+                 " cannot be moved; the first is \"%s\": %s%s%s. The transfer keeps trying; to let it end, write "
+                 "such registers anew or delete them",
+                 stuck->count, stuck->count == 1 ? "" : "s", job->target.shard, stuck->key, error_name(stuck->error),
+                 stuck->detail[0] ? ", " : "", stuck->detail);
+    }
+    job->again_ns = now_ns + (TASK_RETRY_NS << u64_min(job->failure_count++, RETRY_DOUBLINGS_MAX));
+    begin_page(job);
+}
+
+static void step_job(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
+{
+    const struct transferred unrecorded = {.parts = job->unrecorded_parts};
+    if (unrecorded.parts != 0 && note_progress(&all->task, job, now_ns, unrecorded))
+        job->unrecorded_parts = 0;
+    if (job->parts_at_work == 0) {
+        slice_unref(&job->after);
+        job->parts_at_work = job->progress.parts_given & ~job->progress.parts_moved;
+    }
+    if (!job->is_known || job->is_superseded || job->progress.is_paused || job->parts_at_work == 0 ||
+        job->again_ns > now_ns)
+        return;
+    if (!job->has_page) {
+        const struct client_op op = {.kind = CLIENT_LIST, .after = job->after, .key_count_max = PAGE_KEY_COUNT};
+        job->is_listing = job->is_listing || submit(all, job, client, now_ns, op);
+        return;
+    }
+    move_some(all, job, client, now_ns);
+    if (job->moving_count > 0 || next_key(job))
+        return;
+    if (job->stuck.count > 0)
+        repeat_page(&all->task, job, now_ns);
+    else
+        turn_page(&all->task, job, now_ns);
+}
+
+static void step(struct task *task, struct client *client, uint64_t now_ns)
+{
+    struct transfers *all = (struct transfers *)task;
+    drop_ended_jobs(all);
+    all->turn++;
+    for (unsigned i = 0; i < all->job_count; i++) {
+        struct job *job = all->jobs[(all->turn + i) % all->job_count];
+        step_job(all, job, client, now_ns);
+        if (job->again_ns > now_ns)
+            task_wake_at(task, job->again_ns);
+    }
+}
+
+/* ---------------------------------------------------------------- outcomes */
+
+static void take_page(struct job *job, uint64_t now_ns, const struct client_done *done)
+{
+    job->is_listing = false;
+    if (done->error != AREG_OK) {
+        job->again_ns = now_ns + TASK_RETRY_NS;
+        return;
+    }
+    job->page = slice_ref(done->page);
+    job->page_end = slice_ref(done->more_after);
+    job->has_more = done->has_more;
+    memset(job->is_moved, 0, sizeof job->is_moved);
+    begin_page(job);
+}
+
+/* Adapt the number of registers moved at a time to how long one has taken, and how large it was. */
+static void adapt_limits(struct transfers *all, uint64_t took_ns, uint64_t bytes)
+{
+    all->least_ns = u64_min(all->least_ns, took_ns);
+    const bool is_queued = took_ns > 2 * all->least_ns + QUEUED_NS;
+    if (is_queued && all->moving_count_max > 1)
+        all->moving_count_max--;
+    else if (!is_queued && all->moving_count_max < TRANSFER_INFLIGHT_MAX)
+        all->moving_count_max++;
+    all->usual_bytes = all->usual_bytes ? (7 * all->usual_bytes + bytes + 1) / 8 : bytes + 1;
+}
+
+static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
+{
+    struct transfers *all = (struct transfers *)task;
+    struct running *running = find_running(all, done->id);
+    struct job *job = running->job;
+    running->id = 0;
+    config_poll_hear(task, done);
+    job->is_superseded |= done->error == AREG_ESTALE;
+    if (done->kind == CLIENT_LIST) {
+        take_page(job, now_ns, done);
+        return;
+    }
+    job->moving_count--;
+    all->moving_count--;
+    /* Failed moves have sent bytes, too. */
+    job->bytes += done->value_bytes;
+    job->pace_ns += paced_ns(job, done->value_bytes) - u64_min(running->charged_ns, job->pace_ns);
+    if (done->error == AREG_OK) {
+        job->is_moved[running->key_index / 64] |= UINT64_C(1) << running->key_index % 64;
+        job->register_count++;
+        adapt_limits(all, now_ns - done->begin_ns, done->value_bytes);
+    } else if (job->stuck.count++ == 0) {
+        job->stuck.error = done->error;
+        key_print(running->key, job->stuck.key);
+        memcpy(job->stuck.detail, done->detail, sizeof job->stuck.detail);
+    }
+}
+
+const struct task_type transfer_task = {
+    .name = "transfer",
+    .state_bytes = sizeof(struct transfers),
+    .fini = fini,
+    .load = load,
+    .step = step,
+    .done = take_outcome,
+};
