@@ -68,7 +68,7 @@ static void handle_destroy(struct areg_client *client)
 static bool throttle_is(const char *setting)
 {
     const char *text = getenv("AREG_THROTTLE");
-    return strcasecmp(text && *text ? text : "on", setting) == 0;
+    return strcasecmp(text && *text ? text : "off", setting) == 0;
 }
 
 static enum areg_error handle_create(struct areg_client **client, const struct where *where,

@@ -58,7 +58,7 @@ struct areg_client {
     struct code code;              /* of `codec` */
     struct encryption *encryption; /* NULL: values are stored as they are */
     uint32_t timeout_ms;
-    bool may_throttle; /* its small operations may slow down the large values of the process */
+    bool may_throttle; /* AREG_THROTTLE=on: its small operations may slow down the large values of the process */
 
     uint32_t ticket_max;
     uint32_t ticket_count; /* in use */

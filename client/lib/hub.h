@@ -86,7 +86,7 @@ bool hub_take_interrupt(struct areg_client *client);
 void hub_post(struct areg_client *client);
 /** An operation begins: the throttle must leave it time to finish. */
 void hub_note_deadline(struct areg_client *client, uint64_t now_ns, uint64_t deadline_ns);
-/** An operation has ended. If large values make small operations slow, they are throttled. */
+/** An operation has ended. With `may_throttle`, large values are throttled if they make small operations slow. */
 void hub_note_latency(struct areg_client *client, const struct client_done *done);
 /** Send what was queued, and give replies to the engines. */
 void hub_work(struct areg_client *client);

@@ -10,7 +10,7 @@ cases:
   threads    64 threads, each with a handle and one blocking call at a time, beside one handle with 64 outstanding
   processes  the same with 64 processes
   large      16 large puts at once on one handle, beside a bare loop that keeps its memory
-  beside     small operations of one thread while another thread puts or gets large values
+  beside     small operations of one thread while another thread puts or gets large values; also throttled
   slow       large puts over slow links, and small gets of the same process meanwhile
   python     small puts of the Python package with asyncio, beside the C library's
   decided    compare-and-set by 1 to 32 writers of one register, beside etcd; a decided pool beside a plain one
@@ -130,13 +130,15 @@ def open_sides(options, sync):
 
 
 def measure_side_by_side(options, results):
-    runs = {name: [] for name in options.builds}
+    runs = {}
     with open_sides(options, "batch") as sides:
-        for name in runs:
+        for name in options.builds:
             sides[name].warm_up("256")
         for _ in range(options.repeat):
-            for name in runs:
-                runs[name].append(side_by_side.measure(sides[name], 1 if options.quick else 20, 4 * options.run))
+            for name in options.builds:
+                for title, throttle in ((name, "off"), (f"{name}, throttled", "on")):
+                    figures = side_by_side.measure(sides[name], 1 if options.quick else 20, 4 * options.run, throttle)
+                    runs.setdefault(title, []).append(figures)
     side_by_side.print_table(runs)
     results.write(json.dumps({"case": "beside"} | runs) + "\n")
 

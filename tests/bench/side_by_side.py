@@ -10,11 +10,11 @@ LARGE_BYTES = 16 << 20
 Figures = dict[str, float]
 
 
-def measure(side: sides.Areg, large_count: int, seconds: float) -> Figures:
-    """The figures of one repetition, by their titles."""
+def measure(side: sides.Areg, large_count: int, seconds: float, throttle: str) -> Figures:
+    """The figures of one repetition, by their titles. `throttle` is the value of AREG_THROTTLE."""
     def run(*flags: str) -> Figures:
         command, variables = sides.calls_command(side.tools, side.build, "--seeds", side.seeds, *flags)
-        result = sides.run_json(command, **variables)
+        result = sides.run_json(command, **variables, AREG_THROTTLE=throttle)
         return sides.figures_of(result) | {"seconds": result["seconds"]}
 
     figures = {}
@@ -32,7 +32,7 @@ def measure(side: sides.Areg, large_count: int, seconds: float) -> Figures:
 def print_table(runs: dict[str, list[Figures]]) -> None:
     """runs: side -> its repetitions."""
     print("\none thread with values of 256 B beside one with values of 16 MiB, on loopback")
-    print(f"{'':<42}|" + "".join(f"{side:>10}" for side in runs))
+    print(f"{'':<42}|" + "".join(f"{side:>16}" for side in runs))
     for title in runs["areg"][0]:
         medians = [statistics.median(run[title] for run in repetitions) for repetitions in runs.values()]
-        print(f"{title:<42}|" + "".join(f"{median:>10.2f}" for median in medians), flush=True)
+        print(f"{title:<42}|" + "".join(f"{median:>16.2f}" for median in medians), flush=True)

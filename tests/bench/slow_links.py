@@ -113,7 +113,8 @@ def measure_areg(tools, build, directory, case):
 
         def run(flags):
             command, variables = sides.calls_command(tools, build, "--seeds", seeds, *SMALL, *flags)
-            return sides.run_json(command, **variables)
+            # Releases differ in the default.
+            return sides.run_json(command, **variables, AREG_THROTTLE=os.environ.get("AREG_THROTTLE", "off"))
 
         figures = case.measure(links, run)
     shutil.rmtree(directory)

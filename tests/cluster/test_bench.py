@@ -237,10 +237,10 @@ class Comparison(unittest.TestCase):
     def test_small_and_large_operations_of_one_process_both_make_progress(self):
         with harness.Workspace("beside") as workspace:
             _, (row,) = self.compare(workspace, "--cases", "beside")
-        (run,) = row["areg"]
-        self.assertEqual(len(run), 10)
-        for title, figure in run.items():
-            self.assertGreater(figure, 0, title)
+        for (run,) in (row["areg"], row["areg, throttled"]):
+            self.assertEqual(len(run), 10)
+            for title, figure in run.items():
+                self.assertGreater(figure, 0, title)
 
     def test_sealed_connections_are_compared_with_open_ones_to_both_kinds_of_host(self):
         with harness.Workspace("sealed") as workspace:

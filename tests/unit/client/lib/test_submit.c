@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -239,6 +240,32 @@ static void a_handle_at_rest_does_not_wake_its_loop(void **state)
     assert_int_equal(areg_run(setting->client, AREG_NO_WAIT), 1);
 }
 
+/* ---------------------------------------------------------------- the throttle */
+
+/* Whether a small write engages the throttle, after large values have delayed earlier ones. NULL: no variable. */
+static bool throttles_with(struct setting *setting, const char *value)
+{
+    struct areg_client *client;
+    assert_int_equal(value ? setenv("AREG_THROTTLE", value, 1) : unsetenv("AREG_THROTTLE"), 0);
+    assert_int_equal(areg_open(&client, local_hosts_seeds(setting->hosts), NULL), AREG_OK);
+    assert_int_equal(unsetenv("AREG_THROTTLE"), 0);
+    struct throttle *throttle = &client->seat.hub->throttle;
+    *throttle = (struct throttle){.gap_ns = THROTTLE_GAP_NS_MAX};
+    put_text(client, "k", "v");
+    const bool is_engaged = throttle->renewed_ns > 0;
+    areg_close(client);
+    return is_engaged;
+}
+
+static void the_throttle_is_off_unless_the_environment_turns_it_on(void **state)
+{
+    assert_false(throttles_with(*state, NULL));
+    assert_false(throttles_with(*state, ""));
+    assert_false(throttles_with(*state, "off"));
+    assert_true(throttles_with(*state, "on"));
+    assert_true(throttles_with(*state, "ON"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +279,7 @@ int main(void)
         IN_SETTING(the_descriptor_tells_all_there_is_to_do),
         IN_SETTING(the_descriptor_tells_deadlines_too),
         IN_SETTING(a_handle_at_rest_does_not_wake_its_loop),
+        IN_SETTING(the_throttle_is_off_unless_the_environment_turns_it_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
