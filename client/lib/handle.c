@@ -191,11 +191,6 @@ enum areg_error areg_open_with_keys(struct areg_client **client, const char *whe
     return error;
 }
 
-enum areg_error handle_open(struct areg_client **client, const char *const *seeds, unsigned seed_count)
-{
-    return handle_open_sealed(client, seeds, seed_count, NULL);
-}
-
 enum areg_error handle_open_sealed(struct areg_client **client, const char *const *seeds, unsigned seed_count,
                                    struct keyring *keyring)
 {

@@ -46,14 +46,15 @@ enum { TICKET_NONE = UINT32_MAX };
  */
 enum { LINGER_MS = 1000 };
 
+struct direct;
 struct encryption;
-struct ping;
 
 struct areg_client {
     struct client *engine;
     struct hub_seat seat;
     struct keyring *keyring;       /* one reference; NULL: its connections are open */
-    struct ping *ping;             /* the running areg_ping(), or NULL */
+    struct direct *asking;         /* the direct requests that run now, or NULL */
+    uint32_t asking_phase;         /* of the next direct request */
     struct codec *codec;           /* encodes large values outside the lock; NULL: not needed yet */
     struct code code;              /* of `codec` */
     struct encryption *encryption; /* NULL: values are stored as they are */
@@ -81,9 +82,7 @@ struct areg_client {
     char detail[256]; /* of the last blocking call or areg_submit() */
 };
 
-/** For the project's own programs, which need more than areg.h offers. Errors as areg_open(). */
-enum areg_error handle_open(struct areg_client **client, const char *const *seeds, unsigned seed_count) MUST_USE;
-/** The same with sealed connections; the keyring is referenced. NULL: open ones. */
+/** For the project's own programs. The keyring is referenced; NULL: open connections. Errors as areg_open(). */
 enum areg_error handle_open_sealed(struct areg_client **client, const char *const *seeds, unsigned seed_count,
                                    struct keyring *keyring) MUST_USE;
 /** The deadline of an operation that begins now with this timeout. */
@@ -162,13 +161,5 @@ enum areg_error handle_no_cluster(struct areg_client *client);
 /** Before returning to the application: if areg_fd() is in use, make its descriptor readable if there is something to
  * do. */
 void handle_rest(struct areg_client *client);
-
-/* ---------------------------------------------------------------- ping.c */
-
-struct reply;
-/** A host has sent its status: give it to the areg_ping() that runs, if any. With the hub's lock, on any thread. */
-void ping_hear(struct areg_client *client, unsigned line, const struct reply *reply);
-/** The connection was lost: the host will not answer. */
-void ping_lose(struct areg_client *client, unsigned line);
 
 #endif

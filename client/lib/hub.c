@@ -589,7 +589,7 @@ void hub_sleep(struct areg_client *client, uint64_t until_ns)
     struct hub *hub = client->seat.hub;
     if (hub->is_inherited)
         return;
-    client->seat.has_news = client_has_done(client->engine);
+    client->seat.has_news = client_has_done(client->engine) && !client->asking; /* direct_run() takes no outcomes */
     while (!client->seat.has_news && !hub_is_interrupted(client) && clock_now_ns() < until_ns) {
         if (value_has_held()) {
             give_back(client); /* news may have come in the meantime */

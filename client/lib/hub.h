@@ -13,6 +13,7 @@
 
 #include "core/error.h"
 #include "core/limits.h"
+#include "net/socket/dealers.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -22,7 +23,6 @@
 struct areg_client;
 struct client_done;
 struct hub;
-struct keyring;
 
 enum { LINE_NONE = UINT16_MAX };
 
@@ -102,9 +102,17 @@ struct keyring *hub_find_keyring(const struct areg_client *client, struct keyrin
 uint16_t hub_take_line(struct areg_client *client, const char *address);
 void hub_give_line(struct areg_client *client, uint16_t line);
 bool hub_line_is_up(const struct areg_client *client, uint16_t line);
-struct request;
-/** Send a request that is not the engine's; false: it is lost. */
-bool hub_ask(struct areg_client *client, uint16_t line, const struct request *request);
+/** If the line is down, forget its denial, and try to connect now. */
+void hub_retry_line(struct areg_client *client, uint16_t line);
+struct line_state {
+    uint32_t connection; /* counts the line's connections; 0: it is down */
+    struct proof proof;  /* of that connection */
+    enum denial denial;  /* why an attempt to connect was refused since the last connection */
+    bool is_absent;      /* nothing listens at the address */
+};
+struct line_state hub_line_state(const struct areg_client *client, uint16_t line);
+/** Send a request that is not the engine's. It may get lost. */
+void hub_ask(struct areg_client *client, uint16_t line, const struct request *request);
 
 /** Whether connections are missing because the process is at a limit. */
 bool hub_is_starved(const struct areg_client *client);

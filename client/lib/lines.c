@@ -4,7 +4,9 @@
  */
 #include "client/lib/hub_inside.h"
 
+#include "client/lib/direct.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 
 #include <stdio.h>
@@ -78,6 +80,21 @@ bool hub_line_is_up(const struct areg_client *client, uint16_t line)
     return dealers_is_up(client->seat.hub->dealers, line);
 }
 
+void hub_retry_line(struct areg_client *client, uint16_t line)
+{
+    client->seat.hub->lines[line].denial = DENIAL_NONE;
+    dealers_retry_now(client->seat.hub->dealers, line);
+}
+
+struct line_state hub_line_state(const struct areg_client *client, uint16_t line)
+{
+    const struct hub *hub = client->seat.hub;
+    if (dealers_is_up(hub->dealers, line))
+        return (struct line_state){.connection = hub->lines[line].connection_count,
+                                   .proof = dealers_proof(hub->dealers, line)};
+    return (struct line_state){.denial = hub->lines[line].denial, .is_absent = dealers_is_absent(hub->dealers, line)};
+}
+
 static void tell_up(struct areg_client *client, unsigned line_index)
 {
     const struct proof proof = dealers_proof(client->seat.hub->dealers, line_index);
@@ -118,29 +135,27 @@ static void send_parcels(struct hub *hub, uint16_t line_index)
     }
     dealers_flush(hub->dealers, line_index);
     line->opener = NULL;
-    if (link_wake_ns(line->link) < hub->wake_ns)
-        hub->wake_ns = link_wake_ns(line->link);
+    hub->wake_ns = u64_min(hub->wake_ns, link_wake_ns(line->link));
 }
 
-/* False: the host is not connected, or there is no memory. The request is repeated later, like one that was lost. */
-static bool post(struct areg_client *client, uint16_t line_index, uint64_t now_ns, const struct request *request)
+/* Without a connection or memory, the request is dropped. It is repeated later, like one that was lost. */
+static void post(struct areg_client *client, uint16_t line_index, uint64_t now_ns, const struct request *request)
 {
     struct hub *hub = client->seat.hub;
     struct line *line = &hub->lines[line_index];
     if (!dealers_is_up(hub->dealers, line_index) || link_post_request(line->link, now_ns, request) != AREG_OK)
-        return false;
+        return;
     if (!line->opener)
         line->opener = client;
     if (!line->is_due) {
         line->is_due = true;
         hub->due[hub->due_count++] = line_index;
     }
-    return true;
 }
 
-bool hub_ask(struct areg_client *client, uint16_t line, const struct request *request)
+void hub_ask(struct areg_client *client, uint16_t line, const struct request *request)
 {
-    return post(client, line, clock_now_ns(), request);
+    post(client, line, clock_now_ns(), request);
 }
 
 void hub_post(struct areg_client *client)
@@ -155,8 +170,7 @@ void hub_post(struct areg_client *client)
         if (send.peer_index < seat->line_count)
             post(client, seat->lines[send.peer_index], now_ns, &send.request);
     seat->wake_ns = client_wake_ns(client->engine);
-    if (seat->wake_ns < seat->hub->wake_ns)
-        seat->hub->wake_ns = seat->wake_ns;
+    seat->hub->wake_ns = u64_min(seat->hub->wake_ns, seat->wake_ns);
 }
 
 void hub_flush(struct hub *hub)
@@ -185,11 +199,8 @@ static void tell_all(struct hub *hub, unsigned line_index, enum line_event event
     for (unsigned i = 0; i < hub->number_end; i++) {
         struct areg_client *client = find_client(hub, i);
         const unsigned peer_index = client ? client->seat.peers[line_index] : LINE_NONE;
-        if (client && client->ping) {
-            if (event == LINE_DOWN)
-                ping_lose(client, line_index);
+        if (client && client->asking)
             touch(hub, client);
-        }
         if (peer_index == LINE_NONE)
             continue;
         if (event == LINE_UP)
@@ -208,9 +219,10 @@ static void deliver(struct hub *hub, unsigned line_index, struct areg_client *cl
 {
     if (!client)
         return; /* the handle has been closed */
-    if (reply->kind == MESSAGE_STATUS || reply->status == REPLY_VERSION)
-        ping_hear(client, line_index, reply);
-    else if (client->seat.peers[line_index] != LINE_NONE)
+    const bool is_direct = reply->op == client_ping_op(client->seat.number) || reply->status == REPLY_VERSION;
+    if (is_direct && client->asking)
+        direct_hear(client->asking, line_index, reply);
+    else if (!is_direct && client->seat.peers[line_index] != LINE_NONE)
         client_receive(client->engine, clock_now_ns(), client->seat.peers[line_index], reply);
     touch(hub, client);
 }
@@ -260,8 +272,12 @@ static void take_packet(struct hub *hub, uint16_t line_index, struct packet *pac
 
 static void take_change(struct hub *hub, unsigned line_index, bool is_up)
 {
-    if (is_up)
-        link_connect(hub->lines[line_index].link, clock_now_ns());
+    struct line *line = &hub->lines[line_index];
+    if (is_up) {
+        line->connection_count++;
+        line->denial = DENIAL_NONE;
+        link_connect(line->link, clock_now_ns());
+    }
     tell_all(hub, line_index, is_up ? LINE_UP : LINE_DOWN, DENIAL_NONE);
     if (is_up)
         send_parcels(hub, (uint16_t)line_index);
@@ -290,8 +306,10 @@ bool hub_take_events(struct hub *hub)
     while (dealers_next_change(hub->dealers, &line_index, &is_up))
         take_change(hub, line_index, is_up);
     enum denial denial;
-    while (dealers_next_refusal(hub->dealers, &line_index, &denial))
+    while (dealers_next_refusal(hub->dealers, &line_index, &denial)) {
+        hub->lines[line_index].denial = denial;
         tell_all(hub, line_index, LINE_REFUSED, denial);
+    }
     const uint64_t begin_bytes = moved_bytes(hub);
     const uint64_t bytes_max = turn_bytes(hub, clock_now_ns());
     bool has_more = true;
@@ -411,8 +429,7 @@ void hub_note_latency(struct areg_client *client, const struct client_done *done
     uint64_t hurry_ns = UINT64_MAX;
     for (unsigned i = 0; i < hub->number_end; i++) {
         const struct areg_client *other = find_client(hub, i);
-        const uint64_t one_ns = other ? client_hurry_ns(other->engine) : UINT64_MAX;
-        hurry_ns = one_ns < hurry_ns ? one_ns : hurry_ns;
+        hurry_ns = u64_min(hurry_ns, other ? client_hurry_ns(other->engine) : UINT64_MAX);
     }
     throttle_renew(&hub->throttle, now_ns, hurry_ns);
 }

@@ -139,17 +139,16 @@ static enum areg_error send_changes(struct allow_place *place, const struct allo
         hosts[i].changes = changes;
     }
     place->has_stored = calloc(view->host_count, sizeof *place->has_stored);
-    enum areg_error error = hosts && place->has_stored ? hosts_ask(place->admin->client->keyring, hosts, host_count,
-                                                                   admin_deadline_ns(place->admin))
-                                                       : AREG_ENOMEM;
+    enum areg_error error = hosts && place->has_stored
+                                ? hosts_ask(place->admin->client, hosts, host_count, admin_deadline_ns(place->admin))
+                                : AREG_ENOMEM;
     for (unsigned i = 0; i < view->host_count && !error; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &view->hosts[i].id);
         place->has_stored[i] = host && has_stored(place->admin, host);
         if (host && has_overruled(host))
             error = AREG_ESTALE;
     }
-    hosts_fini(hosts, host_count);
-    free(hosts);
+    hosts_free(hosts, host_count);
     return error;
 }
 

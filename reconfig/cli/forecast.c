@@ -64,16 +64,12 @@ static bool reach_each_other_now(const struct admin *admin, const struct proposa
     unsigned host_count = 0;
     for (unsigned i = 0; i < proposal->host_count && hosts; i++) {
         const struct host_asked *seen = &proposal->hosts[i];
-        if (!seen->is_awaited)
-            continue;
-        hosts[host_count] = (struct host_asked){.id = seen->id, .request.kind = MESSAGE_STATUS, .is_awaited = true};
-        memcpy(hosts[host_count++].address, seen->address, sizeof seen->address);
+        if (seen->wait == DIRECT_AWAITED)
+            hosts[host_count++] = host_query(&seen->id, seen->address, DIRECT_AWAITED);
     }
-    const bool is_asked =
-        hosts && hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
+    const bool is_asked = hosts && hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
     const bool do_reach = !is_asked || reach_each_other(proposal, hosts, host_count, age_ms_max, why);
-    hosts_fini(hosts, host_count);
-    free(hosts);
+    hosts_free(hosts, host_count);
     return do_reach;
 }
 

@@ -1,79 +1,21 @@
 #include "reconfig/cli/hosts.h"
 
-#include "client/lib/handle.h"
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
-#include "reconfig/cli/knock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* The retry interval for a connected host that has not answered. */
-#define ASK_AGAIN_NS UINT64_C(500000000)
-/* How long to wait for the other hosts after the first answer. Without this limit, one host that is down would make
- * every command take the whole timeout. */
-#define SILENCE_NS UINT64_C(1000000000)
-/* The longer limit for hosts that are connected: an overloaded machine is not down. */
-#define BUSY_NS UINT64_C(4000000000)
-/* On an overloaded machine, setting up a connection can take more than a second. So if an awaited host is not connected
- * after this time, its address is probed, and the wait ends early only if nothing listens there. */
-#define KNOCK_NS UINT64_C(500000000)
 /* A host that has just started serves nothing until its peers confirm that they know no other host with its id. Allow
  * this much time for that, unless the host already reports that it has lost its disk. */
 #define STARTED_NS UINT64_C(3000000000)
-/* How long to wait for an optional host after the first answer. */
-#define OPTIONAL_NS UINT64_C(200000000)
-/* The retry interval for a host whose allow-list does not show our changes yet: about the time of a commit. */
-#define STORING_NS UINT64_C(20000000)
-/* The retry interval for a host that is waiting for the other members after its start. */
-#define WAITING_NS UINT64_C(20000000)
-/* How often the result of probing an address is polled. */
-#define LOOK_NS UINT64_C(100000000)
 
-/* The state of the connection to one host. */
-struct host_line {
-    uint64_t asked_ns; /* 0: not yet */
-    uint64_t again_ns; /* when to retry, once it was asked */
-    uint64_t heard_ns; /* when the host first answered HELLO; 0: not yet */
-    struct knock *knock;
-};
-
-struct asking {
-    struct host_asked *hosts;
-    unsigned host_count;
-    struct dealers *dealers;
-    struct packet_writer *writer;
-    uint64_t begun_ns;
-    uint64_t until_ns;
-    uint64_t first_ns;       /* when the first host had answered; 0: none has */
-    struct host_line *lines; /* one for each host */
-};
-
-enum {
-    OP_HELLO = 1,
-    OP_REQUEST = 2,
-    OP_LIST = 3,
-    OP_PROBE = 4, /* probe i uses OP_PROBE + i */
-};
-
-static void send_packet(struct asking *asking, unsigned index)
+struct host_asked host_query(const struct host_id *id, const char *address, enum direct_wait wait)
 {
-    struct packet packet;
-    if (packet_message_count(asking->writer) == 0)
-        return;
-    packet_take(asking->writer, &packet);
-    dealers_send(asking->dealers, index, &packet);
-}
-
-/* Add a request to the packet. Without memory it is dropped, and sent with the next retry. */
-static void post(struct asking *asking, unsigned index, const struct request *request)
-{
-    if (packet_add_request(asking->writer, request) != AREG_EBUSY)
-        return;
-    send_packet(asking, index);
-    if (packet_add_request(asking->writer, request) != AREG_OK)
-        return;
+    struct host_asked host = {.id = *id, .request.kind = MESSAGE_STATUS, .wait = wait};
+    snprintf(host.address, sizeof host.address, "%s", address);
+    return host;
 }
 
 static bool awaits_list(const struct host_asked *host)
@@ -83,246 +25,143 @@ static bool awaits_list(const struct host_asked *host)
     return !host->list || (host->changes && !allow_covers(host->list, host->changes));
 }
 
-static bool awaits_request(const struct host_asked *host)
+static struct request list_request(const struct host_asked *host)
 {
-    return host->request.kind != 0 && !host->has_answered;
-}
-
-static void post_list_request(struct asking *asking, unsigned index)
-{
-    const struct host_asked *host = &asking->hosts[index];
-    struct request request = {.kind = MESSAGE_ALLOW, .op = OP_LIST};
+    struct request request = {.kind = MESSAGE_ALLOW};
     if (host->list)
         memcpy(request.allow.known, host->list->digest, sizeof request.allow.known);
     if (host->changes)
         request.payload = host->changes->encoded;
-    post(asking, index, &request);
+    return request;
 }
 
-/* Send the requests that the host has not answered yet. */
-static void ask(struct asking *asking, unsigned index)
+/* A host that does not serve would not answer the other requests. */
+static void dismiss_if_idle(struct direct *direct, unsigned index)
 {
-    struct host_asked *host = &asking->hosts[index];
-    const struct request hello = {.kind = MESSAGE_HELLO, .op = OP_HELLO};
-    host->request.op = OP_REQUEST;
-    post(asking, index, &hello);
-    if (awaits_request(host))
-        post(asking, index, &host->request);
-    if (awaits_list(host))
-        post_list_request(asking, index);
-    for (unsigned i = 0; i < host->probe_count; i++) {
-        const struct host_probe *probe = &host->probes[i];
-        const struct request request = {
-            .kind = MESSAGE_READ_CONFIG, .op = OP_PROBE + i, .shard = probe->shard, .config = probe->config};
-        if (!probe->has_answered)
-            post(asking, index, &request);
-    }
-    send_packet(asking, index);
-    asking->lines[index].asked_ns = clock_now_ns();
-    asking->lines[index].again_ns = asking->lines[index].asked_ns + ASK_AGAIN_NS;
+    const struct host_asked *host = (const struct host_asked *)direct->arg + index;
+    direct->hosts[index].is_dismissed =
+        host->is_up && host->has_answered && (host->facts.is_fenced || host->facts.is_waiting);
 }
 
-static bool is_complete(const struct host_asked *host)
+/* Ask for all that the host has not answered yet. Only the handshake shows whether we may ask for its list. */
+static void ask(struct direct *direct, unsigned index)
 {
-    if (host->denial || (host->is_up && host->has_answered && (host->facts.is_fenced || host->facts.is_waiting)))
-        return true; /* It would not answer the other requests. */
-    for (unsigned i = 0; i < host->probe_count; i++)
-        if (!host->probes[i].has_answered)
-            return false;
-    return host->is_up && !awaits_request(host) && !awaits_list(host);
-}
-
-static bool is_newly_heard(const struct host_line *line)
-{
-    return line->heard_ns == 0 || clock_now_ns() < line->heard_ns + STARTED_NS;
-}
-
-static void hear_request(struct asking *asking, unsigned index, const struct reply *reply)
-{
-    struct host_asked *host = &asking->hosts[index];
-    host->has_answered = true;
-    host->status = reply->status;
-    if (reply->kind == MESSAGE_TRANSFER && reply->status == REPLY_OK)
-        host->transfer = reply->transfer;
-    if (reply->kind != MESSAGE_STATUS || reply->status != REPLY_OK || reply->payload.bytes > STATUS_BYTES_MAX)
-        return;
-    free(host->text);
-    host->text = strndup((const char *)reply->payload.at, reply->payload.bytes);
-    host_take_fence(host);
-    if (host->facts.is_waiting && is_newly_heard(&asking->lines[index])) {
-        host->has_answered = false;
-        asking->lines[index].again_ns = clock_now_ns() + WAITING_NS;
-    }
-}
-
-/* The payload is empty if the list is still the known one. */
-static void hear_list(struct asking *asking, unsigned index, struct slice payload)
-{
-    struct host_asked *host = &asking->hosts[index];
-    struct allow_list *list;
-    if (payload.bytes > 0 && allow_decode(&list, payload) == AREG_OK) {
-        allow_unref(host->list);
-        host->list = list;
-    }
-    if (host->list && awaits_list(host))
-        asking->lines[index].again_ns = clock_now_ns() + STORING_NS;
-}
-
-/* A host that has just started gets some time to begin serving. */
-static void hear_probe(struct asking *asking, unsigned index, struct host_probe *probe, enum reply_status status)
-{
-    const struct host_asked *host = &asking->hosts[index];
-    const bool is_final = host_says(host, FIGURE_HAS_LOST_DATA, "true") || host_is_foreign(host, probe->cluster);
-    const bool is_new = is_newly_heard(&asking->lines[index]);
-    probe->status = status;
-    probe->has_answered = (status != REPLY_UNKNOWN_CONFIG && status != REPLY_BUSY) || !is_new || is_final;
-}
-
-/* A BUSY reply is ignored, so the request is retried, unless it shows that the host waits for other members. */
-static void hear_reply(struct asking *asking, unsigned index, const struct reply *reply)
-{
-    struct host_asked *host = &asking->hosts[index];
-    if (reply->status == REPLY_BUSY && (reply->fence != FENCE_WAITING || reply->op < OP_PROBE))
-        return;
-    if (reply->op == OP_HELLO && reply->kind == MESSAGE_HELLO && reply->status == REPLY_OK && !host->is_up) {
-        const uint64_t round_trip_us = (clock_now_ns() - asking->lines[index].asked_ns) / 1000;
-        asking->lines[index].heard_ns = clock_now_ns();
-        host->is_up = true;
-        host->hello = reply->hello;
-        if (host->proof.role != ROLE_OPEN)
-            host->hello.host = host->proof.host;
-        host->round_trip_us = round_trip_us < UINT32_MAX ? (uint32_t)round_trip_us : UINT32_MAX;
-    } else if (reply->op == OP_REQUEST && reply->kind == host->request.kind && !host->has_answered) {
-        hear_request(asking, index, reply);
-    } else if (reply->op == OP_LIST && reply->kind == MESSAGE_ALLOW && reply->status == REPLY_OK) {
-        hear_list(asking, index, reply->payload);
-    } else if (reply->op >= OP_PROBE && reply->op - OP_PROBE < host->probe_count &&
-               reply->kind == MESSAGE_READ_CONFIG) {
-        hear_probe(asking, index, &host->probes[reply->op - OP_PROBE], reply->status);
-    }
-}
-
-static void hear(struct asking *asking, unsigned index, const struct packet *packet)
-{
-    struct packet_reader reader;
-    struct reply reply;
-    uint32_t version;
-    if (asking->lines[index].asked_ns == 0 || packet_open(&reader, packet, &version) != AREG_OK)
-        return;
-    while (packet_next_reply(&reader, &reply) == AREG_OK)
-        hear_reply(asking, index, &reply);
-}
-
-/* Replies of a host count only for the id that it has proved, so forget them if another host takes its address. */
-static void hear_connected(struct asking *asking, unsigned index)
-{
-    struct host_asked *host = &asking->hosts[index];
-    const struct proof proof = dealers_proof(asking->dealers, index);
-    if (!host_id_equal(&proof.host, &host->proof.host)) {
+    struct host_asked *host = (struct host_asked *)direct->arg + index;
+    /* Replies of a host count only for the id that it has proved, so forget them if another host takes its address. */
+    if (!host_id_equal(&direct->hosts[index].proof.host, &host->proof.host)) {
         allow_unref(host->list);
         free(host->text);
         host->list = NULL;
         host->text = NULL;
         host->is_up = host->has_answered = false;
     }
-    host->proof = proof;
-    host->denial = DENIAL_NONE;
-    if (!is_complete(host))
-        ask(asking, index);
-}
-
-/* How long to wait for this host, counted from the first answer of any host. */
-static uint64_t patience_ns(const struct asking *asking, unsigned index)
-{
-    const bool is_there = dealers_is_up(asking->dealers, index) || !knock_is_refused(asking->lines[index].knock);
-    if (asking->hosts[index].is_optional)
-        return OPTIONAL_NS;
-    if (asking->hosts[index].is_awaited && is_there)
-        return UINT64_MAX;
-    return asking->lines[index].asked_ns != 0 ? BUSY_NS : SILENCE_NS;
-}
-
-/* When to stop waiting for the remaining hosts; in the past if no host remains. */
-static uint64_t end_ns(const struct asking *asking)
-{
-    uint64_t longest_ns = 0;
-    if (asking->first_ns == 0)
-        return asking->until_ns;
-    for (unsigned i = 0; i < asking->host_count; i++)
-        if (!is_complete(&asking->hosts[i]) && patience_ns(asking, i) > longest_ns)
-            longest_ns = patience_ns(asking, i);
-    const uint64_t left_ns = asking->until_ns > asking->first_ns ? asking->until_ns - asking->first_ns : 0;
-    return asking->first_ns + (longest_ns < left_ns ? longest_ns : left_ns);
-}
-
-/* Retry or probe a host that has not answered, if that is due. Returns when to call this again. */
-static uint64_t press(struct asking *asking, unsigned index, uint64_t now_ns)
-{
-    struct host_line *line = &asking->lines[index];
-    const uint64_t knock_ns = asking->begun_ns + KNOCK_NS;
-    if (line->asked_ns != 0 && now_ns >= line->again_ns)
-        ask(asking, index);
-    if (dealers_is_up(asking->dealers, index))
-        return line->again_ns;
-    if (!asking->hosts[index].is_awaited)
-        return UINT64_MAX;
-    if (now_ns < knock_ns)
-        return knock_ns;
-    if (!line->knock)
-        line->knock = knock_begin(asking->hosts[index].address);
-    return now_ns + LOOK_NS;
-}
-
-/* Handle new connections, replies and retries. Returns the next time to wake up. */
-static uint64_t take_turn(struct asking *asking)
-{
-    unsigned index;
-    bool is_up;
-    enum denial denial;
-    while (dealers_next_refusal(asking->dealers, &index, &denial))
-        asking->hosts[index].denial = denial;
-    while (dealers_next_change(asking->dealers, &index, &is_up))
-        if (is_up)
-            hear_connected(asking, index);
-    struct packet packet;
-    while (dealers_receive(asking->dealers, &index, &packet)) {
-        hear(asking, index, &packet);
-        packet_fini(&packet);
+    host->proof = direct->hosts[index].proof;
+    dismiss_if_idle(direct, index);
+    direct_cancel(direct, index);
+    if (!host->is_up)
+        direct_add(direct, index, &(struct request){.kind = MESSAGE_HELLO}, NULL);
+    if (host->request.kind != 0 && !host->has_answered)
+        direct_add(direct, index, &host->request, &host->request);
+    const struct request for_list = list_request(host);
+    if (awaits_list(host))
+        direct_add(direct, index, &for_list, NULL);
+    for (unsigned i = 0; i < host->probe_count; i++) {
+        struct host_probe *probe = &host->probes[i];
+        const struct request request = {.kind = MESSAGE_READ_CONFIG, .shard = probe->shard, .config = probe->config};
+        if (!probe->has_answered)
+            direct_add(direct, index, &request, probe);
     }
-    const uint64_t now_ns = clock_now_ns();
-    for (unsigned i = 0; i < asking->host_count && asking->first_ns == 0; i++)
-        if (is_complete(&asking->hosts[i]))
-            asking->first_ns = now_ns;
-    uint64_t wake_ns = end_ns(asking);
-    for (unsigned i = 0; i < asking->host_count; i++) {
-        const uint64_t due_ns = is_complete(&asking->hosts[i]) ? UINT64_MAX : press(asking, i, now_ns);
-        wake_ns = due_ns < wake_ns ? due_ns : wake_ns;
-    }
-    return wake_ns;
 }
 
-enum areg_error hosts_ask(struct keyring *keyring, struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
+static bool is_newly_heard(const struct host_asked *host)
 {
-    struct asking asking = {.hosts = hosts, .host_count = host_count, .begun_ns = clock_now_ns(), .until_ns = until_ns};
-    if (host_count == 0)
-        return AREG_OK;
-    asking.lines = calloc(host_count, sizeof *asking.lines);
-    asking.writer = packet_writer_create();
-    enum areg_error error = asking.lines && asking.writer ? dealers_create(&asking.dealers) : AREG_ENOMEM;
-    for (unsigned i = 0; i < host_count && !error; i++)
-        error = dealers_add_sealed(asking.dealers, hosts[i].address, keyring);
-    while (!error) {
-        const uint64_t wake_ns = take_turn(&asking);
-        if (clock_now_ns() >= end_ns(&asking))
-            break;
-        dealers_set_timer(asking.dealers, wake_ns);
-        dealers_wait(asking.dealers, -1);
+    return host->heard_ns == 0 || clock_now_ns() < host->heard_ns + STARTED_NS;
+}
+
+static enum direct_verdict hear_hello(struct host_asked *host, const struct direct_request *asked)
+{
+    host->is_up = true;
+    host->heard_ns = clock_now_ns();
+    host->hello = asked->reply.hello;
+    if (host->proof.role != ROLE_OPEN)
+        host->hello.host = host->proof.host;
+    host->round_trip_us = asked->round_trip_us;
+    return DIRECT_ACCEPT;
+}
+
+static enum direct_verdict hear_request(struct host_asked *host, const struct reply *reply)
+{
+    host->has_answered = true;
+    host->status = reply->status;
+    if (reply->kind == MESSAGE_TRANSFER && reply->status == REPLY_OK)
+        host->transfer = reply->transfer;
+    if (reply->kind != MESSAGE_STATUS || reply->status != REPLY_OK || reply->payload.bytes > STATUS_BYTES_MAX)
+        return DIRECT_ACCEPT;
+    free(host->text);
+    host->text = strndup((const char *)reply->payload.at, reply->payload.bytes);
+    host_take_fence(host);
+    host->has_answered = !host->facts.is_waiting || !is_newly_heard(host);
+    return host->has_answered ? DIRECT_ACCEPT : DIRECT_RETRY_SOON;
+}
+
+/* The payload is empty if the list is still the known one. */
+static enum direct_verdict hear_list(struct host_asked *host, struct direct_request *asked)
+{
+    struct allow_list *list;
+    if (asked->reply.payload.bytes > 0 && allow_decode(&list, asked->reply.payload) == AREG_OK) {
+        allow_unref(host->list);
+        host->list = list;
+        asked->request.allow = list_request(host).allow;
     }
-    dealers_destroy(asking.dealers, 0);
-    packet_writer_destroy(asking.writer);
-    for (unsigned i = 0; i < host_count && asking.lines; i++)
-        knock_end(asking.lines[i].knock);
-    free(asking.lines);
+    if (!host->list)
+        return DIRECT_RETRY;
+    return awaits_list(host) ? DIRECT_RETRY_SOON : DIRECT_ACCEPT;
+}
+
+/* A host that has just started gets some time to begin serving. BUSY counts only if it waits for other members. */
+static enum direct_verdict hear_probe(const struct host_asked *host, struct host_probe *probe,
+                                      const struct reply *reply)
+{
+    if (reply->status == REPLY_BUSY && reply->fence != FENCE_WAITING)
+        return DIRECT_RETRY;
+    const bool is_serving = reply->status != REPLY_UNKNOWN_CONFIG && reply->status != REPLY_BUSY;
+    probe->status = reply->status;
+    probe->has_answered = is_serving || !is_newly_heard(host) || host_says(host, FIGURE_HAS_LOST_DATA, "true") ||
+                          host_is_foreign(host, probe->cluster);
+    return probe->has_answered ? DIRECT_ACCEPT : DIRECT_RETRY;
+}
+
+static enum direct_verdict hear(struct direct *direct, struct direct_request *asked)
+{
+    struct host_asked *host = (struct host_asked *)direct->arg + asked->host;
+    const struct reply *reply = &asked->reply;
+    enum direct_verdict verdict = DIRECT_RETRY;
+    if (asked->context == &host->request)
+        verdict = reply->status == REPLY_BUSY ? DIRECT_RETRY : hear_request(host, reply);
+    else if (reply->kind == MESSAGE_READ_CONFIG)
+        verdict = hear_probe(host, asked->context, reply);
+    else if (reply->status == REPLY_OK)
+        verdict = reply->kind == MESSAGE_HELLO ? hear_hello(host, asked) : hear_list(host, asked);
+    dismiss_if_idle(direct, asked->host);
+    return verdict;
+}
+
+enum areg_error hosts_ask(struct areg_client *client, struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
+{
+    struct direct direct = {.client = client, .on_connect = ask, .on_reply = hear, .arg = hosts};
+    for (unsigned i = 0; i < host_count; i++) {
+        direct_add_host(&direct, hosts[i].address, hosts[i].wait);
+        direct_add(&direct, i, &(struct request){.kind = MESSAGE_HELLO}, NULL);
+    }
+    const enum areg_error error = direct_run(&direct, until_ns);
+    for (unsigned i = 0; i < direct.host_count; i++)
+        hosts[i].denial = direct.hosts[i].denial;
+    for (unsigned i = 0; i < direct.request_count; i++) {
+        const struct direct_request *asked = &direct.requests[i];
+        if (asked->error == AREG_EVERSION && asked->context == &hosts[asked->host].request)
+            hear_request(&hosts[asked->host], &asked->reply);
+    }
+    direct_fini(&direct);
     return error;
 }
 
@@ -336,6 +175,12 @@ void hosts_fini(struct host_asked *hosts, unsigned host_count)
         hosts[i].text = NULL;
         hosts[i].probes = NULL;
     }
+}
+
+void hosts_free(struct host_asked *hosts, unsigned host_count)
+{
+    hosts_fini(hosts, host_count);
+    free(hosts);
 }
 
 bool host_probe_add(struct host_asked *host, const struct config *config)

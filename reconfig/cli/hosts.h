@@ -1,14 +1,9 @@
-/*
- * Queries hosts for their identity, status, transfer progress and allow-list, over separate connections. The replies
- * bypass the client engine and never count towards one of its quorums.
- */
+/* Queries hosts for their identity, status, transfer progress and allow-list, by direct requests. */
 #ifndef RECONFIG_CLI_HOSTS_H
 #define RECONFIG_CLI_HOSTS_H
 
-#include "core/error.h"
+#include "client/lib/direct.h"
 #include "core/figures.h"
-#include "core/message.h"
-#include "net/socket/dealers.h"
 #include "reconfig/cli/facts.h"
 
 /** A query whether a host serves one configuration. */
@@ -21,16 +16,15 @@ struct host_probe {
 };
 
 /**
- * A query to one host, and its replies. The host gets a HELLO and `request`, a STATUS or TRANSFER that the caller fills
- * in except for `op`. If `request` is zeroed, it is left out.
+ * A query to one host, and its replies. The host gets a HELLO and `request`, which may be of any kind. If
+ * `request` is zeroed, it is left out.
  */
 struct host_asked {
     struct host_id id;         /* used by the caller only */
     unsigned membership_count; /* used by the caller only: current and pending configurations with this host */
     char address[ADDRESS_BYTES_MAX + 1];
     struct request request;
-    bool is_awaited;                  /* wait for the answer even if it is late */
-    bool is_optional;                 /* the host is probably gone, so hardly wait for it */
+    enum direct_wait wait;
     bool asks_list;                   /* also read its allow-list, if our role allows that */
     const struct allow_list *changes; /* with `asks_list`: send these until its list covers them; may be NULL */
     unsigned probe_count;
@@ -41,6 +35,7 @@ struct host_asked {
     bool is_up;               /* the host answered HELLO */
     struct hello_reply hello; /* on a sealed connection, with the id of `proof` */
     uint32_t round_trip_us;
+    uint64_t heard_ns; /* when it answered HELLO */
     bool has_answered; /* the host answered `request` */
     enum reply_status status;
     struct transfer_progress transfer; /* TRANSFER, REPLY_OK */
@@ -49,18 +44,14 @@ struct host_asked {
     struct host_facts facts;           /* by hosts_take_facts(); those of host_take_fence() by hosts_ask(), too */
 };
 
-/**
- * Query all hosts in parallel, with retries, until all have answered or refused, or CLOCK_MONOTONIC reaches `until_ns`.
- * The connections are sealed, unless `keyring` is NULL.
- *
- * After the first answer, the other hosts get one more second, or four if they are connected. A host with `is_awaited`
- * gets until `until_ns`, unless its address refuses connections.
- *
- * Returns AREG_EBUSY (too many hosts), AREG_ENOMEM, AREG_EIO.
- */
-enum areg_error hosts_ask(struct keyring *keyring, struct host_asked *hosts, unsigned host_count,
+/** A query for the host's status. */
+struct host_asked host_query(const struct host_id *id, const char *address, enum direct_wait wait);
+/** Query all hosts in parallel, until `until_ns` at most. Errors as for direct_run(). */
+enum areg_error hosts_ask(struct areg_client *client, struct host_asked *hosts, unsigned host_count,
                           uint64_t until_ns) MUST_USE;
 void hosts_fini(struct host_asked *hosts, unsigned host_count);
+/** The same, and free the array. */
+void hosts_free(struct host_asked *hosts, unsigned host_count);
 /** Also ask the host whether it serves `config`. False: out of memory. */
 bool host_probe_add(struct host_asked *host, const struct config *config) MUST_USE;
 

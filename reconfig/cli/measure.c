@@ -170,8 +170,7 @@ static bool take_turn(struct measuring *measuring, enum exit_code *code)
     measuring->host_count = count;
     note_machines(measuring, hosts, host_count);
     note_registers(measuring, hosts, host_count);
-    hosts_fini(hosts, host_count);
-    free(hosts);
+    hosts_free(hosts, host_count);
     if (!counts)
         *code = call_fail(measuring->admin->call, EXIT_CODE_ERROR, "out of memory");
     return counts != NULL;

@@ -5,7 +5,6 @@
 #include "reconfig/cli/past.h"
 
 #include "reconfig/cli/kept.h"
-#include "reconfig/cli/queries.h"
 
 #include <stdlib.h>
 
@@ -122,9 +121,8 @@ struct holdings {
 struct inquiry {
     struct past *past;
     bool is_handover;
-    struct queries queries;
-    unsigned host_count;
-    const struct host_asked *hosts[DEALER_COUNT_MAX]; /* as numbered by `queries` */
+    struct direct direct;                             /* the context of each request is its holding */
+    const struct host_asked *hosts[DEALER_COUNT_MAX]; /* as numbered by `direct` */
     struct holdings *holdings;                        /* for each shard */
 };
 
@@ -136,20 +134,17 @@ static bool keeps_history(const struct host_asked *host, struct config_id cluste
            !host_is_foreign(host, cluster) && !host->facts.is_fenced && !host->facts.is_waiting;
 }
 
-/* Connect to the hosts that keep history. Call inquiry_close() in any case. */
+/* Choose the hosts that keep history. Call inquiry_close() in any case. */
 static enum areg_error inquiry_open(struct inquiry *inquiry, const struct admin *admin, const struct host_asked *hosts,
                                     unsigned host_count)
 {
+    for (unsigned i = 0, count = 0; i < host_count; i++)
+        if (keeps_history(&hosts[i], admin->cluster->digest)) {
+            direct_add_host(&inquiry->direct, hosts[i].address, DIRECT_BULK);
+            inquiry->hosts[count++] = &hosts[i];
+        }
     inquiry->holdings = calloc(inquiry->past->shards->count, sizeof *inquiry->holdings);
-    enum areg_error error = inquiry->holdings ? queries_open(&inquiry->queries, admin->client->keyring) : AREG_ENOMEM;
-    for (unsigned i = 0; i < host_count && !error; i++) {
-        if (!keeps_history(&hosts[i], admin->cluster->digest))
-            continue;
-        error = queries_add_host(&inquiry->queries, hosts[i].address);
-        if (!error)
-            inquiry->hosts[inquiry->host_count++] = &hosts[i];
-    }
-    return error;
+    return inquiry->holdings ? AREG_OK : AREG_ENOMEM;
 }
 
 static void inquiry_close(struct inquiry *inquiry)
@@ -157,7 +152,7 @@ static void inquiry_close(struct inquiry *inquiry)
     for (unsigned i = 0; inquiry->holdings && i < inquiry->past->shards->count; i++)
         free(inquiry->holdings[i].at);
     free(inquiry->holdings);
-    queries_close(&inquiry->queries);
+    direct_fini(&inquiry->direct);
 }
 
 /* Queue a request for their lists to the members of the shard's current configuration, and of `next` unless NULL. */
@@ -168,29 +163,25 @@ static enum areg_error ask_members(struct inquiry *inquiry, const struct shard *
     holdings->at = calloc((size_t)shard->current.member_count + (next ? next->member_count : 0), sizeof *holdings->at);
     if (!holdings->at)
         return AREG_ENOMEM;
-    for (unsigned i = 0; i < inquiry->host_count; i++) {
+    for (unsigned i = 0; i < inquiry->direct.host_count; i++) {
         const bool is_heir = next && config_member_index(next, &inquiry->hosts[i]->id) >= 0;
         if (!is_heir && config_member_index(&shard->current, &inquiry->hosts[i]->id) < 0)
             continue;
-        holdings->at[holdings->count++] = (struct holding){.host = i, .is_heir = is_heir};
-        if (!queries_add(&inquiry->queries, i, &request))
-            return AREG_ENOMEM;
+        holdings->at[holdings->count] = (struct holding){.host = i, .is_heir = is_heir};
+        direct_add(&inquiry->direct, i, &request, &holdings->at[holdings->count++]);
     }
     return AREG_OK;
 }
 
-static struct holding *holding_of(const struct inquiry *inquiry, const struct query *query)
+static bool is_granted(const struct direct_request *query)
 {
-    struct holding *holding = inquiry->holdings[query->request.shard].at;
-    while (holding->host != query->host)
-        holding++;
-    return holding;
+    return !query->error && query->reply.status == REPLY_OK;
 }
 
-static void hear_list(struct inquiry *inquiry, const struct query *query, const struct history_page *page)
+static void hear_list(struct inquiry *inquiry, const struct direct_request *query, const struct history_page *page)
 {
     const uint32_t current_index = inquiry->past->shards->at[query->request.shard].current.index;
-    struct holding *holding = holding_of(inquiry, query);
+    struct holding *holding = query->context;
     for (unsigned i = 0; i < page->count; i++) {
         const uint32_t index = page->entries[i].index;
         if (index <= current_index && current_index - index < HISTORY_COUNT_MAX)
@@ -201,7 +192,7 @@ static void hear_list(struct inquiry *inquiry, const struct query *query, const 
 /* ---------------------------------------------------------------- reading descriptors */
 
 /* The first host that can send the configuration of this age; NULL: none. */
-static const struct holding *find_source(const struct holdings *holdings, unsigned age)
+static struct holding *find_source(const struct holdings *holdings, unsigned age)
 {
     for (unsigned i = 0; i < holdings->count; i++)
         if (holdings->at[i].has[age] && !holdings->at[i].is_silent)
@@ -237,52 +228,54 @@ static bool leads_to_lacked(const struct shard_past *past, const struct holdings
 }
 
 /* Queue a request for the next part of the shard's chain, if that is needed, and a host has it. */
-static enum areg_error ask_for_more(struct inquiry *inquiry, uint32_t shard)
+static void ask_for_more(struct inquiry *inquiry, uint32_t shard)
 {
     const struct shard_past *past = &inquiry->past->at[shard];
     const struct holdings *holdings = &inquiry->holdings[shard];
-    const struct holding *source = is_whole(past) ? NULL : find_source(holdings, past->count);
+    struct holding *source = is_whole(past) ? NULL : find_source(holdings, past->count);
     if (!source || (inquiry->is_handover && !leads_to_lacked(past, holdings)))
-        return AREG_OK;
+        return;
     const struct request request = {
         .kind = MESSAGE_READ_HISTORY, .shard = shard, .read_history.index_max = past->trail.index};
-    return queries_add(&inquiry->queries, source->host, &request) ? AREG_OK : AREG_ENOMEM;
+    direct_add(&inquiry->direct, source->host, &request, source);
 }
 
-static void hear_descriptors(struct inquiry *inquiry, const struct query *query, const struct history_page *page)
+static void hear_descriptors(struct inquiry *inquiry, const struct direct_request *query,
+                             const struct history_page *page)
 {
     struct shard_past *past = &inquiry->past->at[query->request.shard];
+    struct holding *holding = query->context;
     const unsigned age = past->count;
     for (unsigned i = 0; i < page->count; i++) {
         struct history_entry entry = page->entries[i];
-        entry.descriptor.owner = query->payload.owner;
+        entry.descriptor.owner = query->reply.payload.owner;
         extend(past, entry);
     }
     if (past->count == age)
-        holding_of(inquiry, query)->has[age] = false; /* It has sent something else than it listed. */
+        holding->has[age] = false; /* It has sent something else than it listed. */
     extend_from_cache(past);
 }
 
 /* Run the queued requests for lists, then read descriptors. Each round extends a chain or rules out a source. */
 static enum areg_error read_chains(struct inquiry *inquiry)
 {
-    struct queries *queries = &inquiry->queries;
-    enum areg_error error = AREG_OK;
-    while (queries->count > 0 && !error) {
-        queries_run(queries);
-        for (unsigned i = 0; i < queries->count; i++) {
-            const struct query *query = &queries->at[i];
+    struct direct *direct = &inquiry->direct;
+    enum areg_error error;
+    while ((error = direct_run(direct, UINT64_MAX)) == AREG_OK && direct->request_count > 0) {
+        for (unsigned i = 0; i < direct->request_count; i++) {
+            const struct direct_request *query = &direct->requests[i];
+            struct holding *holding = query->context;
             struct history_page page;
-            if (!query->is_ok || history_page_decode(query->payload, &page) != AREG_OK)
-                holding_of(inquiry, query)->is_silent = true;
+            if (!is_granted(query) || history_page_decode(query->reply.payload, &page) != AREG_OK)
+                holding->is_silent = true;
             else if (query->request.read_history.index_max == 0)
                 hear_list(inquiry, query, &page);
             else
                 hear_descriptors(inquiry, query, &page);
         }
-        queries_clear(queries);
-        for (unsigned i = 0; i < inquiry->past->shards->count && !error; i++)
-            error = ask_for_more(inquiry, i);
+        direct_clear(direct);
+        for (unsigned i = 0; i < inquiry->past->shards->count; i++)
+            ask_for_more(inquiry, i);
     }
     return error;
 }
@@ -290,7 +283,7 @@ static enum areg_error read_chains(struct inquiry *inquiry)
 static enum areg_error gather_from(struct past *past, const struct admin *admin, const struct host_asked *hosts,
                                    unsigned host_count)
 {
-    struct inquiry inquiry = {.past = past};
+    struct inquiry inquiry = {.past = past, .direct.client = admin->client};
     enum areg_error error = inquiry_open(&inquiry, admin, hosts, host_count);
     for (unsigned i = 0; i < past->shards->count && !error; i++) {
         const struct shard *shard = &past->shards->at[i];
@@ -316,13 +309,12 @@ static enum areg_error gather(struct past *past, const struct admin *admin)
         return AREG_ENOMEM;
     for (unsigned i = 0; i < host_count; i++) {
         hosts[i].probe_count = 0;
-        hosts[i].is_awaited = false;
+        hosts[i].wait = DIRECT_USUAL;
     }
-    enum areg_error error = hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin));
+    enum areg_error error = hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin));
     if (!error)
         error = gather_from(past, admin, hosts, host_count);
-    hosts_fini(hosts, host_count);
-    free(hosts);
+    hosts_free(hosts, host_count);
     return error;
 }
 
@@ -377,7 +369,7 @@ static enum areg_error offer_pages(struct inquiry *inquiry, uint32_t shard)
         has_memory = request.payload.owner != NULL;
         for (unsigned i = 0; i < holdings->count && has_memory; i++)
             if (lacks_any(&holdings->at[i], first, age))
-                has_memory = queries_add(&inquiry->queries, holdings->at[i].host, &request);
+                direct_add(&inquiry->direct, holdings->at[i].host, &request, &holdings->at[i]);
         slice_unref(&request.payload);
     }
     return has_memory ? AREG_OK : AREG_ENOMEM;
@@ -391,9 +383,9 @@ static void mention_failures(const struct inquiry *inquiry, const struct admin *
             const struct holding *holding = &inquiry->holdings[i].at[j];
             has_failed[holding->host] |= holding->is_heir && holding->is_silent;
         }
-    for (unsigned i = 0; i < inquiry->queries.count; i++)
-        has_failed[inquiry->queries.at[i].host] |= !inquiry->queries.at[i].is_ok;
-    for (unsigned i = 0; i < inquiry->host_count; i++)
+    for (unsigned i = 0; i < inquiry->direct.request_count; i++)
+        has_failed[inquiry->direct.requests[i].host] |= !is_granted(&inquiry->direct.requests[i]);
+    for (unsigned i = 0; i < inquiry->direct.host_count; i++)
         if (has_failed[i])
             call_say(admin->call,
                      "%s did not store the list of earlier configurations: it is full, or did not answer. No data is "
@@ -405,7 +397,7 @@ void past_hand_over(const struct admin *admin, const struct shards *shards, cons
                     unsigned next_count, const struct host_asked *hosts, unsigned host_count)
 {
     struct past past;
-    struct inquiry inquiry = {.past = &past, .is_handover = true};
+    struct inquiry inquiry = {.past = &past, .is_handover = true, .direct.client = admin->client};
     enum areg_error error =
         past_init(&past, admin, shards) ? inquiry_open(&inquiry, admin, hosts, host_count) : AREG_ENOMEM;
     for (unsigned i = 0; i < next_count && !error; i++)
@@ -415,13 +407,13 @@ void past_hand_over(const struct admin *admin, const struct shards *shards, cons
         error = read_chains(&inquiry);
     for (unsigned i = 0; i < next_count && !error; i++)
         error = offer_pages(&inquiry, next[i]->shard);
-    if (error) {
+    if (!error)
+        error = direct_run(&inquiry.direct, UINT64_MAX);
+    if (error)
         call_say(admin->call, "the new members do not get the list of earlier configurations: %s. No data is affected",
                  areg_strerror(error));
-    } else {
-        queries_run(&inquiry.queries);
+    else
         mention_failures(&inquiry, admin);
-    }
     inquiry_close(&inquiry);
     past_fini(&past);
 }

@@ -156,8 +156,7 @@ bool proposal_make(const struct admin *admin, const struct shards *shards, const
 
 void proposal_fini(struct proposal *proposal)
 {
-    hosts_fini(proposal->hosts, proposal->host_count);
-    free(proposal->hosts);
+    hosts_free(proposal->hosts, proposal->host_count);
     free(proposal->plans);
     *proposal = (struct proposal){0};
 }
@@ -389,8 +388,7 @@ static struct host_asked *probe_hosts(const struct proposal *proposal, struct ho
             const struct config *base = &proposal->plans[j].base;
             if (config_member_index(base, &hosts[i].id) < 0 || host_probe_add(&hosts[i], base))
                 continue;
-            hosts_fini(hosts, host_count);
-            free(hosts);
+            hosts_free(hosts, host_count);
             return NULL;
         }
     return hosts;
@@ -406,14 +404,13 @@ static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *
         for (unsigned i = 0; i < proposal->plan_count; i++) {
             const struct config *config = pass == 0 ? &proposal->plans[i].wanted : &proposal->plans[i].base;
             for (unsigned j = 0; j < config->member_count; j++) {
-                if (hosts_find(hosts, *host_count, &config->members[j].id))
+                const struct member *member = &config->members[j];
+                if (hosts_find(hosts, *host_count, &member->id))
                     continue;
-                struct host_asked *host = &hosts[(*host_count)++];
-                host->id = config->members[j].id;
-                host->request.kind = MESSAGE_STATUS;
-                host->asks_list = true;
-                host->is_awaited = pass == 0; /* every member of a new configuration must answer */
-                memcpy(host->address, config->members[j].address, sizeof host->address);
+                /* Every member of a new configuration must answer. */
+                hosts[*host_count] =
+                    host_query(&member->id, member->address, pass == 0 ? DIRECT_AWAITED : DIRECT_USUAL);
+                hosts[(*host_count)++].asks_list = true;
             }
         }
     }
@@ -459,9 +456,8 @@ bool proposal_check(struct admin *admin, const struct shards *shards, struct pro
     struct host_asked *hosts = list_hosts(proposal, &host_count);
     double *shard_bytes = calloc(proposal->plan_count, sizeof *shard_bytes);
     struct allow_list *list = NULL;
-    enum areg_error error = hosts && shard_bytes
-                                ? hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin))
-                                : AREG_ENOMEM;
+    enum areg_error error =
+        hosts && shard_bytes ? hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) : AREG_ENOMEM;
     if (!error)
         error = hosts_merge_lists(hosts, host_count, &list);
     if (!error) {

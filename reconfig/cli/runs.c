@@ -1,6 +1,5 @@
 #include "reconfig/cli/runs.h"
 
-#include "core/check.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/health.h"
 #include "reconfig/cli/reach.h"
@@ -84,12 +83,12 @@ static void begin_run(struct runs *runs, struct run *run)
 
 static void give_up(struct runs *runs, struct run *run, enum run_end end, const char *why)
 {
-    if (run->end != RUN_END_OWN)
+    /* Canceling fails if the run has just ended by itself. */
+    if (run->end != RUN_END_OWN || areg_cancel(runs->admin->client, run->ticket) != AREG_OK)
         return;
     run->end = end;
     run->error = end == RUN_END_INTERRUPTED ? AREG_ECANCELED : AREG_EUNAVAIL;
     snprintf(run->detail, sizeof run->detail, "%s", why);
-    CHECK(areg_cancel(runs->admin->client, run->ticket) == AREG_OK);
 }
 
 /* Why a run is given up, and the hosts that it was waiting for. */
@@ -171,8 +170,7 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
             ticket)
             client_reconfigure_propose(runs->admin->client->engine, now_ns, ticket->engine_id);
     }
-    hosts_fini(hosts, host_count);
-    free(hosts);
+    hosts_free(hosts, host_count);
     free(shards.at);
 }
 
@@ -215,8 +213,7 @@ static bool lacks_quorum(const struct runs *runs, struct shard *shard, struct st
     for (unsigned i = 0; i < host_count; i++)
         if (!hosts[i].is_up)
             stall_name(stall, &hosts[i].id, hosts[i].denial ? denial_sentence(hosts[i].denial) : hosts[i].address);
-    hosts_fini(hosts, host_count);
-    free(hosts);
+    hosts_free(hosts, host_count);
     return lacks;
 }
 
@@ -256,8 +253,7 @@ static bool are_cut_off(const struct runs *runs, struct shard *shard, struct vot
             return false;
         is_proven = reach_is_proven(shard, members, hosts, host_count, (clock_now_ns() - begun_ns) / 1000000,
                                     stall->text, sizeof stall->text);
-        hosts_fini(hosts, host_count);
-        free(hosts);
+        hosts_free(hosts, host_count);
     }
     stall->end = RUN_END_UNANSWERED;
     return !is_proven;

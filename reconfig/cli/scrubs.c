@@ -2,8 +2,6 @@
 
 #include "reconfig/cli/lack.h"
 
-#include <string.h>
-
 /* Take a figure, if the host reports it. Returns whether it has changed. */
 static bool update(const struct host_asked *host, const char *path, uint64_t *number)
 {
@@ -32,8 +30,7 @@ bool scrub_run_is_active(const struct scrub_run *run)
 
 struct host_asked scrub_run_query(const struct scrub_run *run)
 {
-    struct host_asked query = {.id = run->host->id, .request.kind = MESSAGE_STATUS, .is_awaited = true};
-    memcpy(query.address, run->host->address, sizeof query.address);
+    struct host_asked query = host_query(&run->host->id, run->host->address, DIRECT_AWAITED);
     if (run->state == SCRUB_ASKING)
         query.request = (struct request){.kind = MESSAGE_SCRUB, .scrub = run->request};
     return query;

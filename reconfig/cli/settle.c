@@ -28,7 +28,7 @@ static void ask_again(const struct admin *admin, struct cluster_view *view, uint
 {
     unsigned host_count;
     struct host_asked *hosts = view_list_up(view, &host_count);
-    const bool is_asked = hosts && hosts_ask(admin->client->keyring, hosts, host_count, until_ns) == AREG_OK;
+    const bool is_asked = hosts && hosts_ask(admin->client, hosts, host_count, until_ns) == AREG_OK;
     for (unsigned i = 0; is_asked && i < view->host_count; i++) {
         const struct host_asked *again = hosts_find(hosts, host_count, &view->hosts[i].id);
         if (!again || !again->text || !host_id_equal(&again->hello.host, &again->id))
@@ -37,8 +37,7 @@ static void ask_again(const struct admin *admin, struct cluster_view *view, uint
         view->hosts[i].text = again->text;
         hosts[again - hosts].text = NULL;
     }
-    hosts_fini(hosts, host_count);
-    free(hosts);
+    hosts_free(hosts, host_count);
 }
 
 void settle_view(const struct admin *admin, struct cluster_view *view)

@@ -101,11 +101,7 @@ static struct host_asked *provide_host(struct host_asked **hosts, unsigned *host
         *room = more_room;
     }
     struct host_asked *host = &(*hosts)[(*host_count)++];
-    memset(host, 0, sizeof *host);
-    host->id = member->id;
-    host->request.kind = MESSAGE_STATUS;
-    host->is_awaited = true;
-    memcpy(host->address, member->address, sizeof host->address);
+    *host = host_query(&member->id, member->address, DIRECT_AWAITED);
     return host;
 }
 
@@ -122,8 +118,7 @@ static bool add_hosts(struct host_asked **hosts, unsigned *host_count, unsigned 
 
 static void drop_hosts(struct host_asked **hosts, unsigned *host_count)
 {
-    hosts_fini(*hosts, *host_count);
-    free(*hosts);
+    hosts_free(*hosts, *host_count);
     *hosts = NULL;
     *host_count = 0;
 }
@@ -150,7 +145,7 @@ bool shards_ask_hosts(struct admin *admin, const struct shards *shards, uint64_t
                       unsigned *host_count, enum exit_code *code)
 {
     const enum areg_error error = shards_list_hosts(shards, hosts, host_count)
-                                      ? hosts_ask(admin->client->keyring, *hosts, *host_count, until_ns)
+                                      ? hosts_ask(admin->client, *hosts, *host_count, until_ns)
                                       : AREG_ENOMEM;
     if (!error)
         return true;
@@ -180,9 +175,9 @@ bool shards_check_admin(const struct admin *admin, const struct shards *shards, 
     for (unsigned i = 0; i < host_count; i++) {
         hosts[i].request = (struct request){0};
         hosts[i].probe_count = 0;
-        hosts[i].is_optional = true;
+        hosts[i].wait = DIRECT_OPTIONAL;
     }
-    const bool is_asked = hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
+    const bool is_asked = hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
     const enum role role = is_asked ? hosts_role(hosts, host_count) : ROLE_OPEN;
     drop_hosts(&hosts, &host_count);
     return role == ROLE_OPEN || admin_check_role(admin, role, code);

@@ -71,8 +71,7 @@ bool view_check_list(const struct admin *admin, const struct cluster_view *view,
 
 static void drop_hosts(struct cluster_view *view)
 {
-    hosts_fini(view->hosts, view->host_count);
-    free(view->hosts);
+    hosts_free(view->hosts, view->host_count);
     view->hosts = NULL;
     view->host_count = 0;
 }
@@ -84,13 +83,9 @@ static bool add_other_hosts(const struct cluster *cluster, struct cluster_view *
     if (!hosts)
         return false;
     view->hosts = hosts;
-    for (unsigned i = 0; i < cluster->host_count; i++) {
-        if (hosts_find(hosts, view->host_count, &cluster->hosts[i].id))
-            continue;
-        struct host_asked *host = &hosts[view->host_count++];
-        *host = (struct host_asked){.id = cluster->hosts[i].id, .request.kind = MESSAGE_STATUS, .is_optional = true};
-        memcpy(host->address, cluster->hosts[i].address, sizeof host->address);
-    }
+    for (const struct cluster_host *host = cluster->hosts; host < cluster->hosts + cluster->host_count; host++)
+        if (!hosts_find(hosts, view->host_count, &host->id))
+            hosts[view->host_count++] = host_query(&host->id, host->address, DIRECT_OPTIONAL);
     return true;
 }
 
@@ -102,12 +97,12 @@ static enum areg_error ask(const struct admin *admin, enum view_kind kind, struc
         return AREG_ENOMEM;
     for (unsigned i = 0; i < view->host_count; i++) {
         view->hosts[i].asks_list = kind != VIEW_MEMBERS;
-        if (kind == VIEW_ALL_QUICK) {
-            view->hosts[i].is_awaited = false;
+        if (kind == VIEW_ALL_QUICK && view->hosts[i].wait == DIRECT_AWAITED) {
+            view->hosts[i].wait = DIRECT_USUAL;
             view->hosts[i].probe_count = 0;
         }
     }
-    return hosts_ask(admin->client->keyring, view->hosts, view->host_count, admin_answer_ns(admin));
+    return hosts_ask(admin->client, view->hosts, view->host_count, admin_answer_ns(admin));
 }
 
 /* Waiting helps only if the shards have quorums, and we may read the list. */
@@ -156,13 +151,9 @@ struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_
         const struct host_asked *seen = &view->hosts[i];
         if (!seen->is_up || !host_id_equal(&seen->hello.host, &seen->id))
             continue;
-        struct host_asked *host = &hosts[(*host_count)++];
-        *host = (struct host_asked){.id = seen->id,
-                                    .membership_count = seen->membership_count,
-                                    .request.kind = MESSAGE_STATUS,
-                                    .is_awaited = !seen->is_optional,
-                                    .is_optional = seen->is_optional};
-        memcpy(host->address, seen->address, sizeof host->address);
+        const enum direct_wait wait = seen->wait == DIRECT_OPTIONAL ? DIRECT_OPTIONAL : DIRECT_AWAITED;
+        hosts[*host_count] = host_query(&seen->id, seen->address, wait);
+        hosts[(*host_count)++].membership_count = seen->membership_count;
     }
     return hosts;
 }

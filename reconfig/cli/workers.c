@@ -31,11 +31,8 @@ static void sum_up(struct workers *workers)
 static void prepare(const struct shard *shard, unsigned index, struct host_asked *host)
 {
     const struct member *member = &shard->pending.members[index];
-    *host = (struct host_asked){.id = member->id};
-    memcpy(host->address, member->address, sizeof host->address);
-    host->request.kind = MESSAGE_TRANSFER;
-    host->request.shard = shard->shard;
-    host->request.config = shard->pending.id;
+    *host = host_query(&member->id, member->address, DIRECT_USUAL);
+    host->request = (struct request){.kind = MESSAGE_TRANSFER, .shard = shard->shard, .config = shard->pending.id};
 }
 
 enum areg_error workers_ask(const struct admin *admin, const struct shard *shard, struct workers *workers)
@@ -44,8 +41,7 @@ enum areg_error workers_ask(const struct admin *admin, const struct shard *shard
     workers->count = shard->pending.member_count;
     for (unsigned i = 0; i < workers->count; i++)
         prepare(shard, i, &workers->hosts[i]);
-    const enum areg_error error =
-        hosts_ask(admin->client->keyring, workers->hosts, workers->count, admin_deadline_ns(admin));
+    const enum areg_error error = hosts_ask(admin->client, workers->hosts, workers->count, admin_deadline_ns(admin));
     sum_up(workers);
     return error;
 }
@@ -66,7 +62,7 @@ enum areg_error workers_set_pace(const struct admin *admin, const struct shard *
             .bytes_per_s = pace->sets_rate ? pace->bytes_per_s : before.bytes_per_s,
         };
     }
-    error = hosts_ask(admin->client->keyring, workers->hosts, workers->count, admin_deadline_ns(admin));
+    error = hosts_ask(admin->client, workers->hosts, workers->count, admin_deadline_ns(admin));
     sum_up(workers);
     for (unsigned i = 0; i < workers->count && !error; i++)
         if (workers->hosts[i].denial)

@@ -284,8 +284,7 @@ static double prepare(struct admin *admin, const struct shards *shards)
         next[next_count++] = &shards->at[i].pending;
     }
     past_hand_over(admin, shards, next, next_count, hosts, host_count);
-    hosts_fini(hosts, host_count);
-    free(hosts);
+    hosts_free(hosts, host_count);
     return sum;
 }
 

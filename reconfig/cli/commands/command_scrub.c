@@ -49,7 +49,7 @@ static enum areg_error take_turn(struct scrubbing *scrubbing)
     for (unsigned i = 0; i < scrubbing->run_count; i++)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))
             scrubbing->queries[count++] = scrub_run_query(&scrubbing->runs[i]);
-    const enum areg_error error = hosts_ask(admin->client->keyring, scrubbing->queries, count, admin_answer_ns(admin));
+    const enum areg_error error = hosts_ask(admin->client, scrubbing->queries, count, admin_answer_ns(admin));
     hosts_take_facts(scrubbing->queries, count);
     for (unsigned i = 0, next = 0; i < scrubbing->run_count && !error; i++)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))

@@ -233,8 +233,7 @@ static const struct host_id *find_unverified(const struct allow_place *place, en
     const struct host_id *unverified = NULL;
     unsigned host_count;
     struct host_asked *hosts = view_list_up(view, &host_count);
-    const bool is_asked =
-        hosts_ask(place->admin->client->keyring, hosts, host_count, admin_answer_ns(place->admin)) == AREG_OK;
+    const bool is_asked = hosts_ask(place->admin->client, hosts, host_count, admin_answer_ns(place->admin)) == AREG_OK;
     for (unsigned i = 0; i < view->host_count && !unverified; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &view->hosts[i].id);
         uint64_t open_count = 0;
@@ -244,8 +243,7 @@ static const struct host_id *find_unverified(const struct allow_place *place, en
             (wanted == SECURITY_CLOSED && host_number(host, FIGURE_OPEN_CONNECTIONS, &open_count) && open_count > 0))
             unverified = &view->hosts[i].id;
     }
-    hosts_fini(hosts, host_count);
-    free(hosts);
+    hosts_free(hosts, host_count);
     return unverified;
 }
 

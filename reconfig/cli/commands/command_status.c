@@ -49,10 +49,9 @@ static void find_drift(const struct admin *admin, const struct cluster_view *vie
         unsigned host_count;
         struct host_asked *hosts = view_list_up(view, &host_count);
         handle_run(admin->client, clock_now_ns() + DRIFT_LOOK_NS);
-        if (hosts && hosts_ask(admin->client->keyring, hosts, host_count, admin_answer_ns(admin)) == AREG_OK)
+        if (hosts && hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) == AREG_OK)
             note_drift(hosts, host_count, drift);
-        hosts_fini(hosts, host_count);
-        free(hosts);
+        hosts_free(hosts, host_count);
     }
 }
 
