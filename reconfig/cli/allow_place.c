@@ -31,7 +31,7 @@ static void resolve(const char *path, char resolved[PATH_MAX])
 }
 
 /* The file itself cannot carry the lock, because it is replaced. Where locks do not work, go on without one. */
-static bool open_file(struct allow_place *place, enum exit_code *code)
+static enum exit_code open_file(struct allow_place *place)
 {
     char path[PATH_MAX];
     char why[CONF_WHY_BYTES] = "out of memory";
@@ -42,9 +42,7 @@ static bool open_file(struct allow_place *place, enum exit_code *code)
     const bool is_new = place->may_create && access(place->path, F_OK) != 0 && errno == ENOENT;
     const enum areg_error error = is_new ? allow_create(&place->view.list, NULL, 0, (struct allow_closing){0})
                                          : allow_file_read(place->path, &place->view.list, why);
-    if (error)
-        *code = call_fail_error(place->admin->call, error, "%s", make_printable(why));
-    return !error;
+    return error ? call_fail_error(place->admin->call, error, "%s", make_printable(why)) : EXIT_CODE_OK;
 }
 
 /* Give the draft the old file's mode and, if permitted, its owner: the host must still be able to read it. */
@@ -81,19 +79,19 @@ static enum exit_code replace_file(const struct allow_place *place, const struct
 
 /* ---------------------------------------------------------------- the cluster */
 
-static bool open_cluster(struct allow_place *place, enum view_kind kind, enum exit_code *code)
+static enum exit_code open_cluster(struct allow_place *place, enum view_kind kind)
 {
     struct admin *admin = place->admin;
-    if (admin->pool_name) {
-        *code = call_fail_usage(admin->call, "the allow-list belongs to the whole cluster; leave out --pool");
-        return false;
-    }
-    if (!admin_open(admin, code) || (!admin->client->keyring && !admin_check_role(admin, ROLE_OPEN, code)))
-        return false;
-    if (!view_take(admin, kind, &place->view, code))
-        return false;
-    const enum role role = hosts_role(place->view.hosts, place->view.host_count);
-    return role == ROLE_OPEN || admin_check_role(admin, role, code);
+    if (admin->pool_name)
+        return call_fail_usage(admin->call, "the allow-list belongs to the whole cluster; leave out --pool");
+    enum exit_code code = admin_open(admin);
+    if (!code && !admin->client->keyring)
+        return call_fail(admin->call, EXIT_CODE_DENIED,
+                         "access denied: this command needs an admin's key; give --secret FILE, and seeds with a "
+                         "host's key (tcp://HOST:PORT/KEY)");
+    if (!code)
+        code = view_take(admin, kind, &place->view);
+    return code ? code : hosts_check_admin(admin, place->view.hosts, place->view.host_count);
 }
 
 /* A host that has stored the removal or demotion of our own key shows us no list any more. Its verdict tells. */
@@ -177,7 +175,7 @@ static enum exit_code store_in_cluster(struct allow_place *place, const struct a
     char lacking[1024] = "";
     for (unsigned i = 0; i < place->view.host_count; i++)
         if (is_lacking(place, i))
-            snprintf(lacking + strlen(lacking), sizeof lacking - strlen(lacking), " %s", place->view.hosts[i].id.text);
+            text_append(lacking, sizeof lacking, " %s", place->view.hosts[i].id.text);
     const struct shard *shard = view_find_minority(&place->view, counts_as_stored, place);
     if (shard)
         return call_fail(call, EXIT_CODE_UNKNOWN_OUTCOME,
@@ -191,18 +189,15 @@ static enum exit_code store_in_cluster(struct allow_place *place, const struct a
 
 /* ---------------------------------------------------------------- either */
 
-bool allow_place_open(struct allow_place *place, enum view_kind kind, enum exit_code *code)
+enum exit_code allow_place_open(struct allow_place *place, enum view_kind kind)
 {
     place->directory_fd = -1;
-    if (place->path ? open_file(place, code) : open_cluster(place, kind, code))
-        return true;
-    allow_place_close(place);
-    return false;
+    return place->path ? open_file(place) : open_cluster(place, kind);
 }
 
-bool allow_place_check(const struct allow_place *place, enum exit_code *code)
+enum exit_code allow_place_check(const struct allow_place *place)
 {
-    return place->path || view_check_list(place->admin, &place->view, code);
+    return place->path ? EXIT_CODE_OK : view_check_list(place->admin, &place->view);
 }
 
 void allow_place_close(struct allow_place *place)
@@ -211,30 +206,26 @@ void allow_place_close(struct allow_place *place)
         close(place->directory_fd);
     free(place->has_stored);
     view_drop(&place->view);
-    admin_close(place->admin);
 }
 
-struct allow_list *allow_place_merge(const struct allow_place *place, const struct allow_list *changes,
-                                     enum exit_code *code)
+enum exit_code allow_place_merge(const struct allow_place *place, const struct allow_list *changes,
+                                 struct allow_list **merged)
 {
-    struct allow_list *merged;
-    const enum areg_error error = allow_merge(&merged, place->view.list, changes);
-    if (error == AREG_ETOOBIG)
-        *code = call_fail(place->admin->call, EXIT_CODE_REFUSED,
-                          "the allow-list is full (%d keys or %d KiB, with the removed keys); nothing was changed",
-                          ALLOW_RECORD_COUNT_MAX, ALLOW_ENCODED_BYTES_MAX >> 10);
-    else if (error)
-        *code = call_fail_error(place->admin->call, error, "%s", areg_strerror(error));
-    return error ? NULL : merged;
+    const enum areg_error error = allow_merge(merged, place->view.list, changes);
+    if (error != AREG_ETOOBIG)
+        return admin_fail(place->admin, error);
+    return call_fail(place->admin->call, EXIT_CODE_REFUSED,
+                     "the allow-list is full (%d keys or %d KiB, with the removed keys); nothing was changed",
+                     ALLOW_RECORD_COUNT_MAX, ALLOW_ENCODED_BYTES_MAX >> 10);
 }
 
 enum exit_code allow_place_store(struct allow_place *place, const struct allow_list *changes)
 {
     if (!place->path)
         return store_in_cluster(place, changes);
-    enum exit_code code = EXIT_CODE_ERROR;
-    struct allow_list *merged = allow_place_merge(place, changes, &code);
-    if (merged)
+    struct allow_list *merged = NULL;
+    enum exit_code code = allow_place_merge(place, changes, &merged);
+    if (!code)
         code = replace_file(place, merged);
     allow_unref(merged);
     return code;

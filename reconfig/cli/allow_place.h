@@ -20,15 +20,15 @@ struct allow_place {
 
 /**
  * Read the list; the caller has filled in the first three fields. In the cluster, this needs an admin's key, and the
- * list is complete only if allow_place_check() agrees. On failure, prints the error and returns false.
+ * list is complete only if allow_place_check() agrees. Call allow_place_close() in any case.
  */
-bool allow_place_open(struct allow_place *place, enum view_kind kind, enum exit_code *code) MUST_USE;
-bool allow_place_check(const struct allow_place *place, enum exit_code *code) MUST_USE;
+enum exit_code allow_place_open(struct allow_place *place, enum view_kind kind) MUST_USE;
+enum exit_code allow_place_check(const struct allow_place *place) MUST_USE;
 void allow_place_close(struct allow_place *place);
 
-/** The list with `changes`, for allow_unref(). On failure, prints the error and returns NULL. */
-struct allow_list *allow_place_merge(const struct allow_place *place, const struct allow_list *changes,
-                                     enum exit_code *code);
+/** The list with `changes`, for allow_unref(). */
+enum exit_code allow_place_merge(const struct allow_place *place, const struct allow_list *changes,
+                                 struct allow_list **merged) MUST_USE;
 /** Store the changes, and name the members that lack them. Prints the error unless the change is done. */
 enum exit_code allow_place_store(struct allow_place *place, const struct allow_list *changes);
 /** After a change: `,"stored":["s1"],"lacking":["s2"]`, or `,"file":"..."`. */

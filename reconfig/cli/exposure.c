@@ -1,5 +1,6 @@
 #include "reconfig/cli/exposure.h"
 
+#include "core/minmax.h"
 #include "core/text/json_reader.h"
 #include "reconfig/cli/print.h"
 
@@ -15,7 +16,7 @@ enum host_security host_security(const struct host_asked *host)
         return SECURITY_OFF;
     if (host->denial == DENIAL_NO_KEY)
         return SECURITY_CLOSED;
-    if (!host->is_up || !host->text || !host_id_equal(&host->hello.host, &host->id))
+    if (!host_is_there(host) || !host->text)
         return SECURITY_UNKNOWN;
     if (!json_find(host->text, FIGURE_SECURITY_STATE, &figure))
         return SECURITY_OLDER;
@@ -69,22 +70,16 @@ void exposure_print_json(enum exposure exposure)
 
 /* ---------------------------------------------------------------- lists that differ */
 
-static bool read_text(const char *object, const char *path, char *to, size_t room_bytes)
-{
-    struct json_field figure;
-    return object && json_find(object, path, &figure) && json_get_string(&figure, to, room_bytes);
-}
-
 bool host_is_adrift(const struct host_asked *hosts, unsigned host_count, const struct host_asked *host)
 {
     char own[2 * DIGEST_BYTES + 1];
     char other[sizeof own];
     unsigned same_count = 0;
     unsigned known_count = 0;
-    if (!read_text(host->text, FIGURE_SECURITY_LIST, own, sizeof own))
+    if (!host_text(host, FIGURE_SECURITY_LIST, own, sizeof own))
         return false;
     for (unsigned i = 0; i < host_count; i++)
-        if (read_text(hosts[i].text, FIGURE_SECURITY_LIST, other, sizeof other)) {
+        if (host_text(&hosts[i], FIGURE_SECURITY_LIST, other, sizeof other)) {
             known_count++;
             same_count += strcmp(own, other) == 0;
         }
@@ -115,7 +110,7 @@ static unsigned read_callers(const struct host_asked *host, struct open_caller c
 {
     struct json_field array;
     unsigned count = 0;
-    if (!host->text || !json_find(host->text, FIGURE_OPEN_CALLERS, &array))
+    if (!host_figure(host, FIGURE_OPEN_CALLERS, &array))
         return 0;
     const char *end = array.text + array.text_bytes;
     for (const char *at = array.text; count < OPEN_CALLER_COUNT_MAX;) {
@@ -151,7 +146,7 @@ struct open_caller *open_callers_collect(const struct host_asked *hosts, unsigne
             continue;
         }
         last->connection_count += callers[i].connection_count;
-        last->idle_ms = callers[i].idle_ms < last->idle_ms ? callers[i].idle_ms : last->idle_ms;
+        last->idle_ms = u64_min(last->idle_ms, callers[i].idle_ms);
     }
     return callers;
 }

@@ -49,7 +49,7 @@ static const struct host_asked *find_named(const struct host_asked *hosts, unsig
 static void take_unheard(const struct host_asked *hosts, unsigned host_count, struct host_asked *host)
 {
     struct json_field heard;
-    if (!host->text || !json_find(host->text, FIGURE_HEARD_MS, &heard) || heard.kind != JSON_NESTED)
+    if (!host_figure(host, FIGURE_HEARD_MS, &heard) || heard.kind != JSON_NESTED)
         return;
     memset(host->facts.unheard, 0xFF, sizeof host->facts.unheard);
     struct json_reader reader = json_reader_on(heard.text, heard.text_bytes);
@@ -66,8 +66,8 @@ void host_take_fence(struct host_asked *host)
 {
     struct json_field state;
     host->facts.is_waiting = host_says(host, FIGURE_FENCE, "waiting");
-    host->facts.is_fenced = host->text && json_find(host->text, FIGURE_FENCE, &state) && !host->facts.is_waiting &&
-                            !host_says(host, FIGURE_FENCE, "none");
+    host->facts.is_fenced =
+        host_figure(host, FIGURE_FENCE, &state) && !host->facts.is_waiting && !host_says(host, FIGURE_FENCE, "none");
 }
 
 void hosts_take_facts(struct host_asked *hosts, unsigned host_count)
@@ -79,11 +79,11 @@ void hosts_take_facts(struct host_asked *hosts, unsigned host_count)
         struct json_field shards;
         host->facts = (struct host_facts){
             .damaged_count = number_or_zero(host, FIGURE_DAMAGED),
-            .has_transfers = host->text && json_find(host->text, FIGURE_TRANSFERS, &transfers),
+            .has_transfers = host_figure(host, FIGURE_TRANSFERS, &transfers),
             .is_settled = number_or_zero(host, FIGURE_UPTIME_S) >= UNHEARD_MS / 1000,
         };
         host->facts.has_free_bytes = host_free_bytes(host, &host->facts.free_bytes);
-        host->facts.checks_data = host->text && json_find(host->text, FIGURE_REPAIR_SHARDS, &shards);
+        host->facts.checks_data = host_figure(host, FIGURE_REPAIR_SHARDS, &shards);
         if (host->facts.checks_data)
             host->facts.lacking_shards = shards;
         host_take_fence(host);

@@ -277,8 +277,7 @@ static bool can_be_rebuilt(const struct cluster_view *view, const struct host_as
 {
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
         const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
-        const bool is_member = !shard->has_current || config_member_index(&shard->current, &host->id) >= 0 ||
-                               (shard->has_pending && config_member_index(&shard->pending, &host->id) >= 0);
+        const bool is_member = !shard->has_current || shard_count_memberships(shard, &host->id) > 0;
         if (is_member && (health.read_spare_count < 0 || health.has_lost_values))
             return false;
     }
@@ -288,10 +287,8 @@ static bool can_be_rebuilt(const struct cluster_view *view, const struct host_as
 static void warn_of_fence(FILE *to, const struct cluster_view *view, const struct host_asked *host)
 {
     const char *id = host->id.text;
-    struct json_field figure;
     char why[FENCE_WHY_BYTES_MAX];
-    if (!host->text || !json_find(host->text, FIGURE_FENCE_WHY, &figure) ||
-        !json_get_string(&figure, why, sizeof why) || !why[0])
+    if (!host_text(host, FIGURE_FENCE_WHY, why, sizeof why) || !why[0])
         snprintf(why, sizeof why, "%s",
                  host->facts.is_fenced ? "see its log" : "in some shards, too few members have answered it");
     fprintf(to, "warning: %s is %s: ", id, host->facts.is_fenced ? "fenced" : "starting");

@@ -17,7 +17,7 @@ static bool has_quorum(const struct shards *shards, const struct proposal *propo
     const struct member *down = NULL;
     for (unsigned i = 0; i < base->member_count; i++) {
         const struct host_asked *host = hosts_find(proposal->hosts, proposal->host_count, &base->members[i].id);
-        if (host->is_up && host_id_equal(&host->hello.host, &host->id))
+        if (host_is_there(host))
             voters_add(&up, i);
         else
             down = &base->members[i];
@@ -44,20 +44,20 @@ static bool has_newcomer(const struct plan *plan)
 }
 
 static bool reach_each_other(const struct proposal *proposal, const struct host_asked *hosts, unsigned host_count,
-                             uint64_t age_ms_max, char why[PROPOSAL_PROBLEM_BYTES])
+                             char why[PROPOSAL_PROBLEM_BYTES])
 {
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         const struct plan *plan = &proposal->plans[i];
         const struct shard shard = {.current = plan->base, .pending = plan->wanted};
-        if (!has_newcomer(plan) && !reach_is_proven(&shard, voters_all(MEMBER_COUNT_MAX), hosts, host_count, age_ms_max,
-                                                    why, PROPOSAL_PROBLEM_BYTES))
+        if (!has_newcomer(plan) && !reach_is_proven(&shard, voters_all(MEMBER_COUNT_MAX), hosts, host_count,
+                                                    GREETING_INTERVAL_MS, why, PROPOSAL_PROBLEM_BYTES))
             return false;
     }
     return true;
 }
 
 /* The same, with a fresh status of the new members. True also if they cannot be asked: then nothing is known. */
-static bool reach_each_other_now(const struct admin *admin, const struct proposal *proposal, uint64_t age_ms_max,
+static bool reach_each_other_now(const struct admin *admin, const struct proposal *proposal,
                                  char why[PROPOSAL_PROBLEM_BYTES])
 {
     struct host_asked *hosts = calloc(proposal->host_count, sizeof *hosts);
@@ -68,7 +68,7 @@ static bool reach_each_other_now(const struct admin *admin, const struct proposa
             hosts[host_count++] = host_query(&seen->id, seen->address, DIRECT_AWAITED);
     }
     const bool is_asked = hosts && hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
-    const bool do_reach = !is_asked || reach_each_other(proposal, hosts, host_count, age_ms_max, why);
+    const bool do_reach = !is_asked || reach_each_other(proposal, hosts, host_count, why);
     hosts_free(hosts, host_count);
     return do_reach;
 }
@@ -81,12 +81,10 @@ void forecast_reach(const struct admin *admin, const struct shards *shards, cons
             return;
     char why[PROPOSAL_PROBLEM_BYTES];
     const uint64_t until_ns = admin_answer_ns(admin);
-    bool do_reach = reach_each_other(proposal, proposal->hosts, proposal->host_count, GREETING_INTERVAL_MS, why);
+    bool do_reach = reach_each_other(proposal, proposal->hosts, proposal->host_count, why);
     while (!do_reach && clock_now_ns() < until_ns) {
-        const uint64_t again_ns = clock_now_ns() + AGAIN_NS;
-        while (clock_now_ns() < again_ns)
-            handle_run(admin->client, again_ns);
-        do_reach = reach_each_other_now(admin, proposal, GREETING_INTERVAL_MS, why);
+        admin_pause(admin, AGAIN_NS);
+        do_reach = reach_each_other_now(admin, proposal, why);
     }
     if (!do_reach)
         problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s", why);

@@ -2,6 +2,7 @@
 
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
+#include "reconfig/cli/print.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -209,16 +210,27 @@ const struct host_asked *hosts_find(const struct host_asked *hosts, unsigned hos
 
 /* ---------------------------------------------------------------- reading a host's replies */
 
+bool host_figure(const struct host_asked *host, const char *path, struct json_field *figure)
+{
+    return host->text && json_find(host->text, path, figure);
+}
+
+bool host_text(const struct host_asked *host, const char *path, char *to, size_t room_bytes)
+{
+    struct json_field figure;
+    return host_figure(host, path, &figure) && json_get_string(&figure, to, room_bytes);
+}
+
 bool host_number(const struct host_asked *host, const char *path, uint64_t *number)
 {
     struct json_field figure;
-    return host->text && json_find(host->text, path, &figure) && json_get_count(&figure, number);
+    return host_figure(host, path, &figure) && json_get_count(&figure, number);
 }
 
 bool host_says(const struct host_asked *host, const char *path, const char *text)
 {
     struct json_field figure;
-    return host->text && json_find(host->text, path, &figure) && figure.text_bytes == strlen(text) &&
+    return host_figure(host, path, &figure) && figure.text_bytes == strlen(text) &&
            memcmp(figure.text, text, figure.text_bytes) == 0;
 }
 
@@ -246,6 +258,11 @@ enum role hosts_role(const struct host_asked *hosts, unsigned host_count)
     return role;
 }
 
+bool host_is_there(const struct host_asked *host)
+{
+    return host->is_up && host_id_equal(&host->hello.host, &host->id);
+}
+
 bool host_is_proved(const struct host_asked *host)
 {
     return host->proof.role != ROLE_OPEN && host_id_equal(&host->proof.host, &host->id);
@@ -253,26 +270,14 @@ bool host_is_proved(const struct host_asked *host)
 
 bool host_key(const struct host_asked *host, struct public_key *key)
 {
-    struct json_field figure;
     char text[PUBLIC_KEY_TEXT_BYTES];
-    return host->text && json_find(host->text, FIGURE_SECURITY_KEY, &figure) &&
-           json_get_string(&figure, text, sizeof text) && public_key_parse(text, key);
+    return host_text(host, FIGURE_SECURITY_KEY, text, sizeof text) && public_key_parse(text, key);
 }
 
 bool host_genesis(const struct host_asked *host, struct config_id *digest)
 {
-    static const char DIGITS[] = "0123456789abcdef";
-    struct json_field figure;
-    if (!host->text || !json_find(host->text, FIGURE_GENESIS, &figure) || figure.text_bytes != 2 * sizeof digest->bytes)
-        return false;
-    *digest = (struct config_id){0};
-    for (size_t i = 0; i < figure.text_bytes; i++) {
-        const char *digit = strchr(DIGITS, figure.text[i]);
-        if (!digit)
-            return false;
-        digest->bytes[i / 2] = (uint8_t)(digest->bytes[i / 2] << 4 | (digit - DIGITS));
-    }
-    return true;
+    char text[2 * sizeof digest->bytes + 1];
+    return host_text(host, FIGURE_GENESIS, text, sizeof text) && hex_parse(text, digest->bytes, sizeof digest->bytes);
 }
 
 bool host_is_foreign(const struct host_asked *host, struct config_id cluster)

@@ -57,7 +57,10 @@ bool host_probe_add(struct host_asked *host, const struct config *config) MUST_U
 
 /** The host with this id, or NULL. */
 const struct host_asked *hosts_find(const struct host_asked *hosts, unsigned host_count, const struct host_id *id);
-/** Look up a number in the host's status by its path (core/figures.h); false if it is missing. */
+/** Look up a figure in the host's status by its path (core/figures.h); false if it is missing. */
+bool host_figure(const struct host_asked *host, const char *path, struct json_field *figure);
+/** The same for a string, which must fit, and for a number. */
+bool host_text(const struct host_asked *host, const char *path, char *to, size_t room_bytes);
 bool host_number(const struct host_asked *host, const char *path, uint64_t *number);
 /** Whether the figure at `path` equals `text`. Booleans compare as "true" and "false". */
 bool host_says(const struct host_asked *host, const char *path, const char *text);
@@ -66,6 +69,8 @@ enum areg_error hosts_merge_lists(const struct host_asked *hosts, unsigned host_
                                   struct allow_list **list) MUST_USE;
 /** The strongest role that a host has granted to our key; ROLE_OPEN if no sealed connection was made. */
 enum role hosts_role(const struct host_asked *hosts, unsigned host_count);
+/** Whether the host at this address has answered, and is `host->id`. */
+bool host_is_there(const struct host_asked *host);
 /** Whether the handshake has shown that the host at this address is `host->id`. */
 bool host_is_proved(const struct host_asked *host);
 /** The key that the host reports as its present one; false if it reports none. */

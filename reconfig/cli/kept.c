@@ -1,12 +1,12 @@
 #include "reconfig/cli/kept.h"
 
 #include "core/text/units.h"
+#include "reconfig/cli/print.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -39,62 +39,37 @@ static void make_folders(const char *path)
     }
 }
 
-static void configs_name(const struct admin *admin, char name[64])
+static bool configs_path(const struct admin *admin, char path[PATH_MAX])
 {
-    char digest[CONFIG_ID_TEXT_BYTES];
-    snprintf(name, 64, "%s.configs", config_id_print(admin->cluster->digest, digest));
+    char name[CONFIG_ID_TEXT_BYTES + sizeof ".configs"];
+    config_id_print(admin->cluster->digest, name);
+    text_append(name, sizeof name, ".configs");
+    return kept_path(admin, name, path);
+}
+
+static bool plan_path(const struct admin *admin, const char *id, char path[PATH_MAX], char why[KEPT_WHY_BYTES])
+{
+    snprintf(why, KEPT_WHY_BYTES, "no home directory; give --plans DIR");
+    return kept_path(admin, id, path);
 }
 
 /* ---------------------------------------------------------------- plans as text */
 
-static bool parse_hex(const char *text, uint8_t *to, size_t bytes)
-{
-    static const char digits[] = "0123456789abcdef";
-    if (strlen(text) != 2 * bytes)
-        return false;
-    for (size_t i = 0; i < bytes; i++) {
-        const char *high = strchr(digits, text[2 * i]);
-        const char *low = strchr(digits, text[2 * i + 1]);
-        if (!high || !low)
-            return false;
-        to[i] = (uint8_t)((high - digits) << 4 | (low - digits));
-    }
-    return true;
-}
-
-struct kept_text {
-    char *at;
-    size_t used_bytes;
-    size_t room_bytes;
-};
-
-static void add(struct kept_text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static void add(struct kept_text *text, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    const int bytes = vsnprintf(text->at + text->used_bytes, text->room_bytes - text->used_bytes, format, arguments);
-    va_end(arguments);
-    const size_t used_bytes = text->used_bytes + (size_t)bytes;
-    text->used_bytes = used_bytes < text->room_bytes ? used_bytes : text->room_bytes - 1;
-}
-
 enum areg_error kept_plan_print(const struct kept_plan *plan, char *to, size_t room_bytes)
 {
-    struct kept_text text = {.at = to, .room_bytes = room_bytes};
     char id[CONFIG_ID_TEXT_BYTES];
-    add(&text, "areg-plan 1\ncluster %s\n", config_id_print(plan->cluster, id));
+    snprintf(to, room_bytes, "areg-plan 1\ncluster %s\n", config_id_print(plan->cluster, id));
     if (plan->pool[0])
-        add(&text, "pool %s\n", plan->pool);
+        text_append(to, room_bytes, "pool %s\n", plan->pool);
     if (plan->is_forced)
-        add(&text, "force\n");
+        text_append(to, room_bytes, "force\n");
     for (unsigned i = 0; i < plan->word_count; i++)
-        add(&text, "word %s\n", plan->words[i]);
+        text_append(to, room_bytes, "word %s\n", plan->words[i]);
     for (unsigned i = 0; i < plan->base_count; i++)
-        add(&text, "base %" PRIu32 " %" PRIu32 " %s\n", plan->bases[i].shard, plan->bases[i].index,
-            config_id_print(plan->bases[i].id, id));
-    add(&text, "end\n");
-    return text.used_bytes + 1 < room_bytes ? AREG_OK : AREG_ETOOBIG;
+        text_append(to, room_bytes, "base %" PRIu32 " %" PRIu32 " %s\n", plan->bases[i].shard, plan->bases[i].index,
+                    config_id_print(plan->bases[i].id, id));
+    text_append(to, room_bytes, "end\n");
+    return strlen(to) + 1 < room_bytes ? AREG_OK : AREG_ETOOBIG;
 }
 
 static bool parse_base(char *text, struct kept_base *base)
@@ -110,7 +85,7 @@ static bool parse_base(char *text, struct kept_base *base)
         return false;
     base->shard = (uint32_t)shard;
     base->index = (uint32_t)index;
-    return parse_hex(id_text, base->id.bytes, sizeof base->id.bytes);
+    return hex_parse(id_text, base->id.bytes, sizeof base->id.bytes);
 }
 
 /* `line` has no newline. */
@@ -121,7 +96,7 @@ static bool parse_line(char *line, struct kept_plan *plan)
     if (space)
         *space = 0;
     if (strcmp(line, "cluster") == 0)
-        return parse_hex(rest, plan->cluster.bytes, sizeof plan->cluster.bytes);
+        return hex_parse(rest, plan->cluster.bytes, sizeof plan->cluster.bytes);
     if (strcmp(line, "force") == 0) {
         plan->is_forced = true;
     } else if (strcmp(line, "pool") == 0) {
@@ -189,10 +164,8 @@ enum areg_error kept_plan_write(const struct admin *admin, const char *id, const
                                 char why[KEPT_WHY_BYTES])
 {
     char path[PATH_MAX];
-    if (!kept_path(admin, id, path)) {
-        snprintf(why, KEPT_WHY_BYTES, "no home directory; give --plans DIR");
+    if (!plan_path(admin, id, path, why))
         return AREG_EIO;
-    }
     char *text = malloc(KEPT_PLAN_BYTES_MAX);
     enum areg_error error = text ? kept_plan_print(plan, text, KEPT_PLAN_BYTES_MAX) : AREG_ENOMEM;
     if (error)
@@ -203,29 +176,20 @@ enum areg_error kept_plan_write(const struct admin *admin, const char *id, const
     return error;
 }
 
-/* Read a whole file as a string. A file above KEPT_PLAN_BYTES_MAX cannot be a plan. */
-static enum areg_error read_file(const char *path, char **text, char why[KEPT_WHY_BYTES])
+/* Read a whole file as a string. A file above KEPT_PLAN_BYTES_MAX cannot be a plan. AREG_EIO sets errno. */
+static enum areg_error read_file(const char *path, char text[KEPT_PLAN_BYTES_MAX + 1])
 {
-    *text = NULL;
     FILE *file = fopen(path, "re");
-    if (!file) {
-        const enum areg_error error = errno == ENOENT ? AREG_ENOTFOUND : AREG_EIO;
-        snprintf(why, KEPT_WHY_BYTES, "%.400s: %s", path, strerror(errno));
-        return error;
-    }
-    char *read_text = malloc(KEPT_PLAN_BYTES_MAX + 1);
-    const size_t bytes = read_text ? fread(read_text, 1, KEPT_PLAN_BYTES_MAX + 1, file) : 0;
-    enum areg_error error = !read_text ? AREG_ENOMEM : ferror(file) ? AREG_EIO : AREG_OK;
-    if (!error && (bytes > KEPT_PLAN_BYTES_MAX || memchr(read_text, 0, bytes)))
-        error = AREG_EINVAL;
+    if (!file)
+        return errno == ENOENT ? AREG_ENOTFOUND : AREG_EIO;
+    const size_t bytes = fread(text, 1, KEPT_PLAN_BYTES_MAX + 1, file);
+    const bool has_failed = ferror(file);
     fclose(file);
-    if (error) {
-        free(read_text);
-        snprintf(why, KEPT_WHY_BYTES, "%.400s: %s", path, error == AREG_EINVAL ? "not a plan" : strerror(errno));
-        return error;
-    }
-    read_text[bytes] = 0;
-    *text = read_text;
+    if (has_failed)
+        return AREG_EIO;
+    if (bytes > KEPT_PLAN_BYTES_MAX || memchr(text, 0, bytes))
+        return AREG_EINVAL;
+    text[bytes] = 0;
     return AREG_OK;
 }
 
@@ -233,18 +197,15 @@ enum areg_error kept_plan_read(const struct admin *admin, const char *id, struct
                                char why[KEPT_WHY_BYTES])
 {
     char path[PATH_MAX];
-    char *text;
     *plan = (struct kept_plan){0};
-    if (!kept_path(admin, id, path)) {
-        snprintf(why, KEPT_WHY_BYTES, "no home directory; give --plans DIR");
+    if (!plan_path(admin, id, path, why))
         return AREG_EIO;
-    }
-    enum areg_error error = read_file(path, &text, why);
-    if (error)
-        return error;
-    error = kept_plan_parse(text, plan);
+    char *text = malloc(KEPT_PLAN_BYTES_MAX + 1);
+    enum areg_error error = text ? read_file(path, text) : AREG_ENOMEM;
+    if (!error)
+        error = kept_plan_parse(text, plan);
     if (error) {
-        snprintf(why, KEPT_WHY_BYTES, "%.400s: %s", path, error == AREG_EINVAL ? "not a plan" : "out of memory");
+        snprintf(why, KEPT_WHY_BYTES, "%.400s: %s", path, error == AREG_EINVAL ? "not a plan" : strerror(errno));
         free(text);
         return error;
     }
@@ -256,10 +217,8 @@ enum areg_error kept_plan_read(const struct admin *admin, const char *id, struct
 
 void kept_configs_each(const struct admin *admin, kept_config_fn *each, void *arg)
 {
-    char name[64];
     char path[PATH_MAX];
-    configs_name(admin, name);
-    FILE *file = kept_path(admin, name, path) ? fopen(path, "re") : NULL;
+    FILE *file = configs_path(admin, path) ? fopen(path, "re") : NULL;
     if (!file)
         return;
     enum { LINE_BYTES_MAX = 2 * CONFIG_ENCODED_BYTES_MAX + 2 };
@@ -270,7 +229,7 @@ void kept_configs_each(const struct admin *admin, kept_config_fn *each, void *ar
         line[strcspn(line, "\n")] = 0;
         const size_t bytes = strlen(line) / 2;
         struct config config;
-        if (bytes <= sizeof encoded && parse_hex(line, encoded, bytes) &&
+        if (bytes <= sizeof encoded && hex_parse(line, encoded, bytes) &&
             config_decode(slice_borrow(encoded, bytes), &config) == AREG_OK)
             goes_on = each(&config, arg);
     }
@@ -298,7 +257,7 @@ static bool see_config(const struct config *config, void *arg)
 }
 
 /* Append the line with a single write(), because two programs may append at the same time. */
-static void append_config(int fd, struct config config)
+static void append_config(const char *path, struct config config)
 {
     uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
     char line[2 * CONFIG_ENCODED_BYTES_MAX + 2];
@@ -306,37 +265,26 @@ static void append_config(int fd, struct config config)
     for (size_t i = 0; i < bytes; i++)
         snprintf(line + 2 * i, 3, "%02x", encoded[i]);
     line[2 * bytes] = '\n';
-    const ssize_t written = write(fd, line, 2 * bytes + 1);
-    (void)written; /* readers skip a truncated line */
+    make_folders(path);
+    const int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return;
+    (void)!write(fd, line, 2 * bytes + 1); /* readers skip a truncated line */
+    close(fd);
 }
 
 void kept_configs_add(const struct admin *admin, const struct shards *shards)
 {
     struct seen seen = {.shards = shards};
-    kept_configs_each(admin, see_config, &seen);
-    char name[64];
     char path[PATH_MAX];
-    configs_name(admin, name);
-    int fd = -1;
+    if (!configs_path(admin, path))
+        return;
+    kept_configs_each(admin, see_config, &seen);
     for (unsigned i = 0; i < shards->count; i++) {
         const struct shard *shard = &shards->at[i];
-        const bool adds_current = shard->has_current && shard->current.index > 0 && !seen.current[i];
-        const bool adds_pending = shard->has_pending && !seen.pending[i];
-        if (!adds_current && !adds_pending)
-            continue;
-        if (fd < 0) {
-            if (!kept_path(admin, name, path))
-                return;
-            make_folders(path);
-            fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
-            if (fd < 0)
-                return;
-        }
-        if (adds_current)
-            append_config(fd, shard->current);
-        if (adds_pending)
-            append_config(fd, shard->pending);
+        if (shard->has_current && shard->current.index > 0 && !seen.current[i])
+            append_config(path, shard->current);
+        if (shard->has_pending && !seen.pending[i])
+            append_config(path, shard->pending);
     }
-    if (fd >= 0)
-        close(fd);
 }

@@ -1,6 +1,8 @@
 #include "reconfig/cli/lack.h"
 
+#include "core/minmax.h"
 #include "core/text/units.h"
+#include "reconfig/cli/print.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -23,7 +25,7 @@ void lack_add(struct lack *sum, struct lack more)
     sum->is_catching_up |= more.is_catching_up;
     sum->is_behind |= more.is_behind;
     sum->missing_count += more.missing_count;
-    sum->missing_s = more.missing_s > sum->missing_s ? more.missing_s : sum->missing_s;
+    sum->missing_s = u64_max(sum->missing_s, more.missing_s);
     sum->damaged_count += more.damaged_count;
     sum->bad_record_count += more.bad_record_count;
     sum->lost_count += more.lost_count;
@@ -33,12 +35,10 @@ const char *lack_print(struct lack lack, char text[LACK_TEXT_BYTES])
 {
     static const char *const names[] = {"damaged", "missing", "with a corrupt record", "lost"};
     const uint64_t counts[] = {lack.damaged_count, lack.missing_count, lack.bad_record_count, lack.lost_count};
-    size_t used_bytes = 0;
-    snprintf(text, LACK_TEXT_BYTES, "nothing");
+    snprintf(text, LACK_TEXT_BYTES, "%s", lack_count(lack) + lack.lost_count > 0 ? "" : "nothing");
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++)
         if (counts[i] > 0)
-            used_bytes += (size_t)snprintf(text + used_bytes, LACK_TEXT_BYTES - used_bytes, "%s%" PRIu64 " %s",
-                                           used_bytes > 0 ? ", " : "", counts[i], names[i]);
+            text_append(text, LACK_TEXT_BYTES, "%s%" PRIu64 " %s", text[0] ? ", " : "", counts[i], names[i]);
     return text;
 }
 
@@ -131,7 +131,7 @@ struct lack lack_in_all(const struct host_asked *host)
 struct json_reader lacking_key_reader_on(const struct host_asked *host)
 {
     struct json_field keys;
-    const bool is_there = host->text && json_find(host->text, FIGURE_REPAIR_KEYS, &keys) && keys.kind == JSON_NESTED;
+    const bool is_there = host_figure(host, FIGURE_REPAIR_KEYS, &keys) && keys.kind == JSON_NESTED;
     return is_there ? json_reader_on(keys.text, keys.text_bytes) : json_reader_on("", 0);
 }
 

@@ -1,11 +1,11 @@
 #include "reconfig/cli/measure.h"
 
 #include "client/lib/handle.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "reconfig/plan/plan.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 /* The interval between queries. Each query gives one round-trip sample for each host. */
 #define TURN_NS UINT64_C(500000000)
@@ -58,34 +58,20 @@ void measure_rates(const struct host_counts *before, const struct host_counts *a
 
 /* ---------------------------------------------------------------- asking */
 
+/* The counters of the pool's hosts at one moment. */
+struct reading {
+    uint64_t time_ns;
+    unsigned count;
+    struct host_counts at[DEALER_COUNT_MAX];
+};
+
 struct measuring {
     struct admin *admin;
     const struct shards *shards;
-    struct code code;
-    unsigned host_count;
-    struct host_counts *before;
-    struct host_counts *after;
-    uint64_t before_ns;
-    uint64_t after_ns;
     struct measured *measured;
     unsigned round_trip_count;
     uint32_t round_trips_us[ROUND_TRIP_COUNT_MAX]; /* later samples are dropped */
 };
-
-static bool is_in_pool(const struct shards *shards, const struct host_id *id)
-{
-    for (unsigned i = 0; i < shards->count; i++)
-        if (shards->at[i].is_selected && shards->at[i].has_current &&
-            config_member_index(&shards->at[i].current, id) >= 0)
-            return true;
-    return false;
-}
-
-static void note_round_trip(struct measuring *measuring, const struct host_asked *host)
-{
-    if (measuring->round_trip_count < ROUND_TRIP_COUNT_MAX)
-        measuring->round_trips_us[measuring->round_trip_count++] = host->round_trip_us;
-}
 
 static int compare(const void *a, const void *b)
 {
@@ -113,9 +99,10 @@ static void note_machines(struct measuring *measuring, const struct host_asked *
     for (unsigned i = 0; i < host_count; i++) {
         uint64_t median_us;
         uint64_t longest_us;
-        if (!is_in_pool(measuring->shards, &hosts[i].id) || !hosts[i].is_up)
+        if (!shards_select_host(measuring->shards, &hosts[i].id) || !hosts[i].is_up)
             continue;
-        note_round_trip(measuring, &hosts[i]);
+        if (measuring->round_trip_count < ROUND_TRIP_COUNT_MAX)
+            measuring->round_trips_us[measuring->round_trip_count++] = hosts[i].round_trip_us;
         if (!host_number(&hosts[i], FIGURE_COMMIT_P50_US, &median_us) ||
             !host_number(&hosts[i], FIGURE_COMMIT_P99_US, &longest_us) || longest_us == 0 || median_us > longest_us ||
             longest_us > COMMIT_US_MAX)
@@ -138,73 +125,47 @@ static void note_registers(const struct measuring *measuring, const struct host_
         const struct shard *shard = &measuring->shards->at[i];
         if (!shard->is_selected)
             continue;
-        const double count = shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
-        const double fragment_bytes = shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES);
-        register_count += count > 0 ? count : 0;
-        bytes += fragment_bytes > 0 ? fragment_bytes * shard->current.code.k : 0;
+        register_count += shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
+        bytes += shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * shard->current.code.k;
     }
     measuring->measured->register_count =
         (uint64_t)(register_count < REGISTER_COUNT_MAX ? register_count + 0.5 : REGISTER_COUNT_MAX);
-    if (measuring->measured->value_bytes == 0 && register_count >= 1)
-        measuring->measured->value_bytes = value_bytes_of(bytes / register_count);
+    measuring->measured->value_bytes = register_count >= 1 ? value_bytes_of(bytes / register_count) : 0;
 }
 
 /* Ask all hosts once. */
-static bool take_turn(struct measuring *measuring, enum exit_code *code)
+static enum exit_code take_turn(struct measuring *measuring, struct reading *reading)
 {
     struct host_asked *hosts;
     unsigned host_count;
-    if (!shards_ask_hosts(measuring->admin, measuring->shards, admin_answer_ns(measuring->admin), &hosts, &host_count,
-                          code))
-        return false;
-    const bool is_first = measuring->before == NULL;
-    struct host_counts *counts = calloc(host_count + 1, sizeof *counts);
-    unsigned count = 0;
-    for (unsigned i = 0; i < host_count && counts; i++)
-        if (is_in_pool(measuring->shards, &hosts[i].id))
-            counts[count++] = host_counts_of(&hosts[i]);
-    free(measuring->after);
-    measuring->after = NULL;
-    *(is_first ? &measuring->before : &measuring->after) = counts;
-    *(is_first ? &measuring->before_ns : &measuring->after_ns) = clock_now_ns();
-    measuring->host_count = count;
+    const enum exit_code code =
+        shards_ask_hosts(measuring->admin, measuring->shards, admin_answer_ns(measuring->admin), &hosts, &host_count);
+    if (code)
+        return code;
+    *reading = (struct reading){.time_ns = clock_now_ns()};
+    for (unsigned i = 0; i < host_count; i++)
+        if (shards_select_host(measuring->shards, &hosts[i].id))
+            reading->at[reading->count++] = host_counts_of(&hosts[i]);
     note_machines(measuring, hosts, host_count);
     note_registers(measuring, hosts, host_count);
     hosts_free(hosts, host_count);
-    if (!counts)
-        *code = call_fail(measuring->admin->call, EXIT_CODE_ERROR, "out of memory");
-    return counts != NULL;
+    return EXIT_CODE_OK;
 }
 
-static void rest_until(uint64_t until_ns)
-{
-    const struct timespec until = {.tv_sec = (time_t)(until_ns / UINT64_C(1000000000)),
-                                   .tv_nsec = (long)(until_ns % UINT64_C(1000000000))};
-    while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, NULL) != 0)
-        continue;
-}
-
-bool measure(struct admin *admin, const struct shards *shards, uint64_t window_ns, struct measured *measured,
-             enum exit_code *code)
+enum exit_code measure(struct admin *admin, const struct shards *shards, struct code code, uint64_t window_ns,
+                       struct measured *measured)
 {
     struct measuring measuring = {.admin = admin, .shards = shards, .measured = measured};
+    struct reading before = {0};
     *measured = (struct measured){0};
-    for (unsigned i = shards->count; i-- > 0;)
-        if (shards->at[i].is_selected && shards->at[i].has_current)
-            measuring.code = shards->at[i].current.code;
-    bool goes_on = take_turn(&measuring, code);
-    const uint64_t end_ns = measuring.before_ns + window_ns;
-    while (goes_on && window_ns > 0 && measuring.after_ns < end_ns) {
-        const uint64_t next_ns = clock_now_ns() + TURN_NS;
-        rest_until(next_ns < end_ns ? next_ns : end_ns);
-        measured->value_bytes = 0;
-        goes_on = take_turn(&measuring, code);
+    enum exit_code outcome = take_turn(&measuring, &before);
+    struct reading after = before;
+    const uint64_t end_ns = before.time_ns + window_ns;
+    while (!outcome && after.time_ns < end_ns) {
+        admin_pause(admin, u64_min(TURN_NS, end_ns - after.time_ns));
+        outcome = take_turn(&measuring, &after);
     }
-    if (goes_on && measuring.after)
-        measure_rates(measuring.before, measuring.after, measuring.host_count,
-                      (double)(measuring.after_ns - measuring.before_ns) / 1e9, measuring.code, measured);
+    measure_rates(before.at, after.at, after.count, (double)(after.time_ns - before.time_ns) / 1e9, code, measured);
     settle_round_trips(&measuring);
-    free(measuring.before);
-    free(measuring.after);
-    return goes_on;
+    return outcome;
 }

@@ -37,11 +37,8 @@ struct host_counts host_counts_of(const struct host_asked *host);
 void measure_rates(const struct host_counts *before, const struct host_counts *after, unsigned host_count,
                    double seconds, struct code code, struct measured *measured);
 
-/**
- * Measure the hosts of the selected shards for `window_ns`. With 0 they are queried once, which gives no rates. On
- * failure, prints the error and returns false.
- */
-bool measure(struct admin *admin, const struct shards *shards, uint64_t window_ns, struct measured *measured,
-             enum exit_code *code) MUST_USE;
+/** Measure the hosts of the selected shards, which have this code. A window of 0 gives no rates. */
+enum exit_code measure(struct admin *admin, const struct shards *shards, struct code code, uint64_t window_ns,
+                       struct measured *measured) MUST_USE;
 
 #endif

@@ -130,7 +130,7 @@ struct inquiry {
 static bool keeps_history(const struct host_asked *host, struct config_id cluster)
 {
     uint64_t count_max;
-    return host_number(host, FIGURE_HISTORY_MAX, &count_max) && host_id_equal(&host->hello.host, &host->id) &&
+    return host_number(host, FIGURE_HISTORY_MAX, &count_max) && host_is_there(host) &&
            !host_is_foreign(host, cluster) && !host->facts.is_fenced && !host->facts.is_waiting;
 }
 
@@ -318,14 +318,11 @@ static enum areg_error gather(struct past *past, const struct admin *admin)
     return error;
 }
 
-bool past_gather(struct past *past, const struct admin *admin, const struct shards *shards, enum exit_code *code)
+enum exit_code past_gather(struct past *past, const struct admin *admin, const struct shards *shards)
 {
     const enum areg_error error = past_init(past, admin, shards) ? gather(past, admin) : AREG_ENOMEM;
-    if (!error)
-        return true;
-    past_fini(past);
-    *code = call_fail_error(admin->call, error, "cannot read the history: %s", areg_strerror(error));
-    return false;
+    return error ? call_fail_error(admin->call, error, "cannot read the history: %s", areg_strerror(error))
+                 : EXIT_CODE_OK;
 }
 
 /* ---------------------------------------------------------------- handing over */

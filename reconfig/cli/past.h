@@ -25,9 +25,8 @@ struct past {
 /** Begin with what this machine knows. `shards` is borrowed until past_fini(). False: out of memory. */
 bool past_init(struct past *past, const struct admin *admin, const struct shards *shards) MUST_USE;
 void past_fini(struct past *past);
-/** past_init(), and add what the members know that answer. On a local failure, prints the error and returns false. */
-bool past_gather(struct past *past, const struct admin *admin, const struct shards *shards,
-                 enum exit_code *code) MUST_USE;
+/** past_init(), and add what the members know that answer. Call past_fini() in any case. */
+enum exit_code past_gather(struct past *past, const struct admin *admin, const struct shards *shards) MUST_USE;
 
 /** The configuration before the shard's current one; false if it is unknown. */
 bool past_parent(const struct past *past, const struct admin *admin, uint32_t shard, struct config *parent) MUST_USE;

@@ -3,6 +3,7 @@
 #include "core/text/json.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <string.h>
 #include <time.h>
 
@@ -23,6 +24,37 @@ void print_config(FILE *to, const struct config *config)
     print_members(to, config, voters_all(config->member_count), " ");
     if (config->is_decided)
         fputs(" (decided pool)", to);
+}
+
+void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last)
+{
+    fprintf(to, "pool %s, shard%s %u", pool, last > first ? "s" : "", first);
+    if (last > first)
+        fprintf(to, "..%u", last);
+}
+
+void text_append(char *to, size_t room_bytes, const char *format, ...)
+{
+    const size_t used_bytes = strlen(to);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(to + used_bytes, room_bytes - used_bytes, format, arguments);
+    va_end(arguments);
+}
+
+bool hex_parse(const char *text, uint8_t *to, size_t bytes)
+{
+    static const char digits[] = "0123456789abcdef";
+    if (strlen(text) != 2 * bytes)
+        return false;
+    for (size_t i = 0; i < bytes; i++) {
+        const char *high = strchr(digits, text[2 * i]);
+        const char *low = strchr(digits, text[2 * i + 1]);
+        if (!high || !low)
+            return false;
+        to[i] = (uint8_t)((high - digits) << 4 | (low - digits));
+    }
+    return true;
 }
 
 static bool is_printable(unsigned char byte, bool is_in_utf8)
@@ -62,6 +94,10 @@ void print_config_json(FILE *to, const struct config *config)
     char id[CONFIG_ID_TEXT_BYTES];
     char code[CODE_TEXT_BYTES];
     char time_text[TIME_TEXT_BYTES];
+    if (!config) {
+        fputs("null", to);
+        return;
+    }
     fprintf(to, "{\"index\":%" PRIu32 ",\"id\":\"%s\",\"code\":\"%s\",\"n\":%u,\"k\":%u,\"delta\":%u,\"tolerance\":%u",
             config->index, config_id_print(config->id, id), code_print(config->code, code), config->code.n,
             config->code.k, config->delta, code_tolerance(config->code));

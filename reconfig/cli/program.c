@@ -2,6 +2,7 @@
 
 #include "core/os/clock.h"
 #include "core/text/suggest.h"
+#include "core/text/units.h"
 #include "net/socket/keyring.h"
 
 #include <string.h>
@@ -25,7 +26,7 @@ void admin_pause(const struct admin *admin, uint64_t pause_ns)
         handle_run(admin->client, until_ns);
 }
 
-static bool find_pool(struct admin *admin, enum exit_code *code)
+static enum exit_code find_pool(struct admin *admin)
 {
     const char *names[POOL_COUNT_MAX + 1] = {0};
     for (unsigned i = 0; i < admin->cluster->pool_count; i++) {
@@ -34,52 +35,50 @@ static bool find_pool(struct admin *admin, enum exit_code *code)
             admin->pool = &admin->cluster->pools[i];
     }
     if (!admin->pool_name || admin->pool)
-        return true;
+        return EXIT_CODE_OK;
     const char *near = text_suggest(admin->pool_name, names);
-    *code = call_fail(admin->call, EXIT_CODE_NOT_FOUND,
-                      near ? "there is no pool %s (did you mean %s?)" : "there is no pool %s", admin->pool_name, near);
-    return false;
+    return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
+                     near ? "there is no pool %s (did you mean %s?)" : "there is no pool %s", admin->pool_name, near);
 }
 
-bool admin_open(struct admin *admin, enum exit_code *code)
+enum exit_code admin_open(struct admin *admin)
 {
-    if (!call_open(admin->call, &admin->client, code))
-        return false;
+    enum exit_code code = EXIT_CODE_OK;
+    if (admin->client || !call_open(admin->call, &admin->client, &code))
+        return code;
     admin->cluster = handle_await_cluster(admin->client, admin_deadline_ns(admin));
-    if (!admin->cluster) {
-        const enum areg_error error = handle_no_cluster(admin->client);
-        *code = call_fail_error(admin->call, error, "%s: %s",
-                                error == AREG_EACCES ? "access denied" : "the cluster cannot be reached",
-                                areg_detail(admin->client));
-    }
-    if (admin->cluster && find_pool(admin, code))
-        return true;
-    admin_close(admin);
-    return false;
+    if (admin->cluster)
+        return find_pool(admin);
+    const enum areg_error error = handle_no_cluster(admin->client);
+    return call_fail_error(admin->call, error, "%s: %s",
+                           error == AREG_EACCES ? "access denied" : "the cluster cannot be reached",
+                           areg_detail(admin->client));
 }
 
-bool admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX], enum exit_code *code)
+enum exit_code admin_fail(const struct admin *admin, enum areg_error error)
+{
+    return error ? call_fail_error(admin->call, error, "%s", areg_strerror(error)) : EXIT_CODE_OK;
+}
+
+enum exit_code admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX])
 {
     for (unsigned i = 0; i < admin->call->word_count; i++)
-        if (!host_id_parse(admin->call->words[i], &ids[i])) {
-            *code = call_fail_usage(admin->call, "\"%s\" is not a valid host id", admin->call->words[i]);
-            return false;
-        }
-    return true;
+        if (!host_id_parse(admin->call->words[i], &ids[i]))
+            return call_fail_usage(admin->call, "\"%s\" is not a valid host id", admin->call->words[i]);
+    return EXIT_CODE_OK;
 }
 
-bool admin_check_role(const struct admin *admin, enum role role, enum exit_code *code)
+enum areg_error rate_parse(const char *text, uint64_t *bytes_per_s)
 {
-    if (role == ROLE_OPEN)
-        *code = call_fail(admin->call, EXIT_CODE_DENIED,
-                          "access denied: this command needs an admin's key; give --secret FILE, and seeds with a "
-                          "host's key (tcp://HOST:PORT/KEY)");
-    else if (role < ROLE_ADMIN)
-        *code = call_fail(admin->call, EXIT_CODE_DENIED,
-                          "access denied: your key has the role %s, and this command needs the role admin; give "
-                          "an admin's key with --secret FILE",
-                          role_name(role));
-    return role >= ROLE_ADMIN;
+    *bytes_per_s = 0;
+    return strcmp(text, "none") == 0 ? AREG_OK : units_parse_rate(text, bytes_per_s);
+}
+
+enum exit_code admin_parse_rate(const struct admin *admin, const char *name, const char *text, uint64_t *bytes_per_s)
+{
+    if (!text || rate_parse(text, bytes_per_s) == AREG_OK)
+        return EXIT_CODE_OK;
+    return call_fail_usage(admin->call, "%s takes a rate like \"20 MiB/s\", or none, not \"%s\"", name, text);
 }
 
 bool admin_own_key(const struct admin *admin, struct public_key *key)
@@ -91,10 +90,4 @@ bool admin_own_key(const struct admin *admin, struct public_key *key)
     *key = own.public;
     key_pair_wipe(&own);
     return true;
-}
-
-void admin_close(struct admin *admin)
-{
-    areg_close(admin->client);
-    admin->client = NULL;
 }

@@ -1,27 +1,13 @@
-/* The state that the commands of areg-reconfig share: the connection to the cluster, and the selected pool. */
+/*
+ * The state that the commands of areg-reconfig share: the connection to the cluster, and the selected pool.
+ *
+ * In this folder, a function that takes a struct admin and returns an exit code has printed its error.
+ */
 #ifndef RECONFIG_CLI_PROGRAM_H
 #define RECONFIG_CLI_PROGRAM_H
 
 #include "client/cli/program.h"
 #include "client/lib/handle.h"
-
-extern const struct command command_advise;
-extern const struct command command_allow;
-extern const struct command command_apply;
-extern const struct command command_history;
-extern const struct command command_keygen;
-extern const struct command command_ok_to_stop;
-extern const struct command command_pause;
-extern const struct command command_plan;
-extern const struct command command_progress;
-extern const struct command command_repair;
-extern const struct command command_resume;
-extern const struct command command_scrub;
-extern const struct command command_secure;
-extern const struct command command_seeds;
-extern const struct command command_status;
-extern const struct command command_throttle;
-extern const struct command command_undo;
 
 enum {
     /* Enough for the longest change: three words for each host, two for the code and two for delta. */
@@ -35,19 +21,22 @@ struct admin {
     struct call *call;
     const char *pool_name;      /* of --pool */
     const char *plans;          /* of --plans */
-    struct areg_client *client; /* NULL before admin_open() */
+    struct areg_client *client; /* NULL before admin_open(); main() closes it */
     const struct cluster *cluster;
     const struct pool *pool; /* NULL: all */
 };
 
-/** Open the handle, fetch the cluster's description, and look up --pool. False: exit with `*code`. */
-bool admin_open(struct admin *admin, enum exit_code *code);
-void admin_close(struct admin *admin);
-/** Parse the command's words as host ids. If one is none, print the reason and return false. */
-bool admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX],
-                       enum exit_code *code) MUST_USE;
-/** Check that `role`, which the hosts grant to our key, is an admin's. If not, print the reason and return false. */
-bool admin_check_role(const struct admin *admin, enum role role, enum exit_code *code) MUST_USE;
+/** Open the handle, fetch the cluster's description, and look up --pool. Further calls do nothing. */
+enum exit_code admin_open(struct admin *admin) MUST_USE;
+/** Print an error that needs no explanation, such as a lack of memory. AREG_OK is none. */
+enum exit_code admin_fail(const struct admin *admin, enum areg_error error);
+/** Parse the command's words as host ids. */
+enum exit_code admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX]) MUST_USE;
+/** Parse the value of the flag or command `name` as a rate; NULL leaves `*bytes_per_s` as it is. */
+enum exit_code admin_parse_rate(const struct admin *admin, const char *name, const char *text,
+                                uint64_t *bytes_per_s) MUST_USE;
+/** Parse "20 MiB/s" or "20MiB" into bytes per second; "none" and "0" give 0, which means no limit. AREG_EINVAL. */
+enum areg_error rate_parse(const char *text, uint64_t *bytes_per_s) MUST_USE;
 /** The public half of our key; false if the connections are open. */
 bool admin_own_key(const struct admin *admin, struct public_key *key) MUST_USE;
 /** The current time plus --timeout. */

@@ -12,40 +12,22 @@
 
 /* ---------------------------------------------------------------- plans */
 
-static bool is_readable(const struct admin *admin, const struct shards *shards, enum exit_code *code)
+/* Check that the selected shards can be changed, and make room for their plans. */
+static enum exit_code begin(const struct admin *admin, const struct shards *shards, struct proposal *proposal)
 {
-    for (unsigned i = 0; i < shards->count; i++) {
-        const struct shard *shard = &shards->at[i];
-        if (!shard->is_selected)
-            continue;
-        if (shard->error || !shard->has_current) {
-            *code =
-                call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
-                                "pool %s, shard %u: cannot read its configuration: %s%s%s", shard->pool->name,
-                                shard->shard, areg_strerror(shard->error), shard->detail[0] ? ": " : "", shard->detail);
-            return false;
-        }
-        if (shard->has_pending) {
-            *code =
-                call_fail(admin->call, EXIT_CODE_CONFLICT,
-                          "pool %s, shard %u: the change to c%u is pending; complete it first: areg-reconfig resume",
-                          shard->pool->name, shard->shard, shard->pending.index);
-            return false;
-        }
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        if (shard->is_selected && (shard->error || !shard->has_current))
+            return call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
+                                   "pool %s, shard %u: cannot read its configuration: %s%s%s", shard->pool->name,
+                                   shard->shard, areg_strerror(shard->error), shard->detail[0] ? ": " : "",
+                                   shard->detail);
+        if (shard->is_selected && shard->has_pending)
+            return call_fail(admin->call, EXIT_CODE_CONFLICT,
+                             "pool %s, shard %u: the change to c%u is pending; complete it first: areg-reconfig resume",
+                             shard->pool->name, shard->shard, shard->pending.index);
     }
-    return true;
-}
-
-static bool begin(const struct admin *admin, const struct shards *shards, struct proposal *proposal,
-                  enum exit_code *code)
-{
-    *proposal = (struct proposal){0};
-    if (!is_readable(admin, shards, code))
-        return false;
     proposal->plans = calloc(shards->count, sizeof *proposal->plans);
-    if (!proposal->plans)
-        *code = call_fail(admin->call, EXIT_CODE_ERROR, "%s", areg_strerror(AREG_ENOMEM));
-    return proposal->plans != NULL;
+    return proposal->plans ? EXIT_CODE_OK : admin_fail(admin, AREG_ENOMEM);
 }
 
 /* A member with a loopback address, if other members have network addresses; otherwise NULL. */
@@ -73,23 +55,15 @@ static void warn_of_local(const struct admin *admin, const struct plan *plan)
                  local->id.text, local->address);
 }
 
-static bool is_selected_member(const struct shards *shards, const struct host_id *id)
-{
-    for (unsigned i = 0; i < shards->count; i++)
-        if (shards->at[i].is_selected && config_member_index(&shards->at[i].current, id) >= 0)
-            return true;
-    return false;
-}
-
 /* Whether this removal or replacement is for other shards, which may have made it already. A host that no selected
  * shard has is otherwise a typing mistake, and must be refused. */
 static bool is_for_others(const struct host_change *host, const struct shards *shards, const struct config *base)
 {
     if (host->kind == HOST_ADD || config_member_index(base, &host->out) >= 0)
         return false;
-    return is_selected_member(shards, &host->out) ||
+    return shards_select_host(shards, &host->out) ||
            (host->kind != HOST_REMOVE && config_member_index(base, &host->in) < 0 &&
-            is_selected_member(shards, &host->in));
+            shards_select_host(shards, &host->in));
 }
 
 static void narrow_change(const struct change *change, const struct shards *shards, const struct config *base,
@@ -102,24 +76,21 @@ static void narrow_change(const struct change *change, const struct shards *shar
             narrowed->hosts[narrowed->host_count++] = change->hosts[i];
 }
 
-bool proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,
-                   struct proposal *proposal, enum exit_code *code)
+enum exit_code proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,
+                             struct proposal *proposal)
 {
-    if (change->is_decided && !admin->pool && admin->cluster->pool_count > 1) {
-        *code = call_fail_usage(
+    *proposal = (struct proposal){.is_forced = change->is_forced};
+    if (change->is_decided && !admin->pool && admin->cluster->pool_count > 1)
+        return call_fail_usage(
             admin->call,
             "the switch to a decided pool cannot be undone, and the cluster has %u pools: name one with --pool",
             admin->cluster->pool_count);
-        return false;
-    }
     char why[CHANGE_WHY_BYTES];
-    if (change_repeats_host(change, why)) {
-        *code = call_fail(admin->call, EXIT_CODE_REFUSED, "%s", why);
-        return false;
-    }
-    if (!begin(admin, shards, proposal, code))
-        return false;
-    proposal->is_forced = change->is_forced;
+    if (change_repeats_host(change, why))
+        return call_fail(admin->call, EXIT_CODE_REFUSED, "%s", why);
+    const enum exit_code code = begin(admin, shards, proposal);
+    if (code)
+        return code;
     char first_why[CHANGE_WHY_BYTES] = "";
     for (unsigned i = 0; i < shards->count; i++) {
         const struct shard *shard = &shards->at[i];
@@ -131,12 +102,9 @@ bool proposal_make(const struct admin *admin, const struct shards *shards, const
         narrow_change(change, shards, &shard->current, &narrowed);
         const enum change_verdict verdict =
             change_apply(&narrowed, &shard->current, admin->cluster, &plan->wanted, &plan->renewed, why);
-        if (verdict == CHANGE_REFUSED) {
-            *code = call_fail(admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
-                              why);
-            proposal_fini(proposal);
-            return false;
-        }
+        if (verdict == CHANGE_REFUSED)
+            return call_fail(admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
+                             why);
         if (verdict == CHANGE_NOTHING && !first_why[0])
             snprintf(first_why, sizeof first_why, "%s", why);
         if (verdict == CHANGE_POSSIBLE) {
@@ -144,14 +112,11 @@ bool proposal_make(const struct admin *admin, const struct shards *shards, const
             proposal->plan_count++;
         }
     }
-    if (proposal->plan_count == 0) {
-        *code = call_fail(admin->call, EXIT_CODE_REFUSED, "nothing changes: %s", first_why);
-        proposal_fini(proposal);
-        return false;
-    }
+    if (proposal->plan_count == 0)
+        return call_fail(admin->call, EXIT_CODE_REFUSED, "nothing changes: %s", first_why);
     warn_of_local(admin, &proposal->plans[0]);
     plan_id_print(proposal->plans, proposal->plan_count, proposal->id);
-    return true;
+    return EXIT_CODE_OK;
 }
 
 void proposal_fini(struct proposal *proposal)
@@ -185,13 +150,14 @@ static void plan_return(struct plan *plan, const struct config *before)
     plan_settle(plan);
 }
 
-bool proposal_undo(const struct admin *admin, const struct past *past, bool is_forced, struct proposal *proposal,
-                   enum exit_code *code)
+enum exit_code proposal_undo(const struct admin *admin, const struct past *past, bool is_forced,
+                             struct proposal *proposal)
 {
     const struct shards *shards = past->shards;
-    if (!begin(admin, shards, proposal, code))
-        return false;
-    proposal->is_forced = is_forced;
+    *proposal = (struct proposal){.is_forced = is_forced};
+    const enum exit_code code = begin(admin, shards, proposal);
+    if (code)
+        return code;
     /* All configurations made by one change have the same timestamp. */
     uint64_t last_ns = 0;
     for (unsigned i = 0; i < shards->count; i++)
@@ -203,33 +169,24 @@ bool proposal_undo(const struct admin *admin, const struct past *past, bool is_f
         struct config before;
         if (!shard->is_selected || shard->current.index == 0 || shard->current.time_ns != last_ns)
             continue;
-        if (!past_parent(past, admin, shard->shard, &before)) {
-            *code = call_fail(admin->call, EXIT_CODE_NOT_FOUND,
-                              "pool %s, shard %u: the previous configuration, c%u, is not recorded on this machine, "
-                              "nor on the hosts that answered; describe the change instead: areg-reconfig apply CHANGE",
-                              shard->pool->name, shard->shard, shard->current.index - 1);
-            proposal_fini(proposal);
-            return false;
-        }
-        if (shard->current.is_decided && !before.is_decided) {
-            *code = call_fail(admin->call, EXIT_CODE_REFUSED,
-                              "pool %s, shard %u: the switch to a decided pool cannot be undone; to change its hosts "
-                              "or its code, use: areg-reconfig apply CHANGE",
-                              shard->pool->name, shard->shard);
-            proposal_fini(proposal);
-            return false;
-        }
+        if (!past_parent(past, admin, shard->shard, &before))
+            return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
+                             "pool %s, shard %u: the previous configuration, c%u, is not recorded on this machine, "
+                             "nor on the hosts that answered; describe the change instead: areg-reconfig apply CHANGE",
+                             shard->pool->name, shard->shard, shard->current.index - 1);
+        if (shard->current.is_decided && !before.is_decided)
+            return call_fail(admin->call, EXIT_CODE_REFUSED,
+                             "pool %s, shard %u: the switch to a decided pool cannot be undone; to change its hosts "
+                             "or its code, use: areg-reconfig apply CHANGE",
+                             shard->pool->name, shard->shard);
         plan->base = shard->current;
         plan_return(plan, &before);
         proposal->plan_count++;
     }
-    if (proposal->plan_count == 0) {
-        *code = call_fail(admin->call, EXIT_CODE_NOT_FOUND, "nothing to undo: no configuration has been changed yet");
-        proposal_fini(proposal);
-        return false;
-    }
+    if (proposal->plan_count == 0)
+        return call_fail(admin->call, EXIT_CODE_NOT_FOUND, "nothing to undo: no configuration has been changed yet");
     plan_id_print(proposal->plans, proposal->plan_count, proposal->id);
-    return true;
+    return EXIT_CODE_OK;
 }
 
 /* ---------------------------------------------------------------- checks */
@@ -308,8 +265,7 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
 {
     const bool is_needed = (plan->wanted.is_decided && config_member_index(&plan->wanted, &host->id) >= 0) ||
                            (plan_is_switch(plan) && config_member_index(&plan->base, &host->id) >= 0);
-    const bool is_up = host->is_up && host_id_equal(&host->hello.host, &host->id);
-    if (!is_needed || !is_up || host_says(host, FIGURE_CAN_DECIDE, "true"))
+    if (!is_needed || !host_is_there(host) || host_says(host, FIGURE_CAN_DECIDE, "true"))
         return true;
     if (host->text)
         problems_add(problems, EXIT_CODE_REFUSED,
@@ -380,18 +336,14 @@ static bool check_sources(const struct shards *shards, const struct config *base
     return false;
 }
 
-/* Give each host a probe for every current configuration of which it is a member. NULL: out of memory. */
-static struct host_asked *probe_hosts(const struct proposal *proposal, struct host_asked *hosts, unsigned host_count)
+/* Give each host a probe for every current configuration of which it is a member. False: out of memory. */
+static bool add_probes(const struct proposal *proposal, struct host_asked *hosts, unsigned host_count)
 {
-    for (unsigned i = 0; i < host_count && hosts; i++)
-        for (unsigned j = 0; j < proposal->plan_count; j++) {
-            const struct config *base = &proposal->plans[j].base;
-            if (config_member_index(base, &hosts[i].id) < 0 || host_probe_add(&hosts[i], base))
-                continue;
-            hosts_free(hosts, host_count);
-            return NULL;
-        }
-    return hosts;
+    for (unsigned i = 0; i < host_count; i++)
+        for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++)
+            if (config_member_index(&plan->base, &hosts[i].id) >= 0 && !host_probe_add(&hosts[i], &plan->base))
+                return false;
+    return true;
 }
 
 /* List the hosts to query: first the members of the new configurations, at their new addresses, then those that
@@ -414,7 +366,7 @@ static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *
             }
         }
     }
-    return probe_hosts(proposal, hosts, *host_count);
+    return hosts;
 }
 
 static void check_host(const struct proposal *proposal, const double *shard_bytes, const struct host_asked *host,
@@ -441,23 +393,22 @@ static void estimate(const struct shards *shards, const struct host_asked *hosts
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         const struct plan *plan = &proposal->plans[i];
         const struct shard *shard = &shards->at[plan->base.shard];
-        const double fragment_bytes = shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES);
-        const double register_count = shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
-        shard_bytes[i] = fragment_bytes > 0 ? fragment_bytes * plan->base.code.k : 0;
-        proposal->register_count += register_count > 0 ? register_count : 0;
+        shard_bytes[i] = shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * plan->base.code.k;
+        proposal->register_count += shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
     }
 }
 
-bool proposal_check(struct admin *admin, const struct shards *shards, struct proposal *proposal,
-                    struct problems *problems, enum exit_code *code)
+enum exit_code proposal_check(struct admin *admin, const struct shards *shards, struct proposal *proposal,
+                              struct problems *problems)
 {
     *problems = (struct problems){.code = EXIT_CODE_OK};
     unsigned host_count;
     struct host_asked *hosts = list_hosts(proposal, &host_count);
     double *shard_bytes = calloc(proposal->plan_count, sizeof *shard_bytes);
     struct allow_list *list = NULL;
-    enum areg_error error =
-        hosts && shard_bytes ? hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) : AREG_ENOMEM;
+    enum areg_error error = hosts && shard_bytes && add_probes(proposal, hosts, host_count)
+                                ? hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin))
+                                : AREG_ENOMEM;
     if (!error)
         error = hosts_merge_lists(hosts, host_count, &list);
     if (!error) {
@@ -468,14 +419,12 @@ bool proposal_check(struct admin *admin, const struct shards *shards, struct pro
         for (unsigned i = 0; i < proposal->plan_count; i++)
             if (!check_sources(shards, &proposal->plans[i].base, hosts, host_count, problems))
                 break;
-    } else {
-        *code = call_fail_error(admin->call, error, "%s", areg_strerror(error));
     }
     proposal->hosts = hosts;
-    proposal->host_count = hosts ? host_count : 0;
+    proposal->host_count = host_count;
     free(shard_bytes);
     allow_unref(list);
-    return !error;
+    return admin_fail(admin, error);
 }
 
 /* ---------------------------------------------------------------- printing */
@@ -579,10 +528,8 @@ void proposal_print(const struct shards *shards, const struct proposal *proposal
                 shards->at[other->base.shard].pool != shards->at[plan->base.shard].pool)
                 break;
         }
-        fprintf(to, "pool %s, shard%s %u", shards->at[plan->base.shard].pool->name, next > i + 1 ? "s" : "",
-                plan->base.shard);
-        if (next > i + 1)
-            fprintf(to, "..%u", proposal->plans[next - 1].base.shard);
+        print_shard_range(to, shards->at[plan->base.shard].pool->name, plan->base.shard,
+                          proposal->plans[next - 1].base.shard);
         fputs(": ", to);
         print_config(to, &plan->base);
         fputs(" -> ", to);

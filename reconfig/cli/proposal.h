@@ -23,14 +23,14 @@ struct proposal {
 /**
  * Plan `change` for the selected shards. Shards that already match it are skipped, because an earlier run may have
  * changed some of them. A shard ignores the removal or replacement of a host that only other selected shards have.
- * Prints an error and returns false if the change is refused, a shard is unreadable or has a
- * pending change, or nothing would change.
+ * It fails if the change is refused, a shard is unreadable or has a pending change, or nothing would change.
  */
-bool proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,
-                   struct proposal *proposal, enum exit_code *code) MUST_USE;
-/** Plan the reversal of the last change of the selected shards. On failure, prints the error and returns false. */
-bool proposal_undo(const struct admin *admin, const struct past *past, bool is_forced, struct proposal *proposal,
-                   enum exit_code *code) MUST_USE;
+enum exit_code proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,
+                             struct proposal *proposal) MUST_USE;
+/** Plan the reversal of the last change of the selected shards. */
+enum exit_code proposal_undo(const struct admin *admin, const struct past *past, bool is_forced,
+                             struct proposal *proposal) MUST_USE;
+/** Call it also after these functions have failed. */
 void proposal_fini(struct proposal *proposal);
 
 /** Record the author, the reason and the time in all new configurations. */
@@ -48,9 +48,9 @@ struct problems {
 void problems_add(struct problems *problems, enum exit_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/** Query the hosts and fill in `problems`. If the query itself fails, prints the error and returns false. */
-bool proposal_check(struct admin *admin, const struct shards *shards, struct proposal *proposal,
-                    struct problems *problems, enum exit_code *code) MUST_USE;
+/** Query the hosts and fill in `problems`. Only a failure of the query itself is an error. */
+enum exit_code proposal_check(struct admin *admin, const struct shards *shards, struct proposal *proposal,
+                              struct problems *problems) MUST_USE;
 
 void proposal_print(const struct shards *shards, const struct proposal *proposal, FILE *to);
 /** Print `"plan":"p-...","shards":[...]`, without enclosing braces. */

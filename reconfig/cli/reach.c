@@ -1,10 +1,9 @@
 #include "reconfig/cli/reach.h"
 
 #include "core/text/json_reader.h"
+#include "reconfig/cli/print.h"
 
-#include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 /** The inputs and findings of one check. */
 struct reach {
@@ -47,16 +46,6 @@ static bool is_heard_by_quorum(const struct reach *reach, const struct member *t
     return code_is_quorum(config->code, QUORUM_WRITE, hearers);
 }
 
-static void add(char *to, size_t room_bytes, const char *format, ...) __attribute__((format(printf, 3, 4)));
-static void add(char *to, size_t room_bytes, const char *format, ...)
-{
-    const size_t used_bytes = strlen(to);
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(to + used_bytes, room_bytes - used_bytes, format, arguments);
-    va_end(arguments);
-}
-
 /* Append to `why` the hosts that one pending member cannot reach, if they are a cause of the failure. */
 static void name_missing(const struct reach *reach, unsigned from_index, char *why, size_t why_bytes)
 {
@@ -74,8 +63,8 @@ static void name_missing(const struct reach *reach, unsigned from_index, char *w
             if (is_repeated || !matters || hears(reach, from, to))
                 continue;
             if (count == 0)
-                add(why, why_bytes, "%s%s", why[0] ? "; " : "", from->id.text);
-            add(why, why_bytes, "%s%s at %s", count++ == 0 ? " cannot reach " : ", ", to->id.text, to->address);
+                text_append(why, why_bytes, "%s%s", why[0] ? "; " : "", from->id.text);
+            text_append(why, why_bytes, "%s%s at %s", count++ == 0 ? " cannot reach " : ", ", to->id.text, to->address);
         }
 }
 

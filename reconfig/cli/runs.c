@@ -1,7 +1,9 @@
 #include "reconfig/cli/runs.h"
 
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/health.h"
+#include "reconfig/cli/print.h"
 #include "reconfig/cli/reach.h"
 #include "reconfig/cli/workers.h"
 
@@ -14,31 +16,20 @@ enum { JOINING_MS = 5 };
 /* Time enough for a host to hear from every peer that it can reach. */
 #define REACH_NS UINT64_C(2000000000)
 
-bool runs_init(struct runs *runs, struct admin *admin, unsigned count_max, enum exit_code *code)
+enum exit_code runs_init(struct runs *runs, struct admin *admin, unsigned count_max)
 {
-    *runs = (struct runs){
-        .admin = admin,
-        .at = calloc(count_max, sizeof *runs->at),
-        .before = calloc(count_max, sizeof *runs->before),
-    };
-    if (runs->at && runs->before)
-        return true;
-    runs_fini(runs);
-    *code = call_fail(admin->call, EXIT_CODE_ERROR, "%s", areg_strerror(AREG_ENOMEM));
-    return false;
+    *runs = (struct runs){.admin = admin, .at = calloc(count_max, sizeof *runs->at)};
+    return runs->at ? EXIT_CODE_OK : admin_fail(admin, AREG_ENOMEM);
 }
 
 void runs_fini(struct runs *runs)
 {
     free(runs->at);
-    free(runs->before);
-    *runs = (struct runs){0};
 }
 
 void runs_add(struct runs *runs, struct shard *shard, const struct plan *plan)
 {
-    runs->before[runs->count] = shard->current;
-    runs->at[runs->count++] = (struct run){.shard = shard, .plan = plan};
+    runs->at[runs->count++] = (struct run){.shard = shard, .plan = plan, .before = shard->current};
 }
 
 static void end_run(struct areg_client *client, struct client_done *done, void *arg)
@@ -94,23 +85,19 @@ static void give_up(struct runs *runs, struct run *run, enum run_end end, const 
 /* Why a run is given up, and the hosts that it was waiting for. */
 struct stall {
     enum run_end end;
-    size_t used_bytes;
     bool has_names;
     char text[sizeof((struct run *)0)->detail];
 };
 
 static void stall_begin(struct stall *stall)
 {
-    *stall = (struct stall){.end = RUN_END_UNANSWERED};
-    stall->used_bytes = (size_t)snprintf(stall->text, sizeof stall->text, "no progress within the timeout");
+    *stall = (struct stall){.end = RUN_END_UNANSWERED, .text = "no progress within the timeout"};
 }
 
 static void stall_name(struct stall *stall, const struct host_id *id, const char *remark)
 {
-    if (stall->used_bytes < sizeof stall->text)
-        stall->used_bytes +=
-            (size_t)snprintf(stall->text + stall->used_bytes, sizeof stall->text - stall->used_bytes, "%s%s (%s)",
-                             stall->has_names ? ", " : "; no answer from ", id->text, remark);
+    text_append(stall->text, sizeof stall->text, "%s%s (%s)", stall->has_names ? ", " : "; no answer from ", id->text,
+                remark);
     stall->has_names = true;
 }
 
@@ -148,12 +135,11 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
     struct shards shards = {.count = held_count, .at = calloc(held_count, sizeof *shards.at)};
     struct host_asked *hosts;
     unsigned host_count;
-    enum exit_code code;
     for (unsigned i = 0; i < held_count && shards.at; i++) {
         shards.at[i] = shard_of(held[i]);
         shards.at[i].has_current = false; /* Leaving hosts do not know the new members yet. */
     }
-    if (!shards.at || !shards_ask_hosts(runs->admin, &shards, until_ns, &hosts, &host_count, &code)) {
+    if (!shards.at || shards_ask_hosts(runs->admin, &shards, until_ns, &hosts, &host_count) != EXIT_CODE_OK) {
         free(shards.at);
         return;
     }
@@ -191,7 +177,7 @@ static bool await_proof(struct runs *runs)
         if (!run->progress.is_held)
             continue;
         const uint64_t end_ns = run->changed_ns + runs->admin->call->flags.timeout_ms * UINT64_C(1000000);
-        until_ns = end_ns < until_ns ? end_ns : until_ns;
+        until_ns = u64_min(until_ns, end_ns);
         held[held_count++] = run;
     }
     if (held_count > 0)
@@ -205,8 +191,7 @@ static bool lacks_quorum(const struct runs *runs, struct shard *shard, struct st
     const struct shards alone = {.count = 1, .at = shard};
     struct host_asked *hosts;
     unsigned host_count;
-    enum exit_code code;
-    if (!shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count, &code))
+    if (shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count) != EXIT_CODE_OK)
         return false;
     const bool lacks = shard_health(shard, hosts, host_count, NULL, 0).spare_count < 0;
     stall_begin(stall);
@@ -221,18 +206,13 @@ static bool lacks_quorum(const struct runs *runs, struct shard *shard, struct st
  * workers that have work left. */
 static bool are_held_up(const struct runs *runs, const struct shard *shard, struct voters *busy, struct stall *stall)
 {
-    struct workers *workers = calloc(1, sizeof *workers);
-    char stuck[sizeof stall->text] = "";
-    stall->end = RUN_END_OWN;
-    if (workers && workers_ask(runs->admin, shard, workers) == AREG_OK) {
-        workers_list_stuck(workers, stuck, sizeof stuck);
-        if (workers->sum.is_paused)
-            stall->end = RUN_END_PAUSED;
-        else if (stuck[0])
-            stall->end = RUN_END_STUCK;
-        *busy = workers_busy(workers);
-    }
-    free(workers);
+    struct workers workers;
+    char stuck[sizeof stall->text];
+    if (workers_ask(runs->admin, shard, &workers) != AREG_OK)
+        return false;
+    workers_list_stuck(&workers, stuck, sizeof stuck);
+    *busy = workers_busy(&workers);
+    stall->end = workers.sum.is_paused ? RUN_END_PAUSED : stuck[0] ? RUN_END_STUCK : RUN_END_OWN;
     snprintf(stall->text, sizeof stall->text, "%s", stall->end == RUN_END_PAUSED ? "the transfer is paused" : stuck);
     return stall->end != RUN_END_OWN;
 }
@@ -247,9 +227,8 @@ static bool are_cut_off(const struct runs *runs, struct shard *shard, struct vot
     while (!is_proven && clock_now_ns() < begun_ns + REACH_NS) {
         struct host_asked *hosts;
         unsigned host_count;
-        enum exit_code code;
         handle_run(runs->admin->client, clock_now_ns() + JOINING_MS * UINT64_C(1000000));
-        if (!shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count, &code))
+        if (shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count) != EXIT_CODE_OK)
             return false;
         is_proven = reach_is_proven(shard, members, hosts, host_count, (clock_now_ns() - begun_ns) / 1000000,
                                     stall->text, sizeof stall->text);
@@ -263,15 +242,10 @@ static bool are_cut_off(const struct runs *runs, struct shard *shard, struct vot
  * as stalled only if it is paused, lacks a reachable quorum, or is stuck on a register. */
 static bool is_stalled(const struct runs *runs, const struct run *run, struct stall *stall)
 {
-    struct shard *shard = calloc(1, sizeof *shard);
-    if (!shard)
-        return false;
-    *shard = shard_of(run);
+    struct shard shard = shard_of(run);
     struct voters busy = {0};
-    const bool is_stalled = lacks_quorum(runs, shard, stall) || are_held_up(runs, shard, &busy, stall) ||
-                            are_cut_off(runs, shard, busy, stall);
-    free(shard);
-    return is_stalled;
+    return lacks_quorum(runs, &shard, stall) || are_held_up(runs, &shard, &busy, stall) ||
+           are_cut_off(runs, &shard, busy, stall);
 }
 
 /* Give up a run whose steps are answered but make no progress. The engine itself times out steps that get no answer. */
@@ -332,7 +306,7 @@ void runs_run(struct runs *runs)
             begin_run(runs, run);
             active_count += run->state == RUN_UNDER_WAY;
         }
-        if (!runs->watch(runs, runs->arg))
+        if (runs->watch && !runs->watch(runs, runs->arg))
             interrupt(runs, begun_count);
         if (active_count == 0 && (begun_count == runs->count || runs->was_interrupted))
             return;

@@ -23,6 +23,7 @@ enum run_end {
 struct run {
     struct shard *shard;
     const struct plan *plan;
+    struct config before; /* the finalized configuration at its start */
     enum run_state state;
     uint64_t ticket;
     enum run_end end;
@@ -38,16 +39,15 @@ struct runs {
     struct admin *admin;
     unsigned count;
     struct run *at;
-    struct config *before; /* for each run, the finalized configuration at its start */
-    uint64_t bytes_per_s;  /* rate limit of each worker; 0: none */
-    /* Called periodically; returning false interrupts all runs. */
+    uint64_t bytes_per_s; /* rate limit of each worker; 0: none */
+    /* Called periodically; returning false interrupts all runs. May be NULL. */
     bool (*watch)(struct runs *runs, void *arg);
     void *arg;
     bool was_interrupted;
 };
 
-/** Allocate room for `count_max` runs. Without memory, prints the error and returns false. */
-bool runs_init(struct runs *runs, struct admin *admin, unsigned count_max, enum exit_code *code) MUST_USE;
+/** Allocate room for `count_max` runs. After an error there is nothing to free. */
+enum exit_code runs_init(struct runs *runs, struct admin *admin, unsigned count_max) MUST_USE;
 void runs_fini(struct runs *runs);
 /** Add a run; without a `plan`, it completes the pending change. `shard` and `plan` are borrowed until runs_fini(). */
 void runs_add(struct runs *runs, struct shard *shard, const struct plan *plan);

@@ -1,5 +1,6 @@
 #include "reconfig/cli/settle.h"
 
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/findings.h"
 
@@ -27,11 +28,10 @@ static bool may_pass(const struct cluster_view *view)
 static void ask_again(const struct admin *admin, struct cluster_view *view, uint64_t until_ns)
 {
     unsigned host_count;
-    struct host_asked *hosts = view_list_up(view, &host_count);
-    const bool is_asked = hosts && hosts_ask(admin->client, hosts, host_count, until_ns) == AREG_OK;
-    for (unsigned i = 0; is_asked && i < view->host_count; i++) {
+    struct host_asked *hosts = view_ask_again(admin, view, until_ns, &host_count);
+    for (unsigned i = 0; i < view->host_count; i++) {
         const struct host_asked *again = hosts_find(hosts, host_count, &view->hosts[i].id);
-        if (!again || !again->text || !host_id_equal(&again->hello.host, &again->id))
+        if (!again || !again->text || !host_is_there(again))
             continue;
         free(view->hosts[i].text);
         view->hosts[i].text = again->text;
@@ -43,12 +43,12 @@ static void ask_again(const struct admin *admin, struct cluster_view *view, uint
 void settle_view(const struct admin *admin, struct cluster_view *view)
 {
     const uint64_t deadline_ns = admin_deadline_ns(admin);
-    const uint64_t until_ns = clock_now_ns() + SETTLE_NS < deadline_ns ? clock_now_ns() + SETTLE_NS : deadline_ns;
+    const uint64_t until_ns = u64_min(clock_now_ns() + SETTLE_NS, deadline_ns);
     hosts_take_facts(view->hosts, view->host_count);
     for (uint64_t pause_ns = LOOK_NS_FIRST; may_pass(view) && clock_now_ns() < until_ns;) {
         admin_pause(admin, pause_ns);
         ask_again(admin, view, deadline_ns);
         hosts_take_facts(view->hosts, view->host_count);
-        pause_ns = 2 * pause_ns < LOOK_NS_MAX ? 2 * pause_ns : LOOK_NS_MAX;
+        pause_ns = u64_min(2 * pause_ns, LOOK_NS_MAX);
     }
 }

@@ -40,41 +40,35 @@ static enum areg_error begin_look(struct admin *admin, struct shard *shard)
 
 static enum areg_error look_at_all(struct admin *admin, struct shards *shards)
 {
-    for (unsigned i = 0; i < shards->count;) {
-        const enum areg_error error = begin_look(admin, &shards->at[i]);
-        if (error != AREG_OK && error != AREG_EBUSY)
-            return error;
-        i += !error;
-        if (error)
+    enum areg_error error = AREG_OK;
+    for (unsigned i = 0; i < shards->count && !error; i++)
+        while ((error = begin_look(admin, &shards->at[i])) == AREG_EBUSY)
             handle_run(admin->client, UINT64_MAX);
-    }
     while (admin->client->ticket_count > 0)
         handle_run(admin->client, UINT64_MAX);
-    return AREG_OK;
+    return error;
 }
 
-bool shards_look(struct admin *admin, struct shards *shards, enum exit_code *code)
+enum exit_code shards_look(struct admin *admin, struct shards *shards)
 {
-    *shards = (struct shards){.count = admin->cluster->shard_count};
-    shards->at = calloc(shards->count, sizeof *shards->at);
-    enum areg_error error = shards->at ? AREG_OK : AREG_ENOMEM;
-    for (unsigned i = 0; i < shards->count && !error; i++) {
+    *shards = (struct shards){0};
+    const enum exit_code code = admin_open(admin);
+    if (code)
+        return code;
+    shards->at = calloc(admin->cluster->shard_count, sizeof *shards->at);
+    if (!shards->at)
+        return admin_fail(admin, AREG_ENOMEM);
+    shards->count = admin->cluster->shard_count;
+    for (unsigned i = 0; i < shards->count; i++) {
         struct shard *shard = &shards->at[i];
         shard->shard = i;
         shard->pool = cluster_pool_of_shard(admin->cluster, i);
         shard->is_selected = !admin->pool || shard->pool == admin->pool;
-        shards->selected_count += shard->is_selected;
     }
-    if (!error)
-        error = look_at_all(admin, shards);
-    if (error) {
-        shards_fini(shards);
-        *code = call_fail_error(admin->call, error, "%s", areg_strerror(error));
-        return false;
-    }
+    const enum areg_error error = look_at_all(admin, shards);
     for (unsigned i = 0; i < shards->count; i++)
         shards->unknown_count += shards->at[i].is_selected && shards->at[i].error;
-    return true;
+    return admin_fail(admin, error);
 }
 
 void shards_fini(struct shards *shards)
@@ -85,113 +79,106 @@ void shards_fini(struct shards *shards)
 
 /* ---------------------------------------------------------------- hosts */
 
-/* Find the member in the list, or append it. NULL: out of memory. */
-static struct host_asked *provide_host(struct host_asked **hosts, unsigned *host_count, unsigned *room,
-                                       const struct member *member)
+/* Append the members that are not listed yet. A host that is a member under two addresses is asked at the first. */
+static bool add_hosts(struct host_asked **hosts, unsigned *host_count, const struct config *config)
 {
-    for (unsigned i = 0; i < *host_count; i++)
-        if (host_id_equal(&(*hosts)[i].id, &member->id))
-            return &(*hosts)[i];
-    if (*host_count == *room) {
-        const unsigned more_room = *room ? 2 * *room : 32;
-        struct host_asked *more = realloc(*hosts, more_room * sizeof *more);
-        if (!more)
-            return NULL;
-        *hosts = more;
-        *room = more_room;
-    }
-    struct host_asked *host = &(*hosts)[(*host_count)++];
-    *host = host_query(&member->id, member->address, DIRECT_AWAITED);
-    return host;
-}
-
-/* A host that is a member under two addresses is asked at the first. */
-static bool add_hosts(struct host_asked **hosts, unsigned *host_count, unsigned *room, const struct config *config)
-{
-    for (unsigned i = 0; i < config->member_count; i++) {
-        struct host_asked *host = provide_host(hosts, host_count, room, &config->members[i]);
-        if (!host || !host_probe_add(host, config))
+    for (const struct member *member = config->members; member < config->members + config->member_count; member++) {
+        const struct host_asked *known = hosts_find(*hosts, *host_count, &member->id);
+        const size_t index = known ? (size_t)(known - *hosts) : *host_count;
+        if (!known) {
+            struct host_asked *more = realloc(*hosts, (index + 1) * sizeof *more);
+            if (!more)
+                return false;
+            more[(*host_count)++] = host_query(&member->id, member->address, DIRECT_AWAITED);
+            *hosts = more;
+        }
+        if (!host_probe_add(&(*hosts)[index], config))
             return false;
     }
     return true;
 }
 
-static void drop_hosts(struct host_asked **hosts, unsigned *host_count)
-{
-    hosts_free(*hosts, *host_count);
-    *hosts = NULL;
-    *host_count = 0;
-}
-
 bool shards_list_hosts(const struct shards *shards, struct host_asked **hosts, unsigned *host_count)
 {
-    unsigned room = 0;
     bool has_memory = true;
     *hosts = NULL;
     *host_count = 0;
     for (unsigned i = 0; i < shards->count && has_memory; i++)
         if (shards->at[i].has_current)
-            has_memory = add_hosts(hosts, host_count, &room, &shards->at[i].current);
+            has_memory = add_hosts(hosts, host_count, &shards->at[i].current);
     for (unsigned i = 0; i < shards->count && has_memory; i++)
         if (shards->at[i].has_pending)
-            has_memory = add_hosts(hosts, host_count, &room, &shards->at[i].pending);
-    if (!has_memory)
-        drop_hosts(hosts, host_count);
+            has_memory = add_hosts(hosts, host_count, &shards->at[i].pending);
+    if (!has_memory) {
+        hosts_free(*hosts, *host_count);
+        *hosts = NULL;
+        *host_count = 0;
+    }
     shards_count_memberships(shards, *hosts, *host_count);
     return has_memory;
 }
 
-bool shards_ask_hosts(struct admin *admin, const struct shards *shards, uint64_t until_ns, struct host_asked **hosts,
-                      unsigned *host_count, enum exit_code *code)
+enum exit_code shards_ask_hosts(const struct admin *admin, const struct shards *shards, uint64_t until_ns,
+                                struct host_asked **hosts, unsigned *host_count)
 {
     const enum areg_error error = shards_list_hosts(shards, hosts, host_count)
                                       ? hosts_ask(admin->client, *hosts, *host_count, until_ns)
                                       : AREG_ENOMEM;
-    if (!error)
-        return true;
-    drop_hosts(hosts, host_count);
-    *code = call_fail_error(admin->call, error, "%s", areg_strerror(error));
-    return false;
+    if (error)
+        hosts_free(*hosts, *host_count);
+    return admin_fail(admin, error);
 }
 
-bool shards_are_permitted(const struct admin *admin, const struct shards *shards, enum exit_code *code)
+enum exit_code shards_check_access(const struct admin *admin, const struct shards *shards)
 {
     for (unsigned i = 0; i < shards->count; i++)
-        if (shards->at[i].is_selected && shards->at[i].error == AREG_EACCES) {
-            *code = call_fail(admin->call, EXIT_CODE_DENIED, "pool %s, shard %u: access denied: %s",
-                              shards->at[i].pool->name, i, shards->at[i].detail);
-            return false;
-        }
-    return true;
+        if (shards->at[i].is_selected && shards->at[i].error == AREG_EACCES)
+            return call_fail(admin->call, EXIT_CODE_DENIED, "pool %s, shard %u: access denied: %s",
+                             shards->at[i].pool->name, i, shards->at[i].detail);
+    return EXIT_CODE_OK;
+}
+
+enum exit_code hosts_check_admin(const struct admin *admin, const struct host_asked *hosts, unsigned host_count)
+{
+    const enum role role = hosts_role(hosts, host_count);
+    if (role == ROLE_OPEN || role >= ROLE_ADMIN)
+        return EXIT_CODE_OK;
+    return call_fail(admin->call, EXIT_CODE_DENIED,
+                     "access denied: your key has the role %s, and this command needs the role admin; give "
+                     "an admin's key with --secret FILE",
+                     role_name(role));
 }
 
 /* Any host reports our role in its handshake. If none answers, the command itself finds out what is wrong. */
-bool shards_check_admin(const struct admin *admin, const struct shards *shards, enum exit_code *code)
+enum exit_code shards_check_admin(const struct admin *admin, const struct shards *shards)
 {
     struct host_asked *hosts;
     unsigned host_count;
     if (!admin->client->keyring || !shards_list_hosts(shards, &hosts, &host_count))
-        return true;
+        return EXIT_CODE_OK;
     for (unsigned i = 0; i < host_count; i++) {
         hosts[i].request = (struct request){0};
         hosts[i].probe_count = 0;
         hosts[i].wait = DIRECT_OPTIONAL;
     }
     const bool is_asked = hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
-    const enum role role = is_asked ? hosts_role(hosts, host_count) : ROLE_OPEN;
-    drop_hosts(&hosts, &host_count);
-    return role == ROLE_OPEN || admin_check_role(admin, role, code);
+    const enum exit_code code = is_asked ? hosts_check_admin(admin, hosts, host_count) : EXIT_CODE_OK;
+    hosts_free(hosts, host_count);
+    return code;
+}
+
+unsigned shard_count_memberships(const struct shard *shard, const struct host_id *id)
+{
+    return (unsigned)((shard->has_current && config_member_index(&shard->current, id) >= 0) +
+                      (shard->has_pending && config_member_index(&shard->pending, id) >= 0));
 }
 
 void shards_count_memberships(const struct shards *shards, struct host_asked *hosts, unsigned host_count)
 {
     for (unsigned i = 0; i < host_count; i++) {
         hosts[i].membership_count = 0;
-        for (unsigned j = 0; j < shards->count; j++) {
-            const struct shard *shard = &shards->at[j];
-            hosts[i].membership_count += shard->has_current && config_member_index(&shard->current, &hosts[i].id) >= 0;
-            hosts[i].membership_count += shard->has_pending && config_member_index(&shard->pending, &hosts[i].id) >= 0;
-        }
+        for (unsigned j = 0; j < shards->count; j++)
+            hosts[i].membership_count += shard_count_memberships(&shards->at[j], &hosts[i].id);
     }
 }
 
@@ -207,7 +194,7 @@ double shard_share(const struct shard *shard, const struct host_asked *hosts, un
         const double share = (double)number / host->membership_count;
         least = least < 0 || share < least ? share : least;
     }
-    return least;
+    return least < 0 ? 0 : least;
 }
 
 bool configs_are_alike(const struct config *a, const struct config *b)
@@ -222,12 +209,17 @@ bool configs_are_alike(const struct config *a, const struct config *b)
 
 bool shards_have_host(const struct shards *shards, const struct host_id *id)
 {
-    for (unsigned i = 0; i < shards->count; i++) {
-        const struct shard *shard = &shards->at[i];
-        if (shard->has_current && config_member_index(&shard->current, id) >= 0)
+    for (unsigned i = 0; i < shards->count; i++)
+        if (shard_count_memberships(&shards->at[i], id) > 0)
             return true;
-        if (shard->has_pending && config_member_index(&shard->pending, id) >= 0)
+    return false;
+}
+
+bool shards_select_host(const struct shards *shards, const struct host_id *id)
+{
+    for (unsigned i = 0; i < shards->count; i++)
+        if (shards->at[i].is_selected && shards->at[i].has_current &&
+            config_member_index(&shards->at[i].current, id) >= 0)
             return true;
-    }
     return false;
 }

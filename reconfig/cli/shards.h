@@ -20,9 +20,8 @@ struct shard {
 };
 
 struct shards {
-    unsigned count;          /* all shards of the cluster */
-    unsigned selected_count; /* shards selected by --pool */
-    unsigned unknown_count;  /* selected shards whose configuration could not be read */
+    unsigned count;         /* all shards of the cluster */
+    unsigned unknown_count; /* selected shards whose configuration could not be read */
     struct shard *at;
 };
 
@@ -30,36 +29,43 @@ struct shards {
 void shard_take(struct shard *shard, struct client_done *done);
 
 /**
- * Read the configurations of all shards. A shard without a quorum only has its `error` set. On a local failure, such as
- * lack of memory, prints the error and returns false.
+ * Open the cluster, and read the configurations of all shards. A shard without a quorum only has its `error` set. Call
+ * shards_fini() in any case.
  */
-bool shards_look(struct admin *admin, struct shards *shards, enum exit_code *code) MUST_USE;
+enum exit_code shards_look(struct admin *admin, struct shards *shards) MUST_USE;
 void shards_fini(struct shards *shards);
 
-/** If the hosts have denied access to a selected shard, print the reason and return false. */
-bool shards_are_permitted(const struct admin *admin, const struct shards *shards, enum exit_code *code) MUST_USE;
-/** Check that our key, if we use one, is an admin's. If not, print the reason and return false. */
-bool shards_check_admin(const struct admin *admin, const struct shards *shards, enum exit_code *code) MUST_USE;
+/** Check that the hosts have not denied access to a selected shard. */
+enum exit_code shards_check_access(const struct admin *admin, const struct shards *shards) MUST_USE;
+/** Check that our key, if we use one, is an admin's. */
+enum exit_code shards_check_admin(const struct admin *admin, const struct shards *shards) MUST_USE;
+/** The same, by the role that these hosts have granted to our key. If none has, the check passes. */
+enum exit_code hosts_check_admin(const struct admin *admin, const struct host_asked *hosts,
+                                 unsigned host_count) MUST_USE;
 
 /**
- * Prepare status queries for all members of current and pending configurations, listed in that order. The caller calls
- * hosts_fini() and then frees `*hosts`. False: out of memory; the list is empty.
+ * Prepare status queries for all members of current and pending configurations, listed in that order, for
+ * hosts_free(). False: out of memory; the list is empty.
  */
 bool shards_list_hosts(const struct shards *shards, struct host_asked **hosts, unsigned *host_count) MUST_USE;
-/** The same, and query them until `until_ns` at most. On failure, prints the error and returns false. */
-bool shards_ask_hosts(struct admin *admin, const struct shards *shards, uint64_t until_ns, struct host_asked **hosts,
-                      unsigned *host_count, enum exit_code *code) MUST_USE;
+/** The same, and query them until `until_ns` at most. After an error there is nothing to free. */
+enum exit_code shards_ask_hosts(const struct admin *admin, const struct shards *shards, uint64_t until_ns,
+                                struct host_asked **hosts, unsigned *host_count) MUST_USE;
 
+/** In how many of the shard's configurations the host is a member: 0, 1 or 2. */
+unsigned shard_count_memberships(const struct shard *shard, const struct host_id *id);
 /** Set each host's `membership_count`: its current and pending configurations in all shards. */
 void shards_count_memberships(const struct shards *shards, struct host_asked *hosts, unsigned host_count);
 /**
  * Estimate one shard's part of a figure that hosts report only in total, such as the number of registers. Each holder's
- * figure is divided by its memberships, and the smallest result is taken. Negative: unknown.
+ * figure is divided by its memberships, and the smallest result is taken. 0 if it is unknown.
  */
 double shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count, const char *path);
 
 /** Whether a host is a member of any current or pending configuration. */
 bool shards_have_host(const struct shards *shards, const struct host_id *id);
+/** Whether a host is a member of the current configuration of a selected shard. */
+bool shards_select_host(const struct shards *shards, const struct host_id *id);
 /** Whether two configurations of different shards have the same index, members, code, delta and `is_decided`. */
 bool configs_are_alike(const struct config *a, const struct config *b);
 

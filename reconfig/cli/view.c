@@ -1,6 +1,7 @@
 #include "reconfig/cli/view.h"
 
 #include "core/text/suggest.h"
+#include "reconfig/cli/print.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -37,7 +38,7 @@ static enum exit_code fail_minority(const struct admin *admin, const struct clus
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
         if (has_sent_list(id, view))
             continue;
-        snprintf(missing + strlen(missing), sizeof missing - strlen(missing), " %s", id->text);
+        text_append(missing, sizeof missing, " %s", id->text);
         denial = host && host->denial ? host->denial : denial;
     }
     return call_fail(admin->call, denial ? EXIT_CODE_DENIED : EXIT_CODE_UNAVAILABLE,
@@ -46,35 +47,22 @@ static enum exit_code fail_minority(const struct admin *admin, const struct clus
                      denial ? denial_sentence(denial) : "try again when more hosts are up");
 }
 
-bool view_check_list(const struct admin *admin, const struct cluster_view *view, enum exit_code *code)
+enum exit_code view_check_list(const struct admin *admin, const struct cluster_view *view)
 {
-    const enum role role = hosts_role(view->hosts, view->host_count);
-    if (role != ROLE_OPEN && !admin_check_role(admin, role, code))
-        return false;
-    for (unsigned i = 0; i < view->shards.count; i++) {
-        const struct shard *shard = &view->shards.at[i];
-        if (shard->error || !shard->has_current) {
-            *code =
-                call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
-                                "pool %s, shard %u: cannot read its configuration: %s; nothing was changed",
-                                shard->pool->name, i, shard->detail[0] ? shard->detail : areg_strerror(shard->error));
-            return false;
-        }
-    }
+    const enum exit_code code = hosts_check_admin(admin, view->hosts, view->host_count);
+    if (code)
+        return code;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        if (shard->error || !shard->has_current)
+            return call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
+                                   "pool %s, shard %u: cannot read its configuration: %s; nothing was changed",
+                                   shard->pool->name, shard->shard,
+                                   shard->detail[0] ? shard->detail : areg_strerror(shard->error));
     const struct shard *short_shard = view_find_minority(view, has_sent_list, view);
-    if (short_shard)
-        *code = fail_minority(admin, view, short_shard);
-    return !short_shard;
+    return short_shard ? fail_minority(admin, view, short_shard) : EXIT_CODE_OK;
 }
 
 /* ---------------------------------------------------------------- asking */
-
-static void drop_hosts(struct cluster_view *view)
-{
-    hosts_free(view->hosts, view->host_count);
-    view->hosts = NULL;
-    view->host_count = 0;
-}
 
 /* A host of the cluster map that is no member may still be a client's seed. */
 static bool add_other_hosts(const struct cluster *cluster, struct cluster_view *view)
@@ -113,33 +101,28 @@ static bool needs_slow_members(const struct cluster_view *view)
            view_find_minority(view, has_sent_list, view);
 }
 
-bool view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view, enum exit_code *code)
+enum exit_code view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view)
 {
     *view = (struct cluster_view){0};
-    if (!shards_look(admin, &view->shards, code))
-        return false;
+    const enum exit_code code = shards_look(admin, &view->shards);
+    if (code)
+        return code;
     enum areg_error error = ask(admin, kind, view);
     if (!error && kind == VIEW_ALL_QUICK && needs_slow_members(view)) {
-        drop_hosts(view);
+        hosts_free(view->hosts, view->host_count);
         error = ask(admin, VIEW_ALL_LIST, view);
     }
     if (!error)
         error = hosts_merge_lists(view->hosts, view->host_count, &view->list);
-    if (error) {
-        view_drop(view);
-        *code = call_fail_error(admin->call, error, "%s",
-                                error == AREG_ETOOBIG ? "the hosts' allow-lists are too large to be merged"
-                                                      : areg_strerror(error));
-        return false;
-    }
-    return true;
+    if (error == AREG_ETOOBIG)
+        return call_fail_error(admin->call, error, "the hosts' allow-lists are too large to be merged");
+    return admin_fail(admin, error);
 }
 
 void view_drop(struct cluster_view *view)
 {
-    drop_hosts(view);
+    hosts_free(view->hosts, view->host_count);
     allow_unref(view->list);
-    view->list = NULL;
     shards_fini(&view->shards);
 }
 
@@ -149,7 +132,7 @@ struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_
     *host_count = 0;
     for (unsigned i = 0; i < view->host_count && hosts; i++) {
         const struct host_asked *seen = &view->hosts[i];
-        if (!seen->is_up || !host_id_equal(&seen->hello.host, &seen->id))
+        if (!host_is_there(seen))
             continue;
         const enum direct_wait wait = seen->wait == DIRECT_OPTIONAL ? DIRECT_OPTIONAL : DIRECT_AWAITED;
         hosts[*host_count] = host_query(&seen->id, seen->address, wait);
@@ -158,8 +141,18 @@ struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_
     return hosts;
 }
 
-bool view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
-                        enum exit_code *code)
+struct host_asked *view_ask_again(const struct admin *admin, const struct cluster_view *view, uint64_t until_ns,
+                                  unsigned *host_count)
+{
+    struct host_asked *hosts = view_list_up(view, host_count);
+    if (hosts_ask(admin->client, hosts, *host_count, until_ns) == AREG_OK)
+        return hosts;
+    hosts_free(hosts, *host_count);
+    *host_count = 0;
+    return NULL;
+}
+
+enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids)
 {
     const char *names[HOST_COUNT_MAX + 1] = {0};
     for (unsigned i = 0; i < view->host_count && i < HOST_COUNT_MAX; i++)
@@ -168,11 +161,10 @@ bool view_check_members(const struct admin *admin, const struct cluster_view *vi
         if (shards_have_host(&view->shards, &ids[i]))
             continue;
         const char *near = text_suggest(ids[i].text, names);
-        *code =
-            call_fail(admin->call, EXIT_CODE_NOT_FOUND,
-                      near ? "%s is not a member of any shard (did you mean %s?)" : "%s is not a member of any shard",
-                      ids[i].text, near);
-        return false;
+        return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
+                         near ? "%s is not a member of any shard (did you mean %s?)"
+                              : "%s is not a member of any shard",
+                         ids[i].text, near);
     }
-    return true;
+    return EXIT_CODE_OK;
 }

@@ -18,16 +18,19 @@ enum view_kind {
     VIEW_ALL_QUICK,    /* the same, but wait for slow members only if a majority needs them */
 };
 
-/** On a local failure, prints the error and returns false. Otherwise call view_drop(). */
-bool view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view, enum exit_code *code) MUST_USE;
+/** Open the cluster, and take a view of it. Call view_drop() in any case. */
+enum exit_code view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view) MUST_USE;
 void view_drop(struct cluster_view *view);
 
-/** Prepare new status queries for the hosts that were up, for hosts_fini() and free(). NULL: out of memory. */
+/** Prepare new status queries for the hosts that were up, for hosts_free(). NULL: out of memory. */
 struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_count);
+/** The same, and query them until `until_ns` at most. After any error the result is NULL, and `*host_count` 0. */
+struct host_asked *view_ask_again(const struct admin *admin, const struct cluster_view *view, uint64_t until_ns,
+                                  unsigned *host_count);
 
-/** Check that each of the ids, one for each of the command's words, is a member's. If not, print the reason. */
-bool view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
-                        enum exit_code *code) MUST_USE;
+/** Check that each of the ids, one for each of the command's words, is a member's. */
+enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view,
+                                  const struct host_id *ids) MUST_USE;
 
 /** Whether a host counts towards a majority. */
 typedef bool host_counts_fn(const struct host_id *id, const void *arg);
@@ -36,8 +39,8 @@ const struct shard *view_find_minority(const struct cluster_view *view, host_cou
 
 /**
  * Check that `view->list` includes every completed change: a majority of every current configuration has sent its list.
- * If not, or if our role is too weak, print the reason and return false.
+ * Our role must be an admin's.
  */
-bool view_check_list(const struct admin *admin, const struct cluster_view *view, enum exit_code *code) MUST_USE;
+enum exit_code view_check_list(const struct admin *admin, const struct cluster_view *view) MUST_USE;
 
 #endif

@@ -4,6 +4,7 @@
 #include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
+#include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/cli/verdict.h"
@@ -71,19 +72,16 @@ static void describe(const struct watch *watch, const struct sum *sum, double sh
     char bytes[UNITS_TEXT_BYTES];
     char rate[UNITS_TEXT_BYTES];
     char left[UNITS_TEXT_BYTES];
-    size_t used_bytes = (size_t)snprintf(to, room_bytes, "%" PRIu64, sum->register_count);
+    snprintf(to, room_bytes, "%" PRIu64, sum->register_count);
     if (watch->register_count >= 1 && watch->register_count + 1 > (double)sum->register_count)
-        used_bytes +=
-            (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, " of about %.0f", watch->register_count);
-    used_bytes += (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, " registers, %s, %s/s",
-                                   units_print_bytes(sum->bytes, bytes),
-                                   units_print_bytes((uint64_t)((double)sum->bytes / (seconds + 0.001)), rate));
+        text_append(to, room_bytes, " of about %.0f", watch->register_count);
+    text_append(to, room_bytes, " registers, %s, %s/s", units_print_bytes(sum->bytes, bytes),
+                units_print_bytes((uint64_t)((double)sum->bytes / (seconds + 0.001)), rate));
     if (sum->stuck_count > 0)
-        snprintf(to + used_bytes, room_bytes - used_bytes, "; %" PRIu64 " cannot be moved: see areg-reconfig progress",
-                 sum->stuck_count);
+        text_append(to, room_bytes, "; %" PRIu64 " cannot be moved: see areg-reconfig progress", sum->stuck_count);
     else if (share > 0.01 && share < 1 && seconds > 1)
-        snprintf(to + used_bytes, room_bytes - used_bytes, ", about %s left",
-                 units_print_duration((uint64_t)(seconds * (1 - share) / share + 1) * UINT64_C(1000000000), left));
+        text_append(to, room_bytes, ", about %s left",
+                    units_print_duration((uint64_t)(seconds * (1 - share) / share + 1) * UINT64_C(1000000000), left));
 }
 
 static void hide_bar(struct watch *watch)
@@ -197,12 +195,12 @@ static unsigned print_discarded(const struct shards *shards, const struct runs *
     unsigned count = 0;
     const char *before = is_json ? "" : "can be decommissioned: ";
     for (unsigned i = 0; i < runs->count; i++) {
-        const struct config *config = &runs->before[i];
+        const struct config *config = &runs->at[i].before;
         for (unsigned j = 0; j < config->member_count && runs->at[i].error == AREG_OK; j++) {
             const struct host_id *id = &config->members[j].id;
             bool is_repeated = shards_have_host(shards, id);
             for (unsigned earlier = 0; earlier < i && !is_repeated; earlier++)
-                is_repeated = config_member_index(&runs->before[earlier], id) >= 0;
+                is_repeated = config_member_index(&runs->at[earlier].before, id) >= 0;
             if (is_repeated)
                 continue;
             printf(is_json ? "%s\"%s\"" : "%s%s", before, id->text);
@@ -232,10 +230,7 @@ static void begin_json(const struct runs *runs, const struct proposal *proposal)
         json_print_member(stdout, "detail", run->detail, strlen(run->detail));
         printf(",\"registers\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"config\":", run->progress.register_count,
                run->progress.bytes);
-        if (run->shard->has_current)
-            print_config_json(stdout, &run->shard->current);
-        else
-            fputs("null", stdout);
+        print_config_json(stdout, run->shard->has_current ? &run->shard->current : NULL);
         putchar('}');
     }
     fputs("],", stdout);
@@ -258,9 +253,10 @@ static void print_results(const struct shards *shards, const struct runs *runs, 
                  "a removed host keeps full access until you remove its key: areg-reconfig allow del HOST");
 }
 
-enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct runs *runs,
-                          const struct proposal *proposal, double register_count)
+enum exit_code watch_runs(struct shards *shards, struct runs *runs, const struct proposal *proposal,
+                          double register_count)
 {
+    struct admin *admin = runs->admin;
     struct watch watch = {
         .admin = admin,
         .register_count = register_count,
@@ -269,7 +265,6 @@ enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct run
         .begun_ns = clock_now_ns(),
         .told_ns = clock_now_ns(),
     };
-    runs->admin = admin;
     runs->watch = watch_turn;
     runs->arg = &watch;
     runs_run(runs);
@@ -283,5 +278,6 @@ enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct run
             say_failure(admin, &runs->at[i]);
     }
     print_results(shards, runs, proposal);
+    kept_configs_add(admin, shards);
     return code;
 }

@@ -6,14 +6,14 @@
 #include "reconfig/cli/runs.h"
 
 /**
- * Carry out all runs and return the worst exit code. Decisions and finalizations go to stdout. Progress goes to stderr,
- * as a bar on a terminal and otherwise as one line a second. With --json, stdout gets one document with "results" and
- * the fields of `proposal`, which may be NULL.
+ * Carry out all runs, cache the new configurations, and return the worst exit code. Decisions and finalizations go to
+ * stdout. Progress goes to stderr, as a bar on a terminal and otherwise as one line a second. With --json, stdout gets
+ * one document with "results" and the fields of `proposal`, which may be NULL.
  *
  * @register_count  The estimated number of registers to move; 0: unknown.
  */
-enum exit_code watch_runs(struct admin *admin, struct shards *shards, struct runs *runs,
-                          const struct proposal *proposal, double register_count);
+enum exit_code watch_runs(struct shards *shards, struct runs *runs, const struct proposal *proposal,
+                          double register_count);
 
 /** "finalized: pool default, shard 0: c1 rs:5,3 on ..." */
 void watch_tell_event(const struct shard *shard, const char *event, const struct config *config);

@@ -1,7 +1,8 @@
 #include "reconfig/cli/workers.h"
 
+#include "reconfig/cli/print.h"
+
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 static bool has_told(const struct host_asked *host)
@@ -83,27 +84,23 @@ struct voters workers_busy(const struct workers *workers)
 
 void workers_list_silent(const struct workers *workers, char *to, size_t room_bytes)
 {
-    size_t used_bytes = 0;
     to[0] = 0;
-    for (unsigned i = 0; i < workers->count && used_bytes < room_bytes; i++) {
+    for (unsigned i = 0; i < workers->count; i++) {
         const struct host_asked *host = &workers->hosts[i];
         if (!has_told(host))
-            used_bytes +=
-                (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, "%s%s (%s)", used_bytes > 0 ? ", " : "",
-                                 host->id.text, host->denial ? denial_sentence(host->denial) : host->address);
+            text_append(to, room_bytes, "%s%s (%s)", to[0] ? ", " : "", host->id.text,
+                        host->denial ? denial_sentence(host->denial) : host->address);
     }
 }
 
 void workers_list_stuck(const struct workers *workers, char *to, size_t room_bytes)
 {
-    size_t used_bytes = 0;
     to[0] = 0;
-    for (unsigned i = 0; i < workers->count && used_bytes < room_bytes; i++) {
+    for (unsigned i = 0; i < workers->count; i++) {
         const struct host_asked *host = &workers->hosts[i];
         const uint32_t stuck_count = has_told(host) ? host->transfer.stuck_count : 0;
         if (stuck_count > 0)
-            used_bytes += (size_t)snprintf(
-                to + used_bytes, room_bytes - used_bytes, "%s%s: %" PRIu32 " register%s cannot be moved: see its log",
-                used_bytes > 0 ? ", " : "", host->id.text, stuck_count, stuck_count == 1 ? "" : "s");
+            text_append(to, room_bytes, "%s%s: %" PRIu32 " register%s cannot be moved: see its log", to[0] ? ", " : "",
+                        host->id.text, stuck_count, stuck_count == 1 ? "" : "s");
     }
 }

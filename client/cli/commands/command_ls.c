@@ -67,7 +67,6 @@ const struct command command_ls = {
             "bytes; the keys of a log's parts contain a zero byte.",
     .examples = "  areg ls\n"
                 "  areg ls users/ -q | wc -l\n",
-    .word_count_min = 0,
     .word_count_max = 1,
     .run = run_ls,
 };

@@ -130,7 +130,5 @@ const struct command command_ping = {
             "With --json, the status and the counters of each host are printed, too.",
     .examples = "  areg ping\n"
                 "  areg ping --json | jq '.hosts[] | select(.up) | .status'\n",
-    .word_count_min = 0,
-    .word_count_max = 0,
     .run = run_ping,
 };

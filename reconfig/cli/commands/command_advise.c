@@ -3,10 +3,12 @@
  * the workload.
  */
 #include "core/cli/table.h"
+#include "core/minmax.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/measure.h"
-#include "reconfig/cli/rate.h"
+#include "reconfig/cli/print.h"
 #include "reconfig/plan/advise.h"
 
 #include <inttypes.h>
@@ -67,21 +69,16 @@ static bool parse_slo(const char *text, uint64_t *slo_ns)
  * if the range is empty. */
 static bool settle_bounds(uint64_t min_ns, uint64_t max_ns, uint64_t *low_ns, uint64_t *high_ns)
 {
-    if (min_ns != NOT_GIVEN) {
-        *low_ns = min_ns;
-        *high_ns = *high_ns > min_ns ? *high_ns : min_ns;
-        if (max_ns == NOT_GIVEN)
-            *high_ns = min_ns;
-    }
-    if (max_ns != NOT_GIVEN) {
+    if (min_ns != NOT_GIVEN)
+        *low_ns = *high_ns = min_ns;
+    if (max_ns != NOT_GIVEN)
         *high_ns = max_ns;
-        if (min_ns == NOT_GIVEN && *low_ns > max_ns)
-            *low_ns = max_ns;
-    }
+    if (min_ns == NOT_GIVEN && max_ns != NOT_GIVEN)
+        *low_ns = u64_min(*low_ns, max_ns);
     return *low_ns <= *high_ns;
 }
 
-static bool settle_machines(struct consultation *it, enum exit_code *code)
+static enum exit_code settle_machines(struct consultation *it)
 {
     const struct advise_flags *flags = &it->flags;
     struct machines *machines = &it->machines;
@@ -90,33 +87,27 @@ static bool settle_machines(struct consultation *it, enum exit_code *code)
     const bool is_sound =
         settle_bounds(flags->rtt_min_ns, flags->rtt_max_ns, &rtt_min_ns, &rtt_max_ns) &&
         settle_bounds(flags->commit_min_ns, flags->commit_max_ns, &machines->commit_min_ns, &machines->commit_max_ns);
-    if (!is_sound) {
-        *code = call_fail_usage(it->admin->call,
-                                "--rtt must not exceed --rtt-max, and --commit must not exceed --commit-max");
-        return false;
-    }
+    if (!is_sound)
+        return call_fail_usage(it->admin->call,
+                               "--rtt must not exceed --rtt-max, and --commit must not exceed --commit-max");
     machines->delay_min_ns = rtt_min_ns / 2;
     machines->delay_max_ns = rtt_max_ns / 2;
     if (flags->commit_min_ns != NOT_GIVEN || flags->commit_max_ns != NOT_GIVEN)
         machines->commit_median_ns = machines->commit_min_ns + (machines->commit_max_ns - machines->commit_min_ns) / 2;
-    return true;
+    return EXIT_CODE_OK;
 }
 
-static bool settle_texts(struct consultation *it, enum exit_code *code)
+static enum exit_code settle_texts(struct consultation *it)
 {
-    if (it->flags.bandwidth && rate_parse(it->flags.bandwidth, &it->machines.bandwidth_bytes_per_s) != AREG_OK) {
-        *code = call_fail_usage(it->admin->call, "--bandwidth takes a rate (\"125MB/s\") or none, not \"%s\"",
-                                it->flags.bandwidth);
-        return false;
-    }
-    if (it->flags.slo_p99 && !parse_slo(it->flags.slo_p99, &it->wish.p99_ns)) {
-        *code = call_fail_usage(it->admin->call,
-                                "--slo-p99 takes milliseconds, or a duration (\"800us\") of up to "
-                                "a minute, not \"%s\"",
-                                it->flags.slo_p99);
-        return false;
-    }
-    return true;
+    if (it->flags.bandwidth && rate_parse(it->flags.bandwidth, &it->machines.bandwidth_bytes_per_s) != AREG_OK)
+        return call_fail_usage(it->admin->call, "--bandwidth takes a rate (\"125MB/s\") or none, not \"%s\"",
+                               it->flags.bandwidth);
+    if (it->flags.slo_p99 && !parse_slo(it->flags.slo_p99, &it->wish.p99_ns))
+        return call_fail_usage(it->admin->call,
+                               "--slo-p99 takes milliseconds, or a duration (\"800us\") of up to "
+                               "a minute, not \"%s\"",
+                               it->flags.slo_p99);
+    return EXIT_CODE_OK;
 }
 
 /* ---------------------------------------------------------------- the cluster */
@@ -144,77 +135,72 @@ static void take_measured(struct consultation *it, const struct measured *measur
 }
 
 /* Take the configuration of the pool's first readable shard as that of all its shards. */
-static bool find_current(struct consultation *it, const struct shards *shards, enum exit_code *code)
+static enum exit_code find_current(struct consultation *it, const struct shards *shards)
 {
     const struct admin *admin = it->admin;
     if (!admin->pool && admin->cluster->pool_count > 1) {
         char names[256] = "";
         for (unsigned i = 0; i < admin->cluster->pool_count; i++)
-            snprintf(names + strlen(names), sizeof names - strlen(names), " %s", admin->cluster->pools[i].name);
-        *code = call_fail_usage(admin->call, "name a pool; the cluster has%s", names);
-        return false;
+            text_append(names, sizeof names, " %s", admin->cluster->pools[i].name);
+        return call_fail_usage(admin->call, "name a pool; the cluster has%s", names);
     }
     for (unsigned i = 0; i < shards->count; i++) {
         if (shards->at[i].is_selected && shards->at[i].has_current) {
             it->current = shards->at[i].current;
-            return true;
+            return EXIT_CODE_OK;
         }
     }
-    *code = call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "no shard has a quorum, so the current code is unknown");
-    return false;
+    return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "no shard has a quorum, so the current code is unknown");
 }
 
-static bool consult_shards(struct consultation *it, const struct shards *shards, enum exit_code *code)
+static enum exit_code consult_shards(struct consultation *it, const struct shards *shards)
 {
     struct measured measured;
     char window[UNITS_TEXT_BYTES];
     const bool watches = needs_rates(&it->flags);
-    if (!find_current(it, shards, code))
-        return false;
+    enum exit_code code = find_current(it, shards);
+    if (code)
+        return code;
     if (watches)
         call_say(it->admin->call, "measuring the load for %s; --reads-per-s and --writes-per-s make this unnecessary",
                  units_print_duration(it->flags.window_ns, window));
-    if (!measure(it->admin, shards, watches ? it->flags.window_ns : 0, &measured, code))
-        return false;
-    if (watches && !measured.has_rates) {
-        *code = call_fail(it->admin->call, EXIT_CODE_UNAVAILABLE,
-                          "no host reported its load: give --reads-per-s and --writes-per-s");
-        return false;
-    }
+    code = measure(it->admin, shards, it->current.code, watches ? it->flags.window_ns : 0, &measured);
+    if (code)
+        return code;
+    if (watches && !measured.has_rates)
+        return call_fail(it->admin->call, EXIT_CODE_UNAVAILABLE,
+                         "no host reported its load: give --reads-per-s and --writes-per-s");
     if (watches && it->admin->cluster->pool_count > 1)
         call_say(it->admin->call, "the measured load is that of all pools together");
     take_measured(it, &measured);
     it->moved_bytes = (double)measured.register_count * (double)measured.value_bytes;
-    return true;
+    return EXIT_CODE_OK;
 }
 
-static bool consult_cluster(struct consultation *it, enum exit_code *code)
+static enum exit_code consult_cluster(struct consultation *it)
 {
     struct shards shards;
-    bool is_done = false;
     if (it->admin->call->word_count > 0)
         it->admin->pool_name = it->admin->call->words[0];
-    if (!admin_open(it->admin, code))
-        return false;
-    if (shards_look(it->admin, &shards, code)) {
-        is_done = shards_are_permitted(it->admin, &shards, code) && consult_shards(it, &shards, code);
-        shards_fini(&shards);
-    }
-    admin_close(it->admin);
-    return is_done;
+    enum exit_code code = shards_look(it->admin, &shards);
+    if (!code)
+        code = shards_check_access(it->admin, &shards);
+    if (!code)
+        code = consult_shards(it, &shards);
+    shards_fini(&shards);
+    return code;
 }
 
 /* ---------------------------------------------------------------- workload and requirements */
 
-static bool check_given(const struct consultation *it, enum exit_code *code)
+static enum exit_code check_given(const struct consultation *it)
 {
     const struct advise_flags *flags = &it->flags;
     if (it->has_cluster || (!needs_rates(flags) && flags->value_bytes != NOT_GIVEN && flags->host_count != NOT_GIVEN))
-        return true;
-    *code = call_fail_usage(it->admin->call,
-                            "which cluster? Give --seeds tcp://HOST:PORT, --config FILE or AREG_SEEDS; or, without a "
-                            "cluster, --hosts, --value, --reads-per-s and --writes-per-s");
-    return false;
+        return EXIT_CODE_OK;
+    return call_fail_usage(it->admin->call,
+                           "which cluster? Give --seeds tcp://HOST:PORT, --config FILE or AREG_SEEDS; or, without a "
+                           "cluster, --hosts, --value, --reads-per-s and --writes-per-s");
 }
 
 static void settle_workload(struct consultation *it)
@@ -334,7 +320,7 @@ static void print_row(const struct consultation *it, int index)
     table_print(code_columns, &row, stdout);
 }
 
-static void print_text(const struct consultation *it)
+static void print_advices(const struct consultation *it)
 {
     const struct advices *advices = &it->advices;
     print_question(it);
@@ -453,18 +439,23 @@ static enum exit_code refuse(const struct consultation *it)
 
 static enum exit_code consult(struct consultation *it)
 {
-    enum exit_code code;
     it->has_cluster = call_names_cluster(it->admin->call);
     it->machines = machines_usual();
-    if (!check_given(it, &code) || !settle_texts(it, &code) || (it->has_cluster && !consult_cluster(it, &code)) ||
-        !settle_machines(it, &code))
+    enum exit_code code = check_given(it);
+    if (!code)
+        code = settle_texts(it);
+    if (!code && it->has_cluster)
+        code = consult_cluster(it);
+    if (!code)
+        code = settle_machines(it);
+    if (code)
         return code;
     settle_workload(it);
     advise(&it->workload, &it->machines, &it->wish, it->has_cluster ? &it->current : NULL, &it->advices);
     if (it->admin->call->flags.json)
         print_json(it);
     else
-        print_text(it);
+        print_advices(it);
     fflush(stdout);
     return it->advices.best < 0 ? refuse(it) : EXIT_CODE_OK;
 }
@@ -505,9 +496,7 @@ static enum exit_code run_advise(struct call *call)
          WINDOW_NS_MAX},
         {0}};
     enum exit_code code;
-    if (!call_parse(call, flags, &code))
-        return code;
-    return consult(&it);
+    return call_parse(call, flags, &code) ? consult(&it) : code;
 }
 
 const struct command command_advise = {
@@ -528,7 +517,6 @@ const struct command command_advise = {
     .examples = "  areg-reconfig advise --slo-p99 20\n"
                 "  areg-reconfig advise --hosts 9 --tolerate 2 --window 1m\n"
                 "  areg-reconfig advise --hosts 9 --value 64KiB --reads-per-s 500 --writes-per-s 100 --rtt 300us\n",
-    .word_count_min = 0,
     .word_count_max = 1,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_advise,

@@ -5,6 +5,7 @@
 #include "core/text/suggest.h"
 #include "reconfig/cli/allow_edit.h"
 #include "reconfig/cli/allow_place.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print.h"
 
 #include <assert.h>
@@ -209,7 +210,7 @@ static enum exit_code print_list(const struct call *call, const struct allow_fla
         return EXIT_CODE_OK;
     const struct allow_record **sorted = flags->exports ? NULL : allow_sort_by_name(list);
     if (!sorted)
-        return call_fail(call, EXIT_CODE_ERROR, "%s", areg_strerror(AREG_ENOMEM));
+        return admin_fail(call->own, AREG_ENOMEM);
     if (call->flags.json) {
         printf("{\"v\":1,\"closed\":%s", list->closing.is_closed ? "true" : "false");
         print_records_json("peers", sorted, false);
@@ -281,22 +282,20 @@ static void print_changes(const struct allow_place *place, const struct allow_li
 
 /* ---------------------------------------------------------------- the command */
 
-static bool check_changes(const struct allow_place *place, const struct allow_flags *flags,
-                          const struct allow_list *changes, enum exit_code *code)
+static enum exit_code check_changes(const struct allow_place *place, const struct allow_flags *flags,
+                                    const struct allow_list *changes)
 {
-    struct allow_list *after = allow_place_merge(place, changes, code);
-    if (!after)
-        return false;
+    struct allow_list *after = NULL;
     struct public_key own;
     char why[EDIT_WHY_BYTES];
     const struct key_users users = {.own = admin_own_key(place->admin, &own) ? &own : NULL,
                                     .hosts = place->view.hosts,
                                     .host_count = place->view.host_count};
-    const bool is_allowed = flags->is_forced || allow_edit_is_safe(place->view.list, after, users, why);
+    enum exit_code code = allow_place_merge(place, changes, &after);
+    if (!code && !flags->is_forced && !allow_edit_is_safe(place->view.list, after, users, why))
+        code = call_fail(place->admin->call, EXIT_CODE_REFUSED, "%s, or use --force; nothing was changed", why);
     allow_unref(after);
-    if (!is_allowed)
-        *code = call_fail(place->admin->call, EXIT_CODE_REFUSED, "%s, or use --force; nothing was changed", why);
-    return is_allowed;
+    return code;
 }
 
 static enum exit_code carry_out(struct allow_place *place, const struct allow_flags *flags,
@@ -307,7 +306,8 @@ static enum exit_code carry_out(struct allow_place *place, const struct allow_fl
     enum exit_code code = allow_edit_changes(edit, place->view.list, &changes, why);
     if (code)
         return call_fail(place->admin->call, code, "%s", why);
-    if (check_changes(place, flags, changes, &code))
+    code = check_changes(place, flags, changes);
+    if (!code)
         code = allow_place_store(place, changes);
     if (code == EXIT_CODE_OK)
         print_changes(place, changes);
@@ -352,13 +352,16 @@ static enum exit_code run_allow(struct call *call)
     if (!call_parse(call, flags, &code))
         return code;
     code = parse_action(call, &given, &edit);
+    if (code)
+        return code;
     struct allow_place place = {
         .admin = call->own, .path = given.file, .may_create = strcmp(call->words[0], "add") == 0};
-    if (code || !allow_place_open(&place, VIEW_ALL_QUICK, &code))
-        return code;
+    code = allow_place_open(&place, VIEW_ALL_QUICK);
     /* A stolen key must be removable from the healthy shards while another shard has no majority. */
     const bool is_urgent = given.is_forced && strcmp(call->words[0], "del") == 0 && place.view.list;
-    if (is_urgent || allow_place_check(&place, &code))
+    if (!code && !is_urgent)
+        code = allow_place_check(&place);
+    if (!code)
         code = strcmp(call->words[0], "list") == 0 ? print_list(call, &given, place.view.list)
                                                    : carry_out(&place, &given, &edit);
     allow_place_close(&place);

@@ -1,9 +1,9 @@
 /* areg-reconfig apply and undo: plan a change, check it, and carry it out until it is finalized. */
 #include "core/os/clock.h"
 #include "core/text/json.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
-#include "reconfig/cli/rate.h"
 #include "reconfig/cli/watch.h"
 
 #include <pwd.h>
@@ -15,6 +15,7 @@
 /* One run of apply or undo. */
 struct apply {
     struct admin *admin;
+    bool is_undo;
     bool is_forced;
     const char *reason;
     const char *rate;
@@ -37,22 +38,18 @@ static void name_author(char author[HOST_ID_BYTES_MAX + 1])
     snprintf(author, HOST_ID_BYTES_MAX + 1, "%s%s%s", name ? name : "?", host[0] ? "@" : "", host);
 }
 
-static bool validate_flags(struct apply *apply, enum exit_code *code)
+static enum exit_code validate_flags(struct apply *apply)
 {
     const struct call *call = apply->admin->call;
     if (strlen(apply->reason) > REASON_BYTES_MAX)
-        *code = call_fail_usage(call, "--message takes up to %d bytes", REASON_BYTES_MAX);
-    else if (!json_is_utf8(apply->reason, strlen(apply->reason)))
-        *code = call_fail_usage(call, "--message takes UTF-8");
-    else if (apply->rate && rate_parse(apply->rate, &apply->bytes_per_s) != AREG_OK)
-        *code = call_fail_usage(call, "--rate takes a rate like \"20 MiB/s\", or none, not \"%s\"", apply->rate);
-    else
-        return true;
-    return false;
+        return call_fail_usage(call, "--message takes up to %d bytes", REASON_BYTES_MAX);
+    if (!json_is_utf8(apply->reason, strlen(apply->reason)))
+        return call_fail_usage(call, "--message takes UTF-8");
+    return admin_parse_rate(apply->admin, "--rate", apply->rate, &apply->bytes_per_s);
 }
 
 /* Parse the change from the arguments, or from the saved plan if the only argument is a plan id. */
-static bool read_words(struct apply *apply, enum exit_code *code)
+static enum exit_code read_words(struct apply *apply)
 {
     struct admin *admin = apply->admin;
     const char *const *words = admin->call->words;
@@ -61,42 +58,32 @@ static bool read_words(struct apply *apply, enum exit_code *code)
     if (word_count == 1 && plan_id_is_valid(words[0])) {
         const enum areg_error error = kept_plan_read(admin, words[0], &apply->kept, why);
         if (error == AREG_ENOTFOUND)
-            *code = call_fail(admin->call, EXIT_CODE_NOT_FOUND,
-                              "no such plan on this machine (%s); describe the change instead", why);
-        else if (error)
-            *code = call_fail(admin->call, EXIT_CODE_ERROR, "%s", why);
+            return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
+                             "no such plan on this machine (%s); describe the change instead", why);
         if (error)
-            return false;
+            return call_fail(admin->call, EXIT_CODE_ERROR, "%s", why);
         apply->plan_id = words[0];
         apply->is_forced |= apply->kept.is_forced;
         words = apply->kept.words;
         word_count = apply->kept.word_count;
-        if (admin->pool_name && strcmp(admin->pool_name, apply->kept.pool) != 0) {
-            *code = call_fail_usage(admin->call, "%s was made for %s%s", apply->plan_id,
-                                    apply->kept.pool[0] ? "pool " : "all pools", apply->kept.pool);
-            return false;
-        }
+        if (admin->pool_name && strcmp(admin->pool_name, apply->kept.pool) != 0)
+            return call_fail_usage(admin->call, "%s was made for %s%s", apply->plan_id,
+                                   apply->kept.pool[0] ? "pool " : "all pools", apply->kept.pool);
         admin->pool_name = apply->kept.pool[0] ? apply->kept.pool : NULL;
     }
     char change_why[CHANGE_WHY_BYTES];
-    if (change_parse(words, word_count, &apply->change, change_why) != AREG_OK) {
-        *code = call_fail_usage(admin->call, "%s", change_why);
-        return false;
-    }
+    if (change_parse(words, word_count, &apply->change, change_why) != AREG_OK)
+        return call_fail_usage(admin->call, "%s", change_why);
     apply->change.is_forced = apply->is_forced;
-    return true;
+    return EXIT_CODE_OK;
 }
 
 /* A saved plan is valid only while the shards still have the configurations that it was made for. */
-static bool check_kept(const struct apply *apply, const struct shards *shards, enum exit_code *code)
+static enum exit_code check_kept(const struct apply *apply, const struct shards *shards)
 {
     const struct admin *admin = apply->admin;
-    if (!apply->plan_id)
-        return true;
-    if (!config_id_equal(apply->kept.cluster, admin->cluster->digest)) {
-        *code = call_fail(admin->call, EXIT_CODE_CONFLICT, "%s was made for another cluster", apply->plan_id);
-        return false;
-    }
+    if (apply->plan_id && !config_id_equal(apply->kept.cluster, admin->cluster->digest))
+        return call_fail(admin->call, EXIT_CODE_CONFLICT, "%s was made for another cluster", apply->plan_id);
     for (unsigned i = 0; i < apply->kept.base_count; i++) {
         const struct kept_base *base = &apply->kept.bases[i];
         const struct shard *shard = base->shard < shards->count ? &shards->at[base->shard] : NULL;
@@ -104,33 +91,29 @@ static bool check_kept(const struct apply *apply, const struct shards *shards, e
         char time_text[TIME_TEXT_BYTES];
         if (!shard || !shard->has_current || config_id_equal(shard->current.id, base->id))
             continue;
-        *code = call_fail(admin->call, EXIT_CODE_CONFLICT,
-                          "%s is outdated: it was made for c%u of shard %u, which has c%u now (%s, %u members, by %s "
-                          "at %s); make a new plan",
-                          apply->plan_id, base->index, base->shard, shard->current.index,
-                          code_print(shard->current.code, code_text), shard->current.member_count,
-                          shard->current.author[0] ? shard->current.author : "unknown",
-                          print_time(shard->current.time_ns, time_text));
-        return false;
+        return call_fail(admin->call, EXIT_CODE_CONFLICT,
+                         "%s is outdated: it was made for c%u of shard %u, which has c%u now (%s, %u members, by %s "
+                         "at %s); make a new plan",
+                         apply->plan_id, base->index, base->shard, shard->current.index,
+                         code_print(shard->current.code, code_text), shard->current.member_count,
+                         shard->current.author[0] ? shard->current.author : "unknown",
+                         print_time(shard->current.time_ns, time_text));
     }
-    return true;
+    return EXIT_CODE_OK;
 }
 
 /* ---------------------------------------------------------------- carrying it out */
 
-/* Print the problems that prevent the change; false if there are any. */
-static bool check_problems(struct apply *apply, const struct shards *shards, struct proposal *proposal,
-                           enum exit_code *code)
+/* Fail with the problems that prevent the change, if there are any. */
+static enum exit_code check_problems(struct apply *apply, const struct shards *shards, struct proposal *proposal)
 {
     struct problems problems;
-    if (!proposal_check(apply->admin, shards, proposal, &problems, code))
-        return false;
-    if (problems.count == 0)
-        return true;
+    const enum exit_code code = proposal_check(apply->admin, shards, proposal, &problems);
+    if (code || problems.count == 0)
+        return code;
     for (unsigned i = 1; i < problems.count; i++)
         call_warn(apply->admin->call, "%s", problems.texts[i]);
-    *code = call_fail(apply->admin->call, problems.code, "%s; nothing was changed", problems.texts[0]);
-    return false;
+    return call_fail(apply->admin->call, problems.code, "%s; nothing was changed", problems.texts[0]);
 }
 
 static void hand_over_history(const struct admin *admin, const struct shards *shards, const struct proposal *proposal)
@@ -143,8 +126,11 @@ static void hand_over_history(const struct admin *admin, const struct shards *sh
 
 static enum exit_code carry_out(struct apply *apply, struct shards *shards, struct proposal *proposal)
 {
-    enum exit_code code = EXIT_CODE_OK;
-    if (!check_problems(apply, shards, proposal, &code))
+    struct runs runs;
+    enum exit_code code = check_problems(apply, shards, proposal);
+    if (!code)
+        code = runs_init(&runs, apply->admin, proposal->plan_count);
+    if (code)
         return code;
     char author[HOST_ID_BYTES_MAX + 1];
     name_author(author);
@@ -152,84 +138,58 @@ static enum exit_code carry_out(struct apply *apply, struct shards *shards, stru
     if (!apply->admin->call->flags.quiet && !apply->admin->call->flags.json)
         proposal_print(shards, proposal, stderr);
     hand_over_history(apply->admin, shards, proposal);
-    struct runs runs;
-    if (!runs_init(&runs, apply->admin, proposal->plan_count, &code))
-        return code;
     runs.bytes_per_s = apply->bytes_per_s;
     for (unsigned i = 0; i < proposal->plan_count; i++)
         runs_add(&runs, &shards->at[proposal->plans[i].base.shard], &proposal->plans[i]);
-    code = watch_runs(apply->admin, shards, &runs, proposal, proposal->register_count);
-    kept_configs_add(apply->admin, shards);
+    code = watch_runs(shards, &runs, proposal, proposal->register_count);
     runs_fini(&runs);
     return code;
 }
 
-static bool plan_undo(const struct apply *apply, const struct shards *shards, struct proposal *proposal,
-                      enum exit_code *code)
+static enum exit_code propose(const struct apply *apply, const struct shards *shards, struct proposal *proposal)
 {
+    kept_configs_add(apply->admin, shards);
+    enum exit_code code = shards_check_admin(apply->admin, shards);
+    if (!code)
+        code = check_kept(apply, shards);
+    if (code || !apply->is_undo)
+        return code ? code : proposal_make(apply->admin, shards, &apply->change, proposal);
     struct past past;
-    if (!past_gather(&past, apply->admin, shards, code))
-        return false;
-    const bool is_made = proposal_undo(apply->admin, &past, apply->is_forced, proposal, code);
+    code = past_gather(&past, apply->admin, shards);
+    if (!code)
+        code = proposal_undo(apply->admin, &past, apply->is_forced, proposal);
     past_fini(&past);
-    return is_made;
+    return code;
 }
 
-static enum exit_code run(struct apply *apply, bool is_undo)
+static enum exit_code run_either(struct call *call)
 {
+    const bool is_undo = call->command == &command_undo;
+    struct apply apply = {.admin = call->own, .is_undo = is_undo, .reason = is_undo ? "undo" : ""};
+    const struct flag flags[] = {
+        {"message", 'm', FLAG_TEXT, &apply.reason, "WHY", "a note for areg-reconfig history", 0, 0},
+        {"rate", 0, FLAG_TEXT, &apply.rate, "RATE",
+         "limit each host's transfer rate, as in \"20 MiB/s\" (default: no limit)", 0, 0},
+        {"force", 0, FLAG_SWITCH, &apply.is_forced, NULL,
+         "allow a code that tolerates no failure, and hosts without enough free space", 0, 0},
+        {0}};
+    struct shards shards = {0};
+    struct proposal proposal = {0};
     enum exit_code code;
-    if (!admin_open(apply->admin, &code))
+    if (!call_parse(call, flags, &code))
         return code;
-    struct shards shards;
-    if (shards_look(apply->admin, &shards, &code)) {
-        kept_configs_add(apply->admin, &shards);
-        struct proposal proposal;
-        const bool is_made = shards_check_admin(apply->admin, &shards, &code) &&
-                             (is_undo ? plan_undo(apply, &shards, &proposal, &code)
-                                      : check_kept(apply, &shards, &code) &&
-                                            proposal_make(apply->admin, &shards, &apply->change, &proposal, &code));
-        if (is_made) {
-            code = carry_out(apply, &shards, &proposal);
-            proposal_fini(&proposal);
-        }
-        shards_fini(&shards);
-    }
-    admin_close(apply->admin);
-    return code;
-}
-
-#define APPLY_FLAGS(apply)                                                                                             \
-    {"message", 'm', FLAG_TEXT, &(apply)->reason, "WHY", "a note for areg-reconfig history", 0, 0},                    \
-        {"rate",    0,                                                                                                 \
-         FLAG_TEXT, &(apply)->rate,                                                                                    \
-         "RATE",    "limit each host's transfer rate, as in \"20 MiB/s\" (default: no limit)",                         \
-         0,         0},                                                                                                \
-        {"force",     0,                                                                                               \
-         FLAG_SWITCH, &(apply)->is_forced,                                                                             \
-         NULL,        "allow a code that tolerates no failure, and hosts without enough free space",                   \
-         0,           0},                                                                                              \
-    {                                                                                                                  \
-        0                                                                                                              \
-    }
-
-static enum exit_code run_apply(struct call *call)
-{
-    struct apply apply = {.admin = call->own, .reason = ""};
-    const struct flag flags[] = {APPLY_FLAGS(&apply)};
-    enum exit_code code;
-    if (call_parse(call, flags, &code) && validate_flags(&apply, &code) && read_words(&apply, &code))
-        code = run(&apply, false);
+    code = validate_flags(&apply);
+    if (!code && !is_undo)
+        code = read_words(&apply);
+    if (!code)
+        code = shards_look(apply.admin, &shards);
+    if (!code)
+        code = propose(&apply, &shards, &proposal);
+    if (!code)
+        code = carry_out(&apply, &shards, &proposal);
+    proposal_fini(&proposal);
+    shards_fini(&shards);
     kept_plan_fini(&apply.kept);
-    return code;
-}
-
-static enum exit_code run_undo(struct call *call)
-{
-    struct apply apply = {.admin = call->own, .reason = "undo"};
-    const struct flag flags[] = {APPLY_FLAGS(&apply)};
-    enum exit_code code;
-    if (call_parse(call, flags, &code) && validate_flags(&apply, &code))
-        code = run(&apply, true);
     return code;
 }
 
@@ -253,7 +213,7 @@ const struct command command_apply = {
     .word_count_min = 1,
     .word_count_max = ADMIN_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,
-    .run = run_apply,
+    .run = run_either,
 };
 
 const struct command command_undo = {
@@ -267,8 +227,6 @@ const struct command command_undo = {
         "Exit code: as for apply; 3 if the previous configuration is not in the history.",
     .examples = "  areg-reconfig undo\n"
                 "  areg-reconfig undo --pool default -m \"rs:9,5 is too slow\"\n",
-    .word_count_min = 0,
-    .word_count_max = 0,
     .timeout_ms = TIMEOUT_MS_LONG,
-    .run = run_undo,
+    .run = run_either,
 };

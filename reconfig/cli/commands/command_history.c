@@ -1,4 +1,6 @@
 /* areg-reconfig history: lists the past and present configurations of each shard. */
+#include "core/minmax.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/past.h"
 #include "reconfig/cli/print.h"
 
@@ -84,9 +86,7 @@ static void print_listing(const struct listing *listing, unsigned last)
 {
     const struct shard *shard = listing->shard;
     char time_text[TIME_TEXT_BYTES];
-    printf("pool %s, shard%s %" PRIu32, shard->pool->name, last > shard->shard ? "s" : "", shard->shard);
-    if (last > shard->shard)
-        printf("..%u", last);
+    print_shard_range(stdout, shard->pool->name, shard->shard, last);
     putchar('\n');
     for (unsigned i = 0; i < listing->count; i++) {
         const struct config *config = &listing->at[i];
@@ -144,13 +144,11 @@ static void print_history_json(const struct admin *admin, const struct past *pas
 static enum exit_code show(const struct admin *admin, const struct past *past)
 {
     size_t room = 0;
-    for (unsigned i = 0; i < past->shards->count; i++) {
-        const size_t count = 2 + (size_t)past->at[i].count + past->at[i].cached_count; /* with c0, and one pending */
-        room = count > room ? count : room;
-    }
+    for (unsigned i = 0; i < past->shards->count; i++)
+        room = u64_max(room, 2 + (size_t)past->at[i].count + past->at[i].cached_count); /* with c0, and one pending */
     struct config *configs = calloc(2 * room, sizeof *configs);
     if (!configs)
-        return call_fail(admin->call, EXIT_CODE_ERROR, "%s", areg_strerror(AREG_ENOMEM));
+        return admin_fail(admin, AREG_ENOMEM);
     struct listing first = {.at = configs};
     struct listing other = {.at = configs + room};
     if (admin->call->flags.json)
@@ -171,20 +169,20 @@ static enum exit_code run_history(struct call *call)
     struct admin *admin = call->own;
     enum exit_code code;
     struct shards shards;
-    struct past past;
+    struct past past = {0};
     if (!call_parse(call, NULL, &code))
         return code;
-    if (admin->call->word_count > 0)
-        admin->pool_name = admin->call->words[0];
-    if (!admin_open(admin, &code))
-        return code;
-    if (shards_look(admin, &shards, &code) && shards_are_permitted(admin, &shards, &code) &&
-        past_gather(&past, admin, &shards, &code)) {
+    if (call->word_count > 0)
+        admin->pool_name = call->words[0];
+    code = shards_look(admin, &shards);
+    if (!code)
+        code = shards_check_access(admin, &shards);
+    if (!code)
+        code = past_gather(&past, admin, &shards);
+    if (!code)
         code = show(admin, &past);
-        past_fini(&past);
-    }
+    past_fini(&past);
     shards_fini(&shards);
-    admin_close(admin);
     return code;
 }
 
@@ -197,7 +195,6 @@ const struct command command_history = {
             "hosts of an older release have not kept, are listed if the change was made from this machine.",
     .examples = "  areg-reconfig history\n"
                 "  areg-reconfig history meta --json\n",
-    .word_count_min = 0,
     .word_count_max = 1,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_history,

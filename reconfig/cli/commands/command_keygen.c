@@ -2,8 +2,8 @@
 #include "client/lib/value_keys.h"
 #include "core/text/json.h"
 #include "net/crypto/key_file.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print.h"
-#include "reconfig/cli/program.h"
 
 #include <limits.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /* areg-reconfig plan: shows what a change would do, and saves the plan on this machine. The cluster is not changed. */
 #include "core/text/json.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/forecast.h"
 #include "reconfig/cli/kept.h"
 
@@ -58,8 +59,8 @@ static void print_text(const struct shards *shards, const struct proposal *propo
 static enum exit_code show(struct admin *admin, const struct shards *shards, struct proposal *proposal, bool is_admin)
 {
     struct problems problems;
-    enum exit_code code = EXIT_CODE_OK;
-    if (!proposal_check(admin, shards, proposal, &problems, &code))
+    const enum exit_code code = proposal_check(admin, shards, proposal, &problems);
+    if (code)
         return code;
     if (problems.count == 0)
         forecast_reach(admin, shards, proposal, &problems);
@@ -78,11 +79,10 @@ static bool may_apply(const struct admin *admin, const struct shards *shards)
 {
     struct call call = *admin->call;
     struct admin applying = *admin;
-    enum exit_code code;
     call.command = &command_apply;
     call.flags.json = false;
     applying.call = &call;
-    return shards_check_admin(&applying, shards, &code);
+    return shards_check_admin(&applying, shards) == EXIT_CODE_OK;
 }
 
 static enum exit_code run_plan(struct call *call)
@@ -100,21 +100,17 @@ static enum exit_code run_plan(struct call *call)
     if (change_parse(admin->call->words, admin->call->word_count, &change, why) != AREG_OK)
         return call_fail_usage(call, "%s", why);
     change.is_forced = is_forced;
-    if (!admin_open(admin, &code))
-        return code;
     struct shards shards;
-    if (shards_look(admin, &shards, &code)) {
-        const bool is_admin = may_apply(admin, &shards);
-        struct proposal proposal;
-        if (proposal_make(admin, &shards, &change, &proposal, &code)) {
-            code = show(admin, &shards, &proposal, is_admin);
-            proposal_fini(&proposal);
-        }
-        code = is_admin ? code : EXIT_CODE_DENIED;
-        shards_fini(&shards);
-    }
-    admin_close(admin);
-    return code;
+    struct proposal proposal = {0};
+    code = shards_look(admin, &shards);
+    const bool is_denied = !code && !may_apply(admin, &shards);
+    if (!code)
+        code = proposal_make(admin, &shards, &change, &proposal);
+    if (!code)
+        code = show(admin, &shards, &proposal, !is_denied);
+    proposal_fini(&proposal);
+    shards_fini(&shards);
+    return is_denied ? EXIT_CODE_DENIED : code;
 }
 
 const struct command command_plan = {

@@ -1,8 +1,8 @@
 /* areg-reconfig progress, pause, throttle and resume: the commands for pending changes. */
 #include "core/text/units.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
-#include "reconfig/cli/rate.h"
 #include "reconfig/cli/watch.h"
 #include "reconfig/cli/workers.h"
 
@@ -15,17 +15,19 @@ static unsigned count_bits(uint32_t bits)
     return voters_count((struct voters){bits});
 }
 
-/* Open the cluster and read all configurations. Only admins may talk to workers. On failure, prints the error, closes
- * the cluster and returns false. */
-static bool look(struct admin *admin, struct shards *shards, enum exit_code *code)
+typedef enum exit_code pending_fn(struct admin *admin, struct shards *shards, const struct pace *pace);
+
+/* Read all configurations, and run the rest of a command. Only admins may talk to workers. */
+static enum exit_code with_shards(struct admin *admin, pending_fn *run, const struct pace *pace)
 {
-    if (!admin_open(admin, code))
-        return false;
-    if (shards_look(admin, shards, code) && shards_check_admin(admin, shards, code))
-        return true;
-    shards_fini(shards);
-    admin_close(admin);
-    return false;
+    struct shards shards;
+    enum exit_code code = shards_look(admin, &shards);
+    if (!code)
+        code = shards_check_admin(admin, &shards);
+    if (!code)
+        code = run(admin, &shards, pace);
+    shards_fini(&shards);
+    return code;
 }
 
 /* Report the first shard whose configuration could not be read: it may have a pending change. */
@@ -123,34 +125,34 @@ static void print_progress_json(const struct shard *shard, const struct workers 
     fputs("]}", stdout);
 }
 
-static enum exit_code run_progress(struct call *call)
+static enum exit_code show_progress(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
-    struct admin *admin = call->own;
-    enum exit_code code;
-    struct shards shards;
-    if (!call_parse(call, NULL, &code) || !look(admin, &shards, &code))
-        return code;
-    code = check_unknown(admin, &shards);
+    (void)pace;
+    const enum exit_code code = check_unknown(admin, shards);
     unsigned printed_count = 0;
     if (admin->call->flags.json)
         fputs("{\"v\":1,\"pending\":[", stdout);
-    for (unsigned i = 0; i < shards.count; i++) {
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         struct workers workers;
-        if (!is_pending(&shards.at[i]) || workers_ask(admin, &shards.at[i], &workers) != AREG_OK)
+        if (!is_pending(shard) || workers_ask(admin, shard, &workers) != AREG_OK)
             continue;
         if (admin->call->flags.json)
-            print_progress_json(&shards.at[i], &workers, printed_count == 0);
+            print_progress_json(shard, &workers, printed_count == 0);
         else
-            print_progress(&shards.at[i], &workers);
+            print_progress(shard, &workers);
         printed_count++;
     }
     if (admin->call->flags.json)
         puts("]}");
     else if (printed_count == 0 && code == EXIT_CODE_OK)
         puts("nothing is pending");
-    shards_fini(&shards);
-    admin_close(admin);
     return code;
+}
+
+static enum exit_code run_progress(struct call *call)
+{
+    enum exit_code code;
+    return call_parse(call, NULL, &code) ? with_shards(call->own, show_progress, NULL) : code;
 }
 
 const struct command command_progress = {
@@ -161,8 +163,6 @@ const struct command command_progress = {
             "bytes over the network.",
     .examples = "  areg-reconfig progress\n"
                 "  areg-reconfig progress --pool default --json\n",
-    .word_count_min = 0,
-    .word_count_max = 0,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_progress,
 };
@@ -190,35 +190,27 @@ static enum exit_code set_pace(const struct admin *admin, const struct shards *s
     return code;
 }
 
-static enum exit_code run_pace(struct admin *admin, const struct pace *pace, const char *done)
+static enum exit_code change_pace(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
-    enum exit_code code;
-    struct shards shards;
-    if (!look(admin, &shards, &code))
-        return code;
-    code = check_unknown(admin, &shards);
-    const unsigned pending_count = count_pending(&shards);
-    const enum exit_code pace_code = set_pace(admin, &shards, pace);
+    enum exit_code code = check_unknown(admin, shards);
+    const unsigned pending_count = count_pending(shards);
+    const enum exit_code pace_code = set_pace(admin, shards, pace);
     code = code ? code : pace_code;
     if (admin->call->flags.json)
         printf("{\"v\":1,\"shards\":%u,\"ok\":%s}\n", pending_count, code ? "false" : "true");
     else if (code == EXIT_CODE_OK && pending_count == 0)
         puts("nothing is pending");
     else if (code == EXIT_CODE_OK)
-        printf("%s: %u shard%s\n", done, pending_count, pending_count == 1 ? "" : "s");
-    shards_fini(&shards);
-    admin_close(admin);
+        printf("%s: %u shard%s\n", pace->is_paused ? "paused" : "throttled", pending_count,
+               pending_count == 1 ? "" : "s");
     return code;
 }
 
 static enum exit_code run_pause(struct call *call)
 {
-    struct admin *admin = call->own;
-    enum exit_code code;
-    if (!call_parse(call, NULL, &code))
-        return code;
     const struct pace pace = {.sets_paused = true, .is_paused = true};
-    return run_pace(admin, &pace, "paused");
+    enum exit_code code;
+    return call_parse(call, NULL, &code) ? with_shards(call->own, change_pace, &pace) : code;
 }
 
 const struct command command_pause = {
@@ -230,23 +222,18 @@ const struct command command_pause = {
         "go on reading and writing, and use both configurations meanwhile.\n\n"
         "Exit code: 0, or 4 if some hosts did not answer: they are named, and not paused.",
     .examples = "  areg-reconfig pause\n",
-    .word_count_min = 0,
-    .word_count_max = 0,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_pause,
 };
 
 static enum exit_code run_throttle(struct call *call)
 {
-    struct admin *admin = call->own;
     enum exit_code code;
     struct pace pace = {.sets_rate = true};
     if (!call_parse(call, NULL, &code))
         return code;
-    if (rate_parse(admin->call->words[0], &pace.bytes_per_s) != AREG_OK)
-        return call_fail_usage(call, "throttle takes a rate like \"20 MiB/s\", or none, not \"%s\"",
-                               admin->call->words[0]);
-    return run_pace(admin, &pace, "throttled");
+    code = admin_parse_rate(call->own, "throttle", call->words[0], &pace.bytes_per_s);
+    return code ? code : with_shards(call->own, change_pace, &pace);
 }
 
 const struct command command_throttle = {
@@ -270,17 +257,15 @@ static double prepare(struct admin *admin, const struct shards *shards)
 {
     struct host_asked *hosts;
     unsigned host_count;
-    enum exit_code code;
     const struct config *next[SHARD_COUNT_MAX];
     unsigned next_count = 0;
     double sum = 0;
-    if (!shards_ask_hosts(admin, shards, admin_answer_ns(admin), &hosts, &host_count, &code))
+    if (shards_ask_hosts(admin, shards, admin_answer_ns(admin), &hosts, &host_count) != EXIT_CODE_OK)
         return 0;
     for (unsigned i = 0; i < shards->count; i++) {
         if (!is_pending(&shards->at[i]))
             continue;
-        const double share = shard_share(&shards->at[i], hosts, host_count, FIGURE_REGISTER_COUNT);
-        sum += share > 0 ? share : 0;
+        sum += shard_share(&shards->at[i], hosts, host_count, FIGURE_REGISTER_COUNT);
         next[next_count++] = &shards->at[i].pending;
     }
     past_hand_over(admin, shards, next, next_count, hosts, host_count);
@@ -290,43 +275,33 @@ static double prepare(struct admin *admin, const struct shards *shards)
 
 static enum exit_code finish(struct admin *admin, struct shards *shards)
 {
-    enum exit_code code;
     struct runs runs;
-    if (!runs_init(&runs, admin, shards->count, &code))
+    enum exit_code code = runs_init(&runs, admin, shards->count);
+    if (code)
         return code;
     for (unsigned i = 0; i < shards->count; i++)
         if (is_pending(&shards->at[i]))
             runs_add(&runs, &shards->at[i], NULL);
-    code = watch_runs(admin, shards, &runs, NULL, prepare(admin, shards));
-    kept_configs_add(admin, shards);
+    code = watch_runs(shards, &runs, NULL, prepare(admin, shards));
     runs_fini(&runs);
     return code;
-}
-
-static bool go_on(struct runs *runs, void *arg)
-{
-    (void)runs;
-    (void)arg;
-    return true;
 }
 
 /* A shard without a pending change may still have a proposal from an admin that crashed, known only to the acceptors.
  * Complete that proposal, or make sure that it can never be decided. Returns the number of shards that changed. */
 static unsigned settle(struct admin *admin, struct shards *shards)
 {
-    enum exit_code code;
     struct runs runs;
     unsigned changed_count = 0;
-    if (!runs_init(&runs, admin, shards->count, &code))
+    if (runs_init(&runs, admin, shards->count) != EXIT_CODE_OK)
         return 0;
     for (unsigned i = 0; i < shards->count; i++)
         if (shards->at[i].is_selected && shards->at[i].has_current && !shards->at[i].has_pending)
             runs_add(&runs, &shards->at[i], NULL);
-    runs.watch = go_on;
     runs_run(&runs);
     for (unsigned i = 0; i < runs.count; i++) {
         const struct shard *shard = runs.at[i].shard;
-        if (shard->current.index == runs.before[i].index)
+        if (shard->current.index == runs.at[i].before.index)
             continue;
         changed_count++;
         if (!admin->call->flags.json)
@@ -337,38 +312,35 @@ static unsigned settle(struct admin *admin, struct shards *shards)
     return changed_count;
 }
 
+static enum exit_code resume(struct admin *admin, struct shards *shards, const struct pace *pace)
+{
+    const enum exit_code code = check_unknown(admin, shards);
+    kept_configs_add(admin, shards);
+    const unsigned settled_count = settle(admin, shards);
+    if (count_pending(shards) > 0) {
+        (void)set_pace(admin, shards, pace); /* hosts that are down are reported, and others do their work */
+        const enum exit_code finish_code = finish(admin, shards);
+        return finish_code ? finish_code : code;
+    }
+    if (admin->call->flags.json)
+        puts("{\"v\":1,\"results\":[],\"discard\":[]}");
+    else if (code == EXIT_CODE_OK && settled_count == 0)
+        puts("nothing is pending");
+    return code;
+}
+
 static enum exit_code run_resume(struct call *call)
 {
-    struct admin *admin = call->own;
     const char *rate = NULL;
     const struct flag flags[] = {{"rate", 0, FLAG_TEXT, &rate, "RATE",
                                   "limit each host's transfer rate, as in \"20 MiB/s\" (default: unchanged)", 0, 0},
                                  {0}};
     enum exit_code code;
-    struct shards shards;
-    struct pace pace = {.sets_paused = true, .sets_rate = false};
     if (!call_parse(call, flags, &code))
         return code;
-    pace.sets_rate = rate != NULL;
-    if (rate && rate_parse(rate, &pace.bytes_per_s) != AREG_OK)
-        return call_fail_usage(call, "--rate takes a rate like \"20 MiB/s\", or none, not \"%s\"", rate);
-    if (!look(admin, &shards, &code))
-        return code;
-    code = check_unknown(admin, &shards);
-    kept_configs_add(admin, &shards);
-    const unsigned settled_count = settle(admin, &shards);
-    if (count_pending(&shards) > 0) {
-        (void)set_pace(admin, &shards, &pace); /* hosts that are down are reported, and others do their work */
-        const enum exit_code finish_code = finish(admin, &shards);
-        code = finish_code ? finish_code : code;
-    } else if (admin->call->flags.json) {
-        puts("{\"v\":1,\"results\":[],\"discard\":[]}");
-    } else if (code == EXIT_CODE_OK && settled_count == 0) {
-        puts("nothing is pending");
-    }
-    shards_fini(&shards);
-    admin_close(admin);
-    return code;
+    struct pace pace = {.sets_paused = true, .sets_rate = rate != NULL};
+    code = admin_parse_rate(call->own, "--rate", rate, &pace.bytes_per_s);
+    return code ? code : with_shards(call->own, resume, &pace);
 }
 
 const struct command command_resume = {
@@ -379,8 +351,6 @@ const struct command command_resume = {
             "Exit code: 0 finalized, or nothing was pending; 6 interrupted (the change is still pending).",
     .examples = "  areg-reconfig resume\n"
                 "  areg-reconfig resume --pool default --rate none\n",
-    .word_count_min = 0,
-    .word_count_max = 0,
     .timeout_ms = TIMEOUT_MS_LONG,
     .run = run_resume,
 };

@@ -1,11 +1,12 @@
 /* areg-reconfig scrub and repair: make hosts check and rebuild their fragments now, and wait for the result. */
-#include "reconfig/cli/scrubs.h"
-
 #include "core/cli/table.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/units.h"
 #include "reconfig/cli/census.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/findings.h"
+#include "reconfig/cli/scrubs.h"
 #include "reconfig/cli/settle.h"
 #include "reconfig/cli/signals.h"
 
@@ -96,7 +97,7 @@ static enum areg_error await_runs(struct scrubbing *scrubbing)
         if (scrubbing->was_interrupted)
             break;
         error = take_turn(scrubbing);
-        pause_ns = 2 * pause_ns < LOOK_NS_MAX ? 2 * pause_ns : LOOK_NS_MAX;
+        pause_ns = u64_min(2 * pause_ns, LOOK_NS_MAX);
     }
     if (is_shown)
         fputs("\r\033[K", stderr);
@@ -307,73 +308,57 @@ static enum exit_code scrub_hosts(struct scrubbing *scrubbing, struct cluster_vi
     const bool has_work = count_awaited(scrubbing) > 0;
     const enum areg_error error = await_runs(scrubbing);
     if (error)
-        return call_fail_error(admin->call, error, "%s", areg_strerror(error));
+        return admin_fail(admin, error);
     if (!has_work || scrubbing->is_detached || scrubbing->was_interrupted)
         return report_start(scrubbing, view);
     struct cluster_view after; /* A scrub may take hours, and configurations may change meanwhile. */
-    enum exit_code code;
-    if (view_take(admin, VIEW_MEMBERS, &after, &code)) {
+    enum exit_code code = view_take(admin, VIEW_MEMBERS, &after);
+    if (!code)
         code = report_end(scrubbing, &after);
-        view_drop(&after);
-    }
+    view_drop(&after);
     return code;
 }
 
-static bool check_view(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
-                       enum exit_code *code)
+static enum exit_code check_view(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids)
 {
-    const enum role role = hosts_role(view->hosts, view->host_count);
-    if (!shards_are_permitted(admin, &view->shards, code) ||
-        (role != ROLE_OPEN && !admin_check_role(admin, role, code)))
-        return false;
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
-        if (shard->is_selected && !shard->has_current) {
-            *code = call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: its members are unknown: %s",
-                              shard->pool->name, shard->shard, shard->detail);
-            return false;
-        }
-    return view_check_members(admin, view, ids, code);
+    enum exit_code code = shards_check_access(admin, &view->shards);
+    if (!code)
+        code = hosts_check_admin(admin, view->hosts, view->host_count);
+    for (const struct shard *shard = view->shards.at; !code && shard < view->shards.at + view->shards.count; shard++)
+        if (shard->is_selected && !shard->has_current)
+            code = call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: its members are unknown: %s",
+                             shard->pool->name, shard->shard, shard->detail);
+    return code ? code : view_check_members(admin, view, ids);
 }
 
-static enum exit_code run_either(struct call *call, struct scrub request)
+static enum exit_code run_either(struct call *call)
 {
-    struct scrubbing scrubbing = {.admin = call->own, .request = request};
     struct admin *admin = call->own;
+    struct scrubbing scrubbing = {.admin = admin, .request.reads_fragments = call->command == &command_scrub};
     const struct flag flags[] = {
         {"no-wait", 0, FLAG_SWITCH, &scrubbing.is_detached, NULL, "exit as soon as the hosts have begun", 0, 0}, {0}};
     struct host_id ids[ADMIN_WORD_COUNT_MAX];
-    struct cluster_view view;
+    struct cluster_view view = {0};
     enum exit_code code;
-    if (!call_parse(call, flags, &code) || !admin_parse_hosts(admin, ids, &code))
+    if (!call_parse(call, flags, &code))
         return code;
     scrubbing.timeout_ns = call->flags.timeout_ms * UINT64_C(1000000);
     if (!call->flags.is_timeout_given)
         call->flags.timeout_ms = TIMEOUT_MS_QUICK; /* Wait for quorums only as long as status does. */
-    if (!admin_open(admin, &code))
-        return code;
-    if (view_take(admin, VIEW_MEMBERS, &view, &code)) {
-        scrubbing.runs = calloc(view.host_count + 1, sizeof *scrubbing.runs);
-        scrubbing.queries = calloc(view.host_count + 1, sizeof *scrubbing.queries);
-        if (!scrubbing.runs || !scrubbing.queries)
-            code = call_fail_error(call, AREG_ENOMEM, "%s", areg_strerror(AREG_ENOMEM));
-        else if (check_view(admin, &view, ids, &code))
-            code = scrub_hosts(&scrubbing, &view, ids);
-        free(scrubbing.runs);
-        free(scrubbing.queries);
-        view_drop(&view);
-    }
-    admin_close(admin);
+    code = admin_parse_hosts(admin, ids);
+    if (!code)
+        code = view_take(admin, VIEW_MEMBERS, &view);
+    if (!code)
+        code = check_view(admin, &view, ids);
+    scrubbing.runs = calloc(view.host_count + 1, sizeof *scrubbing.runs);
+    scrubbing.queries = calloc(view.host_count + 1, sizeof *scrubbing.queries);
+    if (!code)
+        code =
+            scrubbing.runs && scrubbing.queries ? scrub_hosts(&scrubbing, &view, ids) : admin_fail(admin, AREG_ENOMEM);
+    free(scrubbing.runs);
+    free(scrubbing.queries);
+    view_drop(&view);
     return code;
-}
-
-static enum exit_code run_scrub(struct call *call)
-{
-    return run_either(call, (struct scrub){.reads_fragments = true});
-}
-
-static enum exit_code run_repair(struct call *call)
-{
-    return run_either(call, (struct scrub){.reads_fragments = false});
 }
 
 #define EXIT_CODES_TEXT                                                                                                \
@@ -389,10 +374,9 @@ const struct command command_scrub = {
             "hosts continue after Ctrl-C, and after a restart.\n\n" EXIT_CODES_TEXT,
     .examples = "  areg-reconfig scrub\n"
                 "  areg-reconfig scrub s2 --no-wait\n",
-    .word_count_min = 0,
     .word_count_max = ADMIN_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,
-    .run = run_scrub,
+    .run = run_either,
 };
 
 const struct command command_repair = {
@@ -403,8 +387,7 @@ const struct command command_repair = {
             "fragments that are missing or known to be damaged. Hosts also do this by themselves. Unlike scrub, it\n"
             "does not look for new damage. The hosts continue after Ctrl-C.\n\n" EXIT_CODES_TEXT,
     .examples = "  areg-reconfig repair s3 && areg-reconfig ok-to-stop s4\n",
-    .word_count_min = 0,
     .word_count_max = ADMIN_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,
-    .run = run_repair,
+    .run = run_either,
 };

@@ -5,6 +5,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/allow_edit.h"
 #include "reconfig/cli/allow_place.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/exposure.h"
 
 #include <inttypes.h>
@@ -125,13 +126,12 @@ static void print_json(const struct cluster_view *view, struct callers callers)
     puts("}");
 }
 
-static enum exit_code show(const struct admin *admin, const struct cluster_view *view, const void *arg)
+static enum exit_code show(const struct admin *admin, const struct cluster_view *view)
 {
-    (void)arg;
     struct callers callers;
     callers.at = open_callers_collect(view->hosts, view->host_count, &callers.count);
     if (!callers.at)
-        return call_fail(admin->call, EXIT_CODE_ERROR, "%s", areg_strerror(AREG_ENOMEM));
+        return admin_fail(admin, AREG_ENOMEM);
     if (admin->call->flags.json) {
         print_json(view, callers);
     } else {
@@ -146,23 +146,24 @@ static enum exit_code show(const struct admin *admin, const struct cluster_view 
     return EXIT_CODE_OK;
 }
 
-typedef enum exit_code view_print_fn(const struct admin *admin, const struct cluster_view *view, const void *arg);
-
-/* Run a command that only prints something about the members. */
-static enum exit_code with_members(struct admin *admin, view_print_fn *print, const void *arg)
+/* As view_take(), for a command that only prints something about the members. */
+static enum exit_code find_members(struct admin *admin, struct cluster_view *view)
 {
-    enum exit_code code;
-    struct cluster_view view;
-    if (!admin_open(admin, &code))
+    enum exit_code code = view_take(admin, VIEW_MEMBERS, view);
+    if (code || view->host_count > 0)
         return code;
-    if (view_take(admin, VIEW_MEMBERS, &view, &code)) {
-        if (view.host_count > 0)
-            code = print(admin, &view, arg);
-        else if (shards_are_permitted(admin, &view.shards, &code))
-            code = call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "no shard has a quorum, so the members are unknown");
-        view_drop(&view);
-    }
-    admin_close(admin);
+    code = shards_check_access(admin, &view->shards);
+    return code ? code
+                : call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "no shard has a quorum, so the members are unknown");
+}
+
+static enum exit_code show_members(struct admin *admin)
+{
+    struct cluster_view view;
+    enum exit_code code = find_members(admin, &view);
+    if (!code)
+        code = show(admin, &view);
+    view_drop(&view);
     return code;
 }
 
@@ -184,18 +185,16 @@ static const char *find_obstacle(const struct cluster_view *view, const struct h
     return NULL;
 }
 
-static bool check_obstacles(const struct allow_place *place, const struct secure_flags *flags, enum exit_code *code)
+static enum exit_code check_obstacles(const struct allow_place *place, const struct secure_flags *flags)
 {
     const struct call *call = place->admin->call;
     const struct cluster_view *view = &place->view;
     unsigned obstacle_count = 0;
     if (!view->list || view->list->closing.is_closed)
-        return true;
-    if (!allow_has_admin(view->list) && !flags->is_forced) {
-        *code = call_fail(call, EXIT_CODE_REFUSED,
-                          "the list has no admin's key; first add one, or use --force; nothing was changed");
-        return false;
-    }
+        return EXIT_CODE_OK;
+    if (!allow_has_admin(view->list) && !flags->is_forced)
+        return call_fail(call, EXIT_CODE_REFUSED,
+                         "the list has no admin's key; first add one, or use --force; nothing was changed");
     char first[256] = "";
     for (unsigned i = 0; i < view->host_count; i++) {
         const struct host_asked *host = &view->hosts[i];
@@ -207,9 +206,7 @@ static bool check_obstacles(const struct allow_place *place, const struct secure
         else
             call_warn(call, "%s %s", host->id.text, obstacle);
     }
-    if (obstacle_count > 0)
-        *code = call_fail(call, EXIT_CODE_REFUSED, "%s; the cluster stays open", first);
-    return obstacle_count == 0;
+    return obstacle_count > 0 ? call_fail(call, EXIT_CODE_REFUSED, "%s; the cluster stays open", first) : EXIT_CODE_OK;
 }
 
 /* Only a person at a terminal is asked; a script gets what it ordered, as with every other command. */
@@ -232,14 +229,13 @@ static const struct host_id *find_unverified(const struct allow_place *place, en
     const struct cluster_view *view = &place->view;
     const struct host_id *unverified = NULL;
     unsigned host_count;
-    struct host_asked *hosts = view_list_up(view, &host_count);
-    const bool is_asked = hosts_ask(place->admin->client, hosts, host_count, admin_answer_ns(place->admin)) == AREG_OK;
+    struct host_asked *hosts = view_ask_again(place->admin, view, admin_answer_ns(place->admin), &host_count);
     for (unsigned i = 0; i < view->host_count && !unverified; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &view->hosts[i].id);
         uint64_t open_count = 0;
         if (!place->has_stored[i] || view->hosts[i].membership_count == 0)
             continue;
-        if (!is_asked || !host || host_security(host) != wanted ||
+        if (!host || host_security(host) != wanted ||
             (wanted == SECURITY_CLOSED && host_number(host, FIGURE_OPEN_CONNECTIONS, &open_count) && open_count > 0))
             unverified = &view->hosts[i].id;
     }
@@ -252,7 +248,7 @@ static enum exit_code verify(const struct allow_place *place, enum host_security
     const uint64_t until_ns = admin_deadline_ns(place->admin);
     const struct host_id *unverified;
     while ((unverified = find_unverified(place, wanted)) && clock_now_ns() < until_ns)
-        handle_run(place->admin->client, clock_now_ns() + VERIFY_MS * UINT64_C(1000000));
+        admin_pause(place->admin, VERIFY_MS * UINT64_C(1000000));
     if (!unverified)
         return EXIT_CODE_OK;
     return call_fail(place->admin->call, EXIT_CODE_UNKNOWN_OUTCOME,
@@ -289,14 +285,16 @@ static void print_outcome(const struct allow_place *place, bool is_closed, struc
 static enum exit_code change(struct allow_place *place, const struct secure_flags *flags)
 {
     const struct call *call = place->admin->call;
-    enum exit_code code;
-    if ((flags->closes && !check_obstacles(place, flags, &code)) || !allow_place_check(place, &code))
+    enum exit_code code = flags->closes ? check_obstacles(place, flags) : EXIT_CODE_OK;
+    if (!code)
+        code = allow_place_check(place);
+    if (code)
         return code;
     const bool locks_out = flags->closes && !place->view.list->closing.is_closed;
     struct callers callers;
     callers.at = open_callers_collect(place->view.hosts, locks_out ? place->view.host_count : 0, &callers.count);
     if (!callers.at)
-        return call_fail(call, EXIT_CODE_ERROR, "%s", areg_strerror(AREG_ENOMEM));
+        return admin_fail(place->admin, AREG_ENOMEM);
     if (!call->flags.json)
         print_callers(callers);
     code = confirm(call, flags, callers) ? store_closing(place, flags->closes)
@@ -323,11 +321,11 @@ static enum exit_code run_secure(struct call *call)
     if (given.closes == given.opens && (given.closes || given.file || given.is_forced || given.is_confirmed))
         return call_fail_usage(call, "give either --close or --open");
     if (!given.closes && !given.opens)
-        return with_members(call->own, show, NULL);
+        return show_members(call->own);
     struct allow_place place = {.admin = call->own, .path = given.file};
-    if (!allow_place_open(&place, given.closes && !given.is_forced ? VIEW_ALL_LIST : VIEW_ALL_QUICK, &code))
-        return code;
-    code = change(&place, &given);
+    code = allow_place_open(&place, given.closes && !given.is_forced ? VIEW_ALL_LIST : VIEW_ALL_QUICK);
+    if (!code)
+        code = change(&place, &given);
     allow_place_close(&place);
     return code;
 }
@@ -347,17 +345,14 @@ const struct command command_secure = {
     .examples = "  areg-reconfig secure\n"
                 "  areg-reconfig secure --close --secret ops.secret\n"
                 "  areg-reconfig secure --close --file allow.conf\n",
-    .word_count_min = 0,
-    .word_count_max = 0,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_secure,
 };
 
 /* ---------------------------------------------------------------- seeds */
 
-static enum exit_code print_seeds(const struct admin *admin, const struct cluster_view *view, const void *arg)
+static void print_seeds(const struct admin *admin, const struct cluster_view *view, bool is_setting)
 {
-    const bool is_setting = *(const bool *)arg;
     const bool is_json = admin->call->flags.json;
     const char *quote = is_setting || is_json ? "\"" : "";
     unsigned key_count = 0;
@@ -377,7 +372,6 @@ static enum exit_code print_seeds(const struct admin *admin, const struct cluste
     if (key_count > 0 && !admin->client->keyring)
         call_warn(admin->call, "these keys came over open connections, so they may be forged; compare them with the "
                                "output of areg-reconfig keygen --show on the hosts");
-    return EXIT_CODE_OK;
 }
 
 static enum exit_code run_seeds(struct call *call)
@@ -391,7 +385,12 @@ static enum exit_code run_seeds(struct call *call)
         return code;
     if (is_setting && call->flags.json)
         return call_fail_usage(call, "give either --export or --json");
-    return with_members(call->own, print_seeds, &is_setting);
+    struct cluster_view view;
+    code = find_members(call->own, &view);
+    if (!code)
+        print_seeds(call->own, &view, is_setting);
+    view_drop(&view);
+    return code;
 }
 
 const struct command command_seeds = {
@@ -403,8 +402,6 @@ const struct command command_seeds = {
         "key is printed without one.",
     .examples = "  export AREG_SEEDS=$(areg-reconfig seeds)\n"
                 "  areg-reconfig seeds --export >client.conf\n",
-    .word_count_min = 0,
-    .word_count_max = 0,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_seeds,
 };

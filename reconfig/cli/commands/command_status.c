@@ -1,13 +1,14 @@
 /* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
-#include "reconfig/cli/health.h"
-
 #include "core/cli/table.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/census.h"
+#include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/exposure.h"
 #include "reconfig/cli/findings.h"
+#include "reconfig/cli/health.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/settle.h"
 
@@ -42,14 +43,13 @@ static void note_drift(const struct host_asked *hosts, unsigned host_count, stru
 
 static void find_drift(const struct admin *admin, const struct cluster_view *view, struct drift *drift)
 {
-    const uint64_t until_ns = clock_now_ns() + DRIFT_NS;
-    const uint64_t deadline_ns = admin_deadline_ns(admin);
+    const uint64_t until_ns = u64_min(clock_now_ns() + DRIFT_NS, admin_deadline_ns(admin));
     note_drift(view->hosts, view->host_count, drift);
-    while (drift->count > 0 && clock_now_ns() < until_ns && clock_now_ns() < deadline_ns) {
+    while (drift->count > 0 && clock_now_ns() < until_ns) {
         unsigned host_count;
-        struct host_asked *hosts = view_list_up(view, &host_count);
-        handle_run(admin->client, clock_now_ns() + DRIFT_LOOK_NS);
-        if (hosts && hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) == AREG_OK)
+        admin_pause(admin, DRIFT_LOOK_NS);
+        struct host_asked *hosts = view_ask_again(admin, view, admin_answer_ns(admin), &host_count);
+        if (hosts)
             note_drift(hosts, host_count, drift);
         hosts_free(hosts, host_count);
     }
@@ -166,9 +166,7 @@ static void print_shards(const struct cluster_view *view, unsigned first, unsign
 {
     const struct shard *shard = &view->shards.at[first];
     const struct shard_health health = health_of(view, shard);
-    printf("pool %s, shard%s %u", shard->pool->name, last > first ? "s" : "", first);
-    if (last > first)
-        printf("..%u", last);
+    print_shard_range(stdout, shard->pool->name, first, last);
     fputs(": ", stdout);
     if (!shard->has_current) {
         printf("unavailable: %s\n", shard->detail[0] ? shard->detail : areg_strerror(shard->error));
@@ -261,15 +259,9 @@ static void print_shard_json(const struct cluster_view *view, const struct shard
     printf("{\"shard\":%" PRIu32 ",\"pool\":\"%s\",\"health\":\"%s\",\"up\":%u,\"tolerance_now\":%d,\"config\":",
            shard->shard, shard->pool->name, health_json_name(health.health), voters_count(health.current.up),
            health.spare_count);
-    if (shard->has_current)
-        print_config_json(stdout, &shard->current);
-    else
-        fputs("null", stdout);
+    print_config_json(stdout, shard->has_current ? &shard->current : NULL);
     fputs(",\"pending\":", stdout);
-    if (shard->has_pending)
-        print_config_json(stdout, &shard->pending);
-    else
-        fputs("null", stdout);
+    print_config_json(stdout, shard->has_pending ? &shard->pending : NULL);
     printf(",\"can_read\":%s,\"can_write\":%s,\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"",
            health.read_spare_count >= 0 ? "true" : "false", health.write_spare_count >= 0 ? "true" : "false",
            health.read_spare_count, health.write_spare_count, changes[health.change]);
@@ -309,10 +301,7 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
 
 static enum exit_code show_status(const struct admin *admin, struct cluster_view *view)
 {
-    enum exit_code code;
     struct drift drift;
-    if (!shards_are_permitted(admin, &view->shards, &code))
-        return code;
     settle_view(admin, view);
     find_drift(admin, view, &drift);
     if (admin->call->flags.json)
@@ -330,14 +319,13 @@ static enum exit_code run_status(struct call *call)
         return code;
     if (admin->call->word_count > 0)
         admin->pool_name = admin->call->words[0];
-    if (!admin_open(admin, &code))
-        return code;
     struct cluster_view view;
-    if (view_take(admin, VIEW_MEMBERS_LIST, &view, &code)) {
+    code = view_take(admin, VIEW_MEMBERS_LIST, &view);
+    if (!code)
+        code = shards_check_access(admin, &view.shards);
+    if (!code)
         code = show_status(admin, &view);
-        view_drop(&view);
-    }
-    admin_close(admin);
+    view_drop(&view);
     return code;
 }
 
@@ -356,7 +344,6 @@ const struct command command_status = {
     .examples = "  areg-reconfig status\n"
                 "  areg-reconfig status meta\n"
                 "  areg-reconfig status --json | jq '.shards[] | select(.pending) | .shard'\n",
-    .word_count_min = 0,
     .word_count_max = 1,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_status,
@@ -427,15 +414,19 @@ static enum exit_code run_ok_to_stop(struct call *call)
     struct admin *admin = call->own;
     enum exit_code code;
     struct host_id ids[ADMIN_WORD_COUNT_MAX];
-    if (!call_parse(call, NULL, &code) || !admin_parse_hosts(admin, ids, &code) || !admin_open(admin, &code))
+    struct cluster_view view = {0};
+    if (!call_parse(call, NULL, &code))
         return code;
-    struct cluster_view view;
-    if (view_take(admin, VIEW_MEMBERS, &view, &code)) {
-        if (shards_are_permitted(admin, &view.shards, &code) && view_check_members(admin, &view, ids, &code))
-            code = check_stop(admin, &view, ids);
-        view_drop(&view);
-    }
-    admin_close(admin);
+    code = admin_parse_hosts(admin, ids);
+    if (!code)
+        code = view_take(admin, VIEW_MEMBERS, &view);
+    if (!code)
+        code = shards_check_access(admin, &view.shards);
+    if (!code)
+        code = view_check_members(admin, &view, ids);
+    if (!code)
+        code = check_stop(admin, &view, ids);
+    view_drop(&view);
     return code;
 }
 

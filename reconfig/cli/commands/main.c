@@ -1,5 +1,5 @@
 /* areg-reconfig: the admin's program. It contains no protocol code; the client engine carries out all changes. */
-#include "reconfig/cli/program.h"
+#include "reconfig/cli/commands/commands.h"
 
 static const struct command *const commands[] = {
     &command_status, &command_plan,     &command_advise,     &command_apply,  &command_progress, &command_resume,
@@ -42,5 +42,7 @@ int main(int argc, char **argv)
         {0}};
     call.program_flags = flags;
     call.own = &admin;
-    return program_main(&call, argc, argv);
+    const int code = program_main(&call, argc, argv);
+    areg_close(admin.client);
+    return code;
 }

@@ -1,2 +1,2 @@
-areg_unit_tests(LIBRARIES areg_reconfig_cli_commands)
+areg_unit_tests(LIBRARIES areg_reconfig_cli)
 target_link_options(test_reconfig_cli_kept PRIVATE -Wl,--wrap=fsync)

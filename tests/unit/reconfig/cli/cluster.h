@@ -12,12 +12,13 @@
 
 struct fixture {
     struct cluster cluster;
+    struct command command;
     struct call call;
     struct admin admin;
     struct shards shards;
 };
 
-static inline struct fixture *fixture_create(const struct command *command)
+static inline struct fixture *fixture_create(const char *command_name)
 {
     struct fixture *fixture = calloc(1, sizeof *fixture);
     struct cluster *cluster = &fixture->cluster;
@@ -44,10 +45,11 @@ static inline struct fixture *fixture_create(const struct command *command)
         abort();
     static const struct program program = {.name = "areg-reconfig"};
     fixture->call.program = &program;
-    fixture->call.command = command;
+    fixture->command.name = command_name;
+    fixture->call.command = &fixture->command;
     fixture->admin.call = &fixture->call;
     fixture->admin.cluster = cluster;
-    fixture->shards.count = fixture->shards.selected_count = 3;
+    fixture->shards.count = 3;
     fixture->shards.at = calloc(3, sizeof *fixture->shards.at);
     for (unsigned i = 0; i < 3; i++) {
         struct shard *shard = &fixture->shards.at[i];

@@ -21,17 +21,21 @@ static bool make(struct fixture *fixture, const char *line, struct proposal *pro
     struct change change;
     char why[CHANGE_WHY_BYTES];
     assert_int_equal(change_parse(words, count, &change, why), AREG_OK);
-    *code = EXIT_CODE_OK;
-    return proposal_make(&fixture->admin, &fixture->shards, &change, proposal, code);
+    *code = proposal_make(&fixture->admin, &fixture->shards, &change, proposal);
+    if (*code)
+        proposal_fini(proposal);
+    return !*code;
 }
 
 static bool undo(struct fixture *fixture, struct proposal *proposal, enum exit_code *code)
 {
     struct past past;
     assert_true(past_init(&past, &fixture->admin, &fixture->shards));
-    const bool is_made = proposal_undo(&fixture->admin, &past, false, proposal, code);
+    *code = proposal_undo(&fixture->admin, &past, false, proposal);
     past_fini(&past);
-    return is_made;
+    if (*code)
+        proposal_fini(proposal);
+    return !*code;
 }
 
 static void assert_fails(struct fixture *fixture, const char *line, enum exit_code expected)
@@ -57,7 +61,7 @@ static void carry_out(struct fixture *fixture, struct proposal *proposal, uint64
 static void a_change_is_made_in_every_shard_that_it_concerns(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create(&command_plan);
+    struct fixture *fixture = fixture_create("plan");
     struct proposal proposal;
     enum exit_code code;
     assert_true(make(fixture, "replace s2 s6", &proposal, &code));
@@ -74,7 +78,7 @@ static void a_change_is_made_in_every_shard_that_it_concerns(void **state)
 static void shards_where_it_was_made_before_are_left_out(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create(&command_plan);
+    struct fixture *fixture = fixture_create("plan");
     fixture->shards.at[2].is_selected = false;
     struct proposal proposal;
     enum exit_code code;
@@ -95,7 +99,7 @@ static void shards_where_it_was_made_before_are_left_out(void **state)
 static void one_shard_that_refuses_it_refuses_all(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create(&command_plan);
+    struct fixture *fixture = fixture_create("plan");
     assert_fails(fixture, "recode rs:5,2", EXIT_CODE_REFUSED); /* pool b has three hosts */
     assert_fails(fixture, "remove s7", EXIT_CODE_REFUSED);
     assert_fails(fixture, "add s9", EXIT_CODE_REFUSED);
@@ -105,7 +109,7 @@ static void one_shard_that_refuses_it_refuses_all(void **state)
 static void a_shard_that_is_pending_or_unknown_can_not_be_changed(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create(&command_plan);
+    struct fixture *fixture = fixture_create("plan");
     fixture->shards.at[1].has_pending = true;
     fixture->shards.at[1].pending = fixture->shards.at[1].current;
     assert_fails(fixture, "delta 2", EXIT_CODE_CONFLICT);
@@ -124,7 +128,7 @@ static void a_shard_that_is_pending_or_unknown_can_not_be_changed(void **state)
 static void only_hosts_without_any_shard_may_be_discarded(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create(&command_plan);
+    struct fixture *fixture = fixture_create("plan");
     fixture->shards.at[2].is_selected = false;
     struct proposal proposal;
     enum exit_code code;
@@ -141,7 +145,7 @@ static void only_hosts_without_any_shard_may_be_discarded(void **state)
 static void undo_goes_back_in_the_shards_of_the_last_change(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create(&command_undo);
+    struct fixture *fixture = fixture_create("undo");
     fixture->admin.plans = "/nonexistent";
     struct proposal proposal;
     enum exit_code code = EXIT_CODE_OK;
@@ -174,7 +178,7 @@ static void undo_goes_back_in_the_shards_of_the_last_change(void **state)
 static void undo_needs_to_know_what_was_before(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create(&command_undo);
+    struct fixture *fixture = fixture_create("undo");
     fixture->admin.plans = "/nonexistent";
     struct proposal proposal;
     enum exit_code code = EXIT_CODE_OK;
@@ -191,7 +195,7 @@ static void undo_needs_to_know_what_was_before(void **state)
 static void a_pool_ignores_words_about_hosts_of_other_pools(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create(&command_plan);
+    struct fixture *fixture = fixture_create("plan");
     struct proposal proposal;
     enum exit_code code;
     assert_true(make(fixture, "replace s2 s8@tcp://h8:1 replace s1 s7@tcp://h7:1", &proposal, &code));
@@ -217,7 +221,7 @@ static void a_change_that_one_pool_has_made_can_be_repeated_for_the_others(void 
 {
     (void)state;
     static const char line[] = "replace s2 s8@tcp://h8:1 replace s1 s7@tcp://h7:1";
-    struct fixture *fixture = fixture_create(&command_plan);
+    struct fixture *fixture = fixture_create("plan");
     struct proposal proposal;
     enum exit_code code;
     assert_true(make(fixture, line, &proposal, &code));

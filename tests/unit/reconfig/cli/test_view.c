@@ -16,7 +16,7 @@ enum { MEMBER_COUNT = 5 };
 /* The hosts in `senders` send a list, and prove their own id, or else that of s1. */
 static enum exit_code check(uint32_t senders, bool are_genuine)
 {
-    struct fixture *fixture = fixture_create(&command_allow);
+    struct fixture *fixture = fixture_create("allow");
     struct cluster_view view = {.shards = fixture->shards};
     assert_true(shards_list_hosts(&view.shards, &view.hosts, &view.host_count));
     assert_int_equal(view.host_count, MEMBER_COUNT);
@@ -25,9 +25,7 @@ static enum exit_code check(uint32_t senders, bool are_genuine)
         if (senders >> i & 1)
             assert_int_equal(allow_create(&view.hosts[i].list, NULL, 0, (struct allow_closing){0}), AREG_OK);
     }
-    enum exit_code code = EXIT_CODE_OK;
-    const bool is_enough = view_check_list(&fixture->admin, &view, &code);
-    assert_int_equal(is_enough, code == EXIT_CODE_OK);
+    const enum exit_code code = view_check_list(&fixture->admin, &view);
     view_drop(&view);
     free(fixture);
     return code;

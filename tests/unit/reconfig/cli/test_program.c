@@ -1,5 +1,5 @@
 /* Rates as admins write them. */
-#include "reconfig/cli/rate.h"
+#include "reconfig/cli/program.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

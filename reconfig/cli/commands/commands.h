@@ -1,0 +1,25 @@
+/* The commands of areg-reconfig. Each finds its struct admin in `call->own`. */
+#ifndef RECONFIG_CLI_COMMANDS_COMMANDS_H
+#define RECONFIG_CLI_COMMANDS_COMMANDS_H
+
+#include "reconfig/cli/program.h"
+
+extern const struct command command_advise;
+extern const struct command command_allow;
+extern const struct command command_apply;
+extern const struct command command_history;
+extern const struct command command_keygen;
+extern const struct command command_ok_to_stop;
+extern const struct command command_pause;
+extern const struct command command_plan;
+extern const struct command command_progress;
+extern const struct command command_repair;
+extern const struct command command_resume;
+extern const struct command command_scrub;
+extern const struct command command_secure;
+extern const struct command command_seeds;
+extern const struct command command_status;
+extern const struct command command_throttle;
+extern const struct command command_undo;
+
+#endif
