@@ -52,21 +52,29 @@ static enum areg_error await_outcome(struct call_outcome *outcome, struct areg_r
     return handle_detail(client, result->error, outcome->detail);
 }
 
-static enum areg_error block(struct areg_client *client, struct areg_request *request,
-                             const struct areg_op_options *options, struct areg_result *result)
+/* `*tag` is zero for outcomes without one. `result` and `tag` may be NULL. */
+static enum areg_error block(struct areg_client *client, struct areg_request request,
+                             const struct areg_op_options *options, struct areg_result *result, struct areg_tag *tag)
 {
     __attribute__((cleanup(leave))) struct call_outcome outcome = {.client = client};
-    *result = (struct areg_result){0};
+    struct areg_result found = {0};
     if (options) {
-        request->timeout_ms = options->timeout_ms;
-        request->base = options->base;
+        request.timeout_ms = options->timeout_ms;
+        request.base = options->base;
     }
-    request->done = keep_outcome;
-    request->arg = &outcome;
+    request.done = keep_outcome;
+    request.arg = &outcome;
     enum areg_error error = handle_may_block(client);
     if (!error)
-        error = areg_submit(client, request, 1, &outcome.id);
-    return error ? error : await_outcome(&outcome, result);
+        error = areg_submit(client, &request, 1, &outcome.id);
+    if (!error)
+        error = await_outcome(&outcome, &found);
+    const bool has_tag = error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ESTALE || error == AREG_EMAYBE;
+    if (tag)
+        *tag = has_tag ? found.tag : (struct areg_tag){0, 0};
+    if (result)
+        *result = found;
+    return error;
 }
 
 enum areg_error handle_block(struct areg_client *client, const struct client_op *op, struct areg_result *result,
@@ -83,63 +91,44 @@ enum areg_error handle_block(struct areg_client *client, const struct client_op 
     return error;
 }
 
-/* The tag, for those outcomes that have one. */
-static void give_tag(const struct areg_result *result, enum areg_error error, struct areg_tag *tag)
-{
-    const bool has_tag = error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ESTALE || error == AREG_EMAYBE;
-    if (tag)
-        *tag = has_tag ? result->tag : (struct areg_tag){0, 0};
-}
-
 enum areg_error areg_get(struct areg_client *client, const void *key, size_t key_bytes,
                          const struct areg_op_options *options, struct areg_value **value, struct areg_tag *tag)
 {
-    struct areg_request request = {.op = AREG_GET, .key = key, .key_bytes = key_bytes};
+    const struct areg_request request = {.op = AREG_GET, .key = key, .key_bytes = key_bytes};
     struct areg_result result;
-    const enum areg_error error = block(client, &request, options, &result);
+    const enum areg_error error = block(client, request, options, &result, tag);
     *value = result.value;
-    give_tag(&result, error, tag);
     return error;
 }
 
 enum areg_error areg_put(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
                          size_t data_bytes, const struct areg_op_options *options, struct areg_tag *tag)
 {
-    struct areg_request request = {
+    const struct areg_request request = {
         .op = AREG_PUT, .key = key, .key_bytes = key_bytes, .data = data, .data_bytes = data_bytes};
-    struct areg_result result;
-    const enum areg_error error = block(client, &request, options, &result);
-    give_tag(&result, error, tag);
-    return error;
+    return block(client, request, options, NULL, tag);
 }
 
 enum areg_error areg_put_value(struct areg_client *client, const void *key, size_t key_bytes, struct areg_value *value,
                                const struct areg_op_options *options, struct areg_tag *tag)
 {
-    struct areg_request request = {.op = AREG_PUT, .key = key, .key_bytes = key_bytes, .value = value};
-    struct areg_result result;
-    const enum areg_error error = block(client, &request, options, &result);
-    give_tag(&result, error, tag);
-    return error;
+    const struct areg_request request = {.op = AREG_PUT, .key = key, .key_bytes = key_bytes, .value = value};
+    return block(client, request, options, NULL, tag);
 }
 
 enum areg_error areg_del(struct areg_client *client, const void *key, size_t key_bytes,
                          const struct areg_op_options *options, struct areg_tag *tag)
 {
-    struct areg_request request = {.op = AREG_DEL, .key = key, .key_bytes = key_bytes};
-    struct areg_result result;
-    const enum areg_error error = block(client, &request, options, &result);
-    give_tag(&result, error, tag);
-    return error;
+    const struct areg_request request = {.op = AREG_DEL, .key = key, .key_bytes = key_bytes};
+    return block(client, request, options, NULL, tag);
 }
 
 enum areg_error areg_stat(struct areg_client *client, const void *key, size_t key_bytes,
                           const struct areg_op_options *options, struct areg_tag *tag, uint64_t *value_bytes)
 {
-    struct areg_request request = {.op = AREG_STAT, .key = key, .key_bytes = key_bytes};
+    const struct areg_request request = {.op = AREG_STAT, .key = key, .key_bytes = key_bytes};
     struct areg_result result;
-    const enum areg_error error = block(client, &request, options, &result);
-    give_tag(&result, error, tag);
+    const enum areg_error error = block(client, request, options, &result, tag);
     if (value_bytes)
         *value_bytes = error == AREG_OK ? result.value_bytes : 0;
     return error;

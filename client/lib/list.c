@@ -9,6 +9,7 @@
 
 #include "core/check.h"
 #include "core/key.h"
+#include "core/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -138,13 +139,6 @@ static bool fetch_pages(struct listing *listing)
     return has_asked;
 }
 
-/* Give a head to every stream that has not ended. A page of deleted keys is empty, so one page may not be enough. */
-static void fetch_heads(struct listing *listing)
-{
-    while (fetch_pages(listing))
-        continue;
-}
-
 /* ---------------------------------------------------------------- merge */
 
 static void heap_sink(struct listing *listing, unsigned at)
@@ -211,9 +205,7 @@ static enum areg_error listing_init(struct listing *listing, const struct cluste
     }
     CHECK(listing->stream_count <= cluster->shard_count);
     const unsigned share = LIST_KEY_COUNT_MAX / (listing->stream_count ? listing->stream_count : 1);
-    listing->page_key_count = share > KEY_PAGE_COUNT_MAX        ? KEY_PAGE_COUNT_MAX
-                              : share < LIST_PAGE_KEY_COUNT_MIN ? LIST_PAGE_KEY_COUNT_MIN
-                                                                : share;
+    listing->page_key_count = (uint32_t)u64_min(u64_max(share, LIST_PAGE_KEY_COUNT_MIN), KEY_PAGE_COUNT_MAX);
     return AREG_OK;
 }
 
@@ -262,7 +254,8 @@ enum areg_error areg_list(struct areg_client *client, const void *prefix, size_t
         listing_fail(&listing, AREG_ENOMEM, "");
     bool goes_on = true;
     while (goes_on && !listing.error) {
-        fetch_heads(&listing);
+        while (fetch_pages(&listing))
+            continue; /* A page of deleted keys is empty, so one page may not give a stream its head. */
         goes_on = !listing.error && tell_keys(&listing, each, arg);
     }
     listing_fini(&listing);

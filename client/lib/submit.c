@@ -313,19 +313,13 @@ void ticket_cancel(struct areg_client *client, uint64_t id)
         (void)cancel(client, ticket); /* fails if it has just ended */
 }
 
-static void end_silently(struct areg_client *client, struct client_done *done, void *arg)
-{
-    (void)client;
-    (void)done;
-    (void)arg;
-}
-
 void ticket_abandon(struct areg_client *client, uint64_t id)
 {
     struct ticket *ticket = ticket_find(client, id);
     if (!ticket || ticket->is_kept)
         return;
-    ticket->outcome = end_silently;
+    ticket->outcome = NULL;
+    ticket->done = NULL;
     (void)cancel(client, ticket); /* fails if it has just ended */
 }
 

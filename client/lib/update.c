@@ -8,6 +8,7 @@
 #include "client/lib/value.h"
 #include "core/check.h"
 #include "core/key.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 
 /* ---------------------------------------------------------------- for edits */
@@ -31,7 +32,7 @@ enum areg_error edit_refuse(struct edit *edit, enum areg_error error, const char
 
 uint64_t edit_next_token(const struct edit *edit, uint64_t last)
 {
-    return (edit->tag.z > last ? edit->tag.z : last) + 1;
+    return u64_max(edit->tag.z, last) + 1;
 }
 
 uint64_t wall_clock_ms(void)

@@ -1,6 +1,7 @@
 #include "reconfig/plan/forecast.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 
 #include <stdlib.h>
 
@@ -62,9 +63,8 @@ static void draw_all(struct latency_model *model, double (*draw)(struct latency_
                      double *p99_ns)
 {
     double drawn_ns[DRAW_COUNT_MAX];
-    unsigned count = DRAW_MESSAGE_COUNT / model->code.n;
-    count = count < DRAW_COUNT_MAX ? count : DRAW_COUNT_MAX;
-    count = count > DRAW_COUNT_MIN ? count : DRAW_COUNT_MIN;
+    const unsigned count =
+        (unsigned)u64_max(u64_min(DRAW_MESSAGE_COUNT / model->code.n, DRAW_COUNT_MAX), DRAW_COUNT_MIN);
     for (unsigned i = 0; i < count; i++)
         drawn_ns[i] = draw(model);
     qsort(drawn_ns, count, sizeof drawn_ns[0], compare);

@@ -6,6 +6,7 @@
 #include "core/text/units.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 static void say_costs(const struct call *call, const struct areg_client *client)
 {
@@ -61,6 +62,14 @@ enum exit_code cli_fail(const struct call *call, const struct areg_client *clien
         return call_fail_error(call, error, "no quorum of hosts answered in time%s%s%s",
                                call->command->is_write ? "; nothing was written" : "", colon, detail);
     return call_fail_error(call, error, "%s%s%s", areg_strerror(error), colon, detail);
+}
+
+void cli_begin_json(const struct call *call, struct areg_tag tag)
+{
+    char tag_text[AREG_TAG_TEXT_BYTES];
+    fputs("{\"v\":1,", stdout);
+    json_print_member(stdout, "key", call->words[0], strlen(call->words[0]));
+    printf(",\"tag\":\"%s\"", areg_tag_print(tag, tag_text));
 }
 
 void cli_end_json_list(struct call *call, enum areg_error error)

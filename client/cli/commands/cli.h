@@ -21,6 +21,8 @@ enum exit_code cli_fail_operation(const struct call *call, const struct areg_cli
                                   struct areg_tag tag);
 /** The same for errors whose message names no register and no tag. */
 enum exit_code cli_fail(const struct call *call, const struct areg_client *client, enum areg_error error);
+/** Begin a JSON document about the register words[0], up to its tag. */
+void cli_begin_json(const struct call *call, struct areg_tag tag);
 /** With --json, end the open list and its document with this outcome. Later errors go only to stderr. */
 void cli_end_json_list(struct call *call, enum areg_error error);
 /** Like json_print_member() to stdout, but also escapes the control characters U+0080 to U+009F. */

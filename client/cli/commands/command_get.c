@@ -15,13 +15,11 @@
 static enum exit_code print_value_json(const struct call *call, struct areg_value *value, struct areg_tag tag,
                                        const char *path)
 {
-    char tag_text[AREG_TAG_TEXT_BYTES];
     const void *data = path ? "" : areg_value_data(value);
     if (!data)
         return call_fail_error(call, AREG_ENOMEM, "%s", areg_strerror(AREG_ENOMEM));
-    fputs("{\"v\":1,", stdout);
-    json_print_member(stdout, "key", call->words[0], strlen(call->words[0]));
-    printf(",\"tag\":\"%s\",\"bytes\":%zu,", areg_tag_print(tag, tag_text), areg_value_bytes(value));
+    cli_begin_json(call, tag);
+    printf(",\"bytes\":%zu,", areg_value_bytes(value));
     json_print_member(stdout, path ? "file" : "value", path ? path : data,
                       path ? strlen(path) : areg_value_bytes(value));
     puts("}");
@@ -79,13 +77,11 @@ static void print_stat(const struct call *call, struct areg_tag tag, uint64_t va
 {
     char tag_text[AREG_TAG_TEXT_BYTES];
     char bytes_text[UNITS_TEXT_BYTES];
-    areg_tag_print(tag, tag_text);
     if (call->flags.json) {
-        fputs("{\"v\":1,", stdout);
-        json_print_member(stdout, "key", call->words[0], strlen(call->words[0]));
-        printf(",\"tag\":\"%s\",\"bytes\":%" PRIu64 "}\n", tag_text, value_bytes);
+        cli_begin_json(call, tag);
+        printf(",\"bytes\":%" PRIu64 "}\n", value_bytes);
     } else {
-        printf("tag    %s\nbytes  %" PRIu64, tag_text, value_bytes);
+        printf("tag    %s\nbytes  %" PRIu64, areg_tag_print(tag, tag_text), value_bytes);
         if (value_bytes >= 1024)
             printf(" (%s)", units_print_bytes(value_bytes, bytes_text));
         putchar('\n');

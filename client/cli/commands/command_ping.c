@@ -4,11 +4,11 @@
 #include "client/cli/commands/cli.h"
 
 #include "core/cli/table.h"
+#include "core/limits.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 struct ping_row {
@@ -21,10 +21,8 @@ struct ping_row {
 /* All answers so far. They are printed at the end, when the widths of the columns are known. */
 struct answers {
     bool is_json;
-    bool is_failed; /* out of memory */
     unsigned row_count;
-    unsigned row_room;
-    struct ping_row *rows;
+    struct ping_row rows[DEALER_COUNT_MAX]; /* as many as a process can connect to */
 };
 
 /* A host's status is copied into our JSON document, so at least it must begin and end like an object. */
@@ -46,26 +44,14 @@ static void print_host_json(const struct areg_host_status *host, bool is_first)
     printf("\"status\":%s}", is_object(host->status) ? host->status : "null");
 }
 
-static void add_row(struct answers *answers, const struct areg_host_status *host)
+static void fill_row(struct ping_row *row, const struct areg_host_status *host)
 {
-    if (answers->row_count == answers->row_room) {
-        const unsigned room = answers->row_room ? 2 * answers->row_room : 16;
-        struct ping_row *rows = realloc(answers->rows, room * sizeof *rows);
-        if (!rows) {
-            answers->is_failed = true;
-            return;
-        }
-        answers->rows = rows;
-        answers->row_room = room;
-    }
-    struct ping_row *row = &answers->rows[answers->row_count++];
     snprintf(row->id, sizeof row->id, "%s", host->id);
     snprintf(row->address, sizeof row->address, "%s", host->address);
     snprintf(row->state, sizeof row->state, "%s",
              host->is_up                ? "up"
              : stream_is_lively(stdout) ? "\033[31mdown\033[0m"
                                         : "down");
-    row->round_trip[0] = 0;
     if (host->is_up)
         units_print_duration((uint64_t)host->round_trip_us * 1000, row->round_trip);
 }
@@ -73,12 +59,10 @@ static void add_row(struct answers *answers, const struct areg_host_status *host
 static void take_host(const struct areg_host_status *host, void *arg)
 {
     struct answers *answers = arg;
-    if (!answers->is_json) {
-        add_row(answers, host);
-        return;
-    }
-    print_host_json(host, answers->row_count == 0);
-    answers->row_count++;
+    if (answers->is_json)
+        print_host_json(host, answers->row_count++ == 0);
+    else if (answers->row_count < DEALER_COUNT_MAX)
+        fill_row(&answers->rows[answers->row_count++], host);
 }
 
 static void print_table(const struct answers *answers)
@@ -104,19 +88,14 @@ static enum exit_code run_ping(struct call *call)
     struct answers answers = {.is_json = call->flags.json};
     if (answers.is_json)
         fputs("{\"v\":1,\"hosts\":[", stdout);
-    enum areg_error error = areg_ping(client, NULL, take_host, &answers);
-    if (answers.is_failed)
-        error = AREG_ENOMEM;
-    if (answers.is_json)
-        printf("],\"error\":%s%s%s}\n", error ? "\"" : "", error ? areg_error_name(error) : "null", error ? "\"" : "");
-    else if (error != AREG_EACCES) /* the table would show the hosts as down */
+    const enum areg_error error = areg_ping(client, NULL, take_host, &answers);
+    cli_end_json_list(call, error);
+    if (!answers.is_json && error != AREG_EACCES) /* the table would show the hosts as down */
         print_table(&answers);
-    free(answers.rows);
-    call->flags.json = false; /* an error must not print a second document */
     if (error == AREG_EUNAVAIL)
         code = call_fail_error(call, error, "no host answered");
     else if (error)
-        code = cli_fail_operation(call, client, error, (struct areg_tag){0});
+        code = cli_fail(call, client, error);
     cli_close(call, client);
     return code;
 }

@@ -4,69 +4,54 @@
 #include "client/cli/commands/cli.h"
 
 #include "client/cli/commands/content.h"
-#include "core/text/json.h"
 
 #include <string.h>
 
-/* Print the tag of a successful write. */
-static void print_written(const struct call *call, struct areg_tag tag)
+/* Write the value, or delete the register if it is NULL, and print the tag. */
+static enum exit_code write_register(const struct call *call, struct areg_value *value, const struct areg_tag *base)
 {
+    enum exit_code code = EXIT_CODE_OK;
+    struct areg_client *client;
+    if (!call_open(call, &client, &code))
+        return code;
+    const char *key = call->words[0];
+    const struct areg_op_options options = {.base = base};
+    struct areg_tag tag;
     char tag_text[AREG_TAG_TEXT_BYTES];
-    areg_tag_print(tag, tag_text);
-    if (call->flags.json) {
-        fputs("{\"v\":1,", stdout);
-        json_print_member(stdout, "key", call->words[0], strlen(call->words[0]));
-        printf(",\"tag\":\"%s\"}\n", tag_text);
+    const enum areg_error error = value ? areg_put_value(client, key, strlen(key), value, &options, &tag)
+                                        : areg_del(client, key, strlen(key), &options, &tag);
+    if (error) {
+        code = cli_fail_operation(call, client, error, tag);
+    } else if (call->flags.json) {
+        cli_begin_json(call, tag);
+        puts("}");
     } else {
-        puts(tag_text);
+        puts(areg_tag_print(tag, tag_text));
     }
+    cli_close(call, client);
+    return code;
 }
 
-/* --base: the tag that the register must still have. */
-static bool parse_base(const struct call *call, const char *text, struct areg_tag *tag, struct areg_op_options *options,
-                       enum exit_code *code)
-{
-    if (!text)
-        return true;
-    if (areg_tag_parse(text, tag) != AREG_OK) {
-        *code = call_fail_usage(call, "--base takes a tag as put, stat and get --json print it, not \"%s\"", text);
-        return false;
-    }
-    options->base = tag;
-    return true;
-}
-
-#define BASE_FLAG(to)                                                                                                  \
-    {                                                                                                                  \
-        "base", 0, FLAG_TEXT, to, "TAG", "refuse the write (exit code 5) if the register has another tag", 0, 0        \
-    }
-
-/* ---------------------------------------------------------------- put */
-
-static enum exit_code run_put(struct call *call)
+static enum exit_code run_either(struct call *call)
 {
     const char *base_text = NULL;
-    const struct flag flags[] = {BASE_FLAG(&base_text), {0}};
+    const struct flag flags[] = {{"base", 0, FLAG_TEXT, &base_text, "TAG",
+                                  "refuse the write (exit code 5) if the register has another tag", 0, 0},
+                                 {0}};
     enum exit_code code;
-    struct areg_client *client;
     struct areg_tag base;
-    struct areg_op_options options = {0};
-    if (!call_parse(call, flags, &code) || !parse_base(call, base_text, &base, &options, &code))
+    if (!call_parse(call, flags, &code))
         return code;
+    if (base_text && areg_tag_parse(base_text, &base) != AREG_OK)
+        return call_fail_usage(call, "--base takes a tag as put, stat and get --json print it, not \"%s\"", base_text);
     char why[CONTENT_WHY_BYTES];
-    struct areg_value *value;
-    enum areg_error error = content_read(call->word_count > 1 ? call->words[1] : "-", &value, why);
+    struct areg_value *value = NULL;
+    const enum areg_error error = call->command == &command_put
+                                      ? content_read(call->word_count > 1 ? call->words[1] : "-", &value, why)
+                                      : AREG_OK;
     if (error)
         return call_fail_error(call, error, "%s", why);
-    if (call_open(call, &client, &code)) {
-        struct areg_tag tag;
-        error = areg_put_value(client, call->words[0], strlen(call->words[0]), value, &options, &tag);
-        if (error)
-            code = cli_fail_operation(call, client, error, tag);
-        else
-            print_written(call, tag);
-        cli_close(call, client);
-    }
+    code = write_register(call, value, base_text ? &base : NULL);
     areg_value_free(value);
     return code;
 }
@@ -88,31 +73,8 @@ const struct command command_put = {
     .is_write = true,
     .word_count_min = 1,
     .word_count_max = 2,
-    .run = run_put,
+    .run = run_either,
 };
-
-/* ---------------------------------------------------------------- del */
-
-static enum exit_code run_del(struct call *call)
-{
-    const char *base_text = NULL;
-    const struct flag flags[] = {BASE_FLAG(&base_text), {0}};
-    enum exit_code code;
-    struct areg_client *client;
-    struct areg_tag base;
-    struct areg_op_options options = {0};
-    if (!call_parse(call, flags, &code) || !parse_base(call, base_text, &base, &options, &code) ||
-        !call_open(call, &client, &code))
-        return code;
-    struct areg_tag tag;
-    const enum areg_error error = areg_del(client, call->words[0], strlen(call->words[0]), &options, &tag);
-    if (error)
-        code = cli_fail_operation(call, client, error, tag);
-    else
-        print_written(call, tag);
-    cli_close(call, client);
-    return code;
-}
 
 const struct command command_del = {
     .name = "del",
@@ -125,5 +87,5 @@ const struct command command_del = {
     .is_write = true,
     .word_count_min = 1,
     .word_count_max = 1,
-    .run = run_del,
+    .run = run_either,
 };

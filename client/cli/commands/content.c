@@ -1,5 +1,6 @@
 #include "client/cli/commands/content.h"
 
+#include "core/minmax.h"
 #include "core/text/units.h"
 
 #include <errno.h>
@@ -49,7 +50,7 @@ static enum areg_error read_all(int fd, const char *name, size_t room_bytes, str
     ssize_t got_bytes = 1;
     while (content && got_bytes != 0 && used_bytes < room_bytes_max) {
         if (used_bytes == room_bytes) {
-            room_bytes = 2 * room_bytes < room_bytes_max ? 2 * room_bytes : room_bytes_max;
+            room_bytes = u64_min(2 * room_bytes, room_bytes_max);
             char *larger = realloc(content, room_bytes);
             if (!larger)
                 break;

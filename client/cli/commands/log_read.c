@@ -2,6 +2,7 @@
  * areg log read and areg log follow: print records. Neither skips a record without a message.
  */
 #include "client/cli/commands/log.h"
+#include "core/minmax.h"
 #include "core/text/escape.h"
 
 #include <inttypes.h>
@@ -86,8 +87,7 @@ static bool print_record(const struct areg_record *record, void *arg)
         escape_print_bytes(stdout, record->data, record->data_bytes);
         putchar('\n');
     }
-    if (record->position > reader->reached)
-        reader->reached = record->position;
+    reader->reached = u64_max(reader->reached, record->position);
     reader->printed_count++;
     return wants_more(reader);
 }
