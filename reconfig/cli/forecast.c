@@ -62,11 +62,9 @@ static bool reach_each_other_now(const struct admin *admin, const struct proposa
 {
     struct host_asked *hosts = calloc(proposal->host_count, sizeof *hosts);
     unsigned host_count = 0;
-    for (unsigned i = 0; i < proposal->host_count && hosts; i++) {
-        const struct host_asked *seen = &proposal->hosts[i];
-        if (seen->wait == DIRECT_AWAITED)
-            hosts[host_count++] = host_query(&seen->id, seen->address, DIRECT_AWAITED);
-    }
+    for (unsigned i = 0; i < proposal->host_count && hosts; i++)
+        if (proposal->hosts[i].wait == DIRECT_AWAITED)
+            hosts[host_count++] = host_query(&proposal->hosts[i].id, proposal->hosts[i].address, DIRECT_AWAITED);
     const bool is_asked = hosts && hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
     const bool do_reach = !is_asked || reach_each_other(proposal, hosts, host_count, why);
     hosts_free(hosts, host_count);

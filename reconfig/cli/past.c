@@ -280,22 +280,6 @@ static enum areg_error read_chains(struct inquiry *inquiry)
     return error;
 }
 
-static enum areg_error gather_from(struct past *past, const struct admin *admin, const struct host_asked *hosts,
-                                   unsigned host_count)
-{
-    struct inquiry inquiry = {.past = past, .direct.client = admin->client};
-    enum areg_error error = inquiry_open(&inquiry, admin, hosts, host_count);
-    for (unsigned i = 0; i < past->shards->count && !error; i++) {
-        const struct shard *shard = &past->shards->at[i];
-        if (!is_whole(&past->at[i]))
-            error = ask_members(&inquiry, shard, shard->has_pending ? &shard->pending : NULL);
-    }
-    if (!error)
-        error = read_chains(&inquiry);
-    inquiry_close(&inquiry);
-    return error;
-}
-
 static enum areg_error gather(struct past *past, const struct admin *admin)
 {
     struct host_asked *hosts;
@@ -311,9 +295,17 @@ static enum areg_error gather(struct past *past, const struct admin *admin)
         hosts[i].probe_count = 0;
         hosts[i].wait = DIRECT_USUAL;
     }
+    struct inquiry inquiry = {.past = past, .direct.client = admin->client};
     enum areg_error error = hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin));
     if (!error)
-        error = gather_from(past, admin, hosts, host_count);
+        error = inquiry_open(&inquiry, admin, hosts, host_count);
+    for (const struct shard *shard = past->shards->at; !error && shard < past->shards->at + past->shards->count;
+         shard++)
+        if (!is_whole(&past->at[shard->shard]))
+            error = ask_members(&inquiry, shard, shard->has_pending ? &shard->pending : NULL);
+    if (!error)
+        error = read_chains(&inquiry);
+    inquiry_close(&inquiry);
     hosts_free(hosts, host_count);
     return error;
 }

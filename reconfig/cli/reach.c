@@ -28,22 +28,17 @@ static bool hears(const struct reach *reach, const struct member *from, const st
     return host && host_number(host, path, &age_ms) && age_ms <= reach->age_ms_max;
 }
 
-static bool hears_quorum(const struct reach *reach, const struct member *from, const struct config *config)
-{
-    struct voters heard = {0};
-    for (unsigned i = 0; i < config->member_count; i++)
-        if (hears(reach, from, &config->members[i]))
-            voters_add(&heard, i);
-    return code_is_quorum(config->code, QUORUM_WRITE, heard);
-}
+enum direction { HEARS, IS_HEARD_BY };
 
-static bool is_heard_by_quorum(const struct reach *reach, const struct member *to, const struct config *config)
+/* Whether the member hears a quorum of the configuration, or is heard by one. */
+static bool has_quorum(const struct reach *reach, const struct member *member, enum direction direction,
+                       const struct config *config)
 {
-    struct voters hearers = {0};
+    struct voters others = {0};
     for (unsigned i = 0; i < config->member_count; i++)
-        if (hears(reach, &config->members[i], to))
-            voters_add(&hearers, i);
-    return code_is_quorum(config->code, QUORUM_WRITE, hearers);
+        if (direction == HEARS ? hears(reach, member, &config->members[i]) : hears(reach, &config->members[i], member))
+            voters_add(&others, i);
+    return code_is_quorum(config->code, QUORUM_WRITE, others);
 }
 
 /* Append to `why` the hosts that one pending member cannot reach, if they are a cause of the failure. */
@@ -80,9 +75,9 @@ bool reach_is_proven(const struct shard *shard, struct voters members, const str
         const struct member *member = &shard->pending.members[i];
         if (!voters_has(members, i))
             continue;
-        if (!hears_quorum(&reach, member, &shard->pending) || !hears_quorum(&reach, member, &shard->current))
+        if (!has_quorum(&reach, member, HEARS, &shard->pending) || !has_quorum(&reach, member, HEARS, &shard->current))
             voters_add(&reach.deaf, i);
-        if (!is_heard_by_quorum(&reach, member, &shard->pending))
+        if (!has_quorum(&reach, member, IS_HEARD_BY, &shard->pending))
             voters_add(&reach.unheard, i);
     }
     if (!reach.deaf.bits && !reach.unheard.bits)

@@ -89,10 +89,7 @@ struct stall {
     char text[sizeof((struct run *)0)->detail];
 };
 
-static void stall_begin(struct stall *stall)
-{
-    *stall = (struct stall){.end = RUN_END_UNANSWERED, .text = "no progress within the timeout"};
-}
+static const struct stall UNANSWERED = {.end = RUN_END_UNANSWERED, .text = "no progress within the timeout"};
 
 static void stall_name(struct stall *stall, const struct host_id *id, const char *remark)
 {
@@ -107,7 +104,7 @@ static void list_missing(const struct run *run, struct stall *stall)
     const struct reconfigure_progress *progress = &run->progress;
     const bool is_of_target = progress->step == RECONFIGURE_GREETING || progress->step == RECONFIGURE_JOINING;
     const struct config *config = is_of_target ? &progress->target : &run->shard->current;
-    stall_begin(stall);
+    *stall = UNANSWERED;
     for (unsigned i = 0; i < config->member_count; i++)
         if (voters_has(progress->missing, i))
             stall_name(stall, &config->members[i].id, config->members[i].address);
@@ -194,7 +191,7 @@ static bool lacks_quorum(const struct runs *runs, struct shard *shard, struct st
     if (shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count) != EXIT_CODE_OK)
         return false;
     const bool lacks = shard_health(shard, hosts, host_count, NULL, 0).spare_count < 0;
-    stall_begin(stall);
+    *stall = UNANSWERED;
     for (unsigned i = 0; i < host_count; i++)
         if (!hosts[i].is_up)
             stall_name(stall, &hosts[i].id, hosts[i].denial ? denial_sentence(hosts[i].denial) : hosts[i].address);

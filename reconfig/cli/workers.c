@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-static bool has_told(const struct host_asked *host)
+bool worker_has_told(const struct host_asked *host)
 {
     return host->has_answered && host->status == REPLY_OK;
 }
@@ -16,7 +16,7 @@ static void sum_up(struct workers *workers)
     workers->silent_count = 0;
     for (unsigned i = 0; i < workers->count; i++) {
         const struct host_asked *host = &workers->hosts[i];
-        if (!has_told(host)) {
+        if (!worker_has_told(host)) {
             workers->silent_count++;
             continue;
         }
@@ -76,7 +76,7 @@ struct voters workers_busy(const struct workers *workers)
     struct voters busy = {0};
     for (unsigned i = 0; i < workers->count; i++) {
         const struct transfer_progress *progress = &workers->hosts[i].transfer;
-        if (has_told(&workers->hosts[i]) && (progress->parts_given & ~progress->parts_moved) != 0)
+        if (worker_has_told(&workers->hosts[i]) && (progress->parts_given & ~progress->parts_moved) != 0)
             voters_add(&busy, i);
     }
     return busy;
@@ -87,7 +87,7 @@ void workers_list_silent(const struct workers *workers, char *to, size_t room_by
     to[0] = 0;
     for (unsigned i = 0; i < workers->count; i++) {
         const struct host_asked *host = &workers->hosts[i];
-        if (!has_told(host))
+        if (!worker_has_told(host))
             text_append(to, room_bytes, "%s%s (%s)", to[0] ? ", " : "", host->id.text,
                         host->denial ? denial_sentence(host->denial) : host->address);
     }
@@ -98,7 +98,7 @@ void workers_list_stuck(const struct workers *workers, char *to, size_t room_byt
     to[0] = 0;
     for (unsigned i = 0; i < workers->count; i++) {
         const struct host_asked *host = &workers->hosts[i];
-        const uint32_t stuck_count = has_told(host) ? host->transfer.stuck_count : 0;
+        const uint32_t stuck_count = worker_has_told(host) ? host->transfer.stuck_count : 0;
         if (stuck_count > 0)
             text_append(to, room_bytes, "%s%s: %" PRIu32 " register%s cannot be moved: see its log", to[0] ? ", " : "",
                         host->id.text, stuck_count, stuck_count == 1 ? "" : "s");

@@ -32,6 +32,8 @@ struct pace {
 enum areg_error workers_set_pace(const struct admin *admin, const struct shard *shard, const struct pace *pace,
                                  struct workers *workers) MUST_USE;
 
+/** Whether the worker has reported its progress. */
+bool worker_has_told(const struct host_asked *host);
 /** The workers that report unfinished work. */
 struct voters workers_busy(const struct workers *workers);
 /** List the workers that did not answer: "s3 (tcp://...), s4 (why it was refused)". */

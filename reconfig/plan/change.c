@@ -91,21 +91,6 @@ static enum areg_error read_host_change(struct reading *reading, const char *ver
     return error;
 }
 
-static enum areg_error read_add(struct reading *reading)
-{
-    return read_host_change(reading, "add", HOST_ADD);
-}
-
-static enum areg_error read_remove(struct reading *reading)
-{
-    return read_host_change(reading, "remove", HOST_REMOVE);
-}
-
-static enum areg_error read_replace(struct reading *reading)
-{
-    return read_host_change(reading, "replace", HOST_REPLACE);
-}
-
 static enum areg_error read_recode(struct reading *reading)
 {
     const char *word = next_word(reading, "recode", "a code: " CODE_FORMS);
@@ -134,31 +119,14 @@ static enum areg_error read_delta(struct reading *reading)
     return AREG_OK;
 }
 
-static enum areg_error read_decided(struct reading *reading)
-{
-    reading->change->is_decided = true;
-    return AREG_OK;
-}
-
-struct verb {
-    const char *name;
-    enum areg_error (*read)(struct reading *reading);
-};
-
-static const struct verb verbs[] = {
-    {"add", read_add},       {"remove", read_remove}, {"replace", read_replace},
-    {"recode", read_recode}, {"delta", read_delta},   {"decided", read_decided},
-};
-enum { VERB_COUNT = sizeof verbs / sizeof verbs[0] };
+enum verb { VERB_ADD, VERB_REMOVE, VERB_REPLACE, VERB_RECODE, VERB_DELTA, VERB_DECIDED };
+static const char *const verbs[] = {"add", "remove", "replace", "recode", "delta", "decided", NULL};
 
 /* Explain that `word` is not a known verb, and suggest a correction. */
 static enum areg_error refuse_verb(const struct reading *reading, const char *word)
 {
-    const char *names[VERB_COUNT + 1] = {0};
-    for (unsigned i = 0; i < VERB_COUNT; i++)
-        names[i] = verbs[i].name;
     struct code code;
-    const char *near = text_suggest(word, names);
+    const char *near = text_suggest(word, verbs);
     if (code_parse(word, &code) == AREG_OK)
         return bad(reading, "%s: did you mean recode %s?", word, word);
     if (strchr(word, '@'))
@@ -166,6 +134,27 @@ static enum areg_error refuse_verb(const struct reading *reading, const char *wo
     if (near)
         return bad(reading, "unknown change \"%s\" (did you mean %s?)", word, near);
     return bad(reading, "unknown change \"%s\"; available changes: add, remove, replace, recode, delta, decided", word);
+}
+
+static enum areg_error read_verb(struct reading *reading, const char *word)
+{
+    switch (text_find(word, verbs)) {
+    case VERB_ADD:
+        return read_host_change(reading, word, HOST_ADD);
+    case VERB_REMOVE:
+        return read_host_change(reading, word, HOST_REMOVE);
+    case VERB_REPLACE:
+        return read_host_change(reading, word, HOST_REPLACE);
+    case VERB_RECODE:
+        return read_recode(reading);
+    case VERB_DELTA:
+        return read_delta(reading);
+    case VERB_DECIDED:
+        reading->change->is_decided = true;
+        return AREG_OK;
+    default:
+        return refuse_verb(reading, word);
+    }
 }
 
 enum areg_error change_parse(const char *const *words, unsigned word_count, struct change *change,
@@ -176,16 +165,10 @@ enum areg_error change_parse(const char *const *words, unsigned word_count, stru
     struct reading reading = {.words = words, .left_count = word_count, .change = change, .why = why};
     if (word_count == 0)
         return bad(&reading, "no change given; available changes: add, remove, replace, recode, delta, decided");
-    while (reading.left_count > 0) {
-        const char *word = next_word(&reading, "", "");
-        const struct verb *verb = verbs;
-        while (verb < verbs + VERB_COUNT && strcmp(verb->name, word) != 0)
-            verb++;
-        const enum areg_error error = verb < verbs + VERB_COUNT ? verb->read(&reading) : refuse_verb(&reading, word);
-        if (error)
-            return error;
-    }
-    return AREG_OK;
+    enum areg_error error = AREG_OK;
+    while (reading.left_count > 0 && !error)
+        error = read_verb(&reading, next_word(&reading, "", ""));
+    return error;
 }
 
 /* ---------------------------------------------------------------- changes without effect */

@@ -85,7 +85,7 @@ static void print_progress(const struct shard *shard, const struct workers *work
             printf("denied: %s\n", denial_sentence(host->denial));
             continue;
         }
-        if (!host->has_answered || host->status != REPLY_OK) {
+        if (!worker_has_told(host)) {
             puts(host->is_up ? "up, but reports no progress" : "down");
             continue;
         }
@@ -112,9 +112,8 @@ static void print_progress_json(const struct shard *shard, const struct workers 
            workers->sum.is_paused ? "true" : "false");
     for (unsigned i = 0; i < workers->count; i++) {
         const struct host_asked *host = &workers->hosts[i];
-        const bool has_told = host->has_answered && host->status == REPLY_OK;
         printf("%s{\"id\":\"%s\",\"up\":%s", i > 0 ? "," : "", host->id.text, host->is_up ? "true" : "false");
-        if (has_told)
+        if (worker_has_told(host))
             printf(",\"slices_given\":%u,\"slices_moved\":%u,\"registers\":%" PRIu64 ",\"bytes\":%" PRIu64
                    ",\"paused\":%s,\"bytes_per_s\":%" PRIu64 ",\"stuck\":%" PRIu32,
                    count_bits(host->transfer.parts_given), count_bits(host->transfer.parts_moved),

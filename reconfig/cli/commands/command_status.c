@@ -274,20 +274,16 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
 {
     printf("{\"v\":1,\"cluster\":\"%s\",\"health\":\"%s\",\"hosts\":[", admin->cluster->name,
            health_json_name(findings_worst_health(view)));
-    const char *before = "";
-    for (unsigned i = 0; i < view->host_count; i++)
+    for (unsigned i = 0, count = 0; i < view->host_count; i++)
         if (findings_of_host(view, &view->hosts[i]).is_member) {
-            fputs(before, stdout);
+            fputs(count++ ? "," : "", stdout);
             print_host_json(view, &view->hosts[i]);
-            before = ",";
         }
     fputs("],\"shards\":[", stdout);
-    before = "";
-    for (unsigned i = 0; i < view->shards.count; i++)
+    for (unsigned i = 0, count = 0; i < view->shards.count; i++)
         if (view->shards.at[i].is_selected) {
-            fputs(before, stdout);
+            fputs(count++ ? "," : "", stdout);
             print_shard_json(view, &view->shards.at[i]);
-            before = ",";
         }
     fputs("],", stdout);
     struct census census;
