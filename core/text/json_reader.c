@@ -175,18 +175,46 @@ bool json_find(const char *text, const char *path, struct json_field *field)
     return false;
 }
 
+static const char *skip_digits(const char *at, const char *end)
+{
+    while (at < end && isdigit((unsigned char)*at))
+        at++;
+    return at;
+}
+
+/* The "e+3" between `at` and `end`, or nothing. False for all else, and for an exponent that no count can have. */
+static bool read_exponent(const char *at, const char *end, int64_t *exponent)
+{
+    *exponent = 0;
+    if (at == end)
+        return true;
+    const char *digits = at + 1 + (at + 1 < end && (at[1] == '+' || at[1] == '-'));
+    if ((*at != 'e' && *at != 'E') || digits == end || end - digits > 4 || skip_digits(digits, end) != end)
+        return false;
+    for (; digits < end; digits++)
+        *exponent = *exponent * 10 + (at[1] == '-' ? '0' - *digits : *digits - '0');
+    return true;
+}
+
+/* Works on the digits, because a double would round numbers above 2^53. */
 bool json_get_count(const struct json_field *field, uint64_t *number)
 {
-    if (field->kind != JSON_NUMBER || field->text_bytes == 0)
+    if (field->kind != JSON_NUMBER)
+        return false;
+    const char *at = field->text;
+    const char *end = at + field->text_bytes;
+    const char *point = skip_digits(at, end);
+    const char *digits_end = point < end && *point == '.' ? skip_digits(point + 1, end) : point;
+    int64_t exponent;
+    if (point == at || digits_end == point + 1 || !read_exponent(digits_end, end, &exponent))
         return false;
     uint64_t parsed = 0;
-    for (size_t i = 0; i < field->text_bytes; i++) {
-        if (!isdigit((unsigned char)field->text[i]))
+    for (int64_t whole_count = point - at + exponent; whole_count > 0 || at < digits_end; whole_count--) {
+        at += at == point && at < digits_end;
+        const uint64_t digit = at < digits_end ? (uint64_t)(*at++ - '0') : 0;
+        if (whole_count > 0 ? parsed > (UINT64_MAX - digit) / 10 : digit > 0)
             return false;
-        const uint64_t digit = (uint64_t)(field->text[i] - '0');
-        if (parsed > (UINT64_MAX - digit) / 10)
-            return false;
-        parsed = parsed * 10 + digit;
+        parsed = whole_count > 0 ? parsed * 10 + digit : parsed;
     }
     *number = parsed;
     return true;

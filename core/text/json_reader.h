@@ -42,7 +42,7 @@ bool json_next_element(struct json_reader *reader, struct json_field *field);
 bool json_name_is(const struct json_field *field, const char *name);
 /** Find a field by its path, of one or two levels: "sync" or "store.used_bytes". */
 bool json_find(const char *text, const char *path, struct json_field *field);
-/** A whole number that is not negative; false for anything else. */
+/** A whole number that is not negative, also as 1.0 or 1e3; false for anything else. */
 bool json_get_count(const struct json_field *field, uint64_t *number);
 /** Copy a string, unescaped and NUL-terminated. False if the field is no string, contains a NUL, or does not fit. */
 bool json_get_string(const struct json_field *field, char *to, size_t room_bytes);

@@ -8,8 +8,8 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -37,7 +37,7 @@ static bool set_environment(const struct local_cluster *cluster)
  * anyway. */
 static int await_child(pid_t child, int signal_fd)
 {
-    const int child_fd = pidfd_open(child, 0);
+    const int child_fd = (int)syscall(SYS_pidfd_open, child, 0);
     struct pollfd fds[2] = {{.fd = child_fd, .events = POLLIN}, {.fd = signal_fd, .events = POLLIN}};
     while (child_fd >= 0 && poll(fds, 2, -1) >= 0 && !fds[0].revents) {
         struct signalfd_siginfo told;

@@ -1,9 +1,9 @@
 #include "lab/experiment/checks.h"
 
 #include "lab/load/bench_report.h"
+#include "lab/load/history_file.h"
 #include "sim/history/atomicity.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <math.h>
 #include <string.h>
@@ -26,28 +26,6 @@ struct finding {
 
 /* ---------------------------------------------------------------- histories */
 
-/* Feed a history file to the checkers. On an error, returns false with a message in `detail`. */
-static bool read_history(struct atomicity *atomicity, FILE *file, char detail[DETAIL_BYTES])
-{
-    char line[HISTORY_LINE_BYTES_MAX + 1];
-    char key[HISTORY_LINE_BYTES_MAX];
-    char why[HISTORY_WHY_BYTES];
-    for (uint64_t line_number = 1; fgets(line, sizeof line, file); line_number++) {
-        struct history_op op;
-        size_t key_bytes;
-        enum areg_error error = history_parse(line, strlen(line), &op, key, &key_bytes, why);
-        if (!error && atomicity_add(atomicity, &op, slice_borrow(key, key_bytes)) != AREG_OK) {
-            error = AREG_ENOMEM;
-            snprintf(why, sizeof why, "%s", error_sentence(error));
-        }
-        if (error) {
-            snprintf(detail, DETAIL_BYTES, "line %" PRIu64 " of the history: %s", line_number, why);
-            return false;
-        }
-    }
-    return true;
-}
-
 static void describe(const struct atomicity *atomicity, const struct verdict *verdict, char detail[DETAIL_BYTES])
 {
     const struct atomicity_counts *counts = atomicity_counts(atomicity);
@@ -62,25 +40,29 @@ static void describe(const struct atomicity *atomicity, const struct verdict *ve
 
 static void check_history(const struct finished_trial *finished, struct finding *finding)
 {
-    const char *path = finished->trial->history_path;
-    finding->bound = 0;
-    FILE *file = fopen(path, "re");
+    struct history_file file;
+    struct verdict verdict;
     struct atomicity *atomicity = atomicity_create();
-    if (!file || !atomicity) {
-        snprintf(finding->detail, DETAIL_BYTES, "no history: %s", strerror(file ? ENOMEM : errno));
-    } else if (read_history(atomicity, file, finding->detail)) {
-        struct verdict verdict;
-        const enum areg_error error = atomicity_check(atomicity, ATOMICITY_BY_VERSIONS | ATOMICITY_BY_VALUES, &verdict);
-        finding->measured = error ? (double)NAN : (double)verdict.registers_violated;
-        finding->has_passed = !error && verdict.registers_violated == 0 && verdict.registers_open == 0;
-        if (error)
-            snprintf(finding->detail, DETAIL_BYTES, "%s", error_sentence(error));
-        else
-            describe(atomicity, &verdict, finding->detail);
+    enum areg_error error = atomicity ? AREG_OK : AREG_ENOMEM;
+    finding->bound = 0;
+    history_file_open(&file, finished->trial->history_path);
+    while (!error && history_file_next(&file))
+        error = atomicity_add(atomicity, &file.op, slice_borrow(file.key, file.key_bytes));
+    if (!error && !file.why[0])
+        error = atomicity_check(atomicity, ATOMICITY_BY_VERSIONS | ATOMICITY_BY_VALUES, &verdict);
+    if (!file.stream) {
+        snprintf(finding->detail, DETAIL_BYTES, "no history: %s", file.why);
+    } else if (file.why[0]) {
+        snprintf(finding->detail, DETAIL_BYTES, "line %u of the history: %s", file.line_number, file.why);
+    } else if (error) {
+        snprintf(finding->detail, DETAIL_BYTES, "%s", error_sentence(error));
+    } else {
+        finding->measured = (double)verdict.registers_violated;
+        finding->has_passed = verdict.registers_violated == 0 && verdict.registers_open == 0;
+        describe(atomicity, &verdict, finding->detail);
     }
+    history_file_close(&file);
     atomicity_destroy(atomicity);
-    if (file)
-        fclose(file);
 }
 
 /* ---------------------------------------------------------------- figures */

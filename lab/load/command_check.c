@@ -2,20 +2,25 @@
  * areg-lab check: check recorded histories.
  */
 #include "core/text/json.h"
+#include "lab/load/history_file.h"
 #include "lab/program.h"
 #include "sim/history/timeline.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Files that are checked as one history. Each line is one operation, so an operation's index gives its file and
- * line. */
+struct line_place {
+    const char *path;
+    uint32_t line_number;
+};
+
+/* Files that are checked as one history. */
 struct check {
     struct atomicity *atomicity;
     const char *const *paths;
-    uint32_t *first_op_indices; /* of each file */
+    struct line_place *places; /* of each operation */
+    size_t place_room;
     unsigned path_count;
     unsigned checkers; /* bits of enum checker */
     bool has_json;
@@ -42,61 +47,34 @@ static int refuse(const struct check *check, const char *path, uint32_t line_num
     return EXIT_CODE_UNREADABLE;
 }
 
-/* Feed one file to the checkers. Prints any error, and returns an exit code. */
-static int read_history(const struct check *check, const char *path)
+static enum areg_error add_op(struct check *check, const struct history_file *file, const char *path)
 {
-    struct atomicity *atomicity = check->atomicity;
-    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-    if (!file)
-        return refuse(check, path, 0, strerror(errno));
-    char line[HISTORY_LINE_BYTES_MAX + 1];
-    char key[HISTORY_LINE_BYTES_MAX];
-    char why[HISTORY_WHY_BYTES];
-    uint32_t line_number = 0;
-    enum areg_error error = AREG_OK;
-    while (!error && fgets(line, sizeof line, file)) {
-        line_number++;
-        struct history_op op;
-        size_t key_bytes;
-        error = history_parse(line, strlen(line), &op, key, &key_bytes, why);
-        if (error && feof(file) && !strchr(line, '\n'))
-            snprintf(why, sizeof why, "the line is cut off; the program that wrote it may have been killed");
-        if (error)
-            break;
-        error = atomicity_add(atomicity, &op, slice_borrow(key, key_bytes));
-        snprintf(why, sizeof why, "%s", error ? error_sentence(error) : "");
+    const size_t index = atomicity_counts(check->atomicity)->ops;
+    if (index == check->place_room) {
+        check->place_room = 2 * index + 1024;
+        struct line_place *places = realloc(check->places, check->place_room * sizeof *places);
+        if (!places)
+            return AREG_ENOMEM;
+        check->places = places;
     }
-    if (!error && ferror(file)) {
-        error = AREG_EIO;
-        snprintf(why, sizeof why, "%s", strerror(errno));
-    }
-    if (file != stdin)
-        fclose(file);
-    return error ? refuse(check, path, line_number, why) : EXIT_CODE_OK;
+    check->places[index] = (struct line_place){path, file->line_number};
+    return atomicity_add(check->atomicity, &file->op, slice_borrow(file->key, file->key_bytes));
 }
 
+/* Feed the files to the checkers. Prints any error, and returns an exit code. */
 static int read_histories(struct check *check)
 {
     for (unsigned i = 0; i < check->path_count; i++) {
-        check->first_op_indices[i] = (uint32_t)atomicity_counts(check->atomicity)->ops;
-        const int exit_code = read_history(check, check->paths[i]);
-        if (exit_code)
-            return exit_code;
+        struct history_file file;
+        enum areg_error error = AREG_OK;
+        history_file_open(&file, check->paths[i]);
+        while (!error && history_file_next(&file))
+            error = add_op(check, &file, check->paths[i]);
+        history_file_close(&file);
+        if (error || file.why[0])
+            return refuse(check, check->paths[i], file.line_number, error ? error_sentence(error) : file.why);
     }
     return EXIT_CODE_OK;
-}
-
-struct line_place {
-    const char *path;
-    uint32_t line_number;
-};
-
-static struct line_place place_of(const struct check *check, uint32_t op_index)
-{
-    unsigned i = check->path_count - 1;
-    while (check->first_op_indices[i] > op_index)
-        i--;
-    return (struct line_place){check->paths[i], op_index - check->first_op_indices[i] + 1};
 }
 
 static bool has_checker(const struct check *check, enum checker checker)
@@ -120,7 +98,7 @@ static void print_violation(const struct check *check, enum checker checker)
     char texts[VIOLATION_OPS_MAX][512];
     const char *places[VIOLATION_OPS_MAX];
     for (unsigned i = 0; i < violation->op_count; i++) {
-        const struct line_place place = place_of(check, violation->op_indices[i]);
+        const struct line_place place = check->places[violation->op_indices[i]];
         snprintf(texts[i], sizeof texts[i], "%.400s:%u", place.path, place.line_number);
         places[i] = texts[i];
     }
@@ -137,8 +115,8 @@ static void print_reservations(const struct check *check, enum checker checker)
     char example[1024];
     const struct opinion *opinion = &check->verdict.opinions[checker];
     const uint64_t register_count = atomicity_counts(check->atomicity)->registers;
-    const struct line_place first = place_of(check, opinion->left_out[0]);
-    const struct line_place second = place_of(check, opinion->left_out[1]);
+    const struct line_place first = check->places[opinion->left_out[0]];
+    const struct line_place second = check->places[opinion->left_out[1]];
     int used = snprintf(example, sizeof example, "%.400s:%u", first.path, first.line_number);
     if (opinion->left_out[1] != opinion->left_out[0])
         snprintf(example + used, sizeof example - (size_t)used, " and %.400s:%u", second.path, second.line_number);
@@ -204,7 +182,7 @@ static void print_json_opinion(const struct check *check, enum checker checker)
         printf(",\"at\":[");
         for (unsigned i = 0; i < opinion->violation.op_count; i++) {
             const uint32_t op_index = opinion->violation.op_indices[i];
-            const struct line_place place = place_of(check, op_index);
+            const struct line_place place = check->places[op_index];
             printf("%s{\"file\":", i ? "," : "");
             json_print_string(stdout, place.path, strlen(place.path));
             printf(",\"line\":%u,\"operation\":", place.line_number);
@@ -288,17 +266,15 @@ static enum exit_code run_check(struct call *call)
     struct check check = {
         .atomicity = atomicity_create(),
         .paths = call->words,
-        .first_op_indices = calloc(call->word_count, sizeof *check.first_op_indices),
         .path_count = call->word_count,
         .has_json = call->flags.json,
         .checkers = (by_versions ? ATOMICITY_BY_VERSIONS : 0) | (by_values ? ATOMICITY_BY_VALUES : 0),
     };
     if (!check.checkers)
         check.checkers = ATOMICITY_BY_VERSIONS | ATOMICITY_BY_VALUES;
-    exit_code = check.atomicity && check.first_op_indices
-                    ? check_histories(&check, is_partial, expects_no_failures, &call->flags)
-                    : program_fail(AREG_ENOMEM, "out of memory");
-    free(check.first_op_indices);
+    exit_code = check.atomicity ? check_histories(&check, is_partial, expects_no_failures, &call->flags)
+                                : program_fail(AREG_ENOMEM, "out of memory");
+    free(check.places);
     atomicity_destroy(check.atomicity);
     return exit_code;
 }

@@ -4,10 +4,9 @@
  */
 #include "core/os/clock.h"
 #include "lab/load/bench_report.h"
+#include "lab/load/history_file.h"
 #include "lab/program.h"
-#include "sim/history/history.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,49 +20,34 @@ struct summary {
     struct outcome_counts counts[KIND_COUNT];
 };
 
-/* Read the next operation. False at the end of the file, or at an incomplete last line. For a malformed line, also
- * prints an error and sets `exit_code`. */
-static bool next_op(FILE *file, const char *path, struct history_op *op, int *exit_code)
-{
-    char line[HISTORY_LINE_BYTES_MAX + 1];
-    char key[HISTORY_LINE_BYTES_MAX];
-    size_t key_bytes;
-    char why[HISTORY_WHY_BYTES];
-    if (!fgets(line, sizeof line, file) || (!strchr(line, '\n') && feof(file)))
-        return false;
-    if (history_parse(line, strlen(line), op, key, &key_bytes, why) == AREG_OK)
-        return true;
-    *exit_code = program_fail(AREG_EIO, "%s, before byte %ld: %s", path, ftell(file), why);
-    return false;
-}
-
 /* Seek past operations that ended before `from_ns`. Lines are sorted by end time, so this is a binary search. It skips
  * operations of unknown outcome, which have no end time. */
-static int seek_to_time(FILE *file, const char *path, uint64_t from_ns)
+static void seek_to_time(struct history_file *file, uint64_t from_ns)
 {
     enum { NEAR_BYTES = 64 << 10 };
-    if (fseek(file, 0, SEEK_END) < 0)
-        return EXIT_CODE_OK; /* a pipe: it is read from its beginning */
+    char rest[HISTORY_LINE_BYTES_MAX + 1];
+    if (fseek(file->stream, 0, SEEK_END) < 0)
+        return; /* a pipe: it is read from its beginning */
     long low = 0;
-    long high = ftell(file);
-    int exit_code = EXIT_CODE_OK;
-    while (high - low > NEAR_BYTES && !exit_code) {
+    long high = ftell(file->stream);
+    while (high - low > NEAR_BYTES) {
         const long middle = low + (high - low) / 2;
-        char rest[HISTORY_LINE_BYTES_MAX + 1];
-        struct history_op op = {.end_ns = UINT64_MAX};
-        if (fseek(file, middle, SEEK_SET) < 0 || !fgets(rest, sizeof rest, file))
+        if (fseek(file->stream, middle, SEEK_SET) < 0 || !fgets(rest, sizeof rest, file->stream))
             break;
-        while (op.end_ns == UINT64_MAX && next_op(file, path, &op, &exit_code)) {
+        bool has_op;
+        while ((has_op = history_file_next(file)) && file->op.end_ns == UINT64_MAX) {
         }
-        if (op.end_ns < from_ns)
+        if (file->why[0] && !file->is_cut_off)
+            return;
+        file->why[0] = 0;
+        file->is_cut_off = false;
+        if (has_op && file->op.end_ns < from_ns)
             low = middle;
         else
             high = middle;
     }
-    char rest[HISTORY_LINE_BYTES_MAX + 1];
-    if (fseek(file, low, SEEK_SET) == 0 && low > 0 && !fgets(rest, sizeof rest, file))
-        return EXIT_CODE_OK;
-    return exit_code;
+    if (fseek(file->stream, low, SEEK_SET) == 0 && low > 0)
+        (void)!fgets(rest, sizeof rest, file->stream);
 }
 
 /* Count an operation whose line was written at `written_ns` or, if it has no end, a little later. */
@@ -86,23 +70,28 @@ static void count_op(struct summary *summary, const struct history_op *op, uint6
         summary->end_ns = op->end_ns;
 }
 
+/* An incomplete last line is no error: it is still being written. */
 static int read_history(struct summary *summary, const char *path)
 {
-    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-    if (!file)
-        return program_fail(AREG_EIO, "%s: %s", path, strerror(errno));
-    int exit_code = summary->from_ns > 0 ? seek_to_time(file, path, summary->from_ns) : EXIT_CODE_OK;
-    struct history_op op;
+    struct history_file file;
+    history_file_open(&file, path);
+    if (!file.stream)
+        return program_fail(AREG_EIO, "%s: %s", path, file.why);
+    if (summary->from_ns > 0)
+        seek_to_time(&file, summary->from_ns);
+    const struct history_op *op = &file.op;
     uint64_t written_ns = 0;
-    while (!exit_code && next_op(file, path, &op, &exit_code)) {
-        written_ns = op.end_ns != UINT64_MAX ? op.end_ns : op.start_ns > written_ns ? op.start_ns : written_ns;
-        count_op(summary, &op, written_ns);
+    while (history_file_next(&file)) {
+        written_ns = op->end_ns != UINT64_MAX ? op->end_ns : op->start_ns > written_ns ? op->start_ns : written_ns;
+        count_op(summary, op, written_ns);
     }
-    if (!exit_code && ferror(file))
-        exit_code = program_fail(AREG_EIO, "%s: %s", path, strerror(errno));
-    if (file != stdin)
-        fclose(file);
-    return exit_code;
+    const long offset = ftell(file.stream);
+    history_file_close(&file);
+    if (!file.why[0] || file.is_cut_off)
+        return EXIT_CODE_OK;
+    if (summary->from_ns > 0 && offset >= 0) /* lines were skipped without being counted */
+        return program_fail(AREG_EIO, "%s, before byte %ld: %s", path, offset, file.why);
+    return program_fail(AREG_EIO, "%s:%u: %s", path, file.line_number, file.why);
 }
 
 enum summary_form { FORM_TABLE, FORM_CSV, FORM_JSON };

@@ -47,7 +47,7 @@ static bool parse_hex(const char *text, size_t text_bytes, uint64_t *number)
 static bool parse_version(const struct json_field *field, struct tag *version)
 {
     const char *dot = memchr(field->text, '.', field->text_bytes);
-    if (!dot)
+    if (!dot || field->text + strspn(field->text, "0123456789") != dot)
         return false;
     const struct json_field z = {.kind = JSON_NUMBER, .text = field->text, .text_bytes = (size_t)(dot - field->text)};
     return json_get_count(&z, &version->z) && parse_hex(dot + 1, field->text_bytes - z.text_bytes - 1, &version->w);

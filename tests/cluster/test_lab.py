@@ -376,6 +376,23 @@ class Check(unittest.TestCase):
             self.assertEqual(lab("check", history).returncode, 0)
             self.assertEqual(lab("check", "--expect-no-failures", history).returncode, 1)
 
+    def test_a_history_from_any_editor_is_read_and_keeps_its_line_numbers(self):
+        with harness.Workspace("check") as workspace:
+            history = workspace.dir / "load.jsonl"
+            write = operation(1.0, "write", "00000000000000a1", "1.1", 10.0, 2e1)
+            stale = operation(2, "read", None, "0.0", 30, 40)
+            history.write_bytes(f"\ufeff\r\n{write}\r\n \t\r\n\r\n{stale}".encode())
+            result = lab("check", "--json", history)
+            self.assertEqual(result.returncode, 1, result.stderr)
+            self.assertEqual({at["line"] for at in json.loads(result.stdout)["by_versions"]["at"]}, {2, 5})
+            summary = json.loads(harness.must(lab("summary", "--json", history)).stdout)
+            self.assertEqual((summary["read"]["ops"], summary["write"]["ops"]), (1, 1))
+            for content, answer in ((f"\n{write}\n\n\0{stale}\n".encode(), ":4: the line is not"),
+                                    (write.encode("utf-16"), ":1: the file is in UTF-16")):
+                history.write_bytes(content)
+                for command in ("check", "summary"):
+                    self.assertIn(answer, lab(command, history).stderr.decode())
+
     def test_a_malformed_history_is_no_verdict(self):
         with harness.Workspace("check") as workspace:
             history = workspace.dir / "load.jsonl"

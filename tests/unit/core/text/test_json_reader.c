@@ -117,7 +117,25 @@ static void counts_are_whole_and_fit_64_bits(void **state)
     struct json_field field = field_of("18446744073709551615", JSON_NUMBER);
     assert_true(json_get_count(&field, &number));
     assert_int_equal(number, UINT64_MAX);
-    static const char *const bad[] = {"18446744073709551616", "-1", "1.0", "1e3", ""};
+    static const struct {
+        const char *text;
+        uint64_t number;
+    } good[] = {{"1.0", 1},
+                {"1e3", 1000},
+                {"1.50E+3", 1500},
+                {"1200e-2", 12},
+                {"0.0", 0},
+                {"0e-9", 0},
+                {"9007199254740993.0", 9007199254740993},
+                {"1.8446744073709551615e19", UINT64_MAX}};
+    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
+        field = field_of(good[i].text, JSON_NUMBER);
+        assert_true(json_get_count(&field, &number));
+        assert_int_equal(number, good[i].number);
+    }
+    static const char *const bad[] = {
+        "18446744073709551616",  "-1", "1.5", "1e-3", "", "1.", "1e", "1e+", "2e19", "1e99999", "1.0.0", "1x",
+        "1.00000000000000000001"};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         field = field_of(bad[i], JSON_NUMBER);
         assert_false(json_get_count(&field, &number));

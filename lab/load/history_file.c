@@ -1,0 +1,45 @@
+#include "lab/load/history_file.h"
+
+#include <string.h>
+
+void history_file_open(struct history_file *file, const char *path)
+{
+    *file = (struct history_file){0};
+    file->stream = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    if (!file->stream)
+        snprintf(file->why, sizeof file->why, "%m");
+}
+
+bool history_file_next(struct history_file *file)
+{
+    static const char byte_order_mark[] = "\xef\xbb\xbf";
+    char buffer[HISTORY_LINE_BYTES_MAX + 1];
+    while (!file->why[0] && fgets(buffer, sizeof buffer, file->stream)) {
+        file->line_number++;
+        const bool has_mark = strncmp(buffer, byte_order_mark, strlen(byte_order_mark)) == 0;
+        const char *line = has_mark ? buffer + strlen(byte_order_mark) : buffer;
+        const bool has_newline = strchr(line, '\n');
+        /* A line that begins with a NUL only looks empty. */
+        if (!line[strspn(line, " \t\r\n")] && (has_newline || (buffer[0] && feof(file->stream))))
+            continue;
+        if (history_parse(line, strlen(line), &file->op, file->key, &file->key_bytes, file->why) == AREG_OK)
+            return true;
+        file->is_cut_off = !has_newline && feof(file->stream);
+        if (strncmp(line, "\xff\xfe", 2) == 0 || strncmp(line, "\xfe\xff", 2) == 0) {
+            file->is_cut_off = false;
+            snprintf(file->why, sizeof file->why, "the file is in UTF-16: save it as UTF-8");
+        } else if (file->is_cut_off) {
+            snprintf(file->why, sizeof file->why,
+                     "the line is cut off; the program that wrote it may have been killed");
+        }
+    }
+    if (!file->why[0] && ferror(file->stream))
+        snprintf(file->why, sizeof file->why, "%m");
+    return false;
+}
+
+void history_file_close(struct history_file *file)
+{
+    if (file->stream && file->stream != stdin)
+        fclose(file->stream);
+}
