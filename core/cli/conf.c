@@ -1,5 +1,6 @@
 #include "core/cli/conf.h"
 
+#include "core/cli/file.h"
 #include "core/cli/syntax.h"
 #include "core/text/suggest.h"
 
@@ -45,22 +46,14 @@ struct reading {
 static bool rewrite_file(struct syntax *syntax, const char *path)
 {
     struct reading *reading = syntax->arg;
-    char *text = malloc(CONF_BYTES_MAX + 1);
-    FILE *file = text ? fopen(path, "re") : NULL;
-    const size_t bytes = file ? fread(text, 1, CONF_BYTES_MAX + 1, file) : 0;
-    const bool is_read = file && !ferror(file) && bytes <= CONF_BYTES_MAX;
-    const int cause = bytes > CONF_BYTES_MAX ? EFBIG : errno;
-    if (file)
-        fclose(file);
-    if (!is_read) {
+    size_t bytes;
+    char *text = file_read(path, CONF_BYTES_MAX, &bytes);
+    if (!text) {
+        const int cause = errno;
         snprintf(reading->why, CONF_WHY_BYTES, "%s: %s", path, strerror(cause));
         reading->error = cause == ENOMEM ? AREG_ENOMEM : cause == EMFILE || cause == ENFILE ? AREG_EIO : AREG_ENOTFOUND;
-    } else {
-        text[bytes] = 0;
-        if (!syntax_rewrite(syntax, text, bytes) && syntax->problem) {
-            snprintf(reading->why, CONF_WHY_BYTES, "%s:%u: %s", path, syntax->line, syntax->problem);
-            reading->error = AREG_EINVAL;
-        }
+    } else if (!syntax_rewrite(syntax, text, bytes) && syntax->problem) {
+        reading->error = why_fail(reading->why, AREG_EINVAL, "%s:%u: %s", path, syntax->line, syntax->problem);
     }
     free(text);
     return !reading->error;

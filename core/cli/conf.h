@@ -8,12 +8,12 @@
 #ifndef CORE_CLI_CONF_H
 #define CORE_CLI_CONF_H
 
-#include "core/error.h"
+#include "core/text/why.h"
 
 #include <libconfig.h>
 #include <limits.h>
 
-enum { CONF_WHY_BYTES = 512 };
+enum { CONF_WHY_BYTES = WHY_TEXT_BYTES };
 
 /**
  * Parse a file. After AREG_OK the caller must call config_destroy(), and `path` must stay valid until then.

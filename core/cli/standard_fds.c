@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -21,14 +22,4 @@ int standard_fds_finish(const char *program_name, enum exit_code code)
         return (int)code;
     fprintf(stderr, "%s: stdout: %s\n", program_name, has_failed ? "not all of it could be written" : strerror(errno));
     return (int)(code ? code : EXIT_CODE_ERROR);
-}
-
-bool output_close(FILE *file)
-{
-    const bool has_failed = ferror(file);
-    if (fclose(file) != 0)
-        return false;
-    if (has_failed)
-        errno = EIO;
-    return !has_failed;
 }

@@ -6,8 +6,6 @@
 
 #include "core/cli/exit_code.h"
 
-#include <stdio.h>
-
 /**
  * Open /dev/null in place of each closed standard descriptor. Otherwise a file opened later would get its number, and
  * the program would print into that file. Using such a descriptor still fails. Call this first in main().
@@ -16,8 +14,5 @@ void standard_fds_reserve(void);
 
 /** Call this last in main(), and return its result: `code`, or after a message an error if stdout is incomplete. */
 int standard_fds_finish(const char *program_name, enum exit_code code);
-
-/** Close a file that was written. False with errno if this or any earlier write failed; fclose() alone misses those. */
-bool output_close(FILE *file) MUST_USE;
 
 #endif

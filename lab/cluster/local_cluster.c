@@ -1,6 +1,7 @@
 #include "lab/cluster/local_cluster.h"
 
 #include "core/check.h"
+#include "core/cli/file.h"
 #include "core/text/json.h"
 #include "core/text/json_reader.h"
 #include "lab/cluster/local_keys.h"
@@ -40,13 +41,6 @@ const char *local_file_path(const struct local_cluster *cluster, const char *nam
 {
     path_in(cluster->dir, name, path);
     return path;
-}
-
-/* Explain a failed system call, from errno. */
-static enum areg_error fail_io(const char *doing, const char *path, char why[LOCAL_WHY_BYTES])
-{
-    snprintf(why, LOCAL_WHY_BYTES, "%s %.300s: %s", doing, path, strerror(errno));
-    return AREG_EIO;
 }
 
 /* ---------------------------------------------------------------- ports */
@@ -171,34 +165,13 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     }
 }
 
-FILE *local_file_begin(const struct local_cluster *cluster, const char *name)
-{
-    char path[LOCAL_PATH_BYTES];
-    snprintf(path, sizeof path, "%s/%s.new", cluster->dir, name);
-    return fopen(path, "we");
-}
-
-enum areg_error local_file_finish(const struct local_cluster *cluster, const char *name, FILE *file,
-                                  char why[LOCAL_WHY_BYTES])
-{
-    char from[LOCAL_PATH_BYTES];
-    char to[LOCAL_PATH_BYTES];
-    snprintf(from, sizeof from, "%s/%s.new", cluster->dir, name);
-    local_file_path(cluster, name, to);
-    if (!file)
-        return fail_io("cannot write", from, why);
-    const bool has_failed = ferror(file);
-    if ((fclose(file) | has_failed) != 0 || rename(from, to) < 0)
-        return fail_io("cannot write", to, why);
-    return AREG_OK;
-}
-
 enum areg_error local_cluster_save(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
 {
-    FILE *file = local_file_begin(cluster, state_name);
+    char path[LOCAL_PATH_BYTES];
+    FILE *file = file_replace_begin(local_file_path(cluster, state_name, path));
     if (file)
         print_state(cluster, file);
-    return local_file_finish(cluster, state_name, file, why);
+    return file_replace_end(file, path, why);
 }
 
 /* Parse the first line of the state. `is_this_boot` is false if the machine has rebooted since it was written. */
@@ -268,7 +241,7 @@ static enum areg_error read_state(struct local_cluster *cluster, char why[LOCAL_
     local_file_path(cluster, state_name, path);
     FILE *file = fopen(path, "re");
     if (!file)
-        return fail_io("cannot read", path, why);
+        return why_fail_io(why, "cannot read", path);
     char line[STATE_LINE_BYTES_MAX];
     bool is_this_boot = false;
     bool is_good = true;
@@ -300,7 +273,7 @@ static enum areg_error lock_dir(struct local_cluster *cluster, uint32_t wait_ms,
     local_file_path(cluster, "lock", path);
     cluster->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
     if (cluster->lock_fd < 0)
-        return fail_io("cannot open", path, why);
+        return why_fail_io(why, "cannot open", path);
     for (uint32_t waited_ms = 0; flock(cluster->lock_fd, LOCK_EX | LOCK_NB) < 0; waited_ms += LOCK_POLL_MS) {
         if (waited_ms >= wait_ms) {
             local_cluster_close(cluster);
@@ -404,10 +377,11 @@ enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const st
     enum areg_error error = local_keys_create(cluster, 0, why);
     if (error)
         return error;
-    FILE *file = local_file_begin(cluster, genesis_name);
+    char path[LOCAL_PATH_BYTES];
+    FILE *file = file_replace_begin(local_file_path(cluster, genesis_name, path));
     if (file)
         print_genesis(cluster, options, file);
-    error = local_file_finish(cluster, genesis_name, file, why);
+    error = file_replace_end(file, path, why);
     if (!error)
         error = local_cluster_save(cluster, why);
     if (error)
@@ -431,7 +405,7 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
         return AREG_EINVAL;
     }
     if (!local_make_dirs(dir) || !realpath(dir, cluster->dir))
-        return fail_io("cannot create the directory", dir[0] ? dir : "\"\"", why);
+        return why_fail_io(why, "cannot create the directory", dir[0] ? dir : "\"\"");
     snprintf(cluster->sync, sizeof cluster->sync, "%s", options->sync);
     snprintf(cluster->aregd, sizeof cluster->aregd, "%s", options->aregd);
     for (unsigned i = 0; i < cluster->host_count; i++)

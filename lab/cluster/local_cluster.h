@@ -21,6 +21,7 @@
 
 #include "core/access.h"
 #include "core/config.h"
+#include "core/text/why.h"
 #include "lab/cluster/process.h"
 
 #include <linux/limits.h>
@@ -60,7 +61,7 @@ struct local_options {
     const char *aregd;
 };
 
-enum { LOCAL_WHY_BYTES = 512, LOCAL_PATH_BYTES = PATH_MAX + 64 };
+enum { LOCAL_WHY_BYTES = WHY_TEXT_BYTES, LOCAL_PATH_BYTES = PATH_MAX + 64 };
 
 /**
  * Create a cluster in `dir`, and `dir` itself if necessary: pick ports and write the files. No host is started. The
@@ -123,11 +124,6 @@ bool local_cluster_exists(const char *dir);
 const char *local_file_path(const struct local_cluster *cluster, const char *name, char path[LOCAL_PATH_BYTES]);
 /** Whether the file exists already; if so, `why` gets the error message. */
 bool local_file_is_in_the_way(const struct local_cluster *cluster, const char *name, char why[LOCAL_WHY_BYTES]);
-/** Write under a temporary name, so that readers never see a partial file. NULL on failure. */
-FILE *local_file_begin(const struct local_cluster *cluster, const char *name);
-/** Close and rename the file, or report why `file` is NULL. */
-enum areg_error local_file_finish(const struct local_cluster *cluster, const char *name, FILE *file,
-                                  char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** mkdir -p; false with errno. */
 bool local_make_dirs(const char *dir);
 /** rm -rf; errors are ignored. */

@@ -1,6 +1,7 @@
 #include "lab/cluster/local_keys.h"
 
 #include "core/cli/allow_file.h"
+#include "core/cli/file.h"
 #include "net/crypto/key_file.h"
 
 #include <stdlib.h>
@@ -99,7 +100,8 @@ static enum areg_error read_keys(struct local_cluster *cluster, struct allow_rec
 static enum areg_error write_allow(const struct local_cluster *cluster, const struct allow_list *list,
                                    char why[LOCAL_WHY_BYTES])
 {
-    FILE *file = local_file_begin(cluster, LOCAL_ALLOW_NAME);
+    char path[LOCAL_PATH_BYTES];
+    FILE *file = file_replace_begin(local_file_path(cluster, LOCAL_ALLOW_NAME, path));
     if (file) {
         fputs(notice, file);
         if (!allow_file_print(file, list)) {
@@ -107,12 +109,13 @@ static enum areg_error write_allow(const struct local_cluster *cluster, const st
             return AREG_ENOMEM;
         }
     }
-    return local_file_finish(cluster, LOCAL_ALLOW_NAME, file, why);
+    return file_replace_end(file, path, why);
 }
 
 static enum areg_error write_client(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
 {
-    FILE *file = local_file_begin(cluster, LOCAL_CLIENT_NAME);
+    char path[LOCAL_PATH_BYTES];
+    FILE *file = file_replace_begin(local_file_path(cluster, LOCAL_CLIENT_NAME, path));
     if (file) {
         char key[PUBLIC_KEY_TEXT_BYTES];
         fprintf(file, "%sseeds = [\n", notice);
@@ -121,7 +124,7 @@ static enum areg_error write_client(const struct local_cluster *cluster, char wh
                     i + 1 < cluster->host_count ? "," : "");
         fprintf(file, "];\nsecurity = { secret = \"" LOCAL_ADMIN_NAME ".secret\"; };\n");
     }
-    return local_file_finish(cluster, LOCAL_CLIENT_NAME, file, why);
+    return file_replace_end(file, path, why);
 }
 
 enum areg_error local_keys_publish(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])

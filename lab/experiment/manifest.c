@@ -1,5 +1,6 @@
 #include "lab/experiment/manifest.h"
 
+#include "core/cli/file.h"
 #include "core/text/json.h"
 #include "core/text/json_reader.h"
 
@@ -97,19 +98,12 @@ static void print_manifest(const struct run_dir *dir, bool is_complete, double s
 
 enum areg_error manifest_write(const struct run_dir *dir, bool is_complete, double seconds, char why[RUN_WHY_BYTES])
 {
-    char aside[MANIFEST_PATH_BYTES];
     char path[MANIFEST_PATH_BYTES];
-    snprintf(aside, sizeof aside, "%s/manifest.json.new", dir->path);
     snprintf(path, sizeof path, "%s/manifest.json", dir->path);
-    FILE *file = fopen(aside, "we");
-    if (file) {
+    FILE *file = file_replace_begin(path);
+    if (file)
         print_manifest(dir, is_complete, seconds, file);
-        const bool has_failed = ferror(file);
-        if ((fclose(file) | has_failed) == 0 && rename(aside, path) == 0)
-            return AREG_OK;
-    }
-    snprintf(why, RUN_WHY_BYTES, "cannot write %.900s: %s", path, strerror(errno));
-    return AREG_EIO;
+    return file_replace_end(file, path, why);
 }
 
 /* ---------------------------------------------------------------- reading */
@@ -140,17 +134,10 @@ enum areg_error manifest_read(const char *dir_path, struct manifest *manifest, c
     char path[MANIFEST_PATH_BYTES];
     *manifest = (struct manifest){0};
     snprintf(path, sizeof path, "%s/manifest.json", dir_path);
-    FILE *file = fopen(path, "re");
-    if (!file) {
-        snprintf(why, RUN_WHY_BYTES, "%.900s: %s", path, strerror(errno));
-        return errno == ENOENT ? AREG_ENOTFOUND : AREG_EIO;
-    }
-    char *text = malloc(MANIFEST_BYTES_MAX + 1);
-    const size_t text_bytes = text ? fread(text, 1, MANIFEST_BYTES_MAX, file) : 0;
-    fclose(file);
+    size_t text_bytes;
+    char *text = file_read(path, MANIFEST_BYTES_MAX, &text_bytes);
     if (!text)
-        return AREG_ENOMEM;
-    text[text_bytes] = 0;
+        return why_fail(why, errno == ENOENT ? AREG_ENOTFOUND : AREG_EIO, "%.400s: %s", path, strerror(errno));
     struct json_reader reader = json_reader_on(text, text_bytes);
     struct json_field field;
     bool is_good = true;

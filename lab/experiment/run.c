@@ -1,6 +1,7 @@
 #include "lab/experiment/run.h"
 
 #include "core/check.h"
+#include "core/cli/file.h"
 #include "core/os/clock.h"
 #include "core/text/units.h"
 #include "lab/cluster/local_hosts.h"
@@ -123,21 +124,19 @@ static void clear_hosts(const char *hosts_dir)
 }
 
 /* Measurements of real time are not reproducible, so they go to a separate file, limits.csv. */
-static enum areg_error write_limits(const struct running *running, const struct scale_result *result)
+static enum areg_error write_limits(const struct running *running, const struct scale_result *result,
+                                    char why[RUN_WHY_BYTES])
 {
     char path[LOCAL_PATH_BYTES];
     if (result->limits.row_count == 0)
         return AREG_OK;
     snprintf(path, sizeof path, "%s/limits.csv", running->dir.path);
-    FILE *file = fopen(path, "we");
+    FILE *file = file_replace_begin(path);
     if (file) {
         scale_print_head(result->limits.columns, file);
         scale_print_rows(&result->limits, "", file);
     }
-    if (file && fclose(file) == 0)
-        return AREG_OK;
-    program_fail(AREG_EIO, "cannot write %s", path);
-    return AREG_EIO;
+    return file_replace_end(file, path, why);
 }
 
 /* Run a trial of the backend "scale". */
@@ -154,7 +153,7 @@ static enum areg_error run_scale_trial(struct running *running, unsigned point, 
     enum areg_error error = result ? scale_run(&trial.scale, result) : AREG_ENOMEM;
     hide_bar(running);
     if (!error)
-        error = write_limits(running, result);
+        error = write_limits(running, result, why);
     if (!error)
         error = run_dir_add(&running->dir, &finished, running->failed, why);
     if (error)

@@ -1,6 +1,7 @@
 #include "lab/experiment/run_dir.h"
 
 #include "core/check.h"
+#include "core/cli/file.h"
 #include "core/os/clock.h"
 #include "lab/cluster/local_cluster.h"
 #include "lab/experiment/checks.h"
@@ -12,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -28,12 +28,6 @@ static void path_in(const struct run_dir *dir, const char *name, char path[RUN_P
     snprintf(path, RUN_PATH_BYTES, "%s/%s", dir->path, name);
 }
 
-static enum areg_error fail_io(const char *doing, const char *path, char why[RUN_WHY_BYTES])
-{
-    snprintf(why, RUN_WHY_BYTES, "%s %.900s: %s", doing, path, strerror(errno));
-    return AREG_EIO;
-}
-
 void run_dir_print_time(bool for_names, char text[32])
 {
     const time_t now = time(NULL);
@@ -44,35 +38,13 @@ void run_dir_print_time(bool for_names, char text[32])
 
 /* ---------------------------------------------------------------- whole files */
 
-/* The whole file as a string for free(); NULL with errno. */
-static char *read_whole(const char *path, size_t *file_bytes)
-{
-    struct stat status;
-    FILE *file = fopen(path, "re");
-    char *text = NULL;
-    if (file && fstat(fileno(file), &status) == 0 && (text = malloc((size_t)status.st_size + 1))) {
-        *file_bytes = fread(text, 1, (size_t)status.st_size, file);
-        text[*file_bytes] = 0;
-    }
-    const int cause = errno;
-    if (file)
-        fclose(file);
-    errno = cause;
-    return text;
-}
-
 /* Replace a file atomically. */
 static enum areg_error write_whole(const char *path, const char *text, size_t text_bytes, char why[RUN_WHY_BYTES])
 {
-    char aside[RUN_PATH_BYTES + 8];
-    snprintf(aside, sizeof aside, "%s.new", path);
-    FILE *file = fopen(aside, "we");
-    if (!file)
-        return fail_io("cannot write", aside, why);
-    const bool is_written = fwrite(text, 1, text_bytes, file) == text_bytes;
-    if (fclose(file) != 0 || !is_written || rename(aside, path) < 0)
-        return fail_io("cannot write", path, why);
-    return AREG_OK;
+    FILE *file = file_replace_begin(path);
+    if (file)
+        fwrite(text, 1, text_bytes, file);
+    return file_replace_end(file, path, why);
 }
 
 static enum areg_error append(const struct run_dir *dir, enum run_file which, const char *text, size_t text_bytes,
@@ -82,10 +54,10 @@ static enum areg_error append(const struct run_dir *dir, enum run_file which, co
     path_in(dir, file_names[which], path);
     const int fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
     if (fd < 0)
-        return fail_io("cannot open", path, why);
+        return why_fail_io(why, "cannot open", path);
     errno = ENOSPC;
     const bool is_written = write(fd, text, text_bytes) == (ssize_t)text_bytes;
-    const enum areg_error error = is_written ? AREG_OK : fail_io("cannot write", path, why);
+    const enum areg_error error = is_written ? AREG_OK : why_fail_io(why, "cannot write", path);
     close(fd);
     return error;
 }
@@ -329,7 +301,7 @@ static enum areg_error recover(struct run_dir *dir, char why[RUN_WHY_BYTES])
     size_t found_bytes;
     for (enum run_file which = 0; which < RUN_FILE_COUNT; which++) {
         path_in(dir, file_names[which], path);
-        found[which] = read_whole(path, &found_bytes);
+        found[which] = file_read(path, SIZE_MAX, &found_bytes);
     }
     enum areg_error error = find_done(dir, found[RUN_POINTS]);
     for (enum run_file which = 0; which < RUN_FILE_COUNT; which++) {
@@ -362,10 +334,10 @@ static enum areg_error settle_config(const struct run_dir *dir, char why[RUN_WHY
     size_t theirs_bytes = 0;
     const char *from = dir->request->experiment->path;
     path_in(dir, "experiment.cfg", path);
-    char *ours = read_whole(from, &ours_bytes);
+    char *ours = file_read(from, SIZE_MAX, &ours_bytes);
     if (!ours)
-        return fail_io("cannot read", from, why);
-    char *theirs = read_whole(path, &theirs_bytes);
+        return why_fail_io(why, "cannot read", from);
+    char *theirs = file_read(path, SIZE_MAX, &theirs_bytes);
     enum areg_error error = AREG_OK;
     if (!theirs) {
         error = write_whole(path, ours, ours_bytes, why);
@@ -407,10 +379,10 @@ static enum areg_error validate_manifest(struct run_dir *dir, const struct manif
 static enum areg_error open_fd(struct run_dir *dir, const char *path, char why[RUN_WHY_BYTES])
 {
     if (!local_make_dirs(path) || !realpath(path, dir->path))
-        return fail_io("cannot create", path, why);
+        return why_fail_io(why, "cannot create", path);
     dir->fd = open(dir->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir->fd < 0)
-        return fail_io("cannot open", path, why);
+        return why_fail_io(why, "cannot open", path);
     if (flock(dir->fd, LOCK_EX | LOCK_NB) == 0)
         return AREG_OK;
     snprintf(why, RUN_WHY_BYTES, "another areg-lab is busy in %.900s", dir->path);
@@ -468,9 +440,9 @@ enum areg_error run_dir_count_failed(const struct run_dir *dir, unsigned *failed
     char path[RUN_PATH_BYTES];
     size_t text_bytes;
     path_in(dir, file_names[RUN_CHECKS], path);
-    char *text = read_whole(path, &text_bytes);
+    char *text = file_read(path, SIZE_MAX, &text_bytes);
     if (!text)
-        return fail_io("cannot read", path, why);
+        return why_fail_io(why, "cannot read", path);
     *failed_count = 0;
     const char *line = line_end(text);
     for (const char *next; line && (next = line_end(line)); line = next) {

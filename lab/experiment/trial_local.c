@@ -4,6 +4,7 @@
  * it ends.
  */
 #include "core/check.h"
+#include "core/cli/file.h"
 #include "core/os/clock.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/relay.h"
@@ -193,7 +194,7 @@ static enum areg_error start_load(struct local_trial *run)
     if (key_choice_parse(trial->distribution, trial->key_count, &options.keys) != AREG_OK)
         return fail(run, AREG_EINVAL, "there is no such distribution");
     if (trial->history_path && !(run->history = fopen(trial->history_path, "we")))
-        return fail(run, AREG_EIO, strerror(errno));
+        return why_fail_io(run->why, "cannot write", trial->history_path);
     options.history = run->history;
     enum areg_error error = load_create(&run->load, &options, why);
     if (error)
@@ -223,11 +224,11 @@ static struct trial_note *begin_note(struct local_trial *run, const struct trial
     return note;
 }
 
-static void fail_note(struct trial_note *note, const char *why, int why_bytes)
+static void fail_note(struct trial_note *note, const char *why)
 {
     const size_t used = strlen(note->text);
     note->has_failed = true;
-    snprintf(note->text + used, sizeof note->text - used, ": failed: %.*s", why_bytes, why);
+    snprintf(note->text + used, sizeof note->text - used, ": failed: %.*s", (int)strcspn(why, "\n"), why);
 }
 
 static void print_change_log(const struct local_trial *run, char path[LOCAL_PATH_BYTES])
@@ -261,22 +262,11 @@ static enum areg_error begin_change(struct local_trial *run, const struct trial_
     return AREG_OK;
 }
 
-/* Read the output of areg-reconfig; "" on failure. */
-static void read_change_log(const struct local_trial *run, char *text, size_t room_bytes)
-{
-    char log[LOCAL_PATH_BYTES];
-    print_change_log(run, log);
-    FILE *file = fopen(log, "re");
-    const size_t text_bytes = file ? fread(text, 1, room_bytes - 1, file) : 0;
-    text[text_bytes] = 0;
-    if (file)
-        fclose(file);
-}
-
 static void end_change(struct local_trial *run)
 {
     static const char bytes_name[] = "\"bytes\":";
-    char said[8192];
+    char log[LOCAL_PATH_BYTES];
+    size_t log_bytes;
     int status = -1;
     struct trial_note *note = &run->result->notes[run->change_note];
     close(run->change_fd);
@@ -284,30 +274,30 @@ static void end_change(struct local_trial *run)
     while (waitpid(run->change.pid, &status, 0) < 0 && errno == EINTR) {
     }
     note->end_ns = since_begin_ns(run);
-    read_change_log(run, said, sizeof said);
+    print_change_log(run, log);
+    char *text = file_read(log, SIZE_MAX, &log_bytes);
+    const char *said = text ? text : "";
     const char *results = strstr(said, "\"results\":");
     const char *bytes = results ? strstr(results, bytes_name) : NULL;
     if (bytes)
         run->moved_bytes += strtoull(bytes + strlen(bytes_name), NULL, 10);
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 0) {
+    if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         run->finalized_count++;
-        return;
-    }
-    fail_note(note, said, (int)strcspn(said, "\n"));
+    else
+        fail_note(note, said);
+    free(text);
 }
 
 /* Record as failed the events that did not finish in time, or had not begun when the load ended. */
 static void note_undone(struct local_trial *run)
 {
-    static const char late[] = "it did not finish in time";
-    static const char never[] = "the load ended before the event could begin";
     if (run->change_fd >= 0) {
         struct trial_note *note = &run->result->notes[run->change_note];
         note->end_ns = since_begin_ns(run);
-        fail_note(note, late, (int)strlen(late));
+        fail_note(note, "it did not finish in time");
     }
     for (; run->next_event < run->trial->event_count; run->next_event++)
-        fail_note(begin_note(run, &run->trial->events[run->next_event]), never, (int)strlen(never));
+        fail_note(begin_note(run, &run->trial->events[run->next_event]), "the load ended before the event could begin");
 }
 
 /* ---------------------------------------------------------------- events */
@@ -346,10 +336,8 @@ static enum areg_error do_event(struct local_trial *run, const struct trial_even
         run->silent_hosts &= ~(UINT64_C(1) << index);
     if (error == AREG_ECANCELED)
         return fail(run, error, "interrupted");
-    if (error) {
-        const char *sentence = error_sentence(error);
-        fail_note(note, sentence, (int)strlen(sentence));
-    }
+    if (error)
+        fail_note(note, error_sentence(error));
     return AREG_OK;
 }
 
@@ -544,8 +532,6 @@ static void clean_up(struct local_trial *run)
         close(run->change_fd);
     }
     load_destroy(run->load);
-    if (run->history && fclose(run->history) != 0)
-        run->history = NULL;
     if (run->has_cluster) {
         /* Hosts that cannot be stopped now are killed when this process exits. */
         if (local_hosts_end_all(&run->cluster, END_WAIT_MS, &ended_count, &killed_count, why) != AREG_OK)
@@ -573,6 +559,8 @@ enum areg_error trial_run_local(const struct trial *trial, int interrupt_fd, str
     if (!error)
         error = measure(run);
     clean_up(run);
+    if (run->history && !file_close(run->history) && !error)
+        error = why_fail_io(why, "cannot write", trial->history_path);
     free(run);
     return error;
 }

@@ -3,6 +3,7 @@
  * here depends on real time.
  */
 #include "core/check.h"
+#include "core/cli/file.h"
 #include "lab/experiment/trial.h"
 #include "sim/study.h"
 
@@ -235,25 +236,20 @@ enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struc
     options.choose_key_arg = options.on_op_arg = options.is_canceled_arg = &run;
     options.on_op = note_op;
     options.is_canceled = interrupt_fd >= 0 ? is_interrupted : NULL;
-    if (trial->history_path && !(options.history = fopen(trial->history_path, "w"))) {
-        snprintf(why, TRIAL_WHY_BYTES, "%.400s: %m", trial->history_path);
-        return AREG_EIO;
-    }
+    if (trial->history_path && !(options.history = fopen(trial->history_path, "we")))
+        return why_fail_io(why, "cannot write", trial->history_path);
     run.window_latencies = calloc(LOAD_KIND_COUNT, sizeof *run.window_latencies);
     result->windows = calloc(TRIAL_WINDOW_MAX, sizeof *result->windows);
     CHECK(run.window_latencies && result->windows);
     study_run(&options, &report);
-    const bool is_written = !options.history || fclose(options.history) == 0;
     close_window(&run);
     free(run.window_latencies);
     sum_up(&run, &report);
     tell_events(trial, &report, result);
+    if (options.history && !file_close(options.history))
+        return why_fail_io(why, "cannot write", trial->history_path);
     if (report.is_canceled)
         return AREG_ECANCELED;
-    if (!is_written) {
-        snprintf(why, TRIAL_WHY_BYTES, "%.400s: it cannot be written", trial->history_path);
-        return AREG_EIO;
-    }
     if (report.broken[0]) {
         snprintf(why, TRIAL_WHY_BYTES, "%s is broken: %.400s", report.broken, report.why);
         return AREG_ECORRUPT;

@@ -1,5 +1,6 @@
 /* areg-lab bench: runs a load against a cluster, and reports throughput and latency. */
 #include "client/cli/cluster_choice.h"
+#include "core/cli/file.h"
 #include "core/os/clock.h"
 #include "core/text/units.h"
 #include "lab/cluster/command_up.h"
@@ -257,12 +258,9 @@ static FILE *open_output(const char *path, bool *has_failed)
 
 static bool close_output(FILE *file, const char *path)
 {
-    if (!file)
+    if (!file || file_close(file))
         return true;
-    const bool has_failed = ferror(file);
-    if ((fclose(file) | has_failed) == 0)
-        return true;
-    program_fail(AREG_EIO, "cannot write all of %s", path);
+    program_fail(AREG_EIO, "cannot write all of %s: %s", path, strerror(errno));
     return false;
 }
 

@@ -129,7 +129,7 @@ int report_write(const struct report_order *order)
         }
         fputc(']', wanted);
     }
-    if (!words || !wanted || fflush(wanted) != 0 || lseek(fileno(wanted), 0, SEEK_SET) != 0)
+    if (!words || !wanted || fflush(wanted) != 0 || ferror(wanted) || lseek(fileno(wanted), 0, SEEK_SET) != 0)
         program_fail(AREG_EIO, "cannot write a temporary file: %s", strerror(errno));
     else
         exit_code = report_run_program(words, fileno(wanted));

@@ -1,5 +1,6 @@
 #include "lab/simulator/campaign.h"
 
+#include "core/cli/file.h"
 #include "core/os/clock.h"
 #include "core/text/units.h"
 
@@ -78,20 +79,18 @@ static uint64_t unfinished_seed(const struct campaign *campaign)
     return seed;
 }
 
-/* Write a temporary file and rename it, so that the state file is always complete. */
 static bool write_state(struct campaign *campaign)
 {
     const char *path = campaign->options->state_path;
-    char aside[4096];
+    char why[WHY_TEXT_BYTES];
     if (!path)
         return true;
-    snprintf(aside, sizeof aside, "%s.new", path);
-    FILE *file = fopen(aside, "we");
-    const bool is_written = file && fprintf(file, "%" PRIu64 "\n", unfinished_seed(campaign)) > 0;
-    const bool is_closed = file && fclose(file) == 0;
-    if (is_written && is_closed && rename(aside, path) == 0)
+    FILE *file = file_replace_begin(path);
+    if (file)
+        fprintf(file, "%" PRIu64 "\n", unfinished_seed(campaign));
+    if (file_replace_end(file, path, why) == AREG_OK)
         return true;
-    snprintf(campaign->why, SIM_WHY_BYTES, "%.300s: %s", aside, strerror(errno));
+    snprintf(campaign->why, SIM_WHY_BYTES, "%.*s", SIM_WHY_BYTES - 1, why);
     return false;
 }
 

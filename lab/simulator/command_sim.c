@@ -1,6 +1,7 @@
 /*
  * areg-lab sim: runs one seed, a campaign of many seeds, a search for each planted bug, or a scenario.
  */
+#include "core/cli/file.h"
 #include "core/cli/table.h"
 #include "core/os/clock.h"
 #include "core/text/json.h"
@@ -186,10 +187,11 @@ static double seconds_now(void)
 /* Print the first line in which two logs differ. Returns the exit code. */
 static int compare_logs(FILE *ours, const char *path)
 {
+    if (ferror(ours) || fseek(ours, 0, SEEK_SET) != 0)
+        return program_fail(AREG_EIO, "cannot write a temporary file: %s", strerror(errno));
     FILE *theirs = fopen(path, "re");
     if (!theirs)
         return program_fail(AREG_EIO, "%s: %s", path, strerror(errno));
-    rewind(ours);
     char line[2][1024];
     uint64_t line_number = 0;
     bool is_there[2];
@@ -242,7 +244,7 @@ static int run_one(const struct sim_flags *flags, struct sim_options *options)
         exit_code = compare_logs(options->log, flags->diff);
         fclose(options->log);
     }
-    if (options->history && fclose(options->history) != 0)
+    if (options->history && !file_close(options->history))
         return program_fail(AREG_EIO, "%s: %s", flags->history, strerror(errno));
     return exit_code;
 }

@@ -104,6 +104,21 @@ class LocalClusters(unittest.TestCase):
                     self.assertEqual(result.returncode, 1)
                     self.assertIn(b"stdout: No space left", result.stderr)
 
+    def test_no_program_succeeds_with_a_full_or_closed_stdout(self):
+        package = pathlib.Path(__file__).resolve().parents[2] / "python" / "areg_lab"
+        commands = [[harness.program(name), flag] for name in ("areg", "areg-reconfig", "areg-lab", "aregd")
+                    for flag in ("--help", "--version")] + [[sys.executable, package, "--help"]]
+        for command in commands:
+            for redirection in (">/dev/full", ">&-"):
+                with self.subTest(command=command, redirection=redirection):
+                    result = subprocess.run(["sh", "-c", f'exec "$@" {redirection}', "sh", *command],
+                                            stderr=subprocess.PIPE, timeout=30)
+                    self.assertEqual(result.returncode, 1)
+                    self.assertIn(b": stdout: ", result.stderr)
+        result = lab("sim", "--ops", 200, "--history", "/dev/full")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn(b"/dev/full: ", result.stderr)
+
     def test_what_happens_to_no_host_is_a_mistake(self):
         with harness.Cluster(hosts=1, code="rs:1,1", name="nobody") as cluster:
             for hosts in ("", ",", "s2", "s1,s2"):

@@ -52,21 +52,10 @@ static void closed_ones_are_given_to_nobody_and_fail(void **state)
     }
 }
 
-static void a_failed_write_is_remembered_until_the_file_is_closed(void **state)
-{
-    (void)state;
-    FILE *file = fopen("/dev/full", "w");
-    fputs("lost", file);
-    fflush(file);
-    assert_false(output_close(file));
-    assert_true(output_close(fopen("/dev/full", "w")));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(closed_ones_are_given_to_nobody_and_fail),
-        cmocka_unit_test(a_failed_write_is_remembered_until_the_file_is_closed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
