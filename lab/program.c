@@ -1,5 +1,8 @@
 #include "lab/program.h"
 
+#include "core/text/suggest.h"
+
+#include <errno.h>
 #include <libgen.h>
 #include <linux/limits.h>
 #include <signal.h>
@@ -28,6 +31,16 @@ int program_fail_usage(const char *format, ...)
     return EXIT_CODE_USAGE;
 }
 
+int program_choose(const char *word, const char *const *names, const char *unknown, const char *advice)
+{
+    const int index = text_find(word, names);
+    const char *near = text_suggest(word, names);
+    if (index < 0)
+        program_fail_usage("%s \"%s\"%s%s%s%s", unknown, word, near ? " (did you mean " : "", near ? near : "",
+                           near ? "?)" : "", advice);
+    return index;
+}
+
 /* ---------------------------------------------------------------- signals */
 
 static const int ending_signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
@@ -42,9 +55,10 @@ int program_open_signals(void)
         if (sigaction(ending_signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
             sigaddset(&signals, ending_signals[i]);
     }
-    if (sigprocmask(SIG_BLOCK, &signals, NULL) < 0)
-        return -1;
-    return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+    const int fd = sigprocmask(SIG_BLOCK, &signals, NULL) < 0 ? -1 : signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (fd < 0)
+        program_fail(AREG_EIO, "signalfd: %s", strerror(errno));
+    return fd;
 }
 
 void program_release_signals(int signal_fd)
@@ -77,6 +91,16 @@ bool program_own_dir(char *dir, size_t room_bytes)
         return false;
     path[bytes] = 0;
     return snprintf(dir, room_bytes, "%s", dirname(path)) < (int)room_bytes;
+}
+
+bool program_find_folder(const char *installed, const char *source, char path[PATH_MAX])
+{
+    char own_dir[PATH_MAX];
+    if (!program_own_dir(own_dir, sizeof own_dir))
+        return false;
+    if (snprintf(path, PATH_MAX, "%s/../share/areg/%s", own_dir, installed) < PATH_MAX && access(path, R_OK) == 0)
+        return true;
+    return snprintf(path, PATH_MAX, "%s/../../../%s", own_dir, source) < PATH_MAX && access(path, R_OK) == 0;
 }
 
 bool program_find(const char *name, char path[PATH_MAX])

@@ -26,10 +26,13 @@ extern const struct command command_up;
 int program_fail(enum areg_error error, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /** The same for wrong usage, with EXIT_CODE_USAGE. */
 int program_fail_usage(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/** Find `word` among `names`, which end with a NULL. If it is not there, print "UNKNOWN "word"...ADVICE", and return
+ * -1. */
+int program_choose(const char *word, const char *const *names, const char *unknown, const char *advice);
 
 /**
- * Block the termination signals and return a signalfd for them; -1 on failure. Signals that were ignored at startup
- * stay ignored.
+ * Block the termination signals and return a signalfd for them; -1 after a message. Signals that were ignored at
+ * startup stay ignored.
  */
 int program_open_signals(void);
 /** Discard pending signals and unblock them, so that the next one ends the program at once. */
@@ -39,6 +42,8 @@ void program_release_signals(int signal_fd);
 const char *program_lab_dir(const char *flag);
 /** Find the directory of this executable; false on failure. */
 bool program_own_dir(char *dir, size_t room_bytes);
+/** A folder that comes with areg: share/areg/INSTALLED of an installation, or SOURCE of the tree with the build. */
+bool program_find_folder(const char *installed, const char *source, char path[PATH_MAX]);
 /** Another program of areg: beside this one, else in PATH; false if it is in neither. */
 bool program_find(const char *name, char path[PATH_MAX]);
 

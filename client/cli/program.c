@@ -243,20 +243,18 @@ static const char *take_name(struct call *call, bool *follows_own_flag)
 static enum exit_code refuse_unknown(const struct call *call, const char *name, bool follows_own_flag)
 {
     const char *names[COMMAND_COUNT_MAX + 1] = {0};
-    char list[512] = "";
     for (unsigned i = 0; call->program->commands[i]; i++) {
         CHECK(i < COMMAND_COUNT_MAX);
         names[i] = call->program->commands[i]->name;
-        snprintf(list + strlen(list), sizeof list - strlen(list), "%s%s", i > 0 ? ", " : "", names[i]);
     }
-    for (const char *const *other = call->program->unsupported_commands; *other; other++)
-        if (strcmp(name, *other) == 0)
-            return call_fail_usage(call, "%s is not supported by this version; available commands: %s", name, list);
+    if (text_find(name, call->program->unsupported_commands) >= 0)
+        return call_fail_usage(call, "%s is not supported by this version; available commands: %s", name,
+                               text_list(names).text);
     const char *near = text_suggest(name, names);
     if (near)
         return call_fail_usage(call, "unknown command \"%s\" (did you mean %s?)", name, near);
     return call_fail_usage(call, "unknown command \"%s\"%s; available commands: %s", name,
-                           follows_own_flag ? " (the command comes first, then its flags)" : "", list);
+                           follows_own_flag ? " (the command comes first, then its flags)" : "", text_list(names).text);
 }
 
 static enum exit_code run(struct call *call)

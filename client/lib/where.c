@@ -13,18 +13,15 @@ static enum areg_error add_seed(struct where *where, const char *text, size_t te
 {
     const int shown_bytes = text_bytes < ADDRESS_BYTES_MAX ? (int)text_bytes : ADDRESS_BYTES_MAX;
     struct seed seed;
-    if (where->seed_count == HOST_COUNT_MAX || where->host_key_count == HOST_COUNT_MAX) {
-        snprintf(why, WHERE_WHY_BYTES, "more than %d seeds", HOST_COUNT_MAX);
-        return AREG_EINVAL;
-    }
+    if (where->seed_count == HOST_COUNT_MAX || where->host_key_count == HOST_COUNT_MAX)
+        return why_fail(why, AREG_EINVAL, "more than %d seeds", HOST_COUNT_MAX);
     if (!seed_parse(text, text_bytes, &seed) || address_problem(seed.address)) {
         const size_t scheme_bytes = strlen("tcp://");
         const bool has_key = text_bytes > scheme_bytes && memchr(text + scheme_bytes, '/', text_bytes - scheme_bytes);
         const char *problem = seed.address[0] && (seed.has_key || !has_key) ? address_problem(seed.address) : NULL;
-        snprintf(why, WHERE_WHY_BYTES, "a seed must have the form tcp://HOST:PORT%s, not \"%.*s\"%s%s",
-                 has_key ? "/KEY, with a key of 64 hexadecimal digits" : "", shown_bytes, text, problem ? ": " : "",
-                 problem ? problem : "");
-        return AREG_EINVAL;
+        return why_fail(why, AREG_EINVAL, "a seed must have the form tcp://HOST:PORT%s, not \"%.*s\"%s%s",
+                        has_key ? "/KEY, with a key of 64 hexadecimal digits" : "", shown_bytes, text,
+                        problem ? ": " : "", problem ? problem : "");
     }
     unsigned index = 0;
     while (index < where->seed_count && strcmp(where->seeds[index], seed.address) != 0)
@@ -130,10 +127,8 @@ enum areg_error where_parse_partial(const char *text, struct where *where, char 
     where->secret_path[0] = where->values_path[0] = 0;
     where->timeout_ms = 0;
     why[0] = 0;
-    if (!text || !*text) {
-        snprintf(why, WHERE_WHY_BYTES, "no seeds and no settings file were given");
-        return AREG_EINVAL;
-    }
+    if (!text || !*text)
+        return why_fail(why, AREG_EINVAL, "no seeds and no settings file were given");
     return strstr(text, "://") ? parse_seeds(text, where, why) : parse_file(text, where, why);
 }
 
@@ -142,8 +137,7 @@ enum areg_error where_parse(const char *text, struct where *where, char why[WHER
     const enum areg_error error = where_parse_partial(text, where, why);
     if (error || where->seed_count > 0)
         return error;
-    snprintf(why, WHERE_WHY_BYTES, "%s: seeds = [ \"tcp://HOST:PORT\" ] is missing", text);
-    return AREG_EINVAL;
+    return why_fail(why, AREG_EINVAL, "%s: seeds = [ \"tcp://HOST:PORT\" ] is missing", text);
 }
 
 char *where_print_seeds(const struct where *where)

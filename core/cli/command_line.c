@@ -12,7 +12,7 @@ enum {
     FLAG_COUNT_MAX = 64,
 };
 
-static void explain_unknown(const struct flag *flags, const char *name, char why[COMMAND_LINE_WHY_BYTES])
+static enum areg_error refuse_unknown(const struct flag *flags, const char *name, char why[COMMAND_LINE_WHY_BYTES])
 {
     const char *names[FLAG_COUNT_MAX + 1] = {0};
     for (unsigned i = 0; flags[i].name; i++) {
@@ -21,9 +21,8 @@ static void explain_unknown(const struct flag *flags, const char *name, char why
     }
     const char *near = text_suggest(name, names);
     if (near)
-        snprintf(why, COMMAND_LINE_WHY_BYTES, "unknown flag --%s (did you mean --%s?)", name, near);
-    else
-        snprintf(why, COMMAND_LINE_WHY_BYTES, "unknown flag --%s", name);
+        return why_fail(why, AREG_EINVAL, "unknown flag --%s (did you mean --%s?)", name, near);
+    return why_fail(why, AREG_EINVAL, "unknown flag --%s", name);
 }
 
 static enum areg_error parse_milliseconds(const char *text, uint64_t *duration_ms)
@@ -58,10 +57,10 @@ static enum areg_error parse_number(const struct flag *flag, const char *text, u
 static enum areg_error append_text(const struct flag *flag, const char *text, char why[COMMAND_LINE_WHY_BYTES])
 {
     struct flag_texts *texts = flag->to;
-    if (texts->count == FLAG_TEXT_COUNT_MAX) {
-        snprintf(why, COMMAND_LINE_WHY_BYTES, "--%s can be given at most %d times", flag->name, FLAG_TEXT_COUNT_MAX);
-        return AREG_EINVAL;
-    }
+    const unsigned count_max = flag->max ? (unsigned)flag->max : FLAG_TEXT_COUNT_MAX;
+    CHECK(count_max <= FLAG_TEXT_ROOM);
+    if (texts->count == count_max)
+        return why_fail(why, AREG_EINVAL, "--%s can be given at most %u times", flag->name, count_max);
     texts->at[texts->count++] = text;
     return AREG_OK;
 }
@@ -81,10 +80,8 @@ static enum areg_error store_value(const struct flag *flag, const char *text, ch
     if (flag->kind == FLAG_TEXTS)
         return append_text(flag, text, why);
     uint64_t number;
-    if (parse_number(flag, text, &number) != AREG_OK) {
-        snprintf(why, COMMAND_LINE_WHY_BYTES, "--%s takes %s, not \"%s\"", flag->name, expectation[flag->kind], text);
-        return AREG_EINVAL;
-    }
+    if (parse_number(flag, text, &number) != AREG_OK)
+        return why_fail(why, AREG_EINVAL, "--%s takes %s, not \"%s\"", flag->name, expectation[flag->kind], text);
     if (number < flag->min || (flag->max && number > flag->max)) {
         char min[UNITS_TEXT_BYTES];
         char max[UNITS_TEXT_BYTES];
@@ -96,9 +93,8 @@ static enum areg_error store_value(const struct flag *flag, const char *text, ch
             (flag->kind == FLAG_BYTES ? units_print_bytes : units_print_duration)(flag->min, min);
             (flag->kind == FLAG_BYTES ? units_print_bytes : units_print_duration)(flag->max, max);
         }
-        snprintf(why, COMMAND_LINE_WHY_BYTES, "--%s must be at least %s%s%s, not %s", flag->name, min,
-                 flag->max ? " and at most " : "", flag->max ? max : "", text);
-        return AREG_EINVAL;
+        return why_fail(why, AREG_EINVAL, "--%s must be at least %s%s%s, not %s", flag->name, min,
+                        flag->max ? " and at most " : "", flag->max ? max : "", text);
     }
     *(uint64_t *)flag->to = number;
     return AREG_OK;
@@ -138,24 +134,16 @@ static enum areg_error parse_flag(const struct flag *flags, const char *argument
     if (!flag) {
         char text[NAME_BYTES_MAX + 1];
         snprintf(text, sizeof text, "%.*s", (int)(name_bytes < NAME_BYTES_MAX ? name_bytes : NAME_BYTES_MAX), name);
-        if (is_long)
-            explain_unknown(flags, text, why);
-        else
-            snprintf(why, COMMAND_LINE_WHY_BYTES, "unknown flag -%s", text);
-        return AREG_EINVAL;
+        return is_long ? refuse_unknown(flags, text, why) : why_fail(why, AREG_EINVAL, "unknown flag -%s", text);
     }
     if (flag->kind == FLAG_SWITCH) {
-        if (equals) {
-            snprintf(why, COMMAND_LINE_WHY_BYTES, "--%s takes no value", flag->name);
-            return AREG_EINVAL;
-        }
+        if (equals)
+            return why_fail(why, AREG_EINVAL, "--%s takes no value", flag->name);
         *(bool *)flag->to = true;
         return AREG_OK;
     }
-    if (!equals && !next) {
-        snprintf(why, COMMAND_LINE_WHY_BYTES, "--%s needs a value: --%s %s", flag->name, flag->name, flag->value_name);
-        return AREG_EINVAL;
-    }
+    if (!equals && !next)
+        return why_fail(why, AREG_EINVAL, "--%s needs a value: --%s %s", flag->name, flag->name, flag->value_name);
     *used_next = !equals;
     return store_value(flag, equals ? equals + 1 : next, why);
 }

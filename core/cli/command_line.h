@@ -9,7 +9,7 @@
 #ifndef CORE_CLI_COMMAND_LINE_H
 #define CORE_CLI_COMMAND_LINE_H
 
-#include "core/error.h"
+#include "core/text/why.h"
 
 #include <stdio.h>
 
@@ -23,11 +23,12 @@ enum flag_kind {
     FLAG_MILLISECONDS = 6, /* `to` is a uint64_t, in milliseconds: "5s" (rounded up), or "5000" */
 };
 
-enum { FLAG_TEXT_COUNT_MAX = 8 };
+/* How often a flag may be repeated, and how far its `max` can raise that. */
+enum { FLAG_TEXT_COUNT_MAX = 8, FLAG_TEXT_ROOM = 32 };
 
 struct flag_texts {
     unsigned count;
-    const char *at[FLAG_TEXT_COUNT_MAX]; /* lent by argv */
+    const char *at[FLAG_TEXT_ROOM]; /* lent by argv */
 };
 
 /** One flag of one command. `to` points at its value, which holds the default and keeps it if the flag is not given. */
@@ -42,7 +43,7 @@ struct flag {
     uint64_t max;           /* 0: no upper limit */
 };
 
-enum { COMMAND_LINE_WHY_BYTES = 256 };
+enum { COMMAND_LINE_WHY_BYTES = WHY_TEXT_BYTES };
 
 struct command_line {
     const char *const *words; /* the arguments that are not flags, in order; lent by argv, which is rearranged */

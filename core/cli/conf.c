@@ -101,9 +101,8 @@ static enum areg_error parse(config_t *conf, const char *path, const char *text,
     uselocale(locale);
     if (!is_parsed) {
         const char *problem = config_error_text(conf);
-        snprintf(why, CONF_WHY_BYTES, "%s:%d: %s%s", path, config_error_line(conf), problem,
-                 strstr(problem, "mismatched") ? ": put every element in quotes, like [ \"0\", \"5 ms\" ]" : "");
-        return AREG_EINVAL;
+        return why_fail(why, AREG_EINVAL, "%s:%d: %s%s", path, config_error_line(conf), problem,
+                        strstr(problem, "mismatched") ? ": put every element in quotes, like [ \"0\", \"5 ms\" ]" : "");
     }
     config_setting_t *root = config_root_setting(conf);
     config_setting_set_hook(root, (void *)(uintptr_t)path);

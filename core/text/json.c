@@ -1,5 +1,7 @@
 #include "core/text/json.h"
 
+#include <string.h>
+
 /* The length of the well-formed sequence at `at`; 0 if there is none. */
 static size_t sequence_bytes(const uint8_t *at, size_t left_bytes)
 {
@@ -76,4 +78,10 @@ void json_print_member(FILE *to, const char *name, const void *data, size_t byte
         json_print_string(to, data, bytes);
     else
         print_base64(to, data, bytes);
+}
+
+void json_print_next(FILE *to, const char *name, const char *text)
+{
+    fprintf(to, ",\"%s\":", name);
+    json_print_string(to, text, strlen(text));
 }

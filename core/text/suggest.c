@@ -71,3 +71,13 @@ int text_find(const char *word, const char *const *candidates)
             return i;
     return -1;
 }
+
+struct name_list text_list(const char *const *candidates)
+{
+    struct name_list list = {""};
+    for (unsigned i = 0; candidates[i]; i++) {
+        const size_t used = strlen(list.text);
+        snprintf(list.text + used, sizeof list.text - used, "%s%s", i > 0 ? ", " : "", candidates[i]);
+    }
+    return list;
+}

@@ -14,4 +14,10 @@ struct hint text_hint(const char *word, const char *const *candidates);
 /** The position of `word` among the candidates, or -1. */
 int text_find(const char *word, const char *const *candidates);
 
+struct name_list {
+    char text[512];
+};
+/** The candidates, separated by ", ". */
+struct name_list text_list(const char *const *candidates);
+
 #endif

@@ -1,6 +1,5 @@
 /* areg-lab host: lists the hosts of a local cluster, and adds, kills, stops, starts, pauses or resumes them. */
 #include "core/cli/table.h"
-#include "core/text/suggest.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/program.h"
@@ -240,14 +239,11 @@ static enum exit_code run_host(struct call *call)
         return list_hosts(program_lab_dir(dir), call->flags.json);
     if (call->word_count == 1)
         return program_fail_usage("no action given for %s: areg-lab %s", call->words[0], call->command->synopsis);
+    if (program_choose(call->words[1], actions, "unknown action", "") < 0)
+        return EXIT_CODE_USAGE;
     if (strcmp(call->words[1], "add") == 0)
         return run_add(program_lab_dir(dir), call->words[0], &call->flags);
-    for (const char *const *action = actions; *action; action++)
-        if (strcmp(call->words[1], *action) == 0)
-            return run_action(program_lab_dir(dir), call->words[0], *action, (uint32_t)call->flags.timeout_ms);
-    const char *near = text_suggest(call->words[1], actions);
-    return program_fail_usage("unknown action \"%s\"%s%s%s", call->words[1], near ? " (did you mean " : "",
-                              near ? near : "", near ? "?)" : "");
+    return run_action(program_lab_dir(dir), call->words[0], call->words[1], (uint32_t)call->flags.timeout_ms);
 }
 
 const struct command command_host = {

@@ -95,8 +95,7 @@ static enum exit_code run_shell(struct call *call)
     const char *dir = up.dir ? up.dir : temporary;
     const int signal_fd = program_open_signals();
     struct local_cluster cluster;
-    exit_code = signal_fd < 0 ? program_fail(AREG_EIO, "signalfd: %s", strerror(errno))
-                              : up_start(&cluster, &up, dir, signal_fd);
+    exit_code = signal_fd < 0 ? EXIT_CODE_ERROR : up_start(&cluster, &up, dir, signal_fd);
     if (!exit_code) {
         exit_code = run_child(&cluster, call->rest, signal_fd);
         const struct common_flags end = {.timeout_ms = up.common.timeout_ms, .quiet = up.common.quiet || !up.dir};

@@ -4,7 +4,6 @@
 #include "core/text/json.h"
 #include "lab/cluster/local_keys.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -35,15 +34,11 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->is_secure = up->is_secure;
     options->sync = up->sync ? up->sync : "batch";
     if (up->code) {
-        if (code_parse(up->code, &options->code) != AREG_OK) {
-            snprintf(why, LOCAL_WHY_BYTES, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
-                     MEMBER_COUNT_MAX, up->code);
-            return AREG_EINVAL;
-        }
-        if (up->is_decided && !code_can_decide(options->code)) {
-            snprintf(why, LOCAL_WHY_BYTES, "--decided needs a repl or rs code, not %s", up->code);
-            return AREG_EINVAL;
-        }
+        if (code_parse(up->code, &options->code) != AREG_OK)
+            return why_fail(why, AREG_EINVAL, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
+                            MEMBER_COUNT_MAX, up->code);
+        if (up->is_decided && !code_can_decide(options->code))
+            return why_fail(why, AREG_EINVAL, "--decided needs a repl or rs code, not %s", up->code);
         options->host_count = host_count == UINT64_MAX ? options->code.n : (unsigned)host_count;
         return AREG_OK;
     }
@@ -75,11 +70,10 @@ static enum areg_error create_and_start(struct local_cluster *cluster, const str
 {
     char aregd[PATH_MAX];
     struct local_options options = {.aregd = aregd};
-    if (!find_aregd(up->aregd, aregd)) {
-        snprintf(why, LOCAL_WHY_BYTES,
-                 up->aregd ? "%s is not a program" : "aregd was found neither beside areg-lab nor in PATH", up->aregd);
-        return AREG_EINVAL;
-    }
+    if (!find_aregd(up->aregd, aregd))
+        return why_fail(why, AREG_EINVAL,
+                        up->aregd ? "%s is not a program" : "aregd was found neither beside areg-lab nor in PATH",
+                        up->aregd);
     enum areg_error error = settle_options(up, &options, why);
     if (!error)
         error = local_cluster_create(cluster, dir, &options, (uint32_t)up->common.timeout_ms, why);
@@ -98,36 +92,28 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
         return error;
     if (asks_for_another(up, cluster)) {
         char code[CODE_TEXT_BYTES];
-        snprintf(why, LOCAL_WHY_BYTES,
-                 "there is a cluster of %u hosts, %s, in %.300s already: start it without flags, or give another --dir",
-                 local_cluster_genesis_count(cluster), code_print(cluster->code, code), dir);
-        error = AREG_EINVAL;
+        error = why_fail(
+            why, AREG_EINVAL,
+            "there is a cluster of %u hosts, %s, in %.300s already: start it without flags, or give another --dir",
+            local_cluster_genesis_count(cluster), code_print(cluster->code, code), dir);
     }
-    if (!error && up->is_decided && !cluster->is_decided) {
-        snprintf(why, LOCAL_WHY_BYTES,
-                 "the cluster in %.300s was created without --decided: start it without that flag, then run: "
-                 "areg-reconfig apply decided",
-                 dir);
-        error = AREG_EINVAL;
-    }
-    if (!error && up->is_secure && !cluster->is_secure) {
-        snprintf(
-            why, LOCAL_WHY_BYTES,
+    if (!error && up->is_decided && !cluster->is_decided)
+        error = why_fail(why, AREG_EINVAL,
+                         "the cluster in %.300s was created without --decided: start it without that flag, then run: "
+                         "areg-reconfig apply decided",
+                         dir);
+    if (!error && up->is_secure && !cluster->is_secure)
+        error = why_fail(
+            why, AREG_EINVAL,
             "the cluster in %.300s was created without --secure: start it without that flag, or give another --dir",
             dir);
-        error = AREG_EINVAL;
-    }
     if (up->sync)
         snprintf(cluster->sync, sizeof cluster->sync, "%s", up->sync);
-    if (!error && up->aregd && !find_aregd(up->aregd, cluster->aregd)) {
-        snprintf(why, LOCAL_WHY_BYTES, "%s is not a program", up->aregd);
-        error = AREG_EINVAL;
-    }
-    bool wanted[HOST_COUNT_MAX];
-    memset(wanted, true, sizeof wanted);
+    if (!error && up->aregd && !find_aregd(up->aregd, cluster->aregd))
+        error = why_fail(why, AREG_EINVAL, "%s is not a program", up->aregd);
     unsigned failed_index;
     if (!error)
-        error = local_hosts_start(cluster, wanted, (uint32_t)up->common.timeout_ms, signal_fd, &failed_index, why);
+        error = local_hosts_start(cluster, NULL, (uint32_t)up->common.timeout_ms, signal_fd, &failed_index, why);
     local_cluster_close(cluster);
     return error;
 }
@@ -181,26 +167,20 @@ int up_end(const char *dir, const struct common_flags *common)
 
 /* ---------------------------------------------------------------- up */
 
-static void print_path(const char *field, const char *path)
-{
-    printf(",\"%s\":", field);
-    json_print_string(stdout, path, strlen(path));
-}
-
 static void print_document(const struct local_cluster *cluster, const char *seeds)
 {
     char code[CODE_TEXT_BYTES];
     char path[LOCAL_PATH_BYTES];
     char key[PUBLIC_KEY_TEXT_BYTES];
     printf("{\"v\":1");
-    print_path("dir", cluster->dir);
+    json_print_next(stdout, "dir", cluster->dir);
     printf(",\"code\":\"%s\",\"decided\":%s,\"secure\":%s,\"sync\":\"%s\",\"seeds\":\"%s\"",
            code_print(cluster->code, code), cluster->is_decided ? "true" : "false",
            cluster->is_secure ? "true" : "false", cluster->sync, seeds);
     if (cluster->is_secure) {
-        print_path("settings", local_file_path(cluster, LOCAL_CLIENT_NAME, path));
-        print_path("secret", local_key_path(cluster, LOCAL_ADMIN_NAME, path));
-        print_path("allow", local_file_path(cluster, LOCAL_ALLOW_NAME, path));
+        json_print_next(stdout, "settings", local_file_path(cluster, LOCAL_CLIENT_NAME, path));
+        json_print_next(stdout, "secret", local_key_path(cluster, LOCAL_ADMIN_NAME, path));
+        json_print_next(stdout, "allow", local_file_path(cluster, LOCAL_ALLOW_NAME, path));
     }
     printf(",\"hosts\":[");
     for (unsigned i = 0; i < cluster->host_count; i++) {
@@ -209,7 +189,7 @@ static void print_document(const struct local_cluster *cluster, const char *seed
                (int)host->process.pid);
         if (cluster->is_secure) {
             printf(",\"key\":\"%s\"", public_key_print(&host->key, key));
-            print_path("secret", local_key_path(cluster, host->id.text, path));
+            json_print_next(stdout, "secret", local_key_path(cluster, host->id.text, path));
         }
         putchar('}');
     }
@@ -239,7 +219,7 @@ static enum exit_code run_up(struct call *call)
     up.common = call->flags;
     const int signal_fd = program_open_signals();
     if (signal_fd < 0)
-        return program_fail(AREG_EIO, "signalfd: %s", strerror(errno));
+        return EXIT_CODE_ERROR;
     struct local_cluster cluster;
     exit_code = up_start(&cluster, &up, program_lab_dir(up.dir), signal_fd);
     close(signal_fd);

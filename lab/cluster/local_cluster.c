@@ -32,14 +32,9 @@ enum {
 static const char state_name[] = "state.jsonl";
 static const char genesis_name[] = "genesis.conf";
 
-static void path_in(const char *dir, const char *name, char path[LOCAL_PATH_BYTES])
-{
-    snprintf(path, LOCAL_PATH_BYTES, "%s/%s", dir, name);
-}
-
 const char *local_file_path(const struct local_cluster *cluster, const char *name, char path[LOCAL_PATH_BYTES])
 {
-    path_in(cluster->dir, name, path);
+    snprintf(path, LOCAL_PATH_BYTES, "%s/%s", cluster->dir, name);
     return path;
 }
 
@@ -248,14 +243,15 @@ static enum areg_error read_state(struct local_cluster *cluster, char why[LOCAL_
     unsigned line_count = 0;
     while (is_good && fgets(line, sizeof line, file)) {
         struct json_reader reader = json_reader_on(line, strlen(line));
-        is_good = line_count++ == 0 ? read_cluster_line(cluster, &reader, &is_this_boot)
-                                    : read_host_line(cluster, &reader, is_this_boot);
+        line_count++;
+        if (line[strspn(line, " \t\r\n")])
+            is_good = !cluster->aregd[0] ? read_cluster_line(cluster, &reader, &is_this_boot)
+                                         : read_host_line(cluster, &reader, is_this_boot);
     }
     fclose(file);
     if (is_good && cluster->host_count > 0)
         return AREG_OK;
-    snprintf(why, LOCAL_WHY_BYTES, "%.300s:%u: malformed line", path, line_count);
-    return AREG_EINVAL;
+    return why_fail(why, AREG_EINVAL, "%.300s:%u: malformed line", path, line_count);
 }
 
 /* ---------------------------------------------------------------- directory */
@@ -263,7 +259,7 @@ static enum areg_error read_state(struct local_cluster *cluster, char why[LOCAL_
 bool local_cluster_exists(const char *dir)
 {
     char path[LOCAL_PATH_BYTES];
-    path_in(dir, state_name, path);
+    snprintf(path, sizeof path, "%s/%s", dir, state_name);
     return access(path, F_OK) == 0;
 }
 
@@ -277,8 +273,7 @@ static enum areg_error lock_dir(struct local_cluster *cluster, uint32_t wait_ms,
     for (uint32_t waited_ms = 0; flock(cluster->lock_fd, LOCK_EX | LOCK_NB) < 0; waited_ms += LOCK_POLL_MS) {
         if (waited_ms >= wait_ms) {
             local_cluster_close(cluster);
-            snprintf(why, LOCAL_WHY_BYTES, "another areg-lab is busy in %.300s", cluster->dir);
-            return AREG_EBUSY;
+            return why_fail(why, AREG_EBUSY, "another areg-lab is busy in %.300s", cluster->dir);
         }
         nanosleep(&(struct timespec){.tv_nsec = LOCK_POLL_MS * 1000000L}, NULL);
     }
@@ -331,10 +326,8 @@ bool local_cluster_forget_hosts(struct local_cluster *cluster, unsigned first)
     for (unsigned i = first; i < cluster->host_count; i++)
         if (process_is_there(cluster->hosts[i].process))
             return false;
-    for (unsigned i = first; i < cluster->host_count; i++) {
-        local_file_path(cluster, cluster->hosts[i].id.text, path);
-        local_remove_tree(path);
-    }
+    for (unsigned i = first; i < cluster->host_count; i++)
+        local_remove_tree(local_file_path(cluster, cluster->hosts[i].id.text, path));
     local_keys_remove(cluster, first);
     return true;
 }
@@ -344,10 +337,8 @@ bool local_cluster_forget(struct local_cluster *cluster)
     char path[LOCAL_PATH_BYTES];
     if (!local_cluster_forget_hosts(cluster, 0))
         return false;
-    local_file_path(cluster, genesis_name, path);
-    unlink(path);
-    local_file_path(cluster, state_name, path);
-    unlink(path);
+    unlink(local_file_path(cluster, genesis_name, path));
+    unlink(local_file_path(cluster, state_name, path));
     return true;
 }
 
@@ -369,10 +360,8 @@ enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const st
     for (unsigned i = 0; i < cluster->host_count; i++) {
         if (local_file_is_in_the_way(cluster, cluster->hosts[i].id.text, why))
             return AREG_EINVAL;
-        if (!pick_address(cluster, cluster->hosts[i].address)) {
-            snprintf(why, LOCAL_WHY_BYTES, "no free port on 127.0.0.1");
-            return AREG_EIO;
-        }
+        if (!pick_address(cluster, cluster->hosts[i].address))
+            return why_fail(why, AREG_EIO, "no free port on 127.0.0.1");
     }
     enum areg_error error = local_keys_create(cluster, 0, why);
     if (error)
@@ -400,9 +389,8 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
     CHECK(options->host_count >= 1 && options->host_count <= HOST_COUNT_MAX);
     if (options->host_count < options->code.n) {
         char code[CODE_TEXT_BYTES];
-        snprintf(why, LOCAL_WHY_BYTES, "%s needs %u hosts, but there are %u", code_print(options->code, code),
-                 options->code.n, options->host_count);
-        return AREG_EINVAL;
+        return why_fail(why, AREG_EINVAL, "%s needs %u hosts, but there are %u", code_print(options->code, code),
+                        options->code.n, options->host_count);
     }
     if (!local_make_dirs(dir) || !realpath(dir, cluster->dir))
         return why_fail_io(why, "cannot create the directory", dir[0] ? dir : "\"\"");
@@ -414,8 +402,7 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
     if (error)
         return error;
     if (local_cluster_exists(cluster->dir)) {
-        snprintf(why, LOCAL_WHY_BYTES, "there is a cluster in %.300s already", cluster->dir);
-        error = AREG_EINVAL;
+        error = why_fail(why, AREG_EINVAL, "there is a cluster in %.300s already", cluster->dir);
     } else {
         error = local_cluster_begin_anew(cluster, options, why);
     }
@@ -427,10 +414,8 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
 enum areg_error local_cluster_look(struct local_cluster *cluster, const char *dir, char why[LOCAL_WHY_BYTES])
 {
     *cluster = (struct local_cluster){.lock_fd = -1};
-    if (!local_cluster_exists(dir) || !realpath(dir, cluster->dir)) {
-        snprintf(why, LOCAL_WHY_BYTES, "there is no cluster in %.300s", dir);
-        return AREG_ENOTFOUND;
-    }
+    if (!local_cluster_exists(dir) || !realpath(dir, cluster->dir))
+        return why_fail(why, AREG_ENOTFOUND, "there is no cluster in %.300s", dir);
     return read_state(cluster, why);
 }
 
@@ -438,10 +423,8 @@ enum areg_error local_cluster_open(struct local_cluster *cluster, const char *di
                                    char why[LOCAL_WHY_BYTES])
 {
     *cluster = (struct local_cluster){.lock_fd = -1};
-    if (!local_cluster_exists(dir) || !realpath(dir, cluster->dir)) {
-        snprintf(why, LOCAL_WHY_BYTES, "there is no cluster in %.300s", dir);
-        return AREG_ENOTFOUND;
-    }
+    if (!local_cluster_exists(dir) || !realpath(dir, cluster->dir))
+        return why_fail(why, AREG_ENOTFOUND, "there is no cluster in %.300s", dir);
     enum areg_error error = lock_dir(cluster, wait_ms, why);
     if (!error)
         error = read_state(cluster, why);
@@ -453,25 +436,17 @@ enum areg_error local_cluster_open(struct local_cluster *cluster, const char *di
 enum areg_error local_cluster_add(struct local_cluster *cluster, const char *id, char why[LOCAL_WHY_BYTES])
 {
     struct host_id parsed;
-    if (!host_id_parse(id, &parsed) || strcmp(id, "all") == 0) {
-        snprintf(why, LOCAL_WHY_BYTES, "\"%.64s\" is not a valid host id", id);
-        return AREG_EINVAL;
-    }
-    if (local_cluster_find(cluster, id) >= 0) {
-        snprintf(why, LOCAL_WHY_BYTES, "there is a host %s already", id);
-        return AREG_EINVAL;
-    }
-    if (cluster->host_count == HOST_COUNT_MAX) {
-        snprintf(why, LOCAL_WHY_BYTES, "the cluster is at its limit of %u hosts", cluster->host_count);
-        return AREG_EINVAL;
-    }
+    if (!host_id_parse(id, &parsed) || strcmp(id, "all") == 0)
+        return why_fail(why, AREG_EINVAL, "\"%.64s\" is not a valid host id", id);
+    if (local_cluster_find(cluster, id) >= 0)
+        return why_fail(why, AREG_EINVAL, "there is a host %s already", id);
+    if (cluster->host_count == HOST_COUNT_MAX)
+        return why_fail(why, AREG_EINVAL, "the cluster is at its limit of %u hosts", cluster->host_count);
     if (local_file_is_in_the_way(cluster, id, why))
         return AREG_EINVAL;
     cluster->hosts[cluster->host_count] = (struct local_host){.id = parsed, .joins = true};
-    if (!pick_address(cluster, cluster->hosts[cluster->host_count].address)) {
-        snprintf(why, LOCAL_WHY_BYTES, "no free port on 127.0.0.1");
-        return AREG_EIO;
-    }
+    if (!pick_address(cluster, cluster->hosts[cluster->host_count].address))
+        return why_fail(why, AREG_EIO, "no free port on 127.0.0.1");
     cluster->host_count++;
     return AREG_OK;
 }

@@ -12,6 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+enum { KILLED_WAIT_MS = 5000 };
+
 static void log_path(const struct local_cluster *cluster, unsigned host_index, char path[LOCAL_PATH_BYTES])
 {
     snprintf(path, LOCAL_PATH_BYTES, "%s/%s.log", cluster->dir, cluster->hosts[host_index].id.text);
@@ -84,10 +86,8 @@ static enum areg_error await_ready(struct local_cluster *cluster, unsigned host_
     struct pollfd fds[2] = {{.fd = ready_fd, .events = POLLIN}, {.fd = interrupt_fd, .events = POLLIN}};
     const uint64_t now = clock_now_ms();
     const int count = poll(fds, 2, now < deadline_ms ? (int)(deadline_ms - now) : 0);
-    if (count > 0 && fds[1].revents) {
-        snprintf(why, LOCAL_WHY_BYTES, "interrupted");
-        return AREG_ECANCELED;
-    }
+    if (count > 0 && fds[1].revents)
+        return why_fail(why, AREG_ECANCELED, "interrupted");
     char text[16];
     if (count > 0 && read(ready_fd, text, sizeof text) > 0)
         return AREG_OK;
@@ -104,7 +104,6 @@ static void end_started(struct local_cluster *cluster, const bool *is_started)
         if (!is_started[i])
             continue;
         const enum areg_error error = process_signal(cluster->hosts[i].process, SIGKILL);
-        enum { KILLED_WAIT_MS = 5000 };
         if (!error || error == AREG_ENOTFOUND)
             process_await_end(cluster->hosts[i].process, KILLED_WAIT_MS);
     }
@@ -115,7 +114,7 @@ static void announce_added(const struct local_cluster *cluster, const bool *want
 {
     bool is_needed = false;
     for (unsigned i = 0; i < cluster->host_count; i++)
-        is_needed |= wanted[i] && cluster->hosts[i].joins && !process_is_there(cluster->hosts[i].process);
+        is_needed |= (!wanted || wanted[i]) && cluster->hosts[i].joins && !process_is_there(cluster->hosts[i].process);
     for (unsigned i = 0; is_needed && i < cluster->host_count; i++)
         (void)!process_signal(cluster->hosts[i].process, SIGHUP); /* the others read it when they start */
 }
@@ -129,7 +128,7 @@ enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wan
     if (!error && cluster->is_secure)
         announce_added(cluster, wanted);
     for (unsigned i = 0; !error && i < cluster->host_count; i++) {
-        if (!wanted[i] || process_is_there(cluster->hosts[i].process))
+        if ((wanted && !wanted[i]) || process_is_there(cluster->hosts[i].process))
             continue;
         error = start_one(cluster, i, &ready_fds[i]);
         is_started[i] = !error;
@@ -160,11 +159,9 @@ enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struc
 {
     /* Each attempt picks other ports, so repeated failures must have another cause. */
     enum { PORT_TRIES_MAX = 5 };
-    bool wanted[HOST_COUNT_MAX];
-    memset(wanted, true, sizeof wanted);
     for (unsigned i = 0; i < PORT_TRIES_MAX; i++) {
         unsigned failed_index = 0;
-        enum areg_error error = local_hosts_start(cluster, wanted, wait_ms, interrupt_fd, &failed_index, why);
+        enum areg_error error = local_hosts_start(cluster, NULL, wait_ms, interrupt_fd, &failed_index, why);
         if (!error)
             return AREG_OK;
         const bool is_collision = error == AREG_EIO && !local_host_port_is_free(&cluster->hosts[failed_index]);
@@ -185,11 +182,9 @@ enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait
     for (unsigned i = 0; i < cluster->host_count; i++) {
         if (process_is_there(cluster->hosts[i].process))
             ++*ended_count;
-        if (process_ask_to_end(cluster->hosts[i].process) == AREG_EIO) {
-            snprintf(why, LOCAL_WHY_BYTES, "%s (pid %d) belongs to another user", cluster->hosts[i].id.text,
-                     (int)cluster->hosts[i].process.pid);
-            return AREG_EIO;
-        }
+        if (process_ask_to_end(cluster->hosts[i].process) == AREG_EIO)
+            return why_fail(why, AREG_EIO, "%s (pid %d) belongs to another user", cluster->hosts[i].id.text,
+                            (int)cluster->hosts[i].process.pid);
     }
     const uint64_t deadline_ms = clock_now_ms() + wait_ms;
     enum areg_error error = AREG_OK;
@@ -198,11 +193,9 @@ enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait
         const uint64_t now = clock_now_ms();
         if (!process_await_end(host->process, now < deadline_ms ? (uint32_t)(deadline_ms - now) : 0)) {
             ++*killed_count;
-            enum { KILLED_WAIT_MS = 5000 };
             if (process_signal(host->process, SIGKILL) == AREG_EIO ||
                 !process_await_end(host->process, KILLED_WAIT_MS)) {
-                snprintf(why, LOCAL_WHY_BYTES, "cannot end %s (pid %d)", host->id.text, (int)host->process.pid);
-                error = AREG_EIO;
+                error = why_fail(why, AREG_EIO, "cannot end %s (pid %d)", host->id.text, (int)host->process.pid);
                 continue;
             }
         }

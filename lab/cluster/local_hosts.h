@@ -11,7 +11,7 @@
  * Start the wanted hosts that are down, and wait until they are ready. On failure, the started hosts are killed.
  * In a secure cluster, all hosts first get the present keys (local_keys_publish(), which may fail, too).
  *
- * @wanted        One flag for each host.
+ * @wanted        One flag for each host; NULL: all.
  * @interrupt_fd  Cancels the wait when it becomes readable; -1: none.
  * Returns        AREG_EUNAVAIL (not ready within `wait_ms`), AREG_ECANCELED (interrupted), AREG_EIO (the host at
  *                `failed_index` exited before it was ready; `why` has the last line of its log).

@@ -517,10 +517,8 @@ static enum areg_error open_all(struct relay *relay, const struct relay_options 
 {
     relay->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     relay->stop_fd = eventfd(0, EFD_CLOEXEC);
-    if (relay->epoll_fd < 0 || relay->stop_fd < 0) {
-        snprintf(why, RELAY_WHY_BYTES, "epoll: %s", strerror(errno));
-        return AREG_EIO;
-    }
+    if (relay->epoll_fd < 0 || relay->stop_fd < 0)
+        return why_fail(why, AREG_EIO, "epoll: %s", strerror(errno));
     for (unsigned i = 0; i < options->route_count; i++) {
         struct route *route = &relay->routes[relay->route_count++];
         *route = (struct route){
@@ -528,10 +526,8 @@ static enum areg_error open_all(struct relay *relay, const struct relay_options 
             .from_port = options->routes[i].from_port,
             .to_port = options->routes[i].to_port,
         };
-        if (!listen_on(route)) {
-            snprintf(why, RELAY_WHY_BYTES, "cannot listen on 127.0.0.1:%u: %s", route->from_port, strerror(errno));
-            return AREG_EIO;
-        }
+        if (!listen_on(route))
+            return why_fail(why, AREG_EIO, "cannot listen on 127.0.0.1:%u: %s", route->from_port, strerror(errno));
     }
     set_accepting(relay, true);
     sigset_t all;
@@ -551,10 +547,8 @@ enum areg_error relay_create(struct relay **created, const struct relay_options 
     CHECK(options->delay_min_ns <= options->delay_max_ns);
     *created = NULL;
     struct relay *relay = calloc(1, sizeof *relay);
-    if (!relay) {
-        snprintf(why, RELAY_WHY_BYTES, "out of memory");
-        return AREG_ENOMEM;
-    }
+    if (!relay)
+        return why_fail(why, AREG_ENOMEM, "out of memory");
     relay->epoll_fd = relay->stop_fd = -1;
     relay->delay_min_ns = options->delay_min_ns;
     relay->delay_max_ns = options->delay_max_ns;
@@ -582,10 +576,7 @@ uint16_t relay_port(const struct relay *relay, unsigned route_index)
 uint64_t relay_cpu_ns(const struct relay *relay)
 {
     clockid_t clock;
-    struct timespec used = {0};
-    if (pthread_getcpuclockid(relay->thread, &clock) != 0 || clock_gettime(clock, &used) != 0)
-        return 0;
-    return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
+    return pthread_getcpuclockid(relay->thread, &clock) == 0 ? clock_read_ns(clock) : 0;
 }
 
 struct relay_traffic relay_traffic(const struct relay *relay)

@@ -10,12 +10,13 @@
 #define LAB_CLUSTER_RELAY_H
 
 #include "core/error.h"
+#include "core/text/why.h"
 
 enum {
     RELAY_ROUTE_COUNT_MAX = 256,
     RELAY_CONNECTION_COUNT_MAX = 4096, /* of all routes; further ones wait to be accepted */
     RELAY_FLOW_BYTES_MAX = 4 << 20,    /* buffer of each direction of a connection: 100 MB/s at 40 ms */
-    RELAY_WHY_BYTES = 128,
+    RELAY_WHY_BYTES = WHY_TEXT_BYTES,
 };
 
 struct relay;

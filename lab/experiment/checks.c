@@ -159,26 +159,8 @@ static const struct {
     {CHECK_UNCONTENDED, "uncontended", check_uncontended},
 };
 
-void checks_print_head(FILE *to)
+void checks_print(const struct finished_trial *finished, unsigned checks, FILE *to)
 {
-    fputs("check,point,repeat,passed,measured,bound,detail\n", to);
-}
-
-/* Print a quoted CSV cell. */
-static void print_quoted(const char *text, FILE *to)
-{
-    fputc('"', to);
-    for (; *text; text++) {
-        if (*text == '"')
-            fputc('"', to);
-        fputc(*text, to);
-    }
-    fputc('"', to);
-}
-
-unsigned checks_print(const struct finished_trial *finished, unsigned checks, FILE *to, FILE *failed)
-{
-    unsigned failed_count = 0;
     for (unsigned i = 0; i < sizeof all_checks / sizeof all_checks[0]; i++) {
         if (!(checks & all_checks[i].bit))
             continue;
@@ -189,15 +171,11 @@ unsigned checks_print(const struct finished_trial *finished, unsigned checks, FI
         fputc(',', to);
         columns_print_number(finding.bound, to);
         fputc(',', to);
-        print_quoted(finding.detail, to);
+        columns_print_text(finding.detail, to);
         fputc('\n', to);
-        if (finding.has_passed)
-            continue;
-        failed_count++;
-        if (failed)
-            fprintf(failed, "areg-lab: check %s failed: point %u, repeat %u: %s: %.7g, limit %.7g\n",
+        if (!finding.has_passed)
+            fprintf(stderr, "areg-lab: check %s failed: point %u, repeat %u: %s: %.7g, limit %.7g\n",
                     all_checks[i].name, finished->point, finished->repeat, finding.detail, finding.measured,
                     finding.bound);
     }
-    return failed_count;
 }

@@ -180,3 +180,11 @@ void columns_print_row(const struct finished_trial *finished, enum load_kind kin
     print_numbers(costs, sizeof costs / sizeof costs[0], to);
     fputc('\n', to);
 }
+
+void columns_print_text(const char *text, FILE *to)
+{
+    fputc('"', to);
+    for (; *text; text++)
+        fprintf(to, *text == '"' ? "\"\"" : "%c", *text);
+    fputc('"', to);
+}

@@ -40,5 +40,7 @@ void columns_print_head(FILE *to);
 void columns_print_row(const struct finished_trial *finished, enum load_kind kind, FILE *to);
 /** Print a number as a CSV cell; NAN gives an empty cell. */
 void columns_print_number(double number, FILE *to);
+/** Print a text as a quoted CSV cell. */
+void columns_print_text(const char *text, FILE *to);
 
 #endif

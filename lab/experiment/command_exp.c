@@ -12,14 +12,14 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { EXP_PATH_BYTES = PATH_MAX + 128, LISTED_MAX = 256 };
+enum { EXP_PATH_BYTES = PATH_MAX + 128 };
 
 struct exp_flags {
     struct common_flags common;
     const char *dir;
     const char *configs;
-    const char *set; /* only for --help; take_sets() parses the repeatable --set */
-    bool is_full;
+    struct flag_texts sets;
+    int signal_fd;
     uint64_t seed;
     uint64_t repeats;
     struct experiment_options options;
@@ -44,19 +44,10 @@ static const char *const paper[] = {
 /* The directory of the experiments that come with areg; false if there is none. */
 static bool find_configs(const char *flag, char dir[EXP_PATH_BYTES])
 {
-    /* Relative to this program: in an installation, and in a build tree. */
-    static const char *const places[] = {"../share/areg/experiments", "../../../configs/experiments"};
-    char own_dir[PATH_MAX];
-    if (flag) {
-        snprintf(dir, EXP_PATH_BYTES, "%s", flag);
-        return access(dir, R_OK) == 0;
-    }
-    for (unsigned i = 0; program_own_dir(own_dir, sizeof own_dir) && i < sizeof places / sizeof places[0]; i++) {
-        snprintf(dir, EXP_PATH_BYTES, "%s/%s", own_dir, places[i]);
-        if (access(dir, R_OK) == 0)
-            return true;
-    }
-    return false;
+    if (!flag)
+        return program_find_folder("experiments", "configs/experiments", dir);
+    snprintf(dir, EXP_PATH_BYTES, "%s", flag);
+    return access(dir, R_OK) == 0;
 }
 
 static int fail_configs(const char *flag)
@@ -79,9 +70,7 @@ static bool find_experiment(const char *name, const char *configs, char path[EXP
 
 static int fail_experiment(const char *name)
 {
-    const char *names[sizeof paper / sizeof paper[0]];
-    memcpy(names, paper, sizeof paper);
-    const char *near = strchr(name, '/') ? NULL : text_suggest(name, names);
+    const char *near = strchr(name, '/') ? NULL : text_suggest(name, paper);
     return program_fail(AREG_ENOTFOUND, "there is no file %s%s%s%s; areg-lab exp list shows the included experiments",
                         name, near ? " (did you mean " : "", near ? near : "", near ? "?)" : "");
 }
@@ -109,49 +98,55 @@ static int tell_outcome(const struct experiment_outcome *outcome)
                         outcome->failed_count == 1 ? "" : "s", outcome->dir);
 }
 
-static void tell_interrupted(const struct exp_flags *exp, const char *dir)
+/* Run one experiment of a command whose results go to `dir`. `order` has the fields that the flags do not give. */
+static int run_order(const struct exp_flags *exp, struct experiment_order order, const char *dir,
+                     struct experiment_outcome *outcome)
 {
-    program_fail(AREG_ECANCELED, "interrupted; to continue, repeat the command%s%s", exp->dir ? "" : " with -o ",
-                 exp->dir ? "" : dir);
+    order.options = &exp->options;
+    order.seed = exp->seed;
+    order.command = exp->command;
+    order.is_quiet = exp->common.quiet;
+    order.signal_fd = exp->signal_fd;
+    const enum areg_error error = experiment_run(&order, outcome);
+    if (error == AREG_ECANCELED)
+        program_fail(error, "interrupted; to continue, repeat the command%s%s", exp->dir ? "" : " with -o ",
+                     exp->dir ? "" : dir);
+    return !error ? EXIT_CODE_OK : error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
+}
+
+static void choose_dir(const struct exp_flags *exp, const char *name, char dir[EXP_PATH_BYTES])
+{
+    char time[32];
+    run_dir_print_time(true, time);
+    if (exp->dir)
+        snprintf(dir, EXP_PATH_BYTES, "%s", exp->dir);
+    else
+        snprintf(dir, EXP_PATH_BYTES, "areg-experiments/%s-%s", name, time);
 }
 
 static int load(const struct exp_flags *exp, const char *path, struct experiment *experiment)
 {
-    char why[EXPERIMENT_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     const enum areg_error error = experiment_load(path, &exp->options, experiment, why);
     return error ? program_fail(error, "%s", why) : EXIT_CODE_OK;
 }
 
-static int run_one(const struct exp_flags *exp, const char *name, int signal_fd)
+static int run_one(const struct exp_flags *exp, const char *name)
 {
     static struct experiment experiment;
     char path[EXP_PATH_BYTES];
     char dir[EXP_PATH_BYTES];
-    char time[32];
     if (!find_experiment(name, exp->configs, path))
         return fail_experiment(name);
     int exit_code = load(exp, path, &experiment);
     if (exit_code)
         return exit_code;
-    run_dir_print_time(true, time);
-    snprintf(dir, sizeof dir, "areg-experiments/%s-%s", experiment.name, time);
-    const struct experiment_order order = {
-        .experiment = &experiment,
-        .options = &exp->options,
-        .seed = exp->seed,
-        .dir = exp->dir ? exp->dir : dir,
-        .command = exp->command,
-        .position = "",
-        .is_quiet = exp->common.quiet,
-        .has_report = true,
-        .signal_fd = signal_fd,
-    };
+    choose_dir(exp, experiment.name, dir);
+    const struct experiment_order order = {.experiment = &experiment, .dir = dir, .position = "", .has_report = true};
     struct experiment_outcome outcome;
-    const enum areg_error error = experiment_run(&order, &outcome);
-    if (error == AREG_ECANCELED)
-        tell_interrupted(exp, order.dir);
-    if (error)
-        return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
+    exit_code = run_order(exp, order, dir, &outcome);
+    if (exit_code)
+        return exit_code;
     print_outcome(&outcome, exp->common.json);
     return tell_outcome(&outcome);
 }
@@ -159,8 +154,8 @@ static int run_one(const struct exp_flags *exp, const char *name, int signal_fd)
 /* ---------------------------------------------------------------- paper */
 
 /* Run one of the paper's experiments in its own subdirectory of `dir`. */
-static enum areg_error run_of_paper(const struct exp_flags *exp, struct experiment *experiment, unsigned index,
-                                    const char *dir, int signal_fd, struct experiment_outcome *outcome)
+static int run_of_paper(const struct exp_flags *exp, struct experiment *experiment, unsigned index, const char *dir,
+                        struct experiment_outcome *outcome)
 {
     const bool has_report = index == 0 || outcome[-1].has_report; /* report a missing matplotlib only once */
     char run_dir[EXP_PATH_BYTES + EXPERIMENT_NAME_BYTES + 1];
@@ -168,17 +163,8 @@ static enum areg_error run_of_paper(const struct exp_flags *exp, struct experime
     snprintf(run_dir, sizeof run_dir, "%s/%s", dir, experiment->name);
     snprintf(position, sizeof position, "%u of %zu", index + 1, sizeof paper / sizeof paper[0] - 1);
     const struct experiment_order order = {
-        .experiment = experiment,
-        .options = &exp->options,
-        .seed = exp->seed,
-        .dir = run_dir,
-        .command = exp->command,
-        .position = position,
-        .is_quiet = exp->common.quiet,
-        .has_report = has_report,
-        .signal_fd = signal_fd,
-    };
-    return experiment_run(&order, outcome);
+        .experiment = experiment, .dir = run_dir, .position = position, .has_report = has_report};
+    return run_order(exp, order, dir, outcome);
 }
 
 /* Load all experiment files first, so that errors show before anything runs. */
@@ -197,24 +183,18 @@ static int load_paper(const struct exp_flags *exp, struct experiment *experiment
     return EXIT_CODE_OK;
 }
 
-static int run_all(const struct exp_flags *exp, struct experiment *experiments, unsigned count, int signal_fd)
+static int run_all(const struct exp_flags *exp, struct experiment *experiments, unsigned count)
 {
     static struct experiment_outcome outcomes[sizeof paper / sizeof paper[0]];
     const char *run_dirs[sizeof paper / sizeof paper[0]];
-    char time[32];
     char dir[EXP_PATH_BYTES];
     char html[EXP_PATH_BYTES + 16];
     struct experiment_outcome sum = {0};
-    run_dir_print_time(true, time);
-    snprintf(dir, sizeof dir, "areg-experiments/paper-%s", time);
-    if (exp->dir)
-        snprintf(dir, sizeof dir, "%s", exp->dir);
+    choose_dir(exp, "paper", dir);
     for (unsigned i = 0; i < count; i++) {
-        const enum areg_error error = run_of_paper(exp, &experiments[i], i, dir, signal_fd, &outcomes[i]);
-        if (error == AREG_ECANCELED)
-            tell_interrupted(exp, dir);
-        if (error)
-            return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
+        const int exit_code = run_of_paper(exp, &experiments[i], i, dir, &outcomes[i]);
+        if (exit_code)
+            return exit_code;
         run_dirs[i] = outcomes[i].dir;
         sum.trial_count += outcomes[i].trial_count;
         sum.done_count += outcomes[i].done_count;
@@ -234,7 +214,7 @@ static int run_all(const struct exp_flags *exp, struct experiment *experiments, 
     return tell_outcome(&sum);
 }
 
-static int run_paper(const struct exp_flags *exp, int signal_fd)
+static int run_paper(const struct exp_flags *exp)
 {
     const unsigned count = sizeof paper / sizeof paper[0] - 1;
     struct experiment *experiments = calloc(count, sizeof *experiments);
@@ -242,7 +222,7 @@ static int run_paper(const struct exp_flags *exp, int signal_fd)
         return program_fail(AREG_ENOMEM, "out of memory");
     int exit_code = load_paper(exp, experiments, count);
     if (!exit_code)
-        exit_code = run_all(exp, experiments, count, signal_fd);
+        exit_code = run_all(exp, experiments, count);
     free(experiments);
     return exit_code;
 }
@@ -262,9 +242,10 @@ static const struct column listed_columns[] = {{"NAME", -16, offsetof(struct lis
                                                {"TITLE", -1, offsetof(struct listed_row, title)},
                                                {0}};
 
-static int compare_names(const void *a, const void *b)
+static int is_experiment(const struct dirent *entry)
 {
-    return strcmp(*(char *const *)a, *(char *const *)b);
+    const char *dot = strrchr(entry->d_name, '.');
+    return dot && strcmp(dot, ".cfg") == 0;
 }
 
 static int print_listed(const struct exp_flags *exp, const char *configs, const char *name)
@@ -294,78 +275,47 @@ static int print_listed(const struct exp_flags *exp, const char *configs, const 
 static int list(const struct exp_flags *exp)
 {
     char configs[EXP_PATH_BYTES];
-    char *names[LISTED_MAX];
-    unsigned count = 0;
+    struct dirent **names;
     int exit_code = EXIT_CODE_OK;
-    DIR *entries = find_configs(exp->configs, configs) ? opendir(configs) : NULL;
-    if (!entries)
+    const int count = find_configs(exp->configs, configs) ? scandir(configs, &names, is_experiment, alphasort) : -1;
+    if (count < 0)
         return fail_configs(exp->configs);
-    for (const struct dirent *entry; (entry = readdir(entries)) && count < LISTED_MAX;) {
-        const char *dot = strrchr(entry->d_name, '.');
-        if (dot && strcmp(dot, ".cfg") == 0 && (names[count] = strdup(entry->d_name)))
-            count++;
-    }
-    closedir(entries);
-    qsort(names, count, sizeof *names, compare_names);
     if (!exp->common.json)
         table_print(listed_columns, NULL, stdout);
-    for (unsigned i = 0; i < count; i++) {
-        const int one_code = print_listed(exp, configs, names[i]);
+    for (int i = 0; i < count; i++) {
+        const int one_code = print_listed(exp, configs, names[i]->d_name);
         exit_code = exit_code ? exit_code : one_code;
         free(names[i]);
     }
+    free(names);
     return exit_code;
 }
 
 /* ---------------------------------------------------------------- the command */
 
-/* Move every "--set NAME=VALUE" from the arguments into `options`. Returns an exit code. */
-static int take_sets(int *argc, char **argv, struct experiment_options *options)
-{
-    int kept = 0;
-    for (int i = 0; i < *argc; i++) {
-        const bool is_apart = strcmp(argv[i], "--set") == 0;
-        const bool is_joined = strncmp(argv[i], "--set=", 6) == 0;
-        if (!is_apart && !is_joined) {
-            argv[kept++] = argv[i];
-            continue;
-        }
-        char why[EXPERIMENT_WHY_BYTES];
-        if (is_apart && ++i == *argc)
-            return program_fail_usage("--set takes NAME=VALUE");
-        if (options->set_count == EXPERIMENT_SET_MAX)
-            return program_fail_usage("--set may be given up to %d times", EXPERIMENT_SET_MAX);
-        if (experiment_set_parse(is_apart ? argv[i] : argv[i] + 6, &options->sets[options->set_count++], why) !=
-            AREG_OK)
-            return program_fail_usage("%s", why);
-    }
-    argv[kept] = NULL;
-    *argc = kept;
-    return EXIT_CODE_OK;
-}
-
-static int run_action(const struct exp_flags *exp, const struct call *call)
+static int run_action(struct exp_flags *exp, const struct call *call)
 {
     static const char *const actions[] = {"run", "list", "paper", NULL};
+    char why[WHY_TEXT_BYTES];
+    for (unsigned i = 0; i < exp->sets.count; i++)
+        if (experiment_set_parse(exp->sets.at[i], &exp->options.sets[exp->options.set_count++], why) != AREG_OK)
+            return program_fail_usage("%s", why);
     const char *action = call->words[0];
     const bool is_run = strcmp(action, "run") == 0;
     const bool is_list = strcmp(action, "list") == 0;
-    if (!is_run && !is_list && strcmp(action, "paper") != 0) {
-        const char *near = text_suggest(action, actions);
-        return program_fail_usage("unknown action \"%s\"%s%s%s", action, near ? " (did you mean " : "",
-                                  near ? near : "", near ? "?)" : "");
-    }
+    if (program_choose(action, actions, "unknown action", "") < 0)
+        return EXIT_CODE_USAGE;
     if (is_run && call->word_count < 2)
         return program_fail_usage("run which experiment? areg-lab exp list shows the included experiments");
     if (!is_run && call->word_count > 1)
         return program_fail_usage("unexpected argument \"%s\"; usage: areg-lab exp %s", call->words[1], action);
     if (is_list)
         return list(exp);
-    const int signal_fd = program_open_signals();
-    if (signal_fd < 0)
-        return program_fail(AREG_EIO, "signalfd: %s", strerror(errno));
-    const int exit_code = is_run ? run_one(exp, call->words[1], signal_fd) : run_paper(exp, signal_fd);
-    close(signal_fd);
+    exp->signal_fd = program_open_signals();
+    if (exp->signal_fd < 0)
+        return EXIT_CODE_ERROR;
+    const int exit_code = is_run ? run_one(exp, call->words[1]) : run_paper(exp);
+    close(exp->signal_fd);
     return exit_code;
 }
 
@@ -388,9 +338,10 @@ static enum exit_code run_exp(struct call *call)
     const struct flag flags[] = {
         {"dir", 'o', FLAG_TEXT, &exp.dir, "DIR", "directory for the results (default: ./areg-experiments/NAME-TIME)", 0,
          0},
-        {"set", 0, FLAG_TEXT, &exp.set, "NAME=VALUE", "replace a setting or a sweep of the file; may be repeated", 0,
-         0},
-        {"full", 0, FLAG_SWITCH, &exp.is_full, NULL, "all values of the sweeps, and all repeats; takes hours", 0, 0},
+        {"set", 0, FLAG_TEXTS, &exp.sets, "NAME=VALUE", "replace a setting or a sweep of the file; may be repeated", 0,
+         EXPERIMENT_SET_MAX},
+        {"full", 0, FLAG_SWITCH, &exp.options.is_full, NULL, "all values of the sweeps, and all repeats; takes hours",
+         0, 0},
         {"repeats", 0, FLAG_COUNT, &exp.repeats, "N", "trials of each point (default: as the file says)", 1,
          EXPERIMENT_REPEAT_MAX},
         {"seed", 0, FLAG_COUNT, &exp.seed, "N", "seed of the first repeat (default: 1)", 0, 0},
@@ -402,10 +353,9 @@ static enum exit_code run_exp(struct call *call)
     if (!command)
         return program_fail(AREG_ENOMEM, "out of memory");
     exp.command = command;
-    enum exit_code exit_code = take_sets(&call->argc, call->argv, &exp.options);
-    if (!exit_code && call_parse(call, flags, &exit_code)) {
+    enum exit_code exit_code;
+    if (call_parse(call, flags, &exit_code)) {
         exp.common = call->flags;
-        exp.options.is_full = exp.is_full;
         exp.options.repeats = (unsigned)exp.repeats;
         exit_code = call->word_count ? run_action(&exp, call)
                                      : program_fail_usage("no action given: areg-lab %s", call->command->synopsis);

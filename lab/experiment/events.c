@@ -119,15 +119,12 @@ static enum areg_error load_kind(const config_setting_t *group, struct trial_eve
     const enum areg_error error = conf_get_text(group, (struct conf_text){"do", NULL, sizeof name - 1}, name, why);
     if (error)
         return error;
-    for (unsigned i = 0; kind_names[i]; i++)
-        if (strcmp(kind_names[i], name) == 0) {
-            event->kind = (enum trial_event_kind)i;
-            return AREG_OK;
-        }
-    const char *near = text_suggest(name, kind_names);
-    return conf_blame(config_setting_get_member(group, "do"), why,
-                      "unknown event \"%s\"%s%s%s; available events: kill, start, pause, resume, reconfigure", name,
-                      near ? " (did you mean \"" : "", near ? near : "", near ? "\"?)" : "");
+    const int kind = text_find(name, kind_names);
+    if (kind < 0)
+        return conf_blame(config_setting_get_member(group, "do"), why, "unknown event \"%s\"%s; available events: %s",
+                          name, text_hint(name, kind_names).text, text_list(kind_names).text);
+    event->kind = (enum trial_event_kind)kind;
+    return AREG_OK;
 }
 
 static enum areg_error load_event(const config_setting_t *group, struct trial_event *event, char why[CONF_WHY_BYTES])

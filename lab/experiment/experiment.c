@@ -12,9 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert((int)EXPERIMENT_WHY_BYTES > (int)CONF_WHY_BYTES, "what is wrong with a file fits");
-_Static_assert((int)SCALE_WHY_BYTES <= (int)SETTING_WHY_BYTES && (int)SCALE_WORD_BYTES == (int)TRIAL_NAME_BYTES,
-               "what is wrong with a larger cluster fits, and so do its words");
+_Static_assert((int)SCALE_WORD_BYTES == (int)TRIAL_NAME_BYTES, "the words of a larger cluster fit");
 
 static const char *const backend_names[] = {
     [EXPERIMENT_LOCAL] = "local", [EXPERIMENT_SIM] = "sim", [EXPERIMENT_SCALE] = "scale", NULL};
@@ -38,23 +36,11 @@ struct loading {
 
 /* ---------------------------------------------------------------- words */
 
-static int find_name(const char *name, const char *const *names)
-{
-    for (unsigned i = 0; names[i]; i++)
-        if (strcmp(names[i], name) == 0)
-            return (int)i;
-    return -1;
-}
-
 static enum areg_error blame_name(const config_setting_t *setting, const char *what, const char *name,
                                   const char *const *names, char *why)
 {
-    const char *near = text_suggest(name, names);
-    char all[SETTING_WHY_BYTES] = "";
-    for (unsigned i = 0; names[i]; i++)
-        snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s", i ? ", " : "", names[i]);
-    return conf_blame(setting, why, "unknown %s \"%s\"%s%s%s; available: %s", what, name,
-                      near ? " (did you mean \"" : "", near ? near : "", near ? "\"?)" : "", all);
+    return conf_blame(setting, why, "unknown %s \"%s\"%s; available: %s", what, name, text_hint(name, names).text,
+                      text_list(names).text);
 }
 
 /* A list of names, as bits. */
@@ -69,7 +55,7 @@ static enum areg_error load_bits(const config_setting_t *root, const char *what,
         const char *name = config_setting_get_string_elem(list, i);
         if (!name)
             return conf_blame(list, why, "\"%s\" must be an array [ \"%s\" ]", what, names[0]);
-        const int found = find_name(name, names);
+        const int found = text_find(name, names);
         if (found < 0)
             return blame_name(list, what, name, names, why);
         *bits |= 1u << found;
@@ -104,7 +90,7 @@ static enum areg_error load_setting(struct loading *loading, const config_settin
 {
     char name[2 * SETTING_NAME_BYTES];
     char text[SETTING_VALUE_BYTES];
-    char setting_why[SETTING_WHY_BYTES];
+    char setting_why[WHY_TEXT_BYTES];
     enum areg_error error = load_text(setting, text, loading->why);
     if (error)
         return error;
@@ -140,35 +126,23 @@ static const struct experiment_set *find_set(const struct experiment_options *op
     return found;
 }
 
-static enum areg_error apply_sets(struct loading *loading)
+static enum areg_error apply_set(struct trial *trial, const struct experiment_set *set, char why[WHY_TEXT_BYTES])
 {
-    for (unsigned i = 0; i < loading->options->set_count; i++) {
-        const struct experiment_set *set = &loading->options->sets[i];
-        char setting_why[SETTING_WHY_BYTES];
-        if (setting_apply(&loading->experiment->defaults, set->setting, set->value, setting_why) != AREG_OK) {
-            snprintf(loading->why, EXPERIMENT_WHY_BYTES, "--set: %s", setting_why);
-            return AREG_EINVAL;
-        }
-    }
-    return AREG_OK;
+    char setting_why[WHY_TEXT_BYTES];
+    const enum areg_error error = setting_apply(trial, set->setting, set->value, setting_why);
+    return error ? why_fail(why, AREG_EINVAL, "--set: %s", setting_why) : AREG_OK;
 }
 
-enum areg_error experiment_set_parse(const char *text, struct experiment_set *set, char why[EXPERIMENT_WHY_BYTES])
+enum areg_error experiment_set_parse(const char *text, struct experiment_set *set, char why[WHY_TEXT_BYTES])
 {
     struct trial trial;
-    char setting_why[SETTING_WHY_BYTES];
     const char *sign = strchr(text, '=');
-    if (!sign || (size_t)(sign - text) >= sizeof set->setting || strlen(sign + 1) >= sizeof set->value) {
-        snprintf(why, EXPERIMENT_WHY_BYTES, "--set takes NAME=VALUE, like workload.keys=10, not \"%.100s\"", text);
-        return AREG_EINVAL;
-    }
+    if (!sign || (size_t)(sign - text) >= sizeof set->setting || strlen(sign + 1) >= sizeof set->value)
+        return why_fail(why, AREG_EINVAL, "--set takes NAME=VALUE, like workload.keys=10, not \"%.100s\"", text);
     snprintf(set->setting, sizeof set->setting, "%.*s", (int)(sign - text), text);
     snprintf(set->value, sizeof set->value, "%s", sign + 1);
     settings_defaults(&trial);
-    if (setting_apply(&trial, set->setting, set->value, setting_why) == AREG_OK)
-        return AREG_OK;
-    snprintf(why, EXPERIMENT_WHY_BYTES, "--set: %s", setting_why);
-    return AREG_EINVAL;
+    return apply_set(&trial, set, why);
 }
 
 /* ---------------------------------------------------------------- sweeps */
@@ -183,7 +157,7 @@ static enum areg_error load_values(struct loading *loading, const config_setting
     sweep->value_count = (unsigned)count;
     for (unsigned i = 0; i < sweep->value_count; i++) {
         struct trial scratch = loading->experiment->defaults;
-        char setting_why[SETTING_WHY_BYTES];
+        char setting_why[WHY_TEXT_BYTES];
         const enum areg_error error = load_text(config_setting_get_elem(list, i), sweep->values[i], loading->why);
         if (error)
             return error;
@@ -258,7 +232,7 @@ static enum areg_error load_sweeps(struct loading *loading, const config_setting
 /* The defaults plus the point's swept values, before settings_settle(). */
 static void apply_sweeps(const struct experiment *experiment, unsigned point, struct trial *trial)
 {
-    char setting_why[SETTING_WHY_BYTES];
+    char setting_why[WHY_TEXT_BYTES];
     CHECK(point < experiment->point_count);
     *trial = experiment->defaults;
     trial->backend = experiment->backend == EXPERIMENT_LOCAL ? TRIAL_LOCAL : TRIAL_SIM;
@@ -285,7 +259,7 @@ const char *experiment_label(const struct experiment *experiment, unsigned point
 
 void experiment_trial(const struct experiment *experiment, unsigned point, struct trial *trial)
 {
-    char setting_why[SETTING_WHY_BYTES];
+    char setting_why[WHY_TEXT_BYTES];
     apply_sweeps(experiment, point, trial);
     if (experiment->backend != EXPERIMENT_SCALE)
         CHECK(settings_settle(trial, setting_why) == AREG_OK);
@@ -293,7 +267,7 @@ void experiment_trial(const struct experiment *experiment, unsigned point, struc
 
 /* Check that the experiment's backend can run this trial. */
 static enum areg_error validate_trial(const struct experiment *experiment, struct trial *trial,
-                                      char why[SETTING_WHY_BYTES])
+                                      char why[WHY_TEXT_BYTES])
 {
     if (experiment->backend == EXPERIMENT_SCALE)
         return scale_validate(&trial->scale, why);
@@ -304,18 +278,18 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
     unsigned switched_off;
     why[0] = 0;
     if (trial->event_count > experiment->defaults.event_count)
-        snprintf(why, SETTING_WHY_BYTES, "the file has only %u events, not %u", experiment->defaults.event_count,
+        snprintf(why, WHY_TEXT_BYTES, "the file has only %u events, not %u", experiment->defaults.event_count,
                  trial->event_count);
     else if (ablation_parse(trial->switched_off, &switched_off) != AREG_OK)
-        snprintf(why, SETTING_WHY_BYTES, "there is no optimisation \"%s\" to switch off", trial->switched_off);
+        snprintf(why, WHY_TEXT_BYTES, "there is no optimisation \"%s\" to switch off", trial->switched_off);
     else if (trial->switched_off[0] && experiment->backend != EXPERIMENT_SIM)
-        snprintf(why, SETTING_WHY_BYTES, "only the simulator can switch \"%s\" off", trial->switched_off);
+        snprintf(why, WHY_TEXT_BYTES, "only the simulator can switch \"%s\" off", trial->switched_off);
     else if (experiment->backend == EXPERIMENT_SIM &&
              (trial->key_count > STUDY_KEY_MAX || client_count > STUDY_CLIENT_MAX))
-        snprintf(why, SETTING_WHY_BYTES, "the simulator takes up to %d registers and %d clients", STUDY_KEY_MAX,
+        snprintf(why, WHY_TEXT_BYTES, "the simulator takes up to %d registers and %d clients", STUDY_KEY_MAX,
                  STUDY_CLIENT_MAX);
     else if ((experiment->checks & CHECK_LINEARIZABLE) && trial->value_bytes < LOAD_STAMP_BYTES)
-        snprintf(why, SETTING_WHY_BYTES, "checking a history needs unique values: workload.value must be at least %d B",
+        snprintf(why, WHY_TEXT_BYTES, "checking a history needs unique values: workload.value must be at least %d B",
                  LOAD_STAMP_BYTES);
     return why[0] ? AREG_EINVAL : AREG_OK;
 }
@@ -325,15 +299,14 @@ static enum areg_error validate_points(struct loading *loading)
     struct experiment *experiment = loading->experiment;
     for (unsigned point = 0; point < experiment->point_count; point++) {
         struct trial trial;
-        char trial_why[SETTING_WHY_BYTES];
+        char trial_why[WHY_TEXT_BYTES];
         char label[EXPERIMENT_LABEL_BYTES];
         apply_sweeps(experiment, point, &trial);
         if (validate_trial(experiment, &trial, trial_why) == AREG_OK)
             continue;
         experiment_label(experiment, point, label);
-        snprintf(loading->why, EXPERIMENT_WHY_BYTES, "%.300s:%u: %s%.250s%s%s", experiment->path, loading->blamed_line,
-                 label[0] ? "with " : "", label, label[0] ? ": " : "", trial_why);
-        return AREG_EINVAL;
+        return why_fail(loading->why, AREG_EINVAL, "%.300s:%u: %s%.250s%s%s", experiment->path, loading->blamed_line,
+                        label[0] ? "with " : "", label, label[0] ? ": " : "", trial_why);
     }
     return AREG_OK;
 }
@@ -353,7 +326,7 @@ static enum areg_error load_words(struct loading *loading, const config_setting_
         error = conf_get_text(root, (struct conf_text){"backend", "local", sizeof backend - 1}, backend, loading->why);
     if (error)
         return error;
-    const int found = find_name(backend, backend_names);
+    const int found = text_find(backend, backend_names);
     if (found < 0)
         return blame_name(config_setting_get_member(root, "backend"), "backend", backend, backend_names, loading->why);
     experiment->backend = (enum experiment_backend)found;
@@ -416,21 +389,19 @@ static enum areg_error load_root(struct loading *loading, const config_setting_t
         error = validate_plots(root, loading->why);
     if (!error)
         error = load_sweeps(loading, root);
-    if (!error)
-        error = apply_sets(loading);
+    for (unsigned i = 0; !error && i < loading->options->set_count; i++)
+        error = apply_set(&experiment->defaults, &loading->options->sets[i], loading->why);
     return error ? error : validate_points(loading);
 }
 
 enum areg_error experiment_load(const char *path, const struct experiment_options *options,
-                                struct experiment *experiment, char why[EXPERIMENT_WHY_BYTES])
+                                struct experiment *experiment, char why[WHY_TEXT_BYTES])
 {
     *experiment = (struct experiment){0};
     char copy[PATH_MAX];
     config_t conf;
-    if (snprintf(experiment->path, sizeof experiment->path, "%s", path) >= (int)sizeof experiment->path) {
-        snprintf(why, EXPERIMENT_WHY_BYTES, "the path is too long");
-        return AREG_EINVAL;
-    }
+    if (snprintf(experiment->path, sizeof experiment->path, "%s", path) >= (int)sizeof experiment->path)
+        return why_fail(why, AREG_EINVAL, "the path is too long");
     snprintf(copy, sizeof copy, "%s", path);
     const char *name = basename(copy);
     const char *dot = strrchr(name, '.');

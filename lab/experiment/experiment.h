@@ -16,7 +16,6 @@ enum {
     EXPERIMENT_NAME_BYTES = 64,
     EXPERIMENT_TITLE_BYTES = 160,
     EXPERIMENT_QUESTION_BYTES = 1024,
-    EXPERIMENT_WHY_BYTES = 1024,
     EXPERIMENT_SWEEP_MAX = 6,
     EXPERIMENT_VALUE_MAX = 64,    /* values of one sweep */
     EXPERIMENT_POINT_MAX = 10000, /* of the cross product */
@@ -81,8 +80,7 @@ struct experiment {
 };
 
 /** Parse "NAME=VALUE". Returns AREG_EINVAL with a message for an unknown name or an invalid value. */
-enum areg_error experiment_set_parse(const char *text, struct experiment_set *set,
-                                     char why[EXPERIMENT_WHY_BYTES]) MUST_USE;
+enum areg_error experiment_set_parse(const char *text, struct experiment_set *set, char why[WHY_TEXT_BYTES]) MUST_USE;
 
 /**
  * Read a file and validate the trial of each of its points.
@@ -90,7 +88,7 @@ enum areg_error experiment_set_parse(const char *text, struct experiment_set *se
  * Returns  AREG_EINVAL (`why` is "FILE:LINE: sentence"), AREG_EIO.
  */
 enum areg_error experiment_load(const char *path, const struct experiment_options *options,
-                                struct experiment *experiment, char why[EXPERIMENT_WHY_BYTES]) MUST_USE;
+                                struct experiment *experiment, char why[WHY_TEXT_BYTES]) MUST_USE;
 
 /** Build the trial for `point` < `point_count`. The caller sets its seed, history path and directory. */
 void experiment_trial(const struct experiment *experiment, unsigned point, struct trial *trial);

@@ -61,8 +61,7 @@ static void print_machine(FILE *to)
     snprintf(long_os, sizeof long_os, "%s, %.60s %.60s", os[0] ? os : "unknown", kernel.sysname, kernel.release);
     fprintf(to, ",\n\"machine\":{\"os\":");
     json_print_string(to, long_os, strlen(long_os));
-    fprintf(to, ",\"cpu\":");
-    json_print_string(to, cpu, strlen(cpu));
+    json_print_next(to, "cpu", cpu);
     fprintf(to, ",\"cores\":%ld,\"memory_bytes\":%" PRIu64 "}", sysconf(_SC_NPROCESSORS_ONLN),
             (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE));
 }
@@ -96,7 +95,7 @@ static void print_manifest(const struct run_dir *dir, bool is_complete, double s
     fprintf(to, ",\n\"seconds\":%.1f,\n\"complete\":%s}\n", seconds, is_complete ? "true" : "false");
 }
 
-enum areg_error manifest_write(const struct run_dir *dir, bool is_complete, double seconds, char why[RUN_WHY_BYTES])
+enum areg_error manifest_write(const struct run_dir *dir, bool is_complete, double seconds, char why[WHY_TEXT_BYTES])
 {
     char path[MANIFEST_PATH_BYTES];
     snprintf(path, sizeof path, "%s/manifest.json", dir->path);
@@ -129,7 +128,7 @@ static bool take_field(const struct json_field *field, struct manifest *manifest
     return true;
 }
 
-enum areg_error manifest_read(const char *dir_path, struct manifest *manifest, char why[RUN_WHY_BYTES])
+enum areg_error manifest_read(const char *dir_path, struct manifest *manifest, char why[WHY_TEXT_BYTES])
 {
     char path[MANIFEST_PATH_BYTES];
     *manifest = (struct manifest){0};
@@ -146,6 +145,6 @@ enum areg_error manifest_read(const char *dir_path, struct manifest *manifest, c
     is_good = is_good && !reader.failed;
     free(text);
     if (!is_good)
-        snprintf(why, RUN_WHY_BYTES, "%.900s is not the manifest of a run", path);
+        snprintf(why, WHY_TEXT_BYTES, "%.400s is not the manifest of a run", path);
     return is_good ? AREG_OK : AREG_EINVAL;
 }

@@ -24,7 +24,6 @@ struct running {
     unsigned trial_count;
     unsigned begun_with; /* trials that had been done before */
     uint64_t begun_ns;
-    FILE *failed; /* the stream for messages about failed checks, or NULL */
 };
 
 /* ---------------------------------------------------------------- progress */
@@ -125,7 +124,7 @@ static void clear_hosts(const char *hosts_dir)
 
 /* Measurements of real time are not reproducible, so they go to a separate file, limits.csv. */
 static enum areg_error write_limits(const struct running *running, const struct scale_result *result,
-                                    char why[RUN_WHY_BYTES])
+                                    char why[WHY_TEXT_BYTES])
 {
     char path[LOCAL_PATH_BYTES];
     if (result->limits.row_count == 0)
@@ -149,13 +148,13 @@ static enum areg_error run_scale_trial(struct running *running, unsigned point, 
     trial.scale.seed = order->seed + repeat;
     const struct finished_trial finished = {
         .point = point, .repeat = repeat, .backend = order->experiment->backend, .trial = &trial, .scale = result};
-    char why[RUN_WHY_BYTES] = "the model cannot be run";
+    char why[WHY_TEXT_BYTES] = "the model cannot be run";
     enum areg_error error = result ? scale_run(&trial.scale, result) : AREG_ENOMEM;
     hide_bar(running);
     if (!error)
         error = write_limits(running, result, why);
     if (!error)
-        error = run_dir_add(&running->dir, &finished, running->failed, why);
+        error = run_dir_add(&running->dir, &finished, why);
     if (error)
         program_fail(error, "%s", why);
     else
@@ -169,7 +168,7 @@ static enum areg_error run_trial(struct running *running, unsigned point, unsign
     const struct experiment_order *order = running->order;
     char hosts_dir[LOCAL_PATH_BYTES];
     char history[LOCAL_PATH_BYTES];
-    char why[TRIAL_WHY_BYTES] = "";
+    char why[WHY_TEXT_BYTES] = "";
     struct trial trial;
     experiment_trial(order->experiment, point, &trial);
     snprintf(hosts_dir, sizeof hosts_dir, "%s/hosts", running->dir.path);
@@ -196,9 +195,9 @@ static enum areg_error run_trial(struct running *running, unsigned point, unsign
                                             .bounds = order->experiment->bounds,
                                             .trial = &trial,
                                             .measurement = measured};
-    char dir_why[RUN_WHY_BYTES] = "out of memory";
+    char dir_why[WHY_TEXT_BYTES] = "out of memory";
     hide_bar(running);
-    error = run_dir_add(&running->dir, &finished, running->failed, dir_why);
+    error = run_dir_add(&running->dir, &finished, dir_why);
     if (error)
         program_fail(error, "%s", dir_why);
     else
@@ -256,7 +255,7 @@ static enum areg_error write_report(const struct running *running, bool *has_rep
 
 static enum areg_error run_and_report(struct running *running, struct experiment_outcome *outcome)
 {
-    char why[RUN_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     if (running->begun_with > 0 && !running->dir.is_complete && !running->order->is_quiet)
         fprintf(stderr, "areg-lab: continuing %s: %u of %u trials are done\n", running->dir.path, running->begun_with,
                 running->trial_count);
@@ -296,7 +295,6 @@ enum areg_error experiment_run(const struct experiment_order *order, struct expe
         .order = order,
         .has_bar = !order->is_quiet && isatty(STDERR_FILENO),
         .trial_count = experiment->point_count * experiment->repeats,
-        .failed = stderr,
     };
     const struct run_request request = {
         .experiment = experiment,
@@ -305,7 +303,7 @@ enum areg_error experiment_run(const struct experiment_order *order, struct expe
         .network = name_network(experiment),
         .command = order->command,
     };
-    char why[RUN_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     *outcome = (struct experiment_outcome){.trial_count = running.trial_count};
     enum areg_error error = run_dir_open(&running.dir, order->dir, &request, why);
     if (error) {

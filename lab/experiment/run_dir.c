@@ -39,7 +39,7 @@ void run_dir_print_time(bool for_names, char text[32])
 /* ---------------------------------------------------------------- whole files */
 
 /* Replace a file atomically. */
-static enum areg_error write_whole(const char *path, const char *text, size_t text_bytes, char why[RUN_WHY_BYTES])
+static enum areg_error write_whole(const char *path, const char *text, size_t text_bytes, char why[WHY_TEXT_BYTES])
 {
     FILE *file = file_replace_begin(path);
     if (file)
@@ -48,7 +48,7 @@ static enum areg_error write_whole(const char *path, const char *text, size_t te
 }
 
 static enum areg_error append(const struct run_dir *dir, enum run_file which, const char *text, size_t text_bytes,
-                              char why[RUN_WHY_BYTES])
+                              char why[WHY_TEXT_BYTES])
 {
     char path[RUN_PATH_BYTES];
     path_in(dir, file_names[which], path);
@@ -112,11 +112,10 @@ static void print_events(const struct finished_trial *finished, FILE *to)
 {
     for (unsigned i = 0; i < finished->measurement->note_count; i++) {
         const struct trial_note *note = &finished->measurement->notes[i];
-        fprintf(to, "%u,%u,%.6g,%.6g,\"", finished->point, finished->repeat, (double)note->begin_ns / 1e9,
+        fprintf(to, "%u,%u,%.6g,%.6g,", finished->point, finished->repeat, (double)note->begin_ns / 1e9,
                 (double)note->end_ns / 1e9);
-        for (const char *at = note->text; *at; at++)
-            fprintf(to, *at == '"' ? "\"\"" : "%c", *at);
-        fprintf(to, "\"\n");
+        columns_print_text(note->text, to);
+        fputc('\n', to);
     }
 }
 
@@ -136,7 +135,7 @@ static void print_scale_head(const struct run_dir *dir, FILE *to)
     scale_print_head(scale_columns(&trial.scale), to);
 }
 
-static void print_scale_rows(enum run_file which, const struct finished_trial *finished, FILE *failed, FILE *to)
+static void print_scale_rows(enum run_file which, const struct finished_trial *finished, FILE *to)
 {
     char prefix[32];
     snprintf(prefix, sizeof prefix, "%u,%u,", finished->point, finished->repeat);
@@ -146,8 +145,8 @@ static void print_scale_rows(enum run_file which, const struct finished_trial *f
         const struct scale_check *check = &finished->scale->checks[i];
         fprintf(to, "%s,%s%d,%.6g,%.6g,\"%s\"\n", check->name, prefix, check->passed, check->measured, check->bound,
                 check->detail);
-        if (failed && !check->passed)
-            fprintf(failed, "areg-lab: check %s failed: point %u, repeat %u: %s: %.7g, limit %.7g\n", check->name,
+        if (!check->passed)
+            fprintf(stderr, "areg-lab: check %s failed: point %u, repeat %u: %s: %.7g, limit %.7g\n", check->name,
                     finished->point, finished->repeat, check->detail, check->measured, check->bound);
     }
 }
@@ -158,19 +157,17 @@ static void print_head(const struct run_dir *dir, enum run_file which, FILE *to)
         [RUN_LATENCIES] = "point,repeat,op,quantile,latency_us\n",
         [RUN_TIMELINE] = "point,repeat,time_s,op,ops_per_s,p50_us,p99_us,failed\n",
         [RUN_EVENTS] = "point,repeat,begin_s,end_s,event\n",
+        [RUN_CHECKS] = "check,point,repeat,passed,measured,bound,detail\n",
     };
     if (which == RUN_POINTS && dir->request->experiment->backend == EXPERIMENT_SCALE)
         print_scale_head(dir, to);
     else if (which == RUN_POINTS)
         columns_print_head(to);
-    else if (which == RUN_CHECKS)
-        checks_print_head(to);
     else
         fputs(heads[which], to);
 }
 
-static void print_rows(const struct run_dir *dir, enum run_file which, const struct finished_trial *finished,
-                       FILE *failed, FILE *to)
+static void print_rows(const struct run_dir *dir, enum run_file which, const struct finished_trial *finished, FILE *to)
 {
     typedef void print_fn(const struct finished_trial *of, FILE *out);
     static print_fn *const prints[] = {[RUN_LATENCIES] = print_latencies,
@@ -178,15 +175,14 @@ static void print_rows(const struct run_dir *dir, enum run_file which, const str
                                        [RUN_EVENTS] = print_events,
                                        [RUN_POINTS] = print_points};
     if (finished->scale)
-        print_scale_rows(which, finished, failed, to);
+        print_scale_rows(which, finished, to);
     else if (which == RUN_CHECKS)
-        checks_print(finished, dir->request->experiment->checks, to, failed);
+        checks_print(finished, dir->request->experiment->checks, to);
     else
         prints[which](finished, to);
 }
 
-enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *finished, FILE *failed,
-                            char why[RUN_WHY_BYTES])
+enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *finished, char why[WHY_TEXT_BYTES])
 {
     for (enum run_file which = 0; which < RUN_FILE_COUNT; which++) {
         char *text = NULL;
@@ -194,7 +190,7 @@ enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *fi
         FILE *rows = open_memstream(&text, &text_bytes);
         if (!rows)
             return AREG_ENOMEM;
-        print_rows(dir, which, finished, failed, rows);
+        print_rows(dir, which, finished, rows);
         const bool has_memory = fclose(rows) == 0;
         const enum areg_error error = has_memory ? append(dir, which, text, text_bytes, why) : AREG_ENOMEM;
         free(text);
@@ -265,7 +261,7 @@ static enum areg_error find_done(struct run_dir *dir, const char *points)
 /* Rewrite a CSV file with only the rows of finished trials. `found` is its old content, or NULL; its header must
  * match. */
 static enum areg_error recover_file(const struct run_dir *dir, enum run_file which, const char *found,
-                                    char why[RUN_WHY_BYTES])
+                                    char why[WHY_TEXT_BYTES])
 {
     char path[RUN_PATH_BYTES];
     char *text = NULL;
@@ -284,17 +280,15 @@ static enum areg_error recover_file(const struct run_dir *dir, enum run_file whi
             fwrite(line, 1, (size_t)(next - line), kept);
     }
     enum areg_error error = fclose(kept) == 0 ? AREG_OK : AREG_ENOMEM;
-    if (!error && !is_ours) {
-        snprintf(why, RUN_WHY_BYTES, "%.900s has other columns: another version of areg wrote it", path);
-        error = AREG_EINVAL;
-    }
+    if (!error && !is_ours)
+        error = why_fail(why, AREG_EINVAL, "%.400s has other columns: another version of areg wrote it", path);
     if (!error)
         error = write_whole(path, text, text_bytes, why);
     free(text);
     return error;
 }
 
-static enum areg_error recover(struct run_dir *dir, char why[RUN_WHY_BYTES])
+static enum areg_error recover(struct run_dir *dir, char why[WHY_TEXT_BYTES])
 {
     char path[RUN_PATH_BYTES];
     char *found[RUN_FILE_COUNT];
@@ -327,7 +321,7 @@ static bool is_empty(const struct run_dir *dir)
 }
 
 /* Copy the experiment file into the run directory. If a copy exists already, it must be identical. */
-static enum areg_error settle_config(const struct run_dir *dir, char why[RUN_WHY_BYTES])
+static enum areg_error settle_config(const struct run_dir *dir, char why[WHY_TEXT_BYTES])
 {
     char path[RUN_PATH_BYTES];
     size_t ours_bytes = 0;
@@ -341,19 +335,17 @@ static enum areg_error settle_config(const struct run_dir *dir, char why[RUN_WHY
     enum areg_error error = AREG_OK;
     if (!theirs) {
         error = write_whole(path, ours, ours_bytes, why);
-    } else if (ours_bytes != theirs_bytes || memcmp(ours, theirs, ours_bytes) != 0) {
-        snprintf(why, RUN_WHY_BYTES,
-                 "%.400s has changed since the run in %.400s was begun; its experiment.cfg is the old version", from,
-                 dir->path);
-        error = AREG_EINVAL;
-    }
+    } else if (ours_bytes != theirs_bytes || memcmp(ours, theirs, ours_bytes) != 0)
+        error = why_fail(why, AREG_EINVAL,
+                         "%.400s has changed since the run in %.400s was begun; its experiment.cfg is the old version",
+                         from, dir->path);
     free(ours);
     free(theirs);
     return error;
 }
 
 /* Check that the existing run was started with the same options and revision. */
-static enum areg_error validate_manifest(struct run_dir *dir, const struct manifest *manifest, char why[RUN_WHY_BYTES])
+static enum areg_error validate_manifest(struct run_dir *dir, const struct manifest *manifest, char why[WHY_TEXT_BYTES])
 {
     const struct run_request *request = dir->request;
     char sets[sizeof manifest->sets];
@@ -371,12 +363,11 @@ static enum areg_error validate_manifest(struct run_dir *dir, const struct manif
         other = "another revision of areg";
     if (!other)
         return AREG_OK;
-    snprintf(why, RUN_WHY_BYTES, "the run in %.800s was begun with %s; its manifest.json has the command", dir->path,
-             other);
-    return AREG_EINVAL;
+    return why_fail(why, AREG_EINVAL, "the run in %.400s was begun with %s; its manifest.json has the command",
+                    dir->path, other);
 }
 
-static enum areg_error open_fd(struct run_dir *dir, const char *path, char why[RUN_WHY_BYTES])
+static enum areg_error open_fd(struct run_dir *dir, const char *path, char why[WHY_TEXT_BYTES])
 {
     if (!local_make_dirs(path) || !realpath(path, dir->path))
         return why_fail_io(why, "cannot create", path);
@@ -385,19 +376,16 @@ static enum areg_error open_fd(struct run_dir *dir, const char *path, char why[R
         return why_fail_io(why, "cannot open", path);
     if (flock(dir->fd, LOCK_EX | LOCK_NB) == 0)
         return AREG_OK;
-    snprintf(why, RUN_WHY_BYTES, "another areg-lab is busy in %.900s", dir->path);
-    return AREG_EBUSY;
+    return why_fail(why, AREG_EBUSY, "another areg-lab is busy in %.400s", dir->path);
 }
 
-static enum areg_error settle(struct run_dir *dir, char why[RUN_WHY_BYTES])
+static enum areg_error settle(struct run_dir *dir, char why[WHY_TEXT_BYTES])
 {
     struct manifest manifest;
     enum areg_error error = manifest_read(dir->path, &manifest, why);
     if (error == AREG_ENOTFOUND) {
-        if (!is_empty(dir)) {
-            snprintf(why, RUN_WHY_BYTES, "%.900s is neither empty nor the directory of a run", dir->path);
-            return AREG_EINVAL;
-        }
+        if (!is_empty(dir))
+            return why_fail(why, AREG_EINVAL, "%.400s is neither empty nor the directory of a run", dir->path);
         run_dir_print_time(false, dir->begun);
         error = manifest_write(dir, false, 0, why);
     } else if (!error) {
@@ -414,10 +402,10 @@ static enum areg_error settle(struct run_dir *dir, char why[RUN_WHY_BYTES])
 }
 
 enum areg_error run_dir_open(struct run_dir *dir, const char *path, const struct run_request *request,
-                             char why[RUN_WHY_BYTES])
+                             char why[WHY_TEXT_BYTES])
 {
     *dir = (struct run_dir){.fd = -1, .request = request, .begun_ns = clock_now_ns()};
-    snprintf(why, RUN_WHY_BYTES, "out of memory");
+    snprintf(why, WHY_TEXT_BYTES, "out of memory");
     dir->done = calloc(trial_count(dir), sizeof *dir->done);
     enum areg_error error = dir->done ? open_fd(dir, path, why) : AREG_ENOMEM;
     if (!error)
@@ -435,7 +423,7 @@ bool run_dir_is_done(const struct run_dir *dir, unsigned point, unsigned repeat)
     return dir->done[point * dir->request->experiment->repeats + repeat];
 }
 
-enum areg_error run_dir_count_failed(const struct run_dir *dir, unsigned *failed_count, char why[RUN_WHY_BYTES])
+enum areg_error run_dir_count_failed(const struct run_dir *dir, unsigned *failed_count, char why[WHY_TEXT_BYTES])
 {
     char path[RUN_PATH_BYTES];
     size_t text_bytes;
@@ -458,7 +446,7 @@ static double seconds_so_far(const struct run_dir *dir)
     return dir->seconds_before + (double)(clock_now_ns() - dir->begun_ns) / 1e9;
 }
 
-enum areg_error run_dir_complete(struct run_dir *dir, char why[RUN_WHY_BYTES])
+enum areg_error run_dir_complete(struct run_dir *dir, char why[WHY_TEXT_BYTES])
 {
     CHECK(dir->done_count == trial_count(dir));
     const enum areg_error error = manifest_write(dir, true, seconds_so_far(dir), why);
@@ -468,7 +456,7 @@ enum areg_error run_dir_complete(struct run_dir *dir, char why[RUN_WHY_BYTES])
 
 void run_dir_close(struct run_dir *dir)
 {
-    char why[RUN_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     /* Note the time that the run has taken so far. If that fails, only this time is lost. */
     if (dir->fd >= 0 && !dir->is_complete && dir->done_count > 0 &&
         manifest_write(dir, false, seconds_so_far(dir), why) != AREG_OK)

@@ -21,8 +21,6 @@ enum run_file {
     RUN_FILE_COUNT,
 };
 
-enum { RUN_WHY_BYTES = 1024 };
-
 /** The description of a run. Everything is borrowed until run_dir_close(). */
 struct run_request {
     const struct experiment *experiment;
@@ -51,16 +49,16 @@ struct run_dir {
  * message in `why`.
  */
 enum areg_error run_dir_open(struct run_dir *dir, const char *path, const struct run_request *request,
-                             char why[RUN_WHY_BYTES]) MUST_USE;
+                             char why[WHY_TEXT_BYTES]) MUST_USE;
 bool run_dir_is_done(const struct run_dir *dir, unsigned point, unsigned repeat);
-/** Append the results of a trial. `failed` is as in checks_print(). AREG_EIO, AREG_ENOMEM. */
-enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *finished, FILE *failed,
-                            char why[RUN_WHY_BYTES]) MUST_USE;
+/** Append the results of a trial. Failed checks are also reported on stderr. AREG_EIO, AREG_ENOMEM. */
+enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *finished,
+                            char why[WHY_TEXT_BYTES]) MUST_USE;
 /** Count the failed checks of all finished trials. AREG_EIO. */
 enum areg_error run_dir_count_failed(const struct run_dir *dir, unsigned *failed_count,
-                                     char why[RUN_WHY_BYTES]) MUST_USE;
+                                     char why[WHY_TEXT_BYTES]) MUST_USE;
 /** Mark the run as complete in its manifest. AREG_EIO. */
-enum areg_error run_dir_complete(struct run_dir *dir, char why[RUN_WHY_BYTES]) MUST_USE;
+enum areg_error run_dir_complete(struct run_dir *dir, char why[WHY_TEXT_BYTES]) MUST_USE;
 void run_dir_close(struct run_dir *dir);
 
 /** "2026-11-23T23:28:00Z", or without separators for file names: "20261123T232800Z". */

@@ -129,24 +129,18 @@ const char *const *settings_in(const char *prefix, const char *names[SETTING_COU
 }
 
 static enum areg_error blame(const struct setting *setting, const char *takes, const char *text,
-                             char why[SETTING_WHY_BYTES])
+                             char why[WHY_TEXT_BYTES])
 {
-    snprintf(why, SETTING_WHY_BYTES, "%s must be %s, not \"%.64s\"", setting->name, takes, text);
-    return AREG_EINVAL;
+    return why_fail(why, AREG_EINVAL, "%s must be %s, not \"%.64s\"", setting->name, takes, text);
 }
 
 /* "100 MiB/s", or none. */
 static enum areg_error parse_rate(const char *text, uint64_t *bytes_per_s)
 {
-    char amount[SETTING_VALUE_BYTES];
-    const size_t text_bytes = strlen(text);
     *bytes_per_s = 0;
     if (strcmp(text, "none") == 0)
         return AREG_OK;
-    if (text_bytes < 3 || text_bytes >= sizeof amount || strcmp(text + text_bytes - 2, "/s") != 0)
-        return AREG_EINVAL;
-    snprintf(amount, sizeof amount, "%.*s", (int)text_bytes - 2, text);
-    return units_parse_bytes(amount, bytes_per_s);
+    return strstr(text, "/s") ? units_parse_rate(text, bytes_per_s) : AREG_EINVAL;
 }
 
 static enum areg_error parse_number(const struct setting *setting, const char *text, uint64_t *number)
@@ -164,25 +158,24 @@ static enum areg_error parse_number(const struct setting *setting, const char *t
 }
 
 /* Describe the valid values of a numeric setting, for error messages. */
-static void print_range(const struct setting *setting, char range[SETTING_WHY_BYTES / 2])
+static void print_range(const struct setting *setting, char range[WHY_TEXT_BYTES / 2])
 {
     char min[UNITS_TEXT_BYTES];
     char max[UNITS_TEXT_BYTES];
     switch (setting->kind) {
     case SETTING_BYTES:
-        snprintf(range, SETTING_WHY_BYTES / 2, "a size from %s to %s", units_print_bytes(setting->min, min),
+        snprintf(range, WHY_TEXT_BYTES / 2, "a size from %s to %s", units_print_bytes(setting->min, min),
                  units_print_bytes(setting->max, max));
         break;
     case SETTING_DURATION:
-        snprintf(range, SETTING_WHY_BYTES / 2, "a time with a unit from %s to %s",
+        snprintf(range, WHY_TEXT_BYTES / 2, "a time with a unit from %s to %s",
                  setting->min ? units_print_duration(setting->min, min) : "0", units_print_duration(setting->max, max));
         break;
     case SETTING_RATE:
-        snprintf(range, SETTING_WHY_BYTES / 2, "a rate like \"100 MiB/s\", or \"none\"");
+        snprintf(range, WHY_TEXT_BYTES / 2, "a rate like \"100 MiB/s\", or \"none\"");
         break;
     default:
-        snprintf(range, SETTING_WHY_BYTES / 2, "a whole number from %" PRIu64 " to %" PRIu64, setting->min,
-                 setting->max);
+        snprintf(range, WHY_TEXT_BYTES / 2, "a whole number from %" PRIu64 " to %" PRIu64, setting->min, setting->max);
     }
 }
 
@@ -198,13 +191,13 @@ static void store_number(const struct setting *setting, struct trial *trial, uin
 }
 
 static enum areg_error apply_number(const struct setting *setting, struct trial *trial, const char *text,
-                                    char why[SETTING_WHY_BYTES])
+                                    char why[WHY_TEXT_BYTES])
 {
     uint64_t number;
     const bool is_none = setting->kind == SETTING_RATE && strcmp(text, "none") == 0;
     if (parse_number(setting, text, &number) != AREG_OK ||
         (!is_none && (number < setting->min || number > setting->max))) {
-        char range[SETTING_WHY_BYTES / 2];
+        char range[WHY_TEXT_BYTES / 2];
         print_range(setting, range);
         return blame(setting, range, text, why);
     }
@@ -212,15 +205,13 @@ static enum areg_error apply_number(const struct setting *setting, struct trial 
     return AREG_OK;
 }
 
-enum areg_error setting_apply(struct trial *trial, const char *name, const char *text, char why[SETTING_WHY_BYTES])
+enum areg_error setting_apply(struct trial *trial, const char *name, const char *text, char why[WHY_TEXT_BYTES])
 {
     const struct setting *setting = find(name);
     if (!setting) {
         const char *names[SETTING_COUNT_MAX];
-        const char *near = text_suggest(name, settings_in("", names));
-        snprintf(why, SETTING_WHY_BYTES, "unknown setting \"%.64s\"%s%s%s", name, near ? " (did you mean \"" : "",
-                 near ? near : "", near ? "\"?)" : "");
-        return AREG_ENOTFOUND;
+        return why_fail(why, AREG_ENOTFOUND, "unknown setting \"%.64s\"%s", name,
+                        text_hint(name, settings_in("", names)).text);
     }
     char *at = (char *)trial + setting->offset;
     switch (setting->kind) {
@@ -248,51 +239,43 @@ enum areg_error setting_apply(struct trial *trial, const char *name, const char 
 
 /* ---------------------------------------------------------------- consistency */
 
-static enum areg_error validate_load(const struct trial *trial, char why[SETTING_WHY_BYTES])
+static enum areg_error validate_load(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
     const unsigned client_count = trial->reader_count + trial->writer_count + trial->mixed_count;
     struct key_choice keys;
-    if (client_count == 0 || client_count > LOAD_CLIENT_COUNT_MAX) {
-        snprintf(why, SETTING_WHY_BYTES, "there are %u readers, writers and mixed clients together; 1 to %d are needed",
-                 client_count, LOAD_CLIENT_COUNT_MAX);
-        return AREG_EINVAL;
-    }
-    if (key_choice_parse(trial->distribution, trial->key_count, &keys) != AREG_OK) {
-        snprintf(why, SETTING_WHY_BYTES,
-                 "workload.dist must be uniform, in-turn or zipf:THETA with 0 < THETA < 1, not \"%s\"",
-                 trial->distribution);
-        return AREG_EINVAL;
-    }
+    if (client_count == 0 || client_count > LOAD_CLIENT_COUNT_MAX)
+        return why_fail(why, AREG_EINVAL,
+                        "there are %u readers, writers and mixed clients together; 1 to %d are needed", client_count,
+                        LOAD_CLIENT_COUNT_MAX);
+    if (key_choice_parse(trial->distribution, trial->key_count, &keys) != AREG_OK)
+        return why_fail(why, AREG_EINVAL,
+                        "workload.dist must be uniform, in-turn or zipf:THETA with 0 < THETA < 1, not \"%s\"",
+                        trial->distribution);
     return AREG_OK;
 }
 
-static enum areg_error validate_events(const struct trial *trial, char why[SETTING_WHY_BYTES])
+static enum areg_error validate_events(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
     const int stranger = events_find_stranger(trial);
-    if (stranger >= 0) {
-        snprintf(why, SETTING_WHY_BYTES, "event %d names host %s, but there are only %u hosts", stranger + 1,
-                 trial->events[stranger].host, trial->host_count);
-        return AREG_EINVAL;
-    }
+    if (stranger >= 0)
+        return why_fail(why, AREG_EINVAL, "event %d names host %s, but there are only %u hosts", stranger + 1,
+                        trial->events[stranger].host, trial->host_count);
     for (unsigned i = 0; i < trial->event_count; i++) {
         const struct trial_event *event = &trial->events[i];
-        if (i > 0 && event->at_ns < event[-1].at_ns) {
-            snprintf(why, SETTING_WHY_BYTES, "event %u is earlier than the event before it; sort events by time",
-                     i + 1);
-            return AREG_EINVAL;
-        }
+        if (i > 0 && event->at_ns < event[-1].at_ns)
+            return why_fail(why, AREG_EINVAL, "event %u is earlier than the event before it; sort events by time",
+                            i + 1);
         if (event->at_ns >= trial->duration_ns) {
             char at[UNITS_TEXT_BYTES];
             char end[UNITS_TEXT_BYTES];
-            snprintf(why, SETTING_WHY_BYTES, "event %u is at %s, but the run ends after %s", i + 1,
-                     units_print_duration(event->at_ns, at), units_print_duration(trial->duration_ns, end));
-            return AREG_EINVAL;
+            return why_fail(why, AREG_EINVAL, "event %u is at %s, but the run ends after %s", i + 1,
+                            units_print_duration(event->at_ns, at), units_print_duration(trial->duration_ns, end));
         }
     }
     return AREG_OK;
 }
 
-enum areg_error settings_settle(struct trial *trial, char why[SETTING_WHY_BYTES])
+enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
 {
     /* Hosts that a reconfiguration adds are started at the beginning. */
     const unsigned named_max = events_host_max(trial);
@@ -314,14 +297,11 @@ enum areg_error settings_settle(struct trial *trial, char why[SETTING_WHY_BYTES]
         trial->switched_off[0] = 0;
     if (trial->host_count < trial->code.n) {
         char code[CODE_TEXT_BYTES];
-        snprintf(why, SETTING_WHY_BYTES, "%s needs %u hosts, but there are %u", code_print(trial->code, code),
-                 trial->code.n, trial->host_count);
-        return AREG_EINVAL;
+        return why_fail(why, AREG_EINVAL, "%s needs %u hosts, but there are %u", code_print(trial->code, code),
+                        trial->code.n, trial->host_count);
     }
-    if (trial->delay_max_ns < trial->delay_min_ns) {
-        snprintf(why, SETTING_WHY_BYTES, "cluster.delay_max is below cluster.delay");
-        return AREG_EINVAL;
-    }
+    if (trial->delay_max_ns < trial->delay_min_ns)
+        return why_fail(why, AREG_EINVAL, "cluster.delay_max is below cluster.delay");
     const enum areg_error error = validate_load(trial, why);
     return error ? error : validate_events(trial, why);
 }

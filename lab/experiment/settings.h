@@ -10,7 +10,6 @@
 enum {
     SETTING_NAME_BYTES = 32,  /* "workload.readers" */
     SETTING_VALUE_BYTES = 32, /* "zipf:0.99" */
-    SETTING_WHY_BYTES = 256,
     SETTING_COUNT_MAX = 64,
 };
 
@@ -22,7 +21,7 @@ void settings_defaults(struct trial *trial);
  * suggestion in `why`, or AREG_EINVAL for an invalid value. After an error the trial is unchanged.
  */
 enum areg_error setting_apply(struct trial *trial, const char *name, const char *text,
-                              char why[SETTING_WHY_BYTES]) MUST_USE;
+                              char why[WHY_TEXT_BYTES]) MUST_USE;
 /** Whether there is a setting of this name. */
 bool setting_exists(const char *name);
 /** List the settings that begin with `prefix`, such as "cluster.", without it. Ends with a NULL; returns `names`. */
@@ -32,6 +31,6 @@ const char *const *settings_in(const char *prefix, const char *names[SETTING_COU
  * Fill in the defaults that depend on other settings, and check that the settings are consistent with each other.
  * Returns AREG_EINVAL with a message.
  */
-enum areg_error settings_settle(struct trial *trial, char why[SETTING_WHY_BYTES]) MUST_USE;
+enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES]) MUST_USE;
 
 #endif

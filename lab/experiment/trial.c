@@ -2,6 +2,18 @@
 
 #include <stdlib.h>
 
+uint64_t trial_window_ns(uint64_t duration_ns)
+{
+    enum { MS = 1000000, WINDOW_AIM = 200 };
+    static const unsigned steps[] = {1, 2, 5};
+    if (duration_ns == UINT64_MAX)
+        return UINT64_C(100) * MS;
+    for (uint64_t unit_ns = MS;; unit_ns *= 10)
+        for (unsigned i = 0; i < 3; i++)
+            if (steps[i] * unit_ns * WINDOW_AIM >= duration_ns)
+                return steps[i] * unit_ns;
+}
+
 void measurement_fini(struct measurement *result)
 {
     free(result->windows);

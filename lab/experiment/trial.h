@@ -14,7 +14,6 @@ enum {
     TRIAL_EVENT_MAX = 32,
     TRIAL_WORDS_BYTES = 256,
     TRIAL_WINDOW_MAX = 6000,
-    TRIAL_WHY_BYTES = 512,
     TRIAL_NOTE_BYTES = 160,
     TRIAL_NAME_BYTES = 32,
     TRIAL_HOST_MAX = 64,
@@ -121,9 +120,11 @@ struct measurement {
  *                simulator found a broken invariant), with a message in `why`.
  */
 enum areg_error trial_run_local(const struct trial *trial, int interrupt_fd, struct measurement *result,
-                                char why[TRIAL_WHY_BYTES]) MUST_USE;
+                                char why[WHY_TEXT_BYTES]) MUST_USE;
 enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struct measurement *result,
-                              char why[TRIAL_WHY_BYTES]) MUST_USE;
+                              char why[WHY_TEXT_BYTES]) MUST_USE;
+/** The shortest window of 1, 2, 5, 10, ... ms that gives at most 200 windows. */
+uint64_t trial_window_ns(uint64_t duration_ns);
 void measurement_fini(struct measurement *result);
 
 #endif

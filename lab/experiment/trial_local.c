@@ -20,7 +20,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -37,6 +36,8 @@ enum {
     REST_WAIT_MS = 4000,
     CHANGE_ARGUMENT_MAX = TRIAL_WORDS_BYTES / 2 + 16,
 };
+
+_Static_assert((int)LOAD_WHY_BYTES <= (int)WHY_TEXT_BYTES, "the messages of the load fit");
 
 /* The groups of clients, in the order of their indices. */
 enum group { GROUP_READERS, GROUP_WRITERS, GROUP_MIXED, GROUP_COUNT };
@@ -72,19 +73,13 @@ struct local_trial {
     unsigned finalized_count;
 };
 
-static enum areg_error fail(struct local_trial *run, enum areg_error error, const char *sentence)
-{
-    snprintf(run->why, TRIAL_WHY_BYTES, "%s", sentence);
-    return error;
-}
-
 /* Wait up to `wait_ms` for `fd` to become readable. AREG_ECANCELED if the trial is interrupted. */
 static enum areg_error await(struct local_trial *run, int fd, uint32_t wait_ms, bool *is_there)
 {
     struct pollfd fds[2] = {{.fd = fd, .events = POLLIN}, {.fd = run->interrupt_fd, .events = POLLIN}};
     poll(fds, 2, (int)wait_ms);
     *is_there = fds[0].revents != 0;
-    return fds[1].revents ? fail(run, AREG_ECANCELED, "interrupted") : AREG_OK;
+    return fds[1].revents ? why_fail(run->why, AREG_ECANCELED, "interrupted") : AREG_OK;
 }
 
 /* ---------------------------------------------------------------- the cluster */
@@ -93,13 +88,12 @@ static enum areg_error start_relay(struct local_trial *run)
 {
     const struct trial *trial = run->trial;
     struct relay_route routes[TRIAL_HOST_MAX];
-    char relay_why[RELAY_WHY_BYTES];
     if (trial->delay_max_ns == 0 && trial->bandwidth_bytes_per_s == 0)
         return AREG_OK;
     for (unsigned i = 0; i < run->cluster.host_count; i++) {
         uint16_t listen_port;
         if (!local_cluster_listen_apart(&run->cluster, i, &listen_port))
-            return fail(run, AREG_EIO, "no free port on 127.0.0.1");
+            return why_fail(run->why, AREG_EIO, "no free port on 127.0.0.1");
         const char *colon = strrchr(run->cluster.hosts[i].address, ':');
         routes[i] = (struct relay_route){.from_port = (uint16_t)strtoul(colon + 1, NULL, 10), .to_port = listen_port};
     }
@@ -111,8 +105,7 @@ static enum areg_error start_relay(struct local_trial *run)
         .bytes_per_s = trial->bandwidth_bytes_per_s,
         .seed = trial->seed,
     };
-    const enum areg_error error = relay_create(&run->relay, &options, relay_why);
-    return error ? fail(run, error, relay_why) : AREG_OK;
+    return relay_create(&run->relay, &options, run->why);
 }
 
 static enum areg_error start_cluster(struct local_trial *run)
@@ -126,27 +119,25 @@ static enum areg_error start_cluster(struct local_trial *run)
         .sync = trial->syncs ? "batch" : "none",
         .aregd = run->aregd,
     };
-    char why[LOCAL_WHY_BYTES] = "";
     if (!program_find("aregd", run->aregd) || !program_find("areg-reconfig", run->reconfig))
-        return fail(run, AREG_EINVAL, "aregd or areg-reconfig was found neither beside areg-lab nor in PATH");
-    enum areg_error error = local_cluster_create(&run->cluster, trial->dir, &options, END_WAIT_MS, why);
+        return why_fail(run->why, AREG_EINVAL, "aregd or areg-reconfig was found neither beside areg-lab nor in PATH");
+    enum areg_error error = local_cluster_create(&run->cluster, trial->dir, &options, END_WAIT_MS, run->why);
     if (error)
-        return fail(run, error, why);
+        return error;
     run->has_cluster = true;
     run->cluster.bond = PROCESS_ENDS_WITH_US;
     error = start_relay(run);
     if (error)
         return error;
-    bool wanted[HOST_COUNT_MAX];
     unsigned failed_index;
-    memset(wanted, true, sizeof wanted);
     /* The relay has already bound its ports, so a start with a relay cannot retry with other ports. */
-    error = run->relay ? local_hosts_start(&run->cluster, wanted, START_WAIT_MS, run->interrupt_fd, &failed_index, why)
-                       : local_hosts_start_new(&run->cluster, &options, START_WAIT_MS, run->interrupt_fd, why);
+    error = run->relay
+                ? local_hosts_start(&run->cluster, NULL, START_WAIT_MS, run->interrupt_fd, &failed_index, run->why)
+                : local_hosts_start_new(&run->cluster, &options, START_WAIT_MS, run->interrupt_fd, run->why);
     if (error)
-        return fail(run, error, why);
+        return error;
     run->seeds = local_cluster_seeds(&run->cluster, NULL);
-    return run->seeds ? AREG_OK : fail(run, AREG_ENOMEM, "out of memory");
+    return run->seeds ? AREG_OK : why_fail(run->why, AREG_ENOMEM, "out of memory");
 }
 
 static uint64_t hosts_cpu_ns(const struct local_trial *run)
@@ -159,12 +150,7 @@ static uint64_t hosts_cpu_ns(const struct local_trial *run)
 
 static uint64_t client_cpu_ns(const struct local_trial *run)
 {
-    struct rusage usage;
-    if (getrusage(RUSAGE_SELF, &usage) != 0)
-        return 0;
-    const uint64_t seconds = (uint64_t)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec);
-    const uint64_t us = (uint64_t)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec);
-    return seconds * 1000 * MS + us * 1000 - (run->relay ? relay_cpu_ns(run->relay) : 0);
+    return clock_read_ns(CLOCK_PROCESS_CPUTIME_ID) - (run->relay ? relay_cpu_ns(run->relay) : 0);
 }
 
 /* ---------------------------------------------------------------- the load */
@@ -190,22 +176,20 @@ static enum areg_error start_load(struct local_trial *run)
         .timeout_ms = OP_TIMEOUT_MS,
         .fills_first = true,
     };
-    char why[LOAD_WHY_BYTES] = "";
     if (key_choice_parse(trial->distribution, trial->key_count, &options.keys) != AREG_OK)
-        return fail(run, AREG_EINVAL, "there is no such distribution");
+        return why_fail(run->why, AREG_EINVAL, "there is no such distribution");
     if (trial->history_path && !(run->history = fopen(trial->history_path, "we")))
         return why_fail_io(run->why, "cannot write", trial->history_path);
     options.history = run->history;
-    enum areg_error error = load_create(&run->load, &options, why);
+    enum areg_error error = load_create(&run->load, &options, run->why);
     if (error)
-        return fail(run, error, why);
+        return error;
     for (bool is_filled = false; !is_filled;) {
         error = await(run, load_fd(run->load), 1000, &is_filled);
         if (error)
             return error;
     }
-    error = load_fill_outcome(run->load, why);
-    return error ? fail(run, error, why) : AREG_OK;
+    return load_fill_outcome(run->load, run->why);
 }
 
 /* ---------------------------------------------------------------- changes of configuration */
@@ -258,7 +242,7 @@ static enum areg_error begin_change(struct local_trial *run, const struct trial_
     begin_note(run, event);
     print_change_log(run, log);
     if (process_spawn(arguments, log, PROCESS_ENDS_WITH_US, &run->change, &run->change_fd) != AREG_OK)
-        return fail(run, AREG_EIO, "areg-reconfig cannot be started");
+        return why_fail(run->why, AREG_EIO, "areg-reconfig cannot be started");
     return AREG_OK;
 }
 
@@ -308,7 +292,7 @@ static enum areg_error do_event(struct local_trial *run, const struct trial_even
         return begin_change(run, event);
     const int index = local_cluster_find(&run->cluster, event->host);
     if (index < 0)
-        return fail(run, AREG_EINVAL, "an event names a host that does not exist");
+        return why_fail(run->why, AREG_EINVAL, "an event names a host that does not exist");
     const struct process process = run->cluster.hosts[index].process;
     struct trial_note *note = begin_note(run, event);
     enum areg_error error = AREG_OK;
@@ -335,7 +319,7 @@ static enum areg_error do_event(struct local_trial *run, const struct trial_even
     else if (!error)
         run->silent_hosts &= ~(UINT64_C(1) << index);
     if (error == AREG_ECANCELED)
-        return fail(run, error, "interrupted");
+        return why_fail(run->why, error, "interrupted");
     if (error)
         fail_note(note, error_sentence(error));
     return AREG_OK;
@@ -372,7 +356,7 @@ static enum areg_error direct(struct local_trial *run)
                                 {.fd = run->change_fd, .events = POLLIN}};
         poll(fds, 3, wait_ms_until(event ? event->at_ns : UINT64_MAX, now_ns));
         if (fds[1].revents)
-            return fail(run, AREG_ECANCELED, "interrupted");
+            return why_fail(run->why, AREG_ECANCELED, "interrupted");
         if (fds[2].revents) {
             end_change(run);
             continue;
@@ -502,7 +486,7 @@ static enum areg_error measure(struct local_trial *run)
     load_begin(run->load);
     error = trial_watch_begin(run->watch, run->load, run->trial->duration_ns, result);
     if (error)
-        return fail(run, error, "out of memory");
+        return why_fail(run->why, error, "out of memory");
     error = direct(run);
     if (error)
         return error;
@@ -543,7 +527,7 @@ static void clean_up(struct local_trial *run)
 }
 
 enum areg_error trial_run_local(const struct trial *trial, int interrupt_fd, struct measurement *result,
-                                char why[TRIAL_WHY_BYTES])
+                                char why[WHY_TEXT_BYTES])
 {
     CHECK(trial->host_count <= TRIAL_HOST_MAX);
     struct local_trial *run = calloc(1, sizeof *run);

@@ -4,6 +4,7 @@
  */
 #include "core/check.h"
 #include "core/cli/file.h"
+#include "lab/experiment/events.h"
 #include "lab/experiment/trial.h"
 #include "sim/study.h"
 
@@ -12,11 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MS UINT64_C(1000000)
 #define SECOND UINT64_C(1000000000)
-
-/* The maximum number of windows for a trial of known duration. */
-enum { WINDOW_AIM = 200 };
 
 struct sums {
     uint64_t op_count; /* successful operations */
@@ -96,18 +93,6 @@ static void spell_out(const struct trial *trial, struct study_options *options)
 }
 
 /* ---------------------------------------------------------------- results */
-
-/* The shortest window of 1, 2, 5, 10, ... ms that gives at most WINDOW_AIM windows. */
-static uint64_t choose_window_ns(uint64_t duration_ns)
-{
-    static const unsigned steps[] = {1, 2, 5};
-    if (duration_ns == UINT64_MAX)
-        return 100 * MS;
-    for (uint64_t unit_ns = MS;; unit_ns *= 10)
-        for (unsigned i = 0; i < 3; i++)
-            if (steps[i] * unit_ns * WINDOW_AIM >= duration_ns)
-                return steps[i] * unit_ns;
-}
 
 static void close_window(struct sim_trial *run)
 {
@@ -189,11 +174,6 @@ static void sum_up(const struct sim_trial *run, const struct study_report *repor
 
 static void tell_events(const struct trial *trial, const struct study_report *report, struct measurement *result)
 {
-    static const char *const names[] = {[TRIAL_KILL] = "kill",
-                                        [TRIAL_START] = "start",
-                                        [TRIAL_PAUSE] = "pause",
-                                        [TRIAL_RESUME] = "resume",
-                                        [TRIAL_RECONFIGURE] = "reconfigure"};
     for (unsigned i = 0; i < trial->event_count; i++) {
         const struct trial_event *event = &trial->events[i];
         const struct study_outcome *outcome = &report->outcomes[i];
@@ -201,7 +181,7 @@ static void tell_events(const struct trial *trial, const struct study_report *re
         note->begin_ns = outcome->begin_ns;
         note->end_ns = outcome->end_ns;
         note->has_failed = outcome->error != AREG_OK;
-        snprintf(note->text, sizeof note->text, "%s %s%s%s", names[event->kind],
+        snprintf(note->text, sizeof note->text, "%s %s%s%s", event_kind_name(event->kind),
                  event->kind == TRIAL_RECONFIGURE ? event->words : event->host, outcome->error ? ": " : "",
                  outcome->why[0]  ? outcome->why
                  : outcome->error ? areg_strerror(outcome->error)
@@ -210,28 +190,24 @@ static void tell_events(const struct trial *trial, const struct study_report *re
 }
 
 enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struct measurement *result,
-                              char why[TRIAL_WHY_BYTES])
+                              char why[WHY_TEXT_BYTES])
 {
     struct study_options options;
     struct study_report report;
     struct sim_trial run = {.trial = trial, .result = result, .interrupt_fd = interrupt_fd};
-    *result = (struct measurement){.window_ns = choose_window_ns(trial->duration_ns)};
+    *result = (struct measurement){.window_ns = trial_window_ns(trial->duration_ns)};
     why[0] = 0;
     spell_out(trial, &options);
-    _Static_assert((int)STUDY_WHY_BYTES <= (int)TRIAL_WHY_BYTES && (int)STUDY_EVENT_MAX >= (int)TRIAL_EVENT_MAX,
+    _Static_assert((int)STUDY_WHY_BYTES <= (int)WHY_TEXT_BYTES && (int)STUDY_EVENT_MAX >= (int)TRIAL_EVENT_MAX,
                    "a study fits a trial");
-    if (ablation_parse(trial->switched_off, &options.switched_off) != AREG_OK) {
-        snprintf(why, TRIAL_WHY_BYTES, "there is no optimisation \"%s\" that could be switched off",
-                 trial->switched_off);
-        return AREG_EINVAL;
-    }
+    if (ablation_parse(trial->switched_off, &options.switched_off) != AREG_OK)
+        return why_fail(why, AREG_EINVAL, "there is no optimisation \"%s\" that could be switched off",
+                        trial->switched_off);
     if (study_check(&options, why) != AREG_OK)
         return AREG_EINVAL;
     const char *distribution = trial->distribution[0] ? trial->distribution : "uniform";
-    if (key_choice_parse(distribution, trial->key_count, &run.keys) != AREG_OK) {
-        snprintf(why, TRIAL_WHY_BYTES, "there is no distribution \"%s\"", distribution);
-        return AREG_EINVAL;
-    }
+    if (key_choice_parse(distribution, trial->key_count, &run.keys) != AREG_OK)
+        return why_fail(why, AREG_EINVAL, "there is no distribution \"%s\"", distribution);
     options.choose_key = choose_key;
     options.choose_key_arg = options.on_op_arg = options.is_canceled_arg = &run;
     options.on_op = note_op;
@@ -250,9 +226,7 @@ enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struc
         return why_fail_io(why, "cannot write", trial->history_path);
     if (report.is_canceled)
         return AREG_ECANCELED;
-    if (report.broken[0]) {
-        snprintf(why, TRIAL_WHY_BYTES, "%s is broken: %.400s", report.broken, report.why);
-        return AREG_ECORRUPT;
-    }
+    if (report.broken[0])
+        return why_fail(why, AREG_ECORRUPT, "%s is broken: %.400s", report.broken, report.why);
     return AREG_OK;
 }

@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/figures.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
 
@@ -16,7 +17,7 @@
 #define MS UINT64_C(1000000)
 
 enum {
-    WINDOW_AIM = 200, /* at most this many windows, if the duration is known */
+    WINDOW_MS_MIN = 50,
     LOOK_WAIT_MS = 300,
     LOOK_PAUSE_MS = 100,
 };
@@ -35,18 +36,6 @@ struct trial_watch {
 };
 
 /* ---------------------------------------------------------------- windows */
-
-/* The shortest window of 50, 100, 200, 500, ... ms that gives at most WINDOW_AIM windows. */
-static uint64_t choose_window_ns(uint64_t duration_ns)
-{
-    static const unsigned steps[] = {5, 10, 20};
-    if (duration_ns == UINT64_MAX)
-        return 100 * MS;
-    for (uint64_t unit_ns = 10 * MS;; unit_ns *= 10)
-        for (unsigned i = 0; i < 3; i++)
-            if (steps[i] * unit_ns * WINDOW_AIM >= duration_ns)
-                return steps[i] * unit_ns;
-}
 
 static void take_window(struct trial_watch *watch)
 {
@@ -127,13 +116,13 @@ static void *look_at_stores(void *arg)
 
 /* ---------------------------------------------------------------- starting and stopping */
 
-enum areg_error trial_watch_create(struct trial_watch **created, const char *seeds, char why[TRIAL_WHY_BYTES])
+enum areg_error trial_watch_create(struct trial_watch **created, const char *seeds, char why[WHY_TEXT_BYTES])
 {
     struct trial_watch *watch = calloc(1, sizeof *watch);
     *created = watch;
     if (!watch)
         return AREG_ENOMEM;
-    const struct areg_options options = {.detail = why, .detail_bytes = TRIAL_WHY_BYTES};
+    const struct areg_options options = {.detail = why, .detail_bytes = WHY_TEXT_BYTES};
     return areg_open_with_keys(&watch->handle, seeds, &options, &(struct areg_keys){.secret = "", .values = ""});
 }
 
@@ -144,7 +133,7 @@ enum areg_error trial_watch_begin(struct trial_watch *watch, struct load *load, 
     watch->load = load;
     watch->result = result;
     watch->begin_ns = clock_now_ns();
-    result->window_ns = choose_window_ns(duration_ns);
+    result->window_ns = u64_max(trial_window_ns(duration_ns), WINDOW_MS_MIN * MS);
     result->windows = calloc(TRIAL_WINDOW_MAX, sizeof *result->windows);
     if (!result->windows)
         return AREG_ENOMEM;

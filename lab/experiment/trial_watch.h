@@ -17,7 +17,7 @@ struct trial_store {
 };
 
 /** AREG_ENOMEM, AREG_EIO; and what areg_open() returns, with `why`. */
-enum areg_error trial_watch_create(struct trial_watch **watch, const char *seeds, char why[TRIAL_WHY_BYTES]) MUST_USE;
+enum areg_error trial_watch_create(struct trial_watch **watch, const char *seeds, char why[WHY_TEXT_BYTES]) MUST_USE;
 /** Call this when the load begins: starts the threads that fill the windows of `result`. */
 enum areg_error trial_watch_begin(struct trial_watch *watch, struct load *load, uint64_t duration_ns,
                                   struct measurement *result) MUST_USE;

@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 struct bench_flags {
@@ -98,17 +97,9 @@ struct cpu_reading {
     uint64_t host_ns[HOST_COUNT_MAX];
 };
 
-static uint64_t timeval_ns(struct timeval time)
-{
-    return (uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_usec * 1000;
-}
-
 static void read_cpu(const char *dir, struct cpu_reading *reading)
 {
-    struct rusage usage;
-    *reading = (struct cpu_reading){0};
-    if (getrusage(RUSAGE_SELF, &usage) == 0)
-        reading->client_ns = timeval_ns(usage.ru_utime) + timeval_ns(usage.ru_stime);
+    *reading = (struct cpu_reading){.client_ns = clock_read_ns(CLOCK_PROCESS_CPUTIME_ID)};
     char why[LOCAL_WHY_BYTES];
     reading->has_hosts = dir && local_cluster_look(&reading->cluster, dir, why) == AREG_OK;
     for (unsigned i = 0; reading->has_hosts && i < reading->cluster.host_count; i++)
@@ -280,9 +271,7 @@ static int run_and_report(struct load_options *options, const struct bench_flags
         bench_csv_head(BENCH_CSV_FIRST_NAMES, outputs.csv);
     const int signal_fd = program_open_signals();
     int exit_code = EXIT_CODE_ERROR;
-    if (!has_failed && signal_fd < 0)
-        exit_code = program_fail(AREG_EIO, "signalfd: %s", strerror(errno));
-    else if (!has_failed)
+    if (!has_failed && signal_fd >= 0)
         exit_code = run_load(options, bench, &outputs, signal_fd, result);
     if (signal_fd >= 0)
         close(signal_fd);

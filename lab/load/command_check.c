@@ -40,8 +40,7 @@ static int refuse(const struct check *check, const char *path, uint32_t line_num
     if (check->has_json) {
         printf("{\"v\":1,\"linearizable\":null,\"error\":");
         json_print_string(stdout, why, strlen(why));
-        printf(",\"file\":");
-        json_print_string(stdout, path, strlen(path));
+        json_print_next(stdout, "file", path);
         printf(",\"line\":%u}\n", line_number);
     }
     return EXIT_CODE_UNREADABLE;

@@ -37,11 +37,9 @@ static enum areg_error find_kind(const config_setting_t *group, const struct plo
 static enum areg_error print_switch(const config_setting_t *group, const char *name, bool is_on, FILE *to,
                                     char why[CONF_WHY_BYTES])
 {
-    const config_setting_t *setting = config_setting_get_member(group, name);
-    if (setting && config_setting_type(setting) != CONFIG_TYPE_BOOL)
-        return conf_blame(setting, why, "\"%s\" must be true or false", name);
-    fprintf(to, ",\"%s\":%s", name, (setting ? config_setting_get_bool(setting) : is_on) ? "true" : "false");
-    return AREG_OK;
+    const enum areg_error error = conf_get_switch(group, name, &is_on, why);
+    fprintf(to, ",\"%s\":%s", name, is_on ? "true" : "false");
+    return error;
 }
 
 static enum areg_error print_plot(const config_setting_t *group, FILE *to, char why[CONF_WHY_BYTES])
@@ -65,8 +63,7 @@ static enum areg_error print_plot(const config_setting_t *group, FILE *to, char 
     for (unsigned i = 0; !error && i < sizeof texts / sizeof texts[0]; i++) {
         char text[TEXT_BYTES_MAX + 1] = "";
         error = conf_get_text(group, texts[i], text, why);
-        fprintf(to, ",\"%s\":", texts[i].name);
-        json_print_string(to, text, strlen(text));
+        json_print_next(to, texts[i].name, text);
     }
     if (!error)
         error = print_switch(group, "log_x", kind->is_log_x, to, why);

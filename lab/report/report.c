@@ -15,7 +15,7 @@
 
 /* ---------------------------------------------------------------- the program */
 
-/* The fallback if find_folder() fails: import the package from Python's own search path. */
+/* The fallback without the folder areg_lab: import the package from Python's own search path. */
 static const char by_name[] = "import sys\n"
                               "try:\n"
                               "    from areg_lab.program import main\n"
@@ -24,17 +24,6 @@ static const char by_name[] = "import sys\n"
                               "python/ of areg', file=sys.stderr)\n"
                               "    sys.exit(4)\n"
                               "sys.exit(main(sys.argv[1:]))\n";
-
-/* Find the Python program, in an installation or in the source tree; false if it is in neither. */
-static bool find_folder(char folder[PATH_MAX])
-{
-    static const char *const places[] = {"../share/areg/python", "../../../python"};
-    char own_dir[PATH_MAX];
-    for (unsigned i = 0; program_own_dir(own_dir, sizeof own_dir) && i < sizeof places / sizeof places[0]; i++)
-        if (snprintf(folder, PATH_MAX, "%s/%s/areg_lab", own_dir, places[i]) < PATH_MAX && access(folder, R_OK) == 0)
-            return true;
-    return false;
-}
 
 /* Returns 0 or an errno. `arguments` is a void pointer because posix_spawnp() lacks const, though it only reads
  * them. */
@@ -67,7 +56,7 @@ int report_run_program(const char *const *words, int input_fd)
     const char **arguments = calloc(count + 4, sizeof arguments[0]);
     if (!arguments)
         return program_fail(AREG_ENOMEM, "out of memory");
-    const bool has_folder = find_folder(folder);
+    const bool has_folder = program_find_folder("python/areg_lab", "python/areg_lab", folder);
     const char *const program[] = {"python3", has_folder ? folder : "-c", by_name};
     const unsigned program_count = has_folder ? 2 : 3;
     memcpy(arguments, program, program_count * sizeof program[0]);

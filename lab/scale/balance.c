@@ -10,7 +10,6 @@
 
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* ---------------------------------------------------------------- balance */
 
@@ -146,7 +145,7 @@ struct movement {
 
 /* The fewest slots that must move to bring every host within one slot of its share by weight. Each move reduces one
  * surplus and one deficit, so this is the larger of the two sums. */
-static uint64_t least_slots(const struct field *field, const uint16_t *before)
+static uint64_t least_slots(const struct field *field)
 {
     uint64_t weight = 0;
     uint64_t *held = calloc(field->host_count, sizeof *held);
@@ -154,7 +153,7 @@ static uint64_t least_slots(const struct field *field, const uint16_t *before)
     uint64_t got = 0;
     CHECK(held != NULL);
     for (size_t i = 0; i < field_slot_count(field); i++)
-        held[before[i]]++;
+        held[field->before[i]]++;
     for (unsigned i = 0; i < field->host_count; i++)
         weight += field->hosts[i].weight;
     for (unsigned i = 0; i < field->host_count; i++) {
@@ -169,14 +168,14 @@ static uint64_t least_slots(const struct field *field, const uint16_t *before)
 }
 
 /* A register that needs several new fragments is fetched once, and all are encoded from that copy [plan.h]. */
-static struct movement compare(const struct field *field, const uint16_t *before, const struct scale_options *options)
+static struct movement compare(const struct field *field, const struct scale_options *options)
 {
-    struct movement movement = {.least_slots = least_slots(field, before)};
+    struct movement movement = {.least_slots = least_slots(field)};
     const unsigned n = field->rules.member_count;
     const double k = options->code.k;
     for (uint32_t shard = 0; shard < field->rules.shard_count; shard++) {
         const uint16_t *now = field_members(field, shard);
-        const uint16_t *then = &before[(size_t)shard * n];
+        const uint16_t *then = &field->before[(size_t)shard * n];
         const double values = (double)field->shard_keys[shard];
         unsigned moved = 0;
         unsigned lost = 0;
@@ -199,15 +198,10 @@ enum areg_error study_movement(const struct scale_options *options, struct scale
 {
     struct field field;
     enum areg_error error = field_init(&field, options);
-    uint16_t *before = error ? NULL : malloc(field_slot_count(&field) * sizeof *before);
-    if (!error && !before)
-        error = AREG_ENOMEM;
-    if (!error) {
-        memcpy(before, field.members, field_slot_count(&field) * sizeof *before);
+    if (!error)
         error = field_change(&field, options);
-    }
     if (!error) {
-        const struct movement movement = compare(&field, before, options);
+        const struct movement movement = compare(&field, options);
         const double value_bytes = (double)options->value_bytes;
         struct scale_table *table = &result->points;
         study_row(options, result);
@@ -227,7 +221,6 @@ enum areg_error study_movement(const struct scale_options *options, struct scale
             scale_check_most(result, "movement-least", (double)movement.slots, (double)movement.least_slots * 1.05,
                              "moved slots; the limit is 5 % above the minimum for a fair placement");
     }
-    free(before);
     field_fini(&field);
     return error;
 }

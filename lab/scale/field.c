@@ -168,8 +168,9 @@ enum areg_error field_init(struct field *field, const struct scale_options *opti
         .rules = {.shard_count = options->shard_count, .member_count = options->code.n, .busy_count = options->code.k}};
     field->hosts = calloc(PLACEMENT_HOST_COUNT_MAX, sizeof *field->hosts);
     field->members = malloc(field_slot_count(field) * sizeof *field->members);
+    field->before = malloc(field_slot_count(field) * sizeof *field->before);
     field->shard_keys = calloc(options->shard_count, sizeof *field->shard_keys);
-    if (!field->hosts || !field->members || !field->shard_keys)
+    if (!field->hosts || !field->members || !field->before || !field->shard_keys)
         return AREG_ENOMEM;
     for (unsigned i = 0; i < options->host_count; i++)
         add_host(field, options);
@@ -184,6 +185,7 @@ void field_fini(struct field *field)
 {
     free(field->hosts);
     free(field->members);
+    free(field->before);
     free(field->shard_keys);
 }
 
@@ -193,6 +195,7 @@ enum areg_error field_change(struct field *field, const struct scale_options *op
     unsigned count;
     CHECK(field_parse_change(options->change, &kind, &count) == AREG_OK);
     const unsigned host_count = field->host_count;
+    memcpy(field->before, field->members, field_slot_count(field) * sizeof *field->before);
     switch (kind) {
     case CHANGE_ADD:
         for (unsigned i = 0; i < count; i++)

@@ -10,6 +10,7 @@ struct field {
     unsigned host_count;
     struct placement_host *hosts;
     uint16_t *members;    /* [shard * n + position] */
+    uint16_t *before;     /* the same before field_change() */
     uint64_t *shard_keys; /* registers of each shard */
     unsigned spare_first; /* "groups": the next host that belongs to no group */
 };

@@ -51,37 +51,23 @@ void scale_defaults(struct scale_options *options)
 
 /* ---------------------------------------------------------------- validation */
 
-static bool is_one_of(const char *word, const char *const *names)
-{
-    for (unsigned i = 0; names[i]; i++)
-        if (strcmp(word, names[i]) == 0)
-            return true;
-    return false;
-}
-
 static enum areg_error validate_word(const char *setting, const char *word, const char *const *names,
-                                     char why[SCALE_WHY_BYTES])
+                                     char why[WHY_TEXT_BYTES])
 {
-    if (is_one_of(word, names))
+    if (text_find(word, names) >= 0)
         return AREG_OK;
-    const char *near = text_suggest(word, names);
-    size_t used = (size_t)snprintf(why, SCALE_WHY_BYTES, "there is no scale.%s \"%s\"%s%s%s; available:", setting, word,
-                                   near ? " (did you mean \"" : "", near ? near : "", near ? "\"?)" : "");
-    for (unsigned i = 0; names[i] && used < SCALE_WHY_BYTES; i++)
-        used += (size_t)snprintf(why + used, SCALE_WHY_BYTES - used, " %s", names[i]);
-    return AREG_EINVAL;
+    return why_fail(why, AREG_EINVAL, "there is no scale.%s \"%s\"%s; available: %s", setting, word,
+                    text_hint(word, names).text, text_list(names).text);
 }
 
-static enum areg_error validate_change(const struct scale_options *options, char why[SCALE_WHY_BYTES])
+static enum areg_error validate_change(const struct scale_options *options, char why[WHY_TEXT_BYTES])
 {
     enum change_kind kind;
     unsigned count;
     const bool is_groups = strcmp(options->placement, "groups") == 0;
-    if (field_parse_change(options->change, &kind, &count) != AREG_OK) {
-        snprintf(why, SCALE_WHY_BYTES, "scale.change must be add N, lose N, lose-racks N or grow N, not \"%s\"",
-                 options->change);
-        return AREG_EINVAL;
-    }
+    if (field_parse_change(options->change, &kind, &count) != AREG_OK)
+        return why_fail(why, AREG_EINVAL, "scale.change must be add N, lose N, lose-racks N or grow N, not \"%s\"",
+                        options->change);
     unsigned lost_count = kind == CHANGE_LOSE ? count : 0;
     if (kind == CHANGE_LOSE_RACKS)
         lost_count =
@@ -97,12 +83,10 @@ static enum areg_error validate_change(const struct scale_options *options, char
         problem = "too few hosts would be left for one shard";
     if (!problem && strcmp(options->study, "recovery") == 0 && kind != CHANGE_LOSE && kind != CHANGE_LOSE_RACKS)
         problem = "the study \"recovery\" needs lose N or lose-racks N";
-    if (problem)
-        snprintf(why, SCALE_WHY_BYTES, "scale.change \"%s\": %s", options->change, problem);
-    return problem ? AREG_EINVAL : AREG_OK;
+    return problem ? why_fail(why, AREG_EINVAL, "scale.change \"%s\": %s", options->change, problem) : AREG_OK;
 }
 
-enum areg_error scale_validate(const struct scale_options *options, char why[SCALE_WHY_BYTES])
+enum areg_error scale_validate(const struct scale_options *options, char why[WHY_TEXT_BYTES])
 {
     enum areg_error error = validate_word("study", options->study, study_names, why);
     if (!error)
@@ -122,10 +106,8 @@ enum areg_error scale_validate(const struct scale_options *options, char why[SCA
         problem = "delay_max is below delay";
     else if (key_choice_parse(options->distribution, options->key_count, &keys) != AREG_OK)
         problem = "scale.dist must be uniform, in-turn or zipf:THETA with 0 < THETA < 1";
-    if (problem) {
-        snprintf(why, SCALE_WHY_BYTES, "%s", problem);
-        return AREG_EINVAL;
-    }
+    if (problem)
+        return why_fail(why, AREG_EINVAL, "%s", problem);
     return validate_change(options, why);
 }
 
@@ -163,11 +145,8 @@ static const struct scale_study studies[] = {
 
 static const struct scale_study *study_of(const struct scale_options *options)
 {
-    unsigned i = 0;
-    while (strcmp(study_names[i], options->study) != 0) {
-        i++;
-        CHECK(study_names[i] != NULL);
-    }
+    const int i = text_find(options->study, study_names);
+    CHECK(i >= 0);
     return &studies[i];
 }
 
@@ -194,10 +173,8 @@ void scale_row(struct scale_table *table)
 void scale_cell_text(struct scale_table *table, const char *column, const char *text)
 {
     CHECK(table->row_count > 0);
-    unsigned i = 0;
-    while (table->columns[i] && strcmp(table->columns[i], column) != 0)
-        i++;
-    CHECK(table->columns[i] && i < SCALE_COLUMN_MAX);
+    const int i = text_find(column, table->columns);
+    CHECK(i >= 0 && i < SCALE_COLUMN_MAX);
     snprintf(table->cells[table->row_count - 1][i], SCALE_CELL_BYTES, "%s", text);
 }
 

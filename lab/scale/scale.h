@@ -16,6 +16,7 @@
 #define LAB_SCALE_SCALE_H
 
 #include "core/config.h"
+#include "core/text/why.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -31,7 +32,6 @@ enum {
     SCALE_CELL_BYTES = 32,
     SCALE_CHECK_MAX = 8,
     SCALE_DETAIL_BYTES = 200,
-    SCALE_WHY_BYTES = 256,
 };
 
 struct scale_options {
@@ -93,7 +93,7 @@ struct scale_result {
 /** The defaults: 1,000 hosts with the hardware figures of sim/study.h. */
 void scale_defaults(struct scale_options *options);
 /** Check the options; AREG_EINVAL with a message. */
-enum areg_error scale_validate(const struct scale_options *options, char why[SCALE_WHY_BYTES]) MUST_USE;
+enum areg_error scale_validate(const struct scale_options *options, char why[WHY_TEXT_BYTES]) MUST_USE;
 /** The column names of a study's table, ending with a NULL, and its number of rows. */
 const char *const *scale_columns(const struct scale_options *options);
 unsigned scale_row_count(const struct scale_options *options);

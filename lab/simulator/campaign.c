@@ -260,19 +260,19 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     const struct sim_report *report = &news->report;
     worker->is_busy = false;
     result->seed_count++;
-    result->event_count += report->event_count;
-    result->op_count += report->op_count;
-    result->virtual_ns += report->virtual_ns;
-    add_outcomes(&result->reads, &report->reads);
-    add_outcomes(&result->writes, &report->writes);
-    add_reconfigurations(&result->reconfigurations, &report->reconfigurations);
-    add_decided(&result->decided, &report->decided);
-    add_roles(&result->roles, &report->roles);
-    result->copies.fenced += report->copies.fenced;
-    result->copies.unnoticed += report->copies.unnoticed;
-    result->rebuilt_count += report->rebuilt_count;
+    result->sum.event_count += report->event_count;
+    result->sum.op_count += report->op_count;
+    result->sum.virtual_ns += report->virtual_ns;
+    add_outcomes(&result->sum.reads, &report->reads);
+    add_outcomes(&result->sum.writes, &report->writes);
+    add_reconfigurations(&result->sum.reconfigurations, &report->reconfigurations);
+    add_decided(&result->sum.decided, &report->decided);
+    add_roles(&result->sum.roles, &report->roles);
+    result->sum.copies.fenced += report->copies.fenced;
+    result->sum.copies.unnoticed += report->copies.unnoticed;
+    result->sum.rebuilt_count += report->rebuilt_count;
     for (unsigned i = 0; i < FAULT_COUNT; i++)
-        result->fault_counts[i] += report->fault_counts[i];
+        result->sum.fault_counts[i] += report->fault_counts[i];
     if (report->broken[0])
         keep_broken(result, news->seed, report->broken, report->why);
 }
@@ -357,7 +357,7 @@ static void show_progress(struct campaign *campaign)
     campaign->shown_ns = now;
     char elapsed[UNITS_TEXT_BYTES];
     fprintf(stderr, "\r%" PRIu64 " seeds, %" PRIu64 " events, %" PRIu64 " broken, %s ", campaign->result->seed_count,
-            campaign->result->event_count, campaign->result->broken_count,
+            campaign->result->sum.event_count, campaign->result->broken_count,
             units_print_duration((now - campaign->begin_ns) / 1000000000 * 1000000000, elapsed));
 }
 

@@ -39,18 +39,8 @@ struct campaign_result {
     uint64_t broken_count;
     unsigned broken_kept; /* number of entries in `broken`, which is sorted by seed */
     struct campaign_broken broken[CAMPAIGN_BROKEN_MAX];
-    uint64_t event_count;
-    uint64_t op_count;
-    uint64_t virtual_ns;
     uint64_t wall_ns;
-    struct sim_outcomes reads;
-    struct sim_outcomes writes;
-    uint64_t fault_counts[FAULT_COUNT];
-    struct sim_reconfigurations reconfigurations;
-    struct sim_decided decided;
-    struct sim_role_counts roles;
-    struct sim_copies copies;
-    uint64_t rebuilt_count;
+    struct sim_report sum; /* the counts that campaign_report_text() shows, over all seeds */
 };
 
 /** Returns AREG_EIO if a process cannot be started or the state file cannot be accessed, and AREG_ECANCELED after a

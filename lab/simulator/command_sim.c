@@ -5,7 +5,6 @@
 #include "core/cli/table.h"
 #include "core/os/clock.h"
 #include "core/text/json.h"
-#include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "lab/program.h"
 #include "lab/simulator/sim_report.h"
@@ -72,15 +71,9 @@ static bool parse_nemesis(const char *text, struct sim_options *options)
         const size_t bytes = strcspn(text, ",");
         snprintf(word, sizeof word, "%.*s", (int)bytes, text);
         text += bytes + (text[bytes] == ',');
-        unsigned i = 0;
-        while (i < FAULT_COUNT && strcmp(names[i], word) != 0)
-            i++;
-        if (i == FAULT_COUNT) {
-            const char *near = text_suggest(word, names);
-            program_fail_usage("--nemesis: unknown class \"%s\"%s%s%s; --help lists the classes", word,
-                               near ? " (did you mean " : "", near ? near : "", near ? "?)" : "");
+        const int i = program_choose(word, names, "--nemesis: unknown class", "; --help lists the classes");
+        if (i < 0)
             return false;
-        }
         options->faults |= UINT32_C(1) << i;
     }
     return true;
@@ -89,18 +82,11 @@ static bool parse_nemesis(const char *text, struct sim_options *options)
 static bool parse_plant(const char *text, enum plant *plant)
 {
     const char *names[PLANT_COUNT + 1] = {0};
-    *plant = PLANT_NONE;
-    for (unsigned i = 0; i < PLANT_COUNT; i++) {
-        names[i] = plant_name((enum plant)i);
-        if (text && strcmp(text, names[i]) == 0)
-            *plant = (enum plant)i;
-    }
-    if (!text || *plant != PLANT_NONE)
-        return true;
-    const char *near = text_suggest(text, names);
-    program_fail_usage("--plant: unknown bug \"%s\"%s%s%s; --plants lists the bugs", text,
-                       near ? " (did you mean " : "", near ? near : "", near ? "?)" : "");
-    return false;
+    for (unsigned i = PLANT_NONE + 1; i < PLANT_COUNT; i++)
+        names[i - 1] = plant_name((enum plant)i);
+    const int index = text ? program_choose(text, names, "--plant: unknown bug", "; --plants lists the bugs") : -1;
+    *plant = (enum plant)(index + 1);
+    return !text || index >= 0;
 }
 
 static bool parse_options(const struct sim_flags *flags, struct sim_options *options)

@@ -13,7 +13,7 @@ static double ratio(uint64_t a, uint64_t b)
 
 /* ---------------------------------------------------------------- text */
 
-void sim_report_setting(const struct sim_options *drawn, FILE *to)
+static void sim_report_setting(const struct sim_options *drawn, FILE *to)
 {
     char code[CODE_TEXT_BYTES];
     char bytes[UNITS_TEXT_BYTES];
@@ -92,23 +92,23 @@ static void print_roles(const struct sim_role_counts *counts, FILE *to)
             counts->settled[SETTLED_NOTHING]);
 }
 
-static void print_repairs(uint64_t rebuilt_count, FILE *to)
-{
-    if (rebuilt_count > 0)
-        fprintf(to, "repairs   fragments rebuilt %" PRIu64 "\n", rebuilt_count);
-}
-
-static void print_copies(const struct sim_copies *copies, FILE *to)
-{
-    if (copies->fenced + copies->unnoticed > 0)
-        fprintf(to, "copies    fenced %" PRIu64 ", unnoticed %" PRIu64 "\n", copies->fenced, copies->unnoticed);
-}
-
-static void print_speed(uint64_t event_count, double seconds, uint64_t virtual_ns, FILE *to)
+/* The lines that one run and a campaign have in common. */
+static void print_counts(const struct sim_report *report, double seconds, uint32_t faults, FILE *to)
 {
     char virtual[UNITS_TEXT_BYTES];
-    fprintf(to, "events    %" PRIu64 " in %.2f s (%.0f per second), %s of virtual time\n", event_count, seconds,
-            (double)event_count / seconds, units_print_duration(virtual_ns, virtual));
+    const struct sim_copies *copies = &report->copies;
+    fprintf(to, "events    %" PRIu64 " in %.2f s (%.0f per second), %s of virtual time\n", report->event_count, seconds,
+            (double)report->event_count / seconds, units_print_duration(report->virtual_ns, virtual));
+    print_faults(report->fault_counts, faults, to);
+    print_outcomes("reads", &report->reads, to);
+    print_outcomes("writes", &report->writes, to);
+    print_reconfigurations(&report->reconfigurations, to);
+    print_decided(&report->decided, to);
+    print_roles(&report->roles, to);
+    if (report->rebuilt_count > 0)
+        fprintf(to, "repairs   fragments rebuilt %" PRIu64 "\n", report->rebuilt_count);
+    if (copies->fenced + copies->unnoticed > 0)
+        fprintf(to, "copies    fenced %" PRIu64 ", unnoticed %" PRIu64 "\n", copies->fenced, copies->unnoticed);
 }
 
 void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
@@ -116,15 +116,7 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     const uint64_t read_count = report->reads.ok + report->reads.not_found;
     const uint64_t write_count = report->writes.ok;
     sim_report_setting(&report->drawn, to);
-    print_speed(report->event_count, seconds, report->virtual_ns, to);
-    print_faults(report->fault_counts, report->drawn.faults, to);
-    print_outcomes("reads", &report->reads, to);
-    print_outcomes("writes", &report->writes, to);
-    print_reconfigurations(&report->reconfigurations, to);
-    print_decided(&report->decided, to);
-    print_roles(&report->roles, to);
-    print_repairs(report->rebuilt_count, to);
-    print_copies(&report->copies, to);
+    print_counts(report, seconds, report->drawn.faults, to);
     fprintf(to,
             "costs     per write: %.2f rounds, %.2f values sent; per read: %.2f rounds, %.2f values received; %" PRIu64
             " write-backs, %" PRIu64 " entries trimmed by force\n",
@@ -142,15 +134,7 @@ void campaign_report_text(const struct campaign_result *result, FILE *to)
 {
     const double seconds = (double)result->wall_ns / 1e9;
     fprintf(to, "seeds     %" PRIu64 " run, %" PRIu64 " broken\n", result->seed_count, result->broken_count);
-    print_speed(result->event_count, seconds, result->virtual_ns, to);
-    print_faults(result->fault_counts, FAULTS_ALL, to);
-    print_outcomes("reads", &result->reads, to);
-    print_outcomes("writes", &result->writes, to);
-    print_reconfigurations(&result->reconfigurations, to);
-    print_decided(&result->decided, to);
-    print_roles(&result->roles, to);
-    print_repairs(result->rebuilt_count, to);
-    print_copies(&result->copies, to);
+    print_counts(&result->sum, seconds, FAULTS_ALL, to);
     for (unsigned i = 0; i < result->broken_kept; i++)
         fprintf(to, "BROKEN    seed %" PRIu64 ": %s: %s\n", result->broken[i].seed, result->broken[i].name,
                 result->broken[i].why);
@@ -195,23 +179,19 @@ static void print_roles_json(const struct sim_role_counts *counts, FILE *to)
             counts->settled[SETTLED_SAME] + counts->settled[SETTLED_OTHER] + counts->settled[SETTLED_ABSENT]);
 }
 
-static void print_copies_json(const struct sim_copies *copies, FILE *to)
+static void print_counts_json(const struct sim_report *report, FILE *to)
 {
-    fprintf(to, ",\"copies\":{\"fenced\":%" PRIu64 ",\"unnoticed\":%" PRIu64 "}", copies->fenced, copies->unnoticed);
-}
-
-static void print_faults_json(const uint64_t counts[FAULT_COUNT], FILE *to)
-{
+    print_outcomes_json("reads", &report->reads, to);
+    print_outcomes_json("writes", &report->writes, to);
     fprintf(to, ",\"faults\":{");
     for (unsigned i = 0; i < FAULT_COUNT; i++)
-        fprintf(to, "%s\"%s\":%" PRIu64, i ? "," : "", fault_name((enum fault)i), counts[i]);
+        fprintf(to, "%s\"%s\":%" PRIu64, i ? "," : "", fault_name((enum fault)i), report->fault_counts[i]);
     fprintf(to, "}");
-}
-
-static void print_text_member(const char *name, const char *text, FILE *to)
-{
-    fprintf(to, ",\"%s\":", name);
-    json_print_string(to, text, strlen(text));
+    print_reconfigurations_json(&report->reconfigurations, to);
+    print_decided_json(&report->decided, to);
+    print_roles_json(&report->roles, to);
+    fprintf(to, ",\"copies\":{\"fenced\":%" PRIu64 ",\"unnoticed\":%" PRIu64 "}", report->copies.fenced,
+            report->copies.unnoticed);
 }
 
 void sim_report_json(const struct sim_report *report, double seconds, FILE *to)
@@ -226,13 +206,7 @@ void sim_report_json(const struct sim_report *report, double seconds, FILE *to)
             drawn->seed, code, drawn->host_count, drawn->delta, drawn->client_count, drawn->depth, drawn->key_count,
             drawn->value_bytes_max, drawn->reconfigurer_count, drawn->spare_count, report->event_count, seconds,
             report->virtual_ns, report->packet_count, report->commit_count);
-    print_outcomes_json("reads", &report->reads, to);
-    print_outcomes_json("writes", &report->writes, to);
-    print_faults_json(report->fault_counts, to);
-    print_reconfigurations_json(&report->reconfigurations, to);
-    print_decided_json(&report->decided, to);
-    print_roles_json(&report->roles, to);
-    print_copies_json(&report->copies, to);
+    print_counts_json(report, to);
     fprintf(to,
             ",\"read_rounds\":%" PRIu64 ",\"write_rounds\":%" PRIu64 ",\"write_backs\":%" PRIu64
             ",\"trims_forced\":%" PRIu64 ",\"read_bytes\":%" PRIu64 ",\"write_bytes\":%" PRIu64
@@ -242,7 +216,7 @@ void sim_report_json(const struct sim_report *report, double seconds, FILE *to)
             report->trace_digest);
     if (report->broken[0]) {
         json_print_string(to, report->broken, strlen(report->broken));
-        print_text_member("why", report->why, to);
+        json_print_next(to, "why", report->why);
         fprintf(to, ",\"broken_ns\":%" PRIu64, report->broken_ns);
     } else {
         fprintf(to, "null");
@@ -255,20 +229,14 @@ void campaign_report_json(const struct campaign_result *result, FILE *to)
     fprintf(to,
             "{\"v\":1,\"seeds\":%" PRIu64 ",\"events\":%" PRIu64 ",\"operations\":%" PRIu64
             ",\"seconds\":%.3f,\"virtual_ns\":%" PRIu64,
-            result->seed_count, result->event_count, result->op_count, (double)result->wall_ns / 1e9,
-            result->virtual_ns);
-    print_outcomes_json("reads", &result->reads, to);
-    print_outcomes_json("writes", &result->writes, to);
-    print_faults_json(result->fault_counts, to);
-    print_reconfigurations_json(&result->reconfigurations, to);
-    print_decided_json(&result->decided, to);
-    print_roles_json(&result->roles, to);
-    print_copies_json(&result->copies, to);
+            result->seed_count, result->sum.event_count, result->sum.op_count, (double)result->wall_ns / 1e9,
+            result->sum.virtual_ns);
+    print_counts_json(&result->sum, to);
     fprintf(to, ",\"broken_count\":%" PRIu64 ",\"broken\":[", result->broken_count);
     for (unsigned i = 0; i < result->broken_kept; i++) {
         fprintf(to, "%s{\"seed\":%" PRIu64, i ? "," : "", result->broken[i].seed);
-        print_text_member("name", result->broken[i].name, to);
-        print_text_member("why", result->broken[i].why, to);
+        json_print_next(to, "name", result->broken[i].name);
+        json_print_next(to, "why", result->broken[i].why);
         fprintf(to, "}");
     }
     fprintf(to, "]}\n");

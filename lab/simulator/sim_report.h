@@ -6,8 +6,6 @@
 
 #include "lab/simulator/campaign.h"
 
-/** Print the settings of a run: code, hosts, clients and so on. */
-void sim_report_setting(const struct sim_options *drawn, FILE *to);
 /** One run. */
 void sim_report_text(const struct sim_report *report, double seconds, FILE *to);
 void sim_report_json(const struct sim_report *report, double seconds, FILE *to);

@@ -197,10 +197,8 @@ enum areg_error genesis_validate_addresses(const char *path, const struct cluste
         if (sentence)
             snprintf(problem, sizeof problem, "host %s: nobody can connect to %.60s: %s", host->id.text, host->address,
                      sentence);
-        if (sentence || address_scope(host->address) == ADDRESS_UNSPECIFIED) {
-            snprintf(why, CONF_WHY_BYTES, "%s:%u: %s", path, find_host_line(path, i), problem);
-            return AREG_EINVAL;
-        }
+        if (sentence || address_scope(host->address) == ADDRESS_UNSPECIFIED)
+            return why_fail(why, AREG_EINVAL, "%s:%u: %s", path, find_host_line(path, i), problem);
     }
     why[0] = 0;
     if (problem[0])

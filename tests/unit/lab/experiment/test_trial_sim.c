@@ -38,7 +38,7 @@ static void a_trial_comes_to_counts_latencies_costs_and_windows(void **state)
     (void)state;
     const struct trial trial = make_trial("rs:5,3");
     struct measurement result;
-    char why[TRIAL_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     assert_int_equal(trial_run_sim(&trial, -1, &result, why), AREG_OK);
     uint64_t window_op_count = 0;
     for (unsigned i = 0; i < result.window_count; i++)
@@ -70,7 +70,7 @@ static void events_are_noted_and_the_history_is_written(void **state)
     trial.events[0] = (struct trial_event){.at_ns = 20 * MS, .kind = TRIAL_KILL, .host = "s2"};
     trial.events[1] = (struct trial_event){.at_ns = 30 * MS, .kind = TRIAL_RECONFIGURE, .words = "replace s2 s6"};
     struct measurement result;
-    char why[TRIAL_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     assert_int_equal(trial_run_sim(&trial, -1, &result, why), AREG_OK);
     assert_int_equal(result.note_count, 2);
     assert_string_equal(result.notes[0].text, "kill s2");
@@ -90,7 +90,7 @@ static void what_can_not_be_is_refused_with_a_reason(void **state)
     (void)state;
     struct trial trial = make_trial("rs:5,3");
     struct measurement result;
-    char why[TRIAL_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     trial.event_count = 1;
     trial.events[0] = (struct trial_event){.kind = TRIAL_KILL, .host = "s9"};
     assert_int_equal(trial_run_sim(&trial, -1, &result, why), AREG_EINVAL);
@@ -110,7 +110,7 @@ static void whoever_waits_can_give_it_up(void **state)
     assert_int_equal(write(pipe_fds[1], "x", 1), 1);
     const struct trial trial = make_trial("rs:5,3");
     struct measurement result;
-    char why[TRIAL_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     assert_int_equal(trial_run_sim(&trial, pipe_fds[0], &result, why), AREG_ECANCELED);
     measurement_fini(&result);
     close(pipe_fds[0]);

@@ -39,7 +39,7 @@ static struct traffic_report *run(const struct scale_options *options, bool hedg
 static struct scale_result *study(const struct scale_options *options)
 {
     struct scale_result *result = calloc(1, sizeof *result);
-    char why[SCALE_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     assert_non_null(result);
     assert_int_equal(scale_validate(options, why), AREG_OK);
     assert_int_equal(scale_run(options, result), AREG_OK);
@@ -270,7 +270,7 @@ static void a_grid_takes_as_long_as_the_engines_do(void **state)
 static void what_can_not_be_is_refused_with_a_reason(void **state)
 {
     (void)state;
-    char why[SCALE_WHY_BYTES];
+    char why[WHY_TEXT_BYTES];
     struct scale_options options = small_cluster("balanse");
     assert_int_equal(scale_validate(&options, why), AREG_EINVAL);
     assert_non_null(strstr(why, "did you mean \"balance\""));

@@ -34,7 +34,7 @@ static void every_seed_is_run_once(void **state)
     assert_int_equal(campaign_run(&options, &result, why), AREG_OK);
     assert_int_equal(result.seed_count, 3);
     assert_int_equal(result.broken_count, 0);
-    assert_true(result.op_count >= 3 * 20);
+    assert_true(result.sum.op_count >= 3 * 20);
 }
 
 static void a_run_that_does_not_end_is_a_finding(void **state)
