@@ -103,7 +103,7 @@ static bool put_quoted(struct syntax *syntax)
     for (; *at && !match(at, ends); at++) {
         const bool is_escaped = *at == '\\' && (at[1] == '\\' || at[1] == '"' || match(at + 1, ends));
         at += is_escaped;
-        if (*at == '"' || (is_escaped && *at == '\\'))
+        if (*at == '"' || (*at == '\\' && (is_escaped || at[1] == '\n')))
             fputc('\\', syntax->to);
         if (*at == '\n')
             fputs("\\n", syntax->to);
@@ -179,14 +179,19 @@ static int find_base(const char *at, const char *end)
     return rest != end ? 0 : is_hex ? 16 : 10;
 }
 
+/* Whether the word is "true" or "false", which libconfig takes in any case. */
+static bool is_switch(const char *word, size_t bytes)
+{
+    return (bytes == 4 && strncasecmp(word, "true", 4) == 0) || (bytes == 5 && strncasecmp(word, "false", 5) == 0);
+}
+
 static bool put_word(struct syntax *syntax)
 {
     const char *begin = syntax->at;
     const char *end = find_word_end(syntax, begin);
     const int bytes = (int)(end - begin);
     const int base = find_base(begin, end);
-    const bool is_switch =
-        (bytes == 4 && strncasecmp(begin, "true", 4) == 0) || (bytes == 5 && strncasecmp(begin, "false", 5) == 0);
+    const bool is_text = !base && !is_switch(begin, (size_t)bytes);
     const char *unit = skip_spaces(end);
     const char *unit_end = unit + strspn(unit, LETTERS DIGITS "/_.-");
     if (base && unit > end && *unit && strchr(LETTERS, *unit) && !is_sign_next(unit_end)) {
@@ -196,11 +201,11 @@ static bool put_word(struct syntax *syntax)
         if (!put_whole_number(syntax, base))
             return false;
     } else {
-        fprintf(syntax->to, base || is_switch ? "%.*s " : "\"%.*s\"", bytes, begin);
+        fprintf(syntax->to, is_text ? "\"%.*s\"" : "%.*s ", bytes, begin);
     }
     syntax->at = end;
     /* In a#b or a//b, a comment may begin or the word may go on. */
-    const bool is_ended = skip_spaces(end) > end || strchr(base || is_switch ? "\n;,)]}#/" : "\n;,)]}", *end);
+    const bool is_ended = skip_spaces(end) > end || strchr(is_text ? "\n;,)]}" : "\n;,)]}#/", *end);
     if (bytes > 0 && is_ended)
         return true;
     return refuse_next(syntax, "syntax error: put this value in double quotes, like name = \"text\";");
@@ -232,7 +237,7 @@ static bool put_name(struct syntax *syntax)
     const char *name = syntax->at;
     const size_t bytes = strchr(LETTERS, *name) ? strspn(name, LETTERS DIGITS "_-.") : 0;
     syntax->at += bytes;
-    if (bytes == 0 || !is_sign_next(syntax->at))
+    if (bytes == 0 || is_switch(name, bytes) || !is_sign_next(syntax->at))
         return refuse_next(syntax, "syntax error: expected name = \"value\"; or group: { ... }; "
                                    "a value with spaces or commas needs quotes, and a list needs [ ]");
     if (syntax->depth > 0 && memchr(name, '.', bytes))
@@ -246,8 +251,7 @@ static bool put_name(struct syntax *syntax)
     /* A word on a later line is the next name, unless it is a number or a switch. */
     const char *value = skip_blanks(syntax->at);
     const bool is_later = memchr(syntax->at, '\n', (size_t)(value - syntax->at));
-    const bool is_switch = strncasecmp(value, "true", 4) == 0 || strncasecmp(value, "false", 5) == 0;
-    if (strchr(";,)]}", *value) || (is_later && strchr(LETTERS, *value) && !is_switch))
+    if (strchr(";,)]}", *value) || (is_later && strchr(LETTERS, *value) && !is_switch(value, strspn(value, LETTERS))))
         return refuse(syntax, "syntax error: the value is missing; write name = \"value\"; or group: { ... };");
     return true;
 }

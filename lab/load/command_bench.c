@@ -251,7 +251,7 @@ static bool close_output(FILE *file, const char *path)
 {
     if (!file || file_close(file))
         return true;
-    program_fail(AREG_EIO, "cannot write all of %s: %s", path, strerror(errno));
+    program_fail(AREG_EIO, "cannot write all of %s", path);
     return false;
 }
 

@@ -24,14 +24,16 @@ bool history_file_next(struct history_file *file)
             continue;
         if (history_parse(line, strlen(line), &file->op, file->key, &file->key_bytes, file->why) == AREG_OK)
             return true;
-        file->is_cut_off = !has_newline && feof(file->stream);
-        if (strncmp(line, "\xff\xfe", 2) == 0 || strncmp(line, "\xfe\xff", 2) == 0) {
-            file->is_cut_off = false;
-            snprintf(file->why, sizeof file->why, "the file is in UTF-16: save it as UTF-8");
-        } else if (file->is_cut_off) {
-            snprintf(file->why, sizeof file->why,
-                     "the line is cut off; the program that wrote it may have been killed");
-        }
+        const char *problem = NULL;
+        if (strncmp(line, "\xff\xfe", 2) == 0 || strncmp(line, "\xfe\xff", 2) == 0)
+            problem = "the file is in UTF-16: save it as UTF-8";
+        else if (strstr(line, "}\r{"))
+            problem = "the lines end with CR alone: save the file with LF or CRLF";
+        file->is_cut_off = !problem && !has_newline && feof(file->stream);
+        if (file->is_cut_off)
+            problem = "the line is cut off; the program that wrote it may have been killed";
+        if (problem)
+            snprintf(file->why, sizeof file->why, "%s", problem);
     }
     if (!file->why[0] && ferror(file->stream))
         snprintf(file->why, sizeof file->why, "%m");

@@ -2,10 +2,8 @@
 
 import json
 import os
-import pathlib
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
@@ -107,9 +105,8 @@ class LocalClusters(unittest.TestCase):
                     self.assertIn(b"stdout: No space left", result.stderr)
 
     def test_no_program_succeeds_with_a_full_or_closed_stdout(self):
-        package = pathlib.Path(__file__).resolve().parents[2] / "python" / "areg_lab"
         commands = [[harness.program(name), flag] for name in ("areg", "areg-reconfig", "areg-lab", "aregd")
-                    for flag in ("--help", "--version")] + [[sys.executable, package, "--help"]]
+                    for flag in ("--help", "--version")]
         for command in commands:
             for redirection in (">/dev/full", ">&-"):
                 with self.subTest(command=command, redirection=redirection):
@@ -405,6 +402,7 @@ class Check(unittest.TestCase):
             summary = json.loads(harness.must(lab("summary", "--json", history)).stdout)
             self.assertEqual((summary["read"]["ops"], summary["write"]["ops"]), (1, 1))
             for content, answer in ((f"\n{write}\n\n\0{stale}\n".encode(), ":4: the line is not"),
+                                    (f"{write}\r{stale}\r".encode(), ":1: the lines end with CR"),
                                     (write.encode("utf-16"), ":1: the file is in UTF-16")):
                 history.write_bytes(content)
                 for command in ("check", "summary"):

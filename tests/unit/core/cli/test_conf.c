@@ -70,6 +70,7 @@ static void a_text_may_have_any_quotes_or_none(void **state)
         {"a = ‘5 s'", "a", "5 s"},
         {"a = \"“it's” \\x41\\\"\";", "a", "“it's” A\""},
         {"a = ( { b = \"long \" # c\n \"text\"; } )", "a.[0].b", "long text"},
+        {"a = \"x\\\ny\";", "a", "x\\\ny"},
         {"a =\n \"two\nlines\";", "a", "two\nlines"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
