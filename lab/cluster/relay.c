@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/os/clock.h"
 #include "core/random.h"
+#include "core/timer_heap.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -26,8 +27,6 @@ enum {
     CHUNK_BYTES_MIN = 4 << 10,
     CHUNK_COUNT_MAX = 1024, /* of one flow; the limit when chunks are small */
     EVENT_COUNT_MAX = 256,  /* of one epoll_wait() */
-    HEAP_FLOW_MAX = 2 * RELAY_CONNECTION_COUNT_MAX,
-    NOT_IN_HEAP = HEAP_FLOW_MAX,
 };
 
 /* A flow stops reading while its link is booked this far ahead. Further data then waits in the sockets, and every
@@ -55,8 +54,7 @@ struct flow {
     bool is_shut;    /* the close has been passed on */
     bool is_blocked; /* the receiver's socket is full */
     uint64_t end_due_ns;
-    uint64_t wake_ns;
-    unsigned heap_index;
+    size_t timer_place;
 };
 
 /* A descriptor that epoll watches: a listener, or one side of a connection. */
@@ -99,67 +97,12 @@ struct relay {
     unsigned connection_count;
     _Atomic uint64_t taken_bytes[SIDE_COUNT]; /* indexed by the sending side */
     bool accepts;                             /* listeners are watched */
-    struct flow *heap[HEAP_FLOW_MAX];         /* ordered by `wake_ns` */
-    unsigned heap_count;
+    struct timer_heap timers;                 /* their subjects are flows */
     int epoll_fd;
     int stop_fd;
     pthread_t thread;
     bool has_thread;
 };
-
-/* ---------------------------------------------------------------- flows by time */
-
-static void heap_place(struct relay *relay, unsigned index, struct flow *flow)
-{
-    relay->heap[index] = flow;
-    flow->heap_index = index;
-}
-
-static void heap_rise(struct relay *relay, unsigned index)
-{
-    struct flow *flow = relay->heap[index];
-    for (; index > 0 && relay->heap[(index - 1) / 2]->wake_ns > flow->wake_ns; index = (index - 1) / 2)
-        heap_place(relay, index, relay->heap[(index - 1) / 2]);
-    heap_place(relay, index, flow);
-}
-
-static void heap_sink(struct relay *relay, unsigned index)
-{
-    struct flow *flow = relay->heap[index];
-    for (unsigned child; (child = 2 * index + 1) < relay->heap_count; index = child) {
-        if (child + 1 < relay->heap_count && relay->heap[child + 1]->wake_ns < relay->heap[child]->wake_ns)
-            child++;
-        if (relay->heap[child]->wake_ns >= flow->wake_ns)
-            break;
-        heap_place(relay, index, relay->heap[child]);
-    }
-    heap_place(relay, index, flow);
-}
-
-static void heap_remove(struct relay *relay, struct flow *flow)
-{
-    const unsigned index = flow->heap_index;
-    if (index == NOT_IN_HEAP)
-        return;
-    flow->heap_index = NOT_IN_HEAP;
-    struct flow *last = relay->heap[--relay->heap_count];
-    if (last == flow)
-        return;
-    heap_place(relay, index, last);
-    heap_rise(relay, index);
-    heap_sink(relay, last->heap_index);
-}
-
-static void heap_set(struct relay *relay, struct flow *flow, uint64_t wake_ns)
-{
-    heap_remove(relay, flow);
-    if (wake_ns == UINT64_MAX)
-        return;
-    CHECK(relay->heap_count < HEAP_FLOW_MAX);
-    flow->wake_ns = wake_ns;
-    heap_place(relay, relay->heap_count++, flow);
-    heap_rise(relay, flow->heap_index);
-}
 
 /* ---------------------------------------------------------------- connections */
 
@@ -186,7 +129,7 @@ static void kill_connection(struct relay *relay, struct connection *connection)
         return;
     connection->is_dead = true;
     for (unsigned side = 0; side < SIDE_COUNT; side++) {
-        heap_remove(relay, &connection->flows[side]);
+        timer_heap_remove(&relay->timers, &connection->flows[side].timer_place);
         watch(relay, &connection->ends[side], 0);
         close(connection->ends[side].fd);
     }
@@ -237,7 +180,6 @@ static struct connection *make_connection(unsigned route_index, int near_fd, int
             .from_side = side,
             .bytes = malloc(RELAY_FLOW_BYTES_MAX), /* pages that are never used cost nothing */
             .chunks = calloc(CHUNK_COUNT_MAX, sizeof(struct chunk)),
-            .heap_index = NOT_IN_HEAP,
         };
         has_memory &= connection->flows[side].bytes && connection->flows[side].chunks;
     }
@@ -274,7 +216,11 @@ static void settle(struct relay *relay, struct flow *flow, uint64_t now)
         wake_ns = flow->chunks[flow->first_chunk].due_ns;
     if (flow->is_ended && !flow->is_shut && flow->stored_bytes == 0)
         wake_ns = flow->end_due_ns;
-    heap_set(relay, flow, wake_ns);
+    if (wake_ns == UINT64_MAX)
+        timer_heap_remove(&relay->timers, &flow->timer_place);
+    else
+        timer_heap_set(&relay->timers,
+                       &(struct timer){.due_ns = wake_ns, .place = &flow->timer_place, .subject = flow});
     const struct flow *back = &connection->flows[!flow->from_side];
     const bool reads = has_room(flow) && !is_link_busy;
     struct endpoint *from = &connection->ends[flow->from_side];
@@ -459,7 +405,6 @@ static void handle_event(struct relay *relay, const struct endpoint *end, uint32
 static void wake(struct relay *relay, struct flow *flow, uint64_t now)
 {
     struct connection *connection = flow->connection;
-    heap_remove(relay, flow);
     bool is_whole = flow->is_blocked || give(flow, now);
     if (is_whole && has_room(flow) && *link_of(relay, flow) <= now + LINK_AHEAD_NS)
         is_whole = take(relay, flow, now);
@@ -475,14 +420,11 @@ static void *run(void *arg)
     for (;;) {
         uint64_t now = clock_now_ns();
         /* Bound this loop, so that flows that keep becoming due cannot starve the sockets. */
-        for (unsigned left = relay->heap_count; left > 0 && relay->heap_count > 0; left--) {
-            if (relay->heap[0]->wake_ns > now)
-                break;
-            wake(relay, relay->heap[0], now);
-        }
+        for (size_t left = relay->timers.count; left > 0 && timer_heap_due_ns(&relay->timers) <= now; left--)
+            wake(relay, relay->timers.at[0].subject, now);
         bury_dead(relay);
         now = clock_now_ns();
-        const uint64_t wake_ns = relay->heap_count > 0 ? relay->heap[0]->wake_ns : UINT64_MAX;
+        const uint64_t wake_ns = timer_heap_due_ns(&relay->timers);
         const uint64_t wait_ns = wake_ns > now ? wake_ns - now : 0;
         const struct timespec wait = {(time_t)(wait_ns / 1000000000), (long)(wait_ns % 1000000000)};
         struct pollfd fds[2] = {{.fd = relay->epoll_fd, .events = POLLIN}, {.fd = relay->stop_fd, .events = POLLIN}};
@@ -536,9 +478,7 @@ static enum areg_error open_all(struct relay *relay, const struct relay_options 
     pthread_sigmask(SIG_SETMASK, &all, &before); /* the new thread must not receive signals */
     relay->has_thread = pthread_create(&relay->thread, NULL, run, relay) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (!relay->has_thread)
-        snprintf(why, RELAY_WHY_BYTES, "cannot start a thread");
-    return relay->has_thread ? AREG_OK : AREG_ENOMEM;
+    return relay->has_thread ? AREG_OK : why_fail(why, AREG_ENOMEM, "cannot start a thread");
 }
 
 enum areg_error relay_create(struct relay **created, const struct relay_options *options, char why[RELAY_WHY_BYTES])
@@ -547,8 +487,10 @@ enum areg_error relay_create(struct relay **created, const struct relay_options 
     CHECK(options->delay_min_ns <= options->delay_max_ns);
     *created = NULL;
     struct relay *relay = calloc(1, sizeof *relay);
-    if (!relay)
+    if (!relay || timer_heap_reserve(&relay->timers, SIDE_COUNT * RELAY_CONNECTION_COUNT_MAX) != AREG_OK) {
+        free(relay);
         return why_fail(why, AREG_ENOMEM, "out of memory");
+    }
     relay->epoll_fd = relay->stop_fd = -1;
     relay->delay_min_ns = options->delay_min_ns;
     relay->delay_max_ns = options->delay_max_ns;
@@ -607,5 +549,6 @@ void relay_destroy(struct relay *relay)
         close(relay->epoll_fd);
     if (relay->stop_fd >= 0)
         close(relay->stop_fd);
+    timer_heap_fini(&relay->timers);
     free(relay);
 }
