@@ -166,9 +166,8 @@ static void end_all(struct random_source *random)
     }
 }
 
-static void run(struct random_source *random, const char *code)
+static void run(struct random_source *random)
 {
-    asks_open(code, (unsigned)random_below(random, 3));
     memset(ops, 0, sizeof ops);
     put_count = 0;
     completed = settled = TAG_ZERO;
@@ -178,6 +177,29 @@ static void run(struct random_source *random, const char *code)
     for (unsigned i = 0; i < step_count; i++)
         step(random, i > move_after);
     end_all(random);
+}
+
+/* A replica is slow to start under sanitizers, so the runs share them. Each run begins with the stores as at first. */
+static void run_many(struct random_source *random, const char *code, unsigned delta)
+{
+    struct store *first[WORLD_HOST_COUNT] = {0};
+    asks_open(code, delta);
+    for (unsigned i = 0; i < asks.config.member_count; i++)
+        assert_int_equal(store_memory_copy(&first[i], world_host(i)->store), AREG_OK);
+    for (unsigned run_count = 0; run_count < 80; run_count++) {
+        run(random);
+        world_lose_all();
+        world_clear_log();
+        for (unsigned i = 0; i < asks.config.member_count; i++) {
+            struct test_host *host = world_host(i);
+            test_host_pass(host, 10 * REPLICA_GRACE_NS);
+            assert_int_equal(replica_wake_ns(host->replica), UINT64_MAX); /* It remembers no confirmation. */
+            store_close(host->store);
+            assert_int_equal(store_memory_copy(&host->store, first[i]), AREG_OK);
+        }
+    }
+    for (unsigned i = 0; i < asks.config.member_count; i++)
+        store_close(first[i]);
     asks_close();
 }
 
@@ -185,8 +207,8 @@ static void check_code(const char *code)
 {
     struct random_source random = test_random();
     memset(done_counts, 0, sizeof done_counts);
-    for (unsigned i = 0; i < 240; i++)
-        run(&random, code);
+    for (unsigned delta = 0; delta < 3; delta++)
+        run_many(&random, code, delta);
     for (enum op_kind kind = OP_GET_TAG; kind <= OP_PUT; kind++)
         assert_true(done_counts[kind] > 100);
 }
