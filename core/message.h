@@ -22,7 +22,7 @@
  */
 enum { PROTOCOL_VERSION = 1, PROTOCOL_VERSION_LINES = 2 };
 
-/** The numbers are those on the wire. */
+/** The numbers are those on the wire. Each kind has a row in message_row(), at the end of this file. */
 enum message_kind {
     MESSAGE_HELLO = 1,     /* the host's id, optionally with the cluster map; also used as a ping */
     MESSAGE_GET_TAG = 2,   /* the largest tag */
@@ -47,7 +47,10 @@ enum message_kind {
     /* Only on sealed connections. */
     MESSAGE_SETTLE = 19, /* do the helping steps that the sender's role forbids */
     MESSAGE_ALLOW = 20,  /* read the allow-list, and merge the payload into it, if there is one */
-    /* Only to hosts whose status shows that they know them: an older release would drop the rest of the packet. */
+    /*
+     * Hosts before 0.2.0 drop the rest of a packet with a kind that they do not know; later ones answer UNSUPPORTED. So
+     * send these only to hosts whose status shows that they know them, or as the last request of a packet.
+     */
     MESSAGE_SCRUB = 21,         /* begin to check and repair the host's fragments now */
     MESSAGE_READ_HISTORY = 22,  /* earlier configurations of the shard, in the reply's payload */
     MESSAGE_WRITE_HISTORY = 23, /* keep the earlier configurations in the payload */
@@ -58,6 +61,7 @@ enum message_kind {
     MESSAGE_REGISTERED = 254,
     MESSAGE_TRANSFERRED = 255,
 };
+enum { MESSAGE_KIND_MAX = 255 };
 
 /** Flags of an entry in a register's list. */
 enum entry_flag {
@@ -253,10 +257,12 @@ enum reply_status {
     REPLY_BUSY = 3,           /* queues are full: nothing was done, ask again later */
     REPLY_FULL = 4,           /* no room: nothing was stored */
     REPLY_DENIED = 5,
-    REPLY_INVALID = 6,   /* a request that no correct client sends */
-    REPLY_VERSION = 7,   /* the host speaks the versions in `hello` only */
-    REPLY_OVERTAKEN = 8, /* PUT_DATA: a larger tag is promised, or the decided configuration has a successor */
+    REPLY_INVALID = 6,     /* a request that no correct client sends */
+    REPLY_VERSION = 7,     /* the host speaks the versions in `hello` only */
+    REPLY_OVERTAKEN = 8,   /* PUT_DATA: a larger tag is promised, or the decided configuration has a successor */
+    REPLY_UNSUPPORTED = 9, /* the host's release does not know this kind of request: nothing was done */
 };
+enum { REPLY_STATUS_MAX = REPLY_UNSUPPORTED };
 
 /** Whether a host may vote (server/replica/fence.h). The numbers are those on the wire. */
 enum fence_state {
@@ -349,47 +355,127 @@ struct reply {
     struct slice payload; /* STATUS: a JSON object */
 };
 
+/* ---------------------------------------------------------------- the table of kinds */
+
+/** Sets of roles, with one bit for each. */
+enum senders {
+    SENDERS_NOBODY = 0, /* a note */
+    SENDERS_KEYED_ADMINS = 1 << ROLE_HOST | 1 << ROLE_ADMIN,
+    SENDERS_HOSTS = 1 << ROLE_HOST | 1 << ROLE_OPEN,
+    SENDERS_ADMINS = SENDERS_HOSTS | 1 << ROLE_ADMIN,
+    SENDERS_WRITERS = SENDERS_ADMINS | 1 << ROLE_WRITE,
+    SENDERS_READERS = SENDERS_WRITERS | 1 << ROLE_READ,
+};
+
+/** The thread of a host that answers. */
+enum message_thread {
+    THREAD_NETWORK, /* at once, from committed state: replica_read(), or a handler in server/daemon/service.c */
+    THREAD_WRITER,  /* after a commit: replica_write() */
+    THREAD_TASKS,   /* after asking other hosts */
+};
+
+/** When a host takes a request (server/replica/fence.h). */
+enum admission {
+    ADMIT_JUDGED,       /* only after the other members have judged its data directory */
+    ADMIT_NO_VOTE,      /* also while it starts, once it has waited for those members in vain */
+    ADMIT_IF_SUCCESSOR, /* the same, if it has stored the configuration's successor */
+    ADMIT_STARTING,     /* also while it starts: hosts need these to find each other, and to trust each other's keys */
+    ADMIT_ALWAYS,       /* also when it is fenced */
+};
+
+enum message_trait {
+    TRAIT_KEY = 1 << 0, /* every message of this kind concerns one register */
+    TRAIT_NO_REPLY = 1 << 1,
+    TRAIT_EARLY = 1 << 2, /* answered before the host's allow-list is confirmed: to compare lists, and to find hosts */
+};
+
+struct message_row {
+    const char *name; /* NULL: this release does not know the kind */
+    enum senders senders;
+    enum message_thread thread;
+    enum admission admission;
+    const char *since; /* the first release that knows it */
+    unsigned traits;
+};
+
+/**
+ * This is a switch without a default, so that the compiler refuses a kind without a row. A kind with fields of its own
+ * also needs their format in net/wire/request.c or net/wire/reply.c.
+ *
+ * Readers may not send GET_TAG, so that their writes fail before the outcome could become unknown. A false CONFIRM
+ * makes hosts drop values. WRITE_CONFIG is for admins, because a host cannot tell whether the successor was decided.
+ */
+static inline struct message_row message_row(enum message_kind kind)
+{
+    // clang-format off
+#define ROW(name, senders, thread, admission, since, traits)                                                           \
+    (struct message_row){name, SENDERS_##senders, THREAD_##thread, ADMIT_##admission, since, traits}
+    switch (kind) {
+    case MESSAGE_HELLO:         return ROW("hello", READERS, NETWORK, ALWAYS, "0.0.1", TRAIT_EARLY);
+    case MESSAGE_GET_TAG:       return ROW("get-tag", WRITERS, NETWORK, JUDGED, "0.0.1", TRAIT_KEY);
+    case MESSAGE_GET_DATA:      return ROW("get-data", READERS, NETWORK, JUDGED, "0.0.1", TRAIT_KEY);
+    case MESSAGE_PUT_DATA:      return ROW("put-data", WRITERS, WRITER, JUDGED, "0.0.1", TRAIT_KEY);
+    case MESSAGE_CONFIRM:       return ROW("confirm", WRITERS, WRITER, JUDGED, "0.0.1", TRAIT_KEY | TRAIT_NO_REPLY);
+    case MESSAGE_LIST_KEYS:     return ROW("list-keys", READERS, NETWORK, JUDGED, "0.0.1", 0);
+    case MESSAGE_STATUS:        return ROW("status", READERS, NETWORK, ALWAYS, "0.0.1", TRAIT_EARLY);
+    case MESSAGE_READ_CONFIG:   return ROW("read-config", READERS, NETWORK, IF_SUCCESSOR, "0.0.1", TRAIT_EARLY);
+    case MESSAGE_WRITE_CONFIG:  return ROW("write-config", ADMINS, WRITER, IF_SUCCESSOR, "0.0.1", 0);
+    case MESSAGE_PREPARE:       return ROW("prepare", ADMINS, WRITER, JUDGED, "0.0.1", 0);
+    case MESSAGE_ACCEPT:        return ROW("accept", ADMINS, WRITER, JUDGED, "0.0.1", 0);
+    case MESSAGE_JOIN:          return ROW("join", ADMINS, WRITER, NO_VOTE, "0.0.1", 0);
+    case MESSAGE_FINALIZE:      return ROW("finalize", ADMINS, WRITER, NO_VOTE, "0.0.1", 0);
+    case MESSAGE_HINT:          return ROW("hint", READERS, NETWORK, STARTING, "0.0.1", TRAIT_EARLY);
+    case MESSAGE_ADOPT:         return ROW("adopt", HOSTS, WRITER, JUDGED, "0.0.1", TRAIT_KEY);
+    case MESSAGE_TRANSFER:      return ROW("transfer", ADMINS, WRITER, JUDGED, "0.0.1", 0);
+    case MESSAGE_REGISTER:      return ROW("register", HOSTS, WRITER, JUDGED, "0.0.1", 0);
+    case MESSAGE_CLAIM:         return ROW("claim", WRITERS, WRITER, JUDGED, "0.1.0", TRAIT_KEY);
+    case MESSAGE_SETTLE:        return ROW("settle", READERS, TASKS, JUDGED, "0.1.0", 0);
+    case MESSAGE_ALLOW:         return ROW("allow", KEYED_ADMINS, NETWORK, STARTING, "0.1.0", TRAIT_EARLY);
+    case MESSAGE_SCRUB:         return ROW("scrub", ADMINS, NETWORK, JUDGED, "0.1.0", 0);
+    case MESSAGE_READ_HISTORY:  return ROW("read-history", READERS, NETWORK, JUDGED, "0.1.0", 0);
+    case MESSAGE_WRITE_HISTORY: return ROW("write-history", ADMINS, WRITER, JUDGED, "0.1.0", 0);
+    case MESSAGE_MARK:          return ROW("mark", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
+    case MESSAGE_MEND:          return ROW("mend", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
+    case MESSAGE_SCRUBBED:      return ROW("scrubbed", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_NO_REPLY);
+    case MESSAGE_REGISTERED:    return ROW("registered", NOBODY, WRITER, JUDGED, "0.0.1", TRAIT_NO_REPLY);
+    case MESSAGE_TRANSFERRED:   return ROW("transferred", NOBODY, WRITER, JUDGED, "0.0.1", TRAIT_NO_REPLY);
+    }
+#undef ROW
+    // clang-format on
+    return (struct message_row){.thread = THREAD_WRITER};
+}
+
 /** Whether a host may answer from committed state, without the writer. */
 static inline bool message_is_read_only(enum message_kind kind)
 {
-    switch (kind) {
-    case MESSAGE_HELLO:
-    case MESSAGE_GET_TAG:
-    case MESSAGE_GET_DATA:
-    case MESSAGE_LIST_KEYS:
-    case MESSAGE_STATUS:
-    case MESSAGE_READ_CONFIG:
-    case MESSAGE_HINT:
-    case MESSAGE_ALLOW:
-    case MESSAGE_SCRUB:
-    case MESSAGE_READ_HISTORY:
-        return true;
-    default:
-        return false;
-    }
+    return message_row(kind).thread == THREAD_NETWORK;
 }
 
 static inline bool message_is_note(enum message_kind kind)
 {
-    return kind >= MESSAGE_MARK;
+    return message_row(kind).name && message_row(kind).senders == SENDERS_NOBODY;
 }
 
-/** Whether every message of this kind concerns one register. */
 static inline bool message_has_key(enum message_kind kind)
 {
-    switch (kind) {
-    case MESSAGE_GET_TAG:
-    case MESSAGE_GET_DATA:
-    case MESSAGE_PUT_DATA:
-    case MESSAGE_CONFIRM:
-    case MESSAGE_ADOPT:
-    case MESSAGE_CLAIM:
-    case MESSAGE_MARK:
-    case MESSAGE_MEND:
-        return true;
-    default:
-        return false;
-    }
+    return message_row(kind).traits & TRAIT_KEY;
+}
+
+static inline bool message_has_reply(enum message_kind kind)
+{
+    return !(message_row(kind).traits & TRAIT_NO_REPLY);
+}
+
+/** Whether this release, or a later one, may use the number for a kind on the wire. */
+static inline bool message_may_travel(uint64_t number)
+{
+    return number >= 1 && number <= MESSAGE_KIND_MAX && !message_is_note((enum message_kind)number);
+}
+
+/** A reply to `request` without a body. */
+static inline struct reply reply_for(const struct request *request, enum reply_status status)
+{
+    return (struct reply){.kind = request->kind, .op = request->op, .phase = request->phase, .status = status};
 }
 
 static inline bool request_has_key(const struct request *request)

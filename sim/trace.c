@@ -14,29 +14,7 @@ static uint64_t mix(uint64_t digest, uint64_t with)
 
 const char *trace_message_name(uint64_t kind)
 {
-    static const char *const names[] = {
-        [0] = "(line)",
-        [MESSAGE_HELLO] = "hello",
-        [MESSAGE_GET_TAG] = "get-tag",
-        [MESSAGE_GET_DATA] = "get-data",
-        [MESSAGE_PUT_DATA] = "put-data",
-        [MESSAGE_CONFIRM] = "confirm",
-        [MESSAGE_LIST_KEYS] = "list-keys",
-        [MESSAGE_STATUS] = "status",
-        [MESSAGE_READ_CONFIG] = "read-config",
-        [MESSAGE_WRITE_CONFIG] = "write-config",
-        [MESSAGE_PREPARE] = "prepare",
-        [MESSAGE_ACCEPT] = "accept",
-        [MESSAGE_JOIN] = "join",
-        [MESSAGE_FINALIZE] = "finalize",
-        [MESSAGE_HINT] = "hint",
-        [MESSAGE_ADOPT] = "adopt",
-        [MESSAGE_CLAIM] = "claim",
-        [MESSAGE_TRANSFER] = "transfer",
-        [MESSAGE_REGISTER] = "register",
-        [MESSAGE_SETTLE] = "settle",
-    };
-    return kind < sizeof names / sizeof names[0] && names[kind] ? names[kind] : "?";
+    return kind == 0 ? "(line)" : message_row((enum message_kind)kind).name;
 }
 
 static const char *op_name(uint64_t kind)

@@ -476,8 +476,9 @@ static void fail_if_shut_out(struct ask *ask)
     bool speaks_other_version = false;
     for (unsigned i = 0; i < ask->config->member_count; i++) {
         const enum reply_status status = ask->members[i].status;
-        speaks_other_version = speaks_other_version || status == REPLY_VERSION;
-        if (status == REPLY_DENIED || status == REPLY_VERSION)
+        const bool is_other_version = status == REPLY_VERSION || status == REPLY_UNSUPPORTED;
+        speaks_other_version = speaks_other_version || is_other_version;
+        if (status == REPLY_DENIED || is_other_version)
             voters_remove(&left, i);
     }
     /* Not for a put-data: once its first message has left, the outcome is unknown until the deadline. */

@@ -182,6 +182,8 @@ static const char *silence_of(enum reply_status status)
         return "rejected the request as invalid, or sent an invalid reply";
     case REPLY_VERSION:
         return "speaks another protocol version";
+    case REPLY_UNSUPPORTED:
+        return "runs a release that does not support this request";
     case REPLY_OVERTAKEN:
         return "has promised the register to another writer";
     case REPLY_OK:

@@ -231,31 +231,21 @@ struct reply_kind {
     void (*get_body)(struct field_reader *reader, struct reply *reply);
 };
 
-/* The formats of OK replies, indexed by kind from 1, without gaps. */
-static const struct reply_kind kinds[] = {
+/* The formats of the OK replies that have a body or a payload. */
+static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_HELLO] = {CLUSTER_ENCODED_BYTES_MAX, true, 4, hello_problem, put_hello, get_hello},
     [MESSAGE_GET_TAG] = {0, false, 2, NULL, put_tag, get_tag},
     [MESSAGE_GET_DATA] = {AREG_VALUE_BYTES_MAX, false, 4, data_problem, put_data, get_data},
-    [MESSAGE_PUT_DATA] = {0},
-    [MESSAGE_CONFIRM] = {0},
     [MESSAGE_LIST_KEYS] = {KEY_PAGE_BYTES_MAX, true, 1, NULL, put_keys, get_keys},
     [MESSAGE_STATUS] = {STATUS_BYTES_MAX, true, 0, NULL, NULL, NULL},
-    [MESSAGE_READ_CONFIG] = {0},
-    [MESSAGE_WRITE_CONFIG] = {0},
     [MESSAGE_PREPARE] = {0, false, 4, consensus_problem, put_consensus, get_consensus},
     [MESSAGE_ACCEPT] = {0, false, 4, consensus_problem, put_consensus, get_consensus},
-    [MESSAGE_JOIN] = {0},
-    [MESSAGE_FINALIZE] = {0},
-    [MESSAGE_HINT] = {0},
     [MESSAGE_ADOPT] = {0, false, 1, NULL, put_adopt, get_adopt},
     [MESSAGE_TRANSFER] = {0, false, 7, NULL, put_transfer, get_transfer},
-    [MESSAGE_REGISTER] = {0},
     [MESSAGE_CLAIM] = {0, false, 4, data_problem, put_data, get_data},
     [MESSAGE_SETTLE] = {AREG_VALUE_BYTES_MAX, true, 3, settle_problem, put_settle, get_settle},
     [MESSAGE_ALLOW] = {ALLOW_ENCODED_BYTES_MAX, true, 1, NULL, put_allow, get_allow},
-    [MESSAGE_SCRUB] = {0},
     [MESSAGE_READ_HISTORY] = {HISTORY_PAGE_BYTES_MAX, true, 0, NULL, NULL, NULL},
-    [MESSAGE_WRITE_HISTORY] = {0},
 };
 
 /* The formats of replies with any other status. */
@@ -265,8 +255,10 @@ static const struct reply_kind refusal_kind = {0};
 
 static const struct reply_kind *kind_of(uint64_t number, enum reply_status status)
 {
-    if (number < 1 || number >= sizeof kinds / sizeof kinds[0])
+    if (!message_may_travel(number))
         return NULL;
+    if (!message_row((enum message_kind)number).name) /* BUSY: there was no room for the request's payload */
+        return status == REPLY_UNSUPPORTED || status == REPLY_BUSY ? &refusal_kind : NULL;
     if (status == REPLY_OK)
         return &kinds[number];
     if (status == REPLY_DENIED)
@@ -301,7 +293,7 @@ static const char *reply_problem(const struct reply *reply)
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
     if (!kind)
         return "an unknown kind of reply";
-    if (reply->status > REPLY_OVERTAKEN)
+    if (reply->status > (enum reply_status)REPLY_STATUS_MAX)
         return "an unknown status";
     const char *problem = next_problem(reply);
     if (problem)
@@ -370,7 +362,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a reply is not a number");
     reply->op = field_get_number(reader, UINT64_MAX, "the operation is not a number");
     reply->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is not a 32-bit number");
-    reply->status = (enum reply_status)field_get_number(reader, REPLY_OVERTAKEN, "an unknown status");
+    reply->status = (enum reply_status)field_get_number(reader, REPLY_STATUS_MAX, "an unknown status");
     reply->next.status =
         (enum link_status)field_get_number(reader, LINK_FINALIZED, "the successor's status is unknown");
     reply->next.descriptor =

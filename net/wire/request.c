@@ -319,80 +319,41 @@ enum descriptor_use {
 };
 
 struct request_kind {
-    enum descriptor_use descriptor;
-    uint32_t payload_bytes_max;
     uint32_t body_field_count;
     const char *(*problem)(const struct request *request); /* NULL: any body is good */
     void (*put_body)(struct bytes_writer *writer, const struct request *request);
     void (*get_body)(struct field_reader *reader, struct request *request);
+    enum descriptor_use descriptor;
+    uint32_t payload_bytes_max;
 };
 
-/* Indexed by kind from 1, without gaps. */
-static const struct request_kind kinds[] = {
-    [MESSAGE_HELLO] = {.body_field_count = 1, .put_body = put_hello, .get_body = get_hello},
-    [MESSAGE_GET_TAG] = {.body_field_count = 1,
-                         .problem = get_tag_problem,
-                         .put_body = put_get_tag,
-                         .get_body = get_get_tag},
-    [MESSAGE_GET_DATA] = {.body_field_count = 2,
-                          .problem = get_data_problem,
-                          .put_body = put_get_data,
-                          .get_body = get_get_data},
-    [MESSAGE_PUT_DATA] = {.payload_bytes_max = AREG_VALUE_BYTES_MAX,
-                          .body_field_count = 1,
-                          .problem = put_data_problem,
-                          .put_body = put_put_data,
-                          .get_body = get_put_data},
-    [MESSAGE_CONFIRM] = {.body_field_count = 1,
-                         .problem = confirm_problem,
-                         .put_body = put_confirm,
-                         .get_body = get_confirm},
-    [MESSAGE_LIST_KEYS] = {.body_field_count = 3,
-                           .problem = list_keys_problem,
-                           .put_body = put_list_keys,
-                           .get_body = get_list_keys},
-    [MESSAGE_STATUS] = {0},
-    [MESSAGE_READ_CONFIG] = {0},
+/* The kinds that have a body, a descriptor or a payload. */
+static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
+    [MESSAGE_HELLO] = {1, NULL, put_hello, get_hello, DESCRIPTOR_NONE, 0},
+    [MESSAGE_GET_TAG] = {1, get_tag_problem, put_get_tag, get_get_tag, DESCRIPTOR_NONE, 0},
+    [MESSAGE_GET_DATA] = {2, get_data_problem, put_get_data, get_get_data, DESCRIPTOR_NONE, 0},
+    [MESSAGE_PUT_DATA] = {1, put_data_problem, put_put_data, get_put_data, DESCRIPTOR_NONE, AREG_VALUE_BYTES_MAX},
+    [MESSAGE_CONFIRM] = {1, confirm_problem, put_confirm, get_confirm, DESCRIPTOR_NONE, 0},
+    [MESSAGE_LIST_KEYS] = {3, list_keys_problem, put_list_keys, get_list_keys, DESCRIPTOR_NONE, 0},
     [MESSAGE_WRITE_CONFIG] = {.descriptor = DESCRIPTOR_NEEDED},
-    [MESSAGE_PREPARE] = {.body_field_count = 1,
-                         .problem = prepare_problem,
-                         .put_body = put_prepare,
-                         .get_body = get_prepare},
-    [MESSAGE_ACCEPT] = {.descriptor = DESCRIPTOR_NEEDED,
-                        .body_field_count = 1,
-                        .problem = accept_problem,
-                        .put_body = put_accept,
-                        .get_body = get_accept},
+    [MESSAGE_PREPARE] = {1, prepare_problem, put_prepare, get_prepare, DESCRIPTOR_NONE, 0},
+    [MESSAGE_ACCEPT] = {1, accept_problem, put_accept, get_accept, DESCRIPTOR_NEEDED, 0},
     [MESSAGE_JOIN] = {.descriptor = DESCRIPTOR_NEEDED},
     [MESSAGE_FINALIZE] = {.descriptor = DESCRIPTOR_NEEDED},
-    [MESSAGE_HINT] = {0},
-    [MESSAGE_ADOPT] = {.body_field_count = 1, .problem = adopt_problem, .put_body = put_adopt, .get_body = get_adopt},
-    [MESSAGE_TRANSFER] = {.descriptor = DESCRIPTOR_OPTIONAL,
-                          .body_field_count = 4,
-                          .problem = transfer_problem,
-                          .put_body = put_transfer,
-                          .get_body = get_transfer},
-    [MESSAGE_REGISTER] = {.body_field_count = 2,
-                          .problem = registration_problem,
-                          .put_body = put_registration,
-                          .get_body = get_registration},
-    [MESSAGE_CLAIM] = {.body_field_count = 3, .problem = claim_problem, .put_body = put_claim, .get_body = get_claim},
-    [MESSAGE_SETTLE] = {.body_field_count = 4,
-                        .problem = settle_problem,
-                        .put_body = put_settle,
-                        .get_body = get_settle},
-    [MESSAGE_ALLOW] = {.payload_bytes_max = ALLOW_ENCODED_BYTES_MAX,
-                       .body_field_count = 1,
-                       .put_body = put_allow,
-                       .get_body = get_allow},
-    [MESSAGE_SCRUB] = {.body_field_count = 1, .put_body = put_scrub, .get_body = get_scrub},
-    [MESSAGE_READ_HISTORY] = {.body_field_count = 1, .put_body = put_read_history, .get_body = get_read_history},
+    [MESSAGE_ADOPT] = {1, adopt_problem, put_adopt, get_adopt, DESCRIPTOR_NONE, 0},
+    [MESSAGE_TRANSFER] = {4, transfer_problem, put_transfer, get_transfer, DESCRIPTOR_OPTIONAL, 0},
+    [MESSAGE_REGISTER] = {2, registration_problem, put_registration, get_registration, DESCRIPTOR_NONE, 0},
+    [MESSAGE_CLAIM] = {3, claim_problem, put_claim, get_claim, DESCRIPTOR_NONE, 0},
+    [MESSAGE_SETTLE] = {4, settle_problem, put_settle, get_settle, DESCRIPTOR_NONE, 0},
+    [MESSAGE_ALLOW] = {1, NULL, put_allow, get_allow, DESCRIPTOR_NONE, ALLOW_ENCODED_BYTES_MAX},
+    [MESSAGE_SCRUB] = {1, NULL, put_scrub, get_scrub, DESCRIPTOR_NONE, 0},
+    [MESSAGE_READ_HISTORY] = {1, NULL, put_read_history, get_read_history, DESCRIPTOR_NONE, 0},
     [MESSAGE_WRITE_HISTORY] = {.payload_bytes_max = HISTORY_PAGE_BYTES_MAX},
 };
 
 static const struct request_kind *kind_of(uint64_t number)
 {
-    return number >= 1 && number < sizeof kinds / sizeof kinds[0] ? &kinds[number] : NULL;
+    return message_may_travel(number) ? &kinds[number] : NULL;
 }
 
 /* Why the request is invalid, as a static text; NULL: it is valid. Used before encoding and after decoding. */
@@ -401,6 +362,8 @@ static const char *request_problem(const struct request *request)
     const struct request_kind *kind = kind_of(request->kind);
     if (!kind)
         return "an unknown kind of request";
+    if (!message_row(request->kind).name) /* of a later release: it is only read to be answered UNSUPPORTED */
+        return NULL;
     const bool has_key = request_has_key(request);
     if (has_key && !key_is_valid(request->key))
         return "the key is empty or too long";

@@ -70,12 +70,11 @@ static void add_reply(struct service *service, struct peer *to, const struct rep
 /** Answer BUSY. Confirmations have no reply, and may be lost. */
 static void answer_busy(struct service *service, struct peer *from, const struct request *request)
 {
-    if (request->kind == MESSAGE_CONFIRM) {
+    if (!message_has_reply(request->kind)) {
         service->figures.confirm_dropped_count++;
         return;
     }
-    const struct reply reply = {
-        .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_BUSY};
+    const struct reply reply = reply_for(request, REPLY_BUSY);
     service->figures.busy_count++;
     add_reply(service, from, &reply);
 }
@@ -161,12 +160,7 @@ static struct slice print_status(struct service *service, struct store_txn *txn,
 static enum areg_error answer_status(struct service *service, struct store_txn *txn, const struct request *request,
                                      struct reply *reply)
 {
-    reply->kind = request->kind;
-    reply->op = request->op;
-    reply->phase = request->phase;
-    reply->status = REPLY_OK;
-    reply->fence = FENCE_NONE;
-    reply->next = (struct link){0};
+    *reply = reply_for(request, REPLY_OK);
     reply->payload = print_status(service, txn, service->sender_is_admin);
     return reply->payload.owner ? AREG_OK : AREG_ENOMEM;
 }
@@ -281,44 +275,37 @@ static void note_refusal(enum refusal refusal, const struct caller *caller, void
 
 static void deny(struct service *service, const struct sender *from, const struct request *request, enum denial denial)
 {
-    const struct reply reply = {
-        .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_DENIED, .denial = denial};
+    struct reply reply = reply_for(request, REPLY_DENIED);
+    reply.denial = denial;
     if (from->caller)
         refusals_note_denied(service->refusals, service->now_ns, denial, from->caller, from->grant->role, request);
-    if (request->kind != MESSAGE_CONFIRM)
+    if (message_has_reply(request->kind))
         add_reply(service, from->peer, &reply);
-}
-
-/** What a host answers before its allow-list is confirmed: enough to compare lists, and to find whom to ask. */
-static bool needs_no_confirmation(enum message_kind kind)
-{
-    return kind == MESSAGE_HELLO || kind == MESSAGE_STATUS || kind == MESSAGE_ALLOW || kind == MESSAGE_HINT ||
-           kind == MESSAGE_READ_CONFIG;
 }
 
 static void answer_allow(struct service *service, const struct sender *from, const struct request *request)
 {
     CHECK(from->caller && from->caller->has_key); /* the guard denies it to open connections */
-    struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase};
+    struct reply reply = reply_for(request, REPLY_OK);
     keeper_answer(service->keeper, &from->caller->key, request, &reply);
     add_reply(service, from->peer, &reply);
     slice_unref(&reply.payload);
 }
 
-static void take_settle(struct service *service, struct peer *from, const struct request *request)
+static void take_settle(struct service *service, const struct sender *from, const struct request *request)
 {
     service->figures.settle_count++;
-    if (errands_add(service->errands, from, request))
+    if (errands_add(service->errands, from->peer, request))
         agent_nudge(service->agent);
     else
-        answer_busy(service, from, request);
+        answer_busy(service, from->peer, request);
 }
 
-static void take_scrub(struct service *service, struct peer *from, const struct request *request)
+static void take_scrub(struct service *service, const struct sender *from, const struct request *request)
 {
-    const struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase};
+    const struct reply reply = reply_for(request, REPLY_OK);
     repairs_ask(agent_repairs(service->agent), request->scrub.reads_fragments);
-    add_reply(service, from, &reply);
+    add_reply(service, from->peer, &reply);
 }
 
 /* ---------------------------------------------------------------- the fence */
@@ -334,7 +321,7 @@ static struct hello_reply hello_of(const struct host *host)
 static void answer_fenced(struct service *service, struct peer *from, const struct request *request)
 {
     const struct reply reply = fence_refusal(host_fence_state(service->host), request);
-    if (request->kind != MESSAGE_CONFIRM)
+    if (message_has_reply(request->kind))
         add_reply(service, from, &reply);
 }
 
@@ -382,26 +369,38 @@ static void answer_damaged(struct service *service, struct peer *from, const str
 
 /* ---------------------------------------------------------------- requests */
 
+/* The kinds that need more than the replica. All others go to the thread that their row names. */
+static void (*const HANDLERS[MESSAGE_KIND_MAX + 1])(struct service *, const struct sender *, const struct request *) = {
+    [MESSAGE_HELLO] = answer_hello,
+    [MESSAGE_ALLOW] = answer_allow,
+    [MESSAGE_SETTLE] = take_settle,
+    [MESSAGE_SCRUB] = take_scrub,
+};
+
+static void answer_unsupported(struct service *service, struct peer *from, const struct request *request)
+{
+    const struct reply reply = reply_for(request, REPLY_UNSUPPORTED);
+    service->figures.unsupported_count++;
+    add_reply(service, from, &reply);
+}
+
 static void take_request(struct service *service, const struct sender *from, const struct request *request)
 {
+    const struct message_row row = message_row(request->kind);
     const enum denial denial = guard_judge(from->grant, request);
-    if (denial != DENIAL_NONE)
+    if (!row.name)
+        answer_unsupported(service, from->peer, request);
+    else if (denial != DENIAL_NONE)
         deny(service, from, request, denial);
     else if (!service->host->store)
         answer_damaged(service, from->peer, request);
-    else if (request->kind == MESSAGE_HELLO)
-        answer_hello(service, from, request);
     else if (!warden_admits(service->host->warden, request))
         answer_fenced(service, from->peer, request);
-    else if (!service->is_confirmed && !needs_no_confirmation(request->kind))
+    else if (!service->is_confirmed && !(row.traits & TRAIT_EARLY))
         answer_busy(service, from->peer, request);
-    else if (request->kind == MESSAGE_ALLOW)
-        answer_allow(service, from, request);
-    else if (request->kind == MESSAGE_SETTLE)
-        take_settle(service, from->peer, request);
-    else if (request->kind == MESSAGE_SCRUB)
-        take_scrub(service, from->peer, request);
-    else if (message_is_read_only(request->kind))
+    else if (HANDLERS[request->kind])
+        HANDLERS[request->kind](service, from, request);
+    else if (row.thread == THREAD_NETWORK)
         take_read(service, from->peer, request);
     else
         service->mutating[service->mutating_count++] = *request;

@@ -36,6 +36,7 @@ struct service_figures {
     uint64_t busy_count;  /* requests that were answered BUSY */
     uint64_t confirm_dropped_count;
     uint64_t settle_count;
+    uint64_t unsupported_count;
     uint64_t malformed_count;   /* packets that did not decode to their end */
     uint64_t version_count;     /* packets of other protocol versions */
     uint64_t unsent_count;      /* replies and requests that there was no room for */

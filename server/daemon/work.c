@@ -25,7 +25,7 @@ struct job *job_create(struct peer *from, const struct packet *packet, const str
         job->items[i] = (struct job_item){.request = requests[i]};
         slice_ref(requests[i].payload);
         job->bytes += requests[i].payload.bytes;
-        job->awaited_count += requests[i].kind != MESSAGE_CONFIRM;
+        job->awaited_count += message_has_reply(requests[i].kind) || message_is_note(requests[i].kind);
     }
     return job;
 }

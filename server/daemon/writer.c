@@ -97,18 +97,11 @@ static void answer(struct writer *writer, const struct job *job, const struct re
         complain(writer, "a reply was dropped: out of memory", 1);
 }
 
-/** Confirmations and notes have no reply. */
-static bool awaits_reply(const struct request *request)
-{
-    return request->kind != MESSAGE_CONFIRM && !message_is_note(request->kind);
-}
-
 static void refuse(struct writer *writer, struct attempt *attempt, const struct job *job, const struct request *request)
 {
-    if (!awaits_reply(request))
+    if (!message_has_reply(request->kind))
         return;
-    const struct reply reply = {
-        .kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_FULL};
+    const struct reply reply = reply_for(request, REPLY_FULL);
     count_full(attempt, request);
     answer(writer, job, &reply);
 }
@@ -128,7 +121,7 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
     struct host *host = writer->with.host;
     if (!warden_admits(host->warden, request)) {
         reply = fence_refusal(host_fence_state(host), request);
-        if (awaits_reply(request))
+        if (message_has_reply(request->kind))
             answer(writer, job, &reply);
         return AREG_OK;
     }

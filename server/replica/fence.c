@@ -168,36 +168,32 @@ static struct group *find_group(const struct fence *fence, struct config_id id)
 
 bool fence_admits(const struct fence *fence, const struct request *request)
 {
-    const enum message_kind kind = request->kind;
-    if (fence_admits_all(fence) || kind == MESSAGE_HELLO || kind == MESSAGE_STATUS)
+    const enum admission admission = message_row(request->kind).admission;
+    if (fence_admits_all(fence) || admission == ADMIT_ALWAYS)
         return true;
     if (fence->state == FENCE_WENT_BACK)
         return false;
-    /* Hosts need these to find each other, and to trust each other's keys. */
-    if (kind == MESSAGE_HINT || kind == MESSAGE_ALLOW || PLANTED(PLANT_SERVES_UNJUDGED))
+    if (admission == ADMIT_STARTING || PLANTED(PLANT_SERVES_UNJUDGED))
         return true;
     /*
      * The members that it waits for may have left for good. These requests are no votes, and let it get out of that.
      * A stored successor is decided, however old the directory is.
      */
     const struct group *group = find_group(fence, request->config);
-    const bool is_about_successor = kind == MESSAGE_READ_CONFIG || kind == MESSAGE_WRITE_CONFIG;
-    if (kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE || (is_about_successor && group && group->has_successor))
+    if (admission == ADMIT_NO_VOTE || (admission == ADMIT_IF_SUCCESSOR && group && group->has_successor))
         return fence->state == FENCE_NONE || fence->patience_end_ns == UINT64_MAX;
     if (fence->state == FENCE_WAITING)
         return false;
-    return !group || group->is_open || message_is_note(kind);
+    return !group || group->is_open || message_is_note(request->kind);
 }
 
 /* To older clients, a fenced host looks like one with an empty disk. They soon repeat a request after BUSY. */
 struct reply fence_refusal(enum fence_state state, const struct request *request)
 {
     const bool is_fenced = state == FENCE_WENT_BACK || state == FENCE_DAMAGED;
-    return (struct reply){.kind = request->kind,
-                          .op = request->op,
-                          .phase = request->phase,
-                          .status = is_fenced ? REPLY_UNKNOWN_CONFIG : REPLY_BUSY,
-                          .fence = is_fenced ? state : FENCE_WAITING};
+    struct reply reply = reply_for(request, is_fenced ? REPLY_UNKNOWN_CONFIG : REPLY_BUSY);
+    reply.fence = is_fenced ? state : FENCE_WAITING;
+    return reply;
 }
 
 bool fence_lacks_quorum(const struct fence *fence)
@@ -606,7 +602,7 @@ void fence_note_write(struct fence *fence, const struct request *request, struct
     fence->txn.changes_groups |= kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;
     if ((kind == MESSAGE_PREPARE || kind == MESSAGE_ACCEPT) && reply->status == REPLY_OK &&
         reply->consensus.is_granted && !note_vote(fence, request))
-        *reply = (struct reply){.kind = kind, .op = request->op, .phase = request->phase, .status = REPLY_BUSY};
+        *reply = reply_for(request, REPLY_BUSY);
 }
 
 static enum areg_error put_verdict(struct store_txn *txn, const struct verdict *verdict)

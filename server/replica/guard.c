@@ -5,57 +5,6 @@
 
 #include <string.h>
 
-/* Sets of roles. */
-enum {
-    HOSTS = 1 << ROLE_HOST | 1 << ROLE_OPEN,
-    ADMINS = HOSTS | 1 << ROLE_ADMIN,
-    WRITERS = ADMINS | 1 << ROLE_WRITE,
-    READERS = WRITERS | 1 << ROLE_READ,
-};
-
-/* There is no default, so that the compiler asks for the roles of a new kind. */
-static unsigned roles_of(enum message_kind kind)
-{
-    switch (kind) {
-    case MESSAGE_HELLO:
-    case MESSAGE_GET_DATA:
-    case MESSAGE_LIST_KEYS:
-    case MESSAGE_STATUS:
-    case MESSAGE_READ_CONFIG:
-    case MESSAGE_HINT:
-    case MESSAGE_SETTLE:
-    case MESSAGE_READ_HISTORY:
-        return READERS;
-    case MESSAGE_GET_TAG: /* A reader's write fails here, before its outcome could become unknown. */
-    case MESSAGE_PUT_DATA:
-    case MESSAGE_CONFIRM: /* A false one makes hosts drop values. */
-    case MESSAGE_CLAIM:
-        return WRITERS;
-    case MESSAGE_WRITE_CONFIG: /* A host cannot tell whether the successor was decided. */
-        return PLANTED(PLANT_WRITER_INSTALLS) ? WRITERS : ADMINS;
-    case MESSAGE_PREPARE:
-    case MESSAGE_ACCEPT:
-    case MESSAGE_JOIN:
-    case MESSAGE_FINALIZE:
-    case MESSAGE_TRANSFER:
-    case MESSAGE_SCRUB:
-    case MESSAGE_WRITE_HISTORY:
-        return ADMINS;
-    case MESSAGE_ALLOW:
-        return ADMINS & ~(1 << ROLE_OPEN);
-    case MESSAGE_ADOPT:
-    case MESSAGE_REGISTER:
-        return HOSTS;
-    case MESSAGE_MARK:
-    case MESSAGE_MEND:
-    case MESSAGE_SCRUBBED:
-    case MESSAGE_REGISTERED:
-    case MESSAGE_TRANSFERRED:
-        break;
-    }
-    return 0;
-}
-
 static bool covers(const struct grant *grant, struct slice key)
 {
     for (unsigned i = 0; i < grant->prefix_count; i++)
@@ -66,7 +15,9 @@ static bool covers(const struct grant *grant, struct slice key)
 
 enum denial guard_judge(const struct grant *grant, const struct request *request)
 {
-    if (!(roles_of(request->kind) >> grant->role & 1))
+    const bool is_planted = PLANTED(PLANT_WRITER_INSTALLS) && request->kind == MESSAGE_WRITE_CONFIG;
+    const unsigned senders = is_planted ? SENDERS_WRITERS : message_row(request->kind).senders;
+    if (!(senders >> grant->role & 1))
         return DENIAL_ROLE;
     if (request->kind == MESSAGE_LIST_KEYS)
         return covers(grant, request->list_keys.prefix) ? DENIAL_NONE : DENIAL_PREFIX;

@@ -342,7 +342,7 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
                               const struct request *request, struct reply *reply, bool *has_reply)
 {
     begin_reply(request, reply);
-    *has_reply = request->kind != MESSAGE_CONFIRM && !message_is_note(request->kind);
+    *has_reply = message_has_reply(request->kind);
     if (request->kind == MESSAGE_SCRUBBED)
         return store_meta_put(txn, REPLICA_SCRUB_NAME, request->payload);
     replica->worker_gets_news |= request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_REGISTERED;

@@ -204,8 +204,6 @@ static inline bool script_has_workers(const struct script *script)
     return script->reconfigurer_count > 0 || script->has_roles || script->has_copies;
 }
 
-/** For example "get-tag"; NULL for kinds that scenarios do not support. */
-const char *script_message_name(enum message_kind kind);
 /** "pending", "ok", "maybe". */
 const char *script_outcome_name(int outcome);
 

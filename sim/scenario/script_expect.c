@@ -155,7 +155,7 @@ static bool is_of_messages(const struct script_reader *reader)
 {
     const char *after = reader->word_count > reader->at + 1 ? reader->words[reader->at + 1] : "";
     for (unsigned i = 0; i <= MESSAGE_REGISTER; i++) {
-        const char *name = script_message_name((enum message_kind)i);
+        const char *name = message_row((enum message_kind)i).name;
         if (name && strcmp(after, name) == 0)
             return true;
     }

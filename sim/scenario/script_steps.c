@@ -9,41 +9,16 @@
 
 /* ---------------------------------------------------------------- message kinds */
 
-const char *script_message_name(enum message_kind kind)
-{
-    static const char *const names[] = {
-        [MESSAGE_HELLO] = "hello",
-        [MESSAGE_GET_TAG] = "get-tag",
-        [MESSAGE_GET_DATA] = "get-data",
-        [MESSAGE_PUT_DATA] = "put-data",
-        [MESSAGE_CONFIRM] = "confirm",
-        [MESSAGE_LIST_KEYS] = "list-keys",
-        [MESSAGE_READ_CONFIG] = "read-config",
-        [MESSAGE_WRITE_CONFIG] = "write-config",
-        [MESSAGE_PREPARE] = "prepare",
-        [MESSAGE_ACCEPT] = "accept",
-        [MESSAGE_JOIN] = "join",
-        [MESSAGE_FINALIZE] = "finalize",
-        [MESSAGE_HINT] = "hint",
-        [MESSAGE_ADOPT] = "adopt",
-        [MESSAGE_CLAIM] = "claim",
-        [MESSAGE_TRANSFER] = "transfer",
-        [MESSAGE_REGISTER] = "register",
-        [MESSAGE_SETTLE] = "settle",
-    };
-    return (unsigned)kind < sizeof names / sizeof names[0] ? names[kind] : NULL;
-}
-
 static bool parse_kind(struct script_reader *reader, enum message_kind *kind)
 {
-    const char *names[MESSAGE_SETTLE + 2];
+    const char *names[MESSAGE_KIND_MAX + 1];
     unsigned name_count = 0;
     const char *word = words_next(reader);
     if (!word)
         return script_complain(reader, "expected a message kind at the end of the line");
-    for (unsigned i = 0; i <= MESSAGE_SETTLE; i++) {
-        const char *name = script_message_name((enum message_kind)i);
-        if (!name)
+    for (unsigned i = 0; i <= MESSAGE_KIND_MAX; i++) {
+        const char *name = message_row((enum message_kind)i).name;
+        if (!name || !message_may_travel(i))
             continue;
         names[name_count++] = name;
         *kind = (enum message_kind)i;

@@ -214,7 +214,7 @@ void stage_describe_held(struct stage *stage)
             return;
         }
         used += (size_t)snprintf(stage->why + used, room - used, "%s %s %s %s %s", i ? "," : "", op_name(stage, i),
-                                 script_message_name(transit->kind), transit->to_host ? "to" : "reply from",
+                                 trace_message_name(transit->kind), transit->to_host ? "to" : "reply from",
                                  host_name(stage, transit->host_index));
     }
 }
@@ -456,7 +456,7 @@ static bool no_such_message(struct stage *stage, const struct message_pattern *p
 {
     const char *whose =
         pattern->op >= 0 ? stage->script->ops[pattern->op].name : stage_process_name(stage, pattern->process);
-    stage_fail(stage, "found no %s %s %s %s", whose, script_message_name(pattern->kind),
+    stage_fail(stage, "found no %s %s %s %s", whose, trace_message_name(pattern->kind),
                is_reply ? "reply from" : "request to", host);
     stage_describe_held(stage);
     return false;
@@ -491,7 +491,7 @@ static bool deliver_reply(struct stage *stage, const struct message_name *reques
             return deliver_one(stage, i);
     }
     return stage_fail(stage, "%s did not reply to the %s; write \"requests to\" to deliver only the request",
-                      host_name(stage, request->host), script_message_name(request->kind));
+                      host_name(stage, request->host), trace_message_name(request->kind));
 }
 
 static bool play_on_host(struct stage *stage, const struct step *step, unsigned host)

@@ -30,8 +30,9 @@ static void check_consensus(const struct consensus_reply *consensus)
 /* What a client relies on, said independently of how net/wire/ judges it. */
 static void check_promises(const struct reply *reply)
 {
-    CHECK(reply->kind >= MESSAGE_HELLO && reply->kind <= MESSAGE_WRITE_HISTORY);
-    CHECK(reply->status <= REPLY_OVERTAKEN);
+    CHECK(reply->kind >= MESSAGE_HELLO && reply->kind < MESSAGE_MARK);
+    CHECK(reply->kind <= MESSAGE_WRITE_HISTORY || reply->status == REPLY_UNSUPPORTED || reply->status == REPLY_BUSY);
+    CHECK(reply->status <= REPLY_UNSUPPORTED);
     check_next(reply);
     CHECK(reply->payload.bytes == 0 || (reply->status == REPLY_OK && reply->payload.owner));
     if (reply->status == REPLY_OK && (reply->kind == MESSAGE_PREPARE || reply->kind == MESSAGE_ACCEPT))

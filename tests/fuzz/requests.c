@@ -12,7 +12,9 @@ static void check_promises(const struct request *request)
     const enum message_kind kind = request->kind;
     const bool has_key = (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT ||
                          kind == MESSAGE_CLAIM || (kind == MESSAGE_SETTLE && request->settle.goal != SETTLE_SUCCESSOR);
-    CHECK(kind >= MESSAGE_HELLO && kind <= MESSAGE_WRITE_HISTORY);
+    CHECK(kind >= MESSAGE_HELLO && kind < MESSAGE_MARK);
+    if (kind > MESSAGE_WRITE_HISTORY) /* of a later release: no replica sees it */
+        return;
     CHECK(has_key ? key_is_valid(request->key) : request->key.bytes == 0);
     const bool has_descriptor =
         kind == MESSAGE_WRITE_CONFIG || kind == MESSAGE_ACCEPT || kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;

@@ -392,7 +392,7 @@ static void what_was_read_before_something_unknown_stands(void **state)
     struct packet_reader reader;
     struct request request;
     uint32_t version;
-    arrive_notation(&arrival, *state, "[\"areg\" 1 \"new\" {}] [7 1 2 3 #16 #0 - - [9]] [99 1] [7 2 2 3 #16 #0 - -]");
+    arrive_notation(&arrival, *state, "[\"areg\" 1 \"new\" {}] [7 1 2 3 #16 #0 - - [9]] [0 1] [7 2 2 3 #16 #0 - -]");
     assert_int_equal(packet_open(&reader, &arrival.packet, &version), AREG_OK);
     assert_int_equal(packet_next_request(&reader, &request), AREG_OK);
     assert_int_equal(request.op, 1);

@@ -168,6 +168,8 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[3 1 2 3 1 #1 - 7]",
         "[3 1 2 6 0 - -]",
         "[3 1 2 7 0 - - \"s1\" 0 1 1]",
+        "[99 1 2 9 0 - -]",
+        "[99 1 2 3 0 - -]",
     };
     notation_assert_accepted(read_reply, good, sizeof good / sizeof good[0]);
 }
@@ -191,7 +193,7 @@ static void a_head_that_is_not_right_is_refused(void **state)
         {"[0x100000004 1 2 0 0 - -]", "an unknown kind of reply"},
         {"[4 -1 2 0 0 - -]", "the operation is not a number"},
         {"[4 1 0x100000000 0 0 - -]", "the phase is not a 32-bit number"},
-        {"[4 1 2 9 0 - -]", "an unknown status"},
+        {"[4 1 2 10 0 - -]", "an unknown status"},
         {"[4 1 2 0 3 #1 -]", "the successor's status is unknown"},
         {"[4 1 2 0 1 - -]", "the successor's status and descriptor do not match"},
         {"[4 1 2 0 0 #1 -]", "the successor's status and descriptor do not match"},

@@ -138,6 +138,8 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[16 1 2 3 #16 #0 #1 - 0 t t 0xffffffffffffffff]",
         "[16 1 2 3 #16 #0 #1 - 0xffffffff f f 1 7]",
         "[17 1 2 3 #16 #0 - - \"s1\" 1]",
+        "[99 1 2 3 #16 #0 - -]",
+        "[250 1 2 3 #16 #5 #7 9 \"new\" [1 [2]] {}]",
         "[17 1 2 3 #16 #0 - - \"0123456789012345678901234567890-\" 0xffffffffffffffff 7]",
     };
     notation_assert_accepted(read_request, good, sizeof good / sizeof good[0]);
@@ -152,7 +154,8 @@ static void a_head_that_is_not_right_is_refused(void **state)
         {"[]", "a field is missing"},
         {"[\"1\" 1 2 3 #16 #1 - -]", "the kind of a request is not a number"},
         {"[0 1 2 3 #16 #1 - -]", "an unknown kind of request"},
-        {"[99 1 2 3 #16 #0 - -]", "an unknown kind of request"},
+        {"[256 1 2 3 #16 #0 - -]", "an unknown kind of request"},
+        {"[99 1 2 3 #15 #0 - -]", "the configuration's id is malformed"},
         {"[19 1 2 3 #16 #1 - - 3 0 [0 0] 0]", "the goal of a settle is invalid"},
         {"[19 1 2 3 #16 #1 - - 0 0 [0 0] 0]", "an unexpected key"},
         {"[19 1 2 3 #16 #0 - - 2 0 [1 1] 0]", "the key is empty or too long"},

@@ -314,6 +314,38 @@ static void a_reader_is_denied_the_list_and_gets_its_reads_settled(void **state)
     }
 }
 
+static void an_unknown_kind_does_not_end_a_sealed_packet(void **state)
+{
+    struct world *world = *state;
+    struct request unknown = {.kind = (enum message_kind)99, .op = 1, .payload = slice_copy(slice_borrow("new", 3))};
+    struct packet_writer *writer = packet_writer_create();
+    struct packet packet;
+    struct packet_reader reader;
+    struct reply reply;
+    unsigned peer_index;
+    uint32_t version;
+    start_both(world);
+    assert_int_equal(reach(world, DASH, S1), DENIAL_NONE);
+    struct dealers *dealers = world->dealers[DASH][S1];
+    assert_int_equal(packet_add_request(writer, &unknown), AREG_OK);
+    assert_int_equal(packet_add_request(writer, &(struct request){.kind = MESSAGE_HINT, .op = 2}), AREG_OK);
+    slice_unref(&unknown.payload);
+    packet_take(writer, &packet);
+    packet_writer_destroy(writer);
+    assert_true(dealers_send(dealers, 0, &packet));
+    for (const uint64_t end_ns = clock_now_ns() + PATIENCE_NS; !dealers_receive(dealers, &peer_index, &packet);) {
+        assert_true(clock_now_ns() < end_ns);
+        dealers_wait(dealers, 100);
+    }
+    assert_int_equal(packet_open(&reader, &packet, &version), AREG_OK);
+    for (uint64_t op = 1; op <= 2; op++) {
+        assert_int_equal(packet_next_reply(&reader, &reply), AREG_OK);
+        assert_int_equal(reply.op, op);
+        assert_int_equal(reply.status, op == 1 ? REPLY_UNSUPPORTED : REPLY_OK);
+    }
+    packet_fini(&packet);
+}
+
 static void settles_beyond_the_limit_are_busy_and_the_others_do_not_delay_the_end(void **state)
 {
     struct world *world = *state;
@@ -342,6 +374,7 @@ int main(void)
         CASE(on_a_full_disk_a_removal_takes_effect_but_is_not_shown),
         CASE(a_known_list_is_not_sent_and_malformed_changes_are_invalid),
         CASE(a_reader_is_denied_the_list_and_gets_its_reads_settled),
+        CASE(an_unknown_kind_does_not_end_a_sealed_packet),
         CASE(settles_beyond_the_limit_are_busy_and_the_others_do_not_delay_the_end),
     };
     signal(SIGXFSZ, SIG_IGN);

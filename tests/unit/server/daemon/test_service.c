@@ -475,16 +475,44 @@ static void what_was_accepted_is_finished_before_the_end(void **state)
     world_stop(&world);
 }
 
+static void an_unknown_kind_is_answered_unsupported_and_the_packet_goes_on(void **state)
+{
+    struct world world;
+    struct replies *replies = new_replies();
+    world_start(state, &world, "0", 4096);
+    struct request requests[] = {ask(&world, (enum message_kind)99, ""), ask_put(&world, "other", 1, 300, 1),
+                                 ask_put(&world, "k", 1, 200, 2)};
+    requests[1].kind = (enum message_kind)250; /* with a key and a payload frame */
+    send_requests(&world, requests, 3);
+    await_replies(&world, replies, 3);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(replies->at[i].kind, requests[i].kind);
+        assert_int_equal(replies->at[i].op, requests[i].op);
+        assert_int_equal(replies->at[i].status, i < 2 ? REPLY_UNSUPPORTED : REPLY_OK);
+    }
+    const struct reply *read = exchange(&world, replies, ask_data(&world, "k"));
+    assert_int_equal(read->payload.bytes, 200);
+    assert_int_equal(read->payload.at[0], 2);
+    assert_int_equal(status_number(&world, replies, "malformed"), 0);
+    free_replies(replies);
+    world_stop(&world);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, scratch_create, scratch_destroy)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_greeting_is_answered_with_name_and_map),     CASE(what_was_put_is_read_back_and_survives_a_restart),
-        CASE(a_mixed_packet_is_answered_in_full),           CASE(the_status_counts_what_was_done),
-        CASE(another_version_is_told_which_one_is_spoken),  CASE(damaged_packets_are_survived_and_counted),
-        CASE(beyond_the_limit_puts_are_told_to_come_again), CASE(without_room_values_are_refused_and_deletes_are_not),
+        CASE(a_greeting_is_answered_with_name_and_map),
+        CASE(what_was_put_is_read_back_and_survives_a_restart),
+        CASE(a_mixed_packet_is_answered_in_full),
+        CASE(the_status_counts_what_was_done),
+        CASE(another_version_is_told_which_one_is_spoken),
+        CASE(damaged_packets_are_survived_and_counted),
+        CASE(beyond_the_limit_puts_are_told_to_come_again),
+        CASE(without_room_values_are_refused_and_deletes_are_not),
         CASE(what_was_accepted_is_finished_before_the_end),
+        CASE(an_unknown_kind_is_answered_unsupported_and_the_packet_goes_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
