@@ -31,10 +31,4 @@ void agent_status(struct agent *agent, struct task_status *status);
 /** End the threads, and free; NULL is allowed. */
 void agent_stop(struct agent *agent);
 
-/* Former names. */
-#define repair_figures task_status
-#define agent_repairs(agent) (agent)
-#define repairs_figures agent_status
-#define repairs_ask(agent, reads_fragments) agent_ask(agent, (reads_fragments) ? TASK_SCRUB : TASK_REPAIR)
-
 #endif

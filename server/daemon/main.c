@@ -12,6 +12,7 @@
 #include "server/daemon/heap.h"
 #include "server/daemon/relaunch.h"
 #include "server/daemon/service.h"
+#include "server/daemon/status.h"
 #include "server/daemon/warden.h"
 
 #include <errno.h>
@@ -472,8 +473,10 @@ static enum exit_code run_command_line(int argc, char **argv)
         return EXIT_CODE_USAGE;
     if (program.options.wants_version)
         printf("aregd %d.%d.%d\n", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
-    if (program.options.wants_description)
+    if (program.options.wants_description) {
         settings_describe(stdout);
+        status_describe(stdout);
+    }
     if (program.options.wants_version || program.options.wants_help || program.options.wants_description)
         return EXIT_CODE_OK;
     if (program.options.accepted && argc > 3) {

@@ -63,8 +63,7 @@ struct service {
 /** If the reply cannot be queued, it counts as lost, and the client retries. */
 static void add_reply(struct service *service, struct peer *to, const struct reply *reply)
 {
-    if (link_post_reply(peer_link_of(to), service->now_ns, reply) != AREG_OK)
-        service->figures.unsent_count++;
+    (void)!link_post_reply(peer_link_of(to), service->now_ns, reply);
 }
 
 /** Answer BUSY. Confirmations have no reply, and may be lost. */
@@ -115,46 +114,31 @@ static void complain(struct service *service, const char *what, enum areg_error 
 /** The status as a counted slice; empty without memory. A damaged host has no `txn`. */
 static struct slice print_status(struct service *service, struct store_txn *txn, bool shows_keys)
 {
-    struct store_stats store = {0};
-    struct work_figures queue;
-    struct writer_figures writer;
-    if (txn && store_stats_get(txn, &store) != AREG_OK)
-        complain(service, "cannot read the figures of the store", AREG_EIO);
-    work_queue_figures(service->jobs, &queue);
-    writer_figures(service->writer, &writer);
-    struct repair_figures repair;
-    if (service->agent)
-        repairs_figures(agent_repairs(service->agent), &repair);
-    if (!shows_keys)
-        repair.examples = (struct examples){0};
-    struct security_figures security;
-    if (service->gate) {
-        keeper_figures(service->keeper, &security.keeper);
-        gate_figures(service->gate, &security.gate);
-        refusals_figures(service->refusals, &security.refusals);
-    }
+    struct host *host = service->host;
     char fence_why[FENCE_WHY_BYTES];
-    if (service->host->warden)
-        warden_print_why(service->host->warden, fence_why);
     char heard[STATUS_BYTES_MAX / 2];
-    char transfers[STATUS_BYTES_MAX / 4];
-    const struct status_sources sources = {
-        .host = service->host,
-        .address = router_address(service->router),
-        .fence_why = service->host->warden ? fence_why : service->host->damage,
-        .heard = service->agent && agent_print_heard(service->agent, heard, sizeof heard) ? heard : NULL,
-        .transfers = txn && status_print_transfers(txn, transfers, sizeof transfers) ? transfers : NULL,
-        .store = txn ? &store : NULL,
-        .queue = &queue,
-        .writer = &writer,
-        .service = &service->figures,
-        .repair = &repair,
-        .net = router_counters(service->router),
-        .security = service->gate ? &security : NULL,
-    };
-    char text[STATUS_BYTES_MAX];
-    const size_t text_bytes = status_print(&sources, text, sizeof text);
-    return slice_copy(slice_borrow(text, text_bytes));
+    struct metrics sample = {.service = service->figures,
+                             .net = *router_counters(service->router),
+                             .address = router_address(service->router),
+                             .fence_why = host->warden ? fence_why : host->damage};
+    if (txn && store_stats_get(txn, &sample.store) != AREG_OK)
+        complain(service, "cannot read the figures of the store", AREG_EIO);
+    work_queue_figures(service->jobs, &sample.queue);
+    writer_figures(service->writer, &sample.writer);
+    if (host->warden)
+        warden_print_why(host->warden, fence_why);
+    if (service->agent) {
+        agent_status(service->agent, &sample.repair);
+        sample.heard = agent_print_heard(service->agent, heard, sizeof heard) ? heard : NULL;
+    }
+    if (!shows_keys)
+        sample.repair.examples = (struct examples){0};
+    if (service->gate) {
+        keeper_figures(service->keeper, &sample.keeper);
+        gate_figures(service->gate, &sample.gate);
+        refusals_figures(service->refusals, &sample.refusals);
+    }
+    return status_print(host, txn, &sample);
 }
 
 static enum areg_error answer_status(struct service *service, struct store_txn *txn, const struct request *request,
@@ -209,8 +193,8 @@ static void take_read(struct service *service, struct peer *from, const struct r
     const bool has_fragment = request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAGS;
     if (!has_fragment || (!peers_have_parked(service->peers) && peers_have_room(service->peers, from)))
         answer_read(service, from, request);
-    else if (!peers_park(service->peers, from, service->packet.header, request))
-        service->figures.unsent_count++;
+    else
+        (void)!peers_park(service->peers, from, service->packet.header, request); /* or else the client retries */
 }
 
 /** Whether this turn may go on: replies are sent at its end, and clients wait for them. */
@@ -304,7 +288,7 @@ static void take_settle(struct service *service, const struct sender *from, cons
 static void take_scrub(struct service *service, const struct sender *from, const struct request *request)
 {
     const struct reply reply = reply_for(request, REPLY_OK);
-    repairs_ask(agent_repairs(service->agent), request->scrub.reads_fragments);
+    agent_ask(service->agent, request->scrub.reads_fragments ? TASK_SCRUB : TASK_REPAIR);
     add_reply(service, from->peer, &reply);
 }
 

@@ -28,19 +28,4 @@ void service_reload(struct service *service, const struct credentials *credentia
 /** Any thread: log the status, soon. */
 void service_dump(struct service *service);
 
-/** What the network thread has counted. */
-struct service_figures {
-    uint64_t read_count;  /* requests answered from the snapshot */
-    uint64_t get_count;   /* of these, GET_DATA except WANT_TAG: one per read of a register */
-    uint64_t write_count; /* requests handed to the writer */
-    uint64_t busy_count;  /* requests that were answered BUSY */
-    uint64_t confirm_dropped_count;
-    uint64_t settle_count;
-    uint64_t unsupported_count;
-    uint64_t malformed_count;   /* packets that did not decode to their end */
-    uint64_t version_count;     /* packets of other protocol versions */
-    uint64_t unsent_count;      /* replies and requests that there was no room for */
-    uint64_t read_failed_count; /* requests without a reply: a damaged record, or no memory */
-};
-
 #endif

@@ -301,7 +301,9 @@ static const char *parse_string(const struct setting *row, const char *text, con
     *string = text;
     if (row->unit == SETTING_AS_SWITCH && strcmp(text, "true") != 0 && strcmp(text, "false") != 0)
         return "must be true or false";
-    if (row->unit == SETTING_AS_ADDRESS && cause_of(row->unit, text))
+    /* The listener also takes short forms like tcp://0:7600 and tcp://127.1:7600, and explains its own errors. */
+    const bool is_short = strchr(text, '.') == strrchr(text, '.') && address_is_valid(text);
+    if (row->unit == SETTING_AS_ADDRESS && !is_short && address_problem(text))
         return "must have the form tcp://HOST:PORT";
     if (row->unit == SETTING_AS_SEEDS && (!seeds_are_valid(text) || cause_of(row->unit, text)))
         return "must have the form tcp://HOST:PORT or tcp://HOST:PORT/KEY, separated by commas";

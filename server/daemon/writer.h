@@ -10,7 +10,7 @@
 #include "net/server/router.h"
 #include "server/daemon/agent.h"
 #include "server/daemon/host.h"
-#include "server/daemon/latency.h"
+#include "server/daemon/metrics.h"
 #include "server/daemon/work.h"
 
 struct writer;
@@ -31,19 +31,6 @@ bool writer_is_done(const struct writer *writer);
 /** Wait for the thread to finish, and free the writer. */
 void writer_join(struct writer *writer);
 
-struct writer_figures {
-    uint64_t batch_count;
-    uint64_t sweep_count; /* transactions without a message */
-    uint64_t message_count;
-    /*
-     * Requests that the writer answered FULL. Most writes are refused earlier, by get-tag, and send no value: those are
-     * counted in `full` of struct replica_counters.
-     */
-    uint64_t full_count;
-    uint64_t lost_count;    /* requests whose record does not decode */
-    uint64_t failed_count;  /* batches dropped for lack of memory */
-    struct latency commits; /* of batches */
-};
 void writer_figures(struct writer *writer, struct writer_figures *figures);
 
 #endif

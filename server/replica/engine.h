@@ -24,11 +24,12 @@ struct recovery_scan {
     uint64_t due_ns;
 };
 
+enum { REPLICA_COUNTER_COUNT = sizeof(struct replica_counters) / sizeof(uint64_t) };
+
 /* Counters for status. Those of the open transaction are added when it commits. */
 struct counters {
     struct replica_counters uncommitted;
-    atomic_uint_least64_t puts, put_bytes, puts_stale, confirms, trims, trims_forced, damaged, full, invalid;
-    atomic_uint_least64_t memberships, retired, registers_deleted, successors_refused, adoptions;
+    atomic_uint_least64_t committed[REPLICA_COUNTER_COUNT]; /* in the order of those fields */
 };
 
 struct replica {

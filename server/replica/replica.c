@@ -9,6 +9,11 @@
 #include "server/replica/engine.h"
 
 #include <stdlib.h>
+#include <string.h>
+
+/* The atomic twin of a field of struct replica_counters. */
+#define COMMITTED(replica, field)                                                                                      \
+    (&(replica)->counters->committed[offsetof(struct replica_counters, field) / sizeof(uint64_t)])
 
 static void count(atomic_uint_least64_t *counter, uint64_t more)
 {
@@ -18,26 +23,16 @@ static void count(atomic_uint_least64_t *counter, uint64_t more)
 
 static void count_committed(struct counters *counters)
 {
-    const struct replica_counters *more = &counters->uncommitted;
-    count(&counters->puts, more->puts);
-    count(&counters->put_bytes, more->put_bytes);
-    count(&counters->puts_stale, more->puts_stale);
-    count(&counters->confirms, more->confirms);
-    count(&counters->trims, more->trims);
-    count(&counters->trims_forced, more->trims_forced);
-    count(&counters->damaged, more->damaged);
-    count(&counters->full, more->full);
-    count(&counters->invalid, more->invalid);
-    count(&counters->registers_deleted, more->registers_deleted);
-    count(&counters->successors_refused, more->successors_refused);
-    count(&counters->adoptions, more->adoptions);
+    uint64_t more[REPLICA_COUNTER_COUNT];
+    memcpy(more, &counters->uncommitted, sizeof more);
+    for (unsigned i = 0; i < REPLICA_COUNTER_COUNT; i++)
+        count(&counters->committed[i], more[i]);
 }
 
 static void count_memberships(struct replica *replica)
 {
-    struct counters *counters = replica->counters;
-    atomic_store_explicit(&counters->memberships, replica->memberships.count, memory_order_relaxed);
-    atomic_store_explicit(&counters->retired, replica->memberships.retired_count, memory_order_relaxed);
+    atomic_store_explicit(COMMITTED(replica, memberships), replica->memberships.count, memory_order_relaxed);
+    atomic_store_explicit(COMMITTED(replica, retired), replica->memberships.retired_count, memory_order_relaxed);
 }
 
 /* ---------------------------------------------------------------- creation */
@@ -199,7 +194,7 @@ static enum areg_error answer_list_keys(const struct membership *membership, str
 static void count_damage(const struct replica *replica, const struct data_reply *reply)
 {
     for (unsigned i = 0; i < reply->entry_count; i++)
-        count(&replica->counters->damaged, (reply->entries[i].flags & ENTRY_DAMAGED) != 0);
+        count(COMMITTED(replica, damaged), (reply->entries[i].flags & ENTRY_DAMAGED) != 0);
 }
 
 enum areg_error replica_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
@@ -223,7 +218,7 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
     case MESSAGE_GET_TAG:
         reply->tag.is_full = !store_has_room(txn, request->get_tag.fragment_bytes);
         /* Count it here, since a put that finds too many hosts full sends no value. Deletes are always accepted. */
-        count(&replica->counters->full, reply->tag.is_full && request->get_tag.fragment_bytes > 0);
+        count(COMMITTED(replica, full), reply->tag.is_full && request->get_tag.fragment_bytes > 0);
         return membership->answer->get_tag(&seat, request->key, &reply->tag.newest);
     case MESSAGE_GET_DATA:
         error = membership->answer->get_data(&seat, request->key, &request->get_data, &reply->data, &reply->payload);
@@ -424,21 +419,8 @@ uint64_t replica_uncommitted_damage(const struct replica *replica)
 
 void replica_counters(const struct replica *replica, struct replica_counters *counters)
 {
-    const struct counters *from = replica->counters;
-    *counters = (struct replica_counters){
-        .puts = atomic_load_explicit(&from->puts, memory_order_relaxed),
-        .put_bytes = atomic_load_explicit(&from->put_bytes, memory_order_relaxed),
-        .puts_stale = atomic_load_explicit(&from->puts_stale, memory_order_relaxed),
-        .confirms = atomic_load_explicit(&from->confirms, memory_order_relaxed),
-        .trims = atomic_load_explicit(&from->trims, memory_order_relaxed),
-        .trims_forced = atomic_load_explicit(&from->trims_forced, memory_order_relaxed),
-        .damaged = atomic_load_explicit(&from->damaged, memory_order_relaxed),
-        .full = atomic_load_explicit(&from->full, memory_order_relaxed),
-        .invalid = atomic_load_explicit(&from->invalid, memory_order_relaxed),
-        .memberships = atomic_load_explicit(&from->memberships, memory_order_relaxed),
-        .retired = atomic_load_explicit(&from->retired, memory_order_relaxed),
-        .registers_deleted = atomic_load_explicit(&from->registers_deleted, memory_order_relaxed),
-        .successors_refused = atomic_load_explicit(&from->successors_refused, memory_order_relaxed),
-        .adoptions = atomic_load_explicit(&from->adoptions, memory_order_relaxed),
-    };
+    uint64_t values[REPLICA_COUNTER_COUNT];
+    for (unsigned i = 0; i < REPLICA_COUNTER_COUNT; i++)
+        values[i] = atomic_load_explicit(&replica->counters->committed[i], memory_order_relaxed);
+    memcpy(counters, values, sizeof values);
 }

@@ -117,12 +117,20 @@ class AregdTest(unittest.TestCase):
     def test_the_page_of_figures_lists_all_in_their_order(self):
         figures = []
         for name, value in self.status(self.start()).items():
-            is_group = isinstance(value, dict) and name not in ("transfers", "heard_ms")
+            is_group = isinstance(value, dict) and name not in ("settings", "transfers", "heard_ms")
             figures += [f"{name}.{inner}" for inner in value] if is_group else [name]
         with open(os.path.join(os.path.dirname(__file__), "../../docs/reference/status.md"), encoding="utf-8") as page:
             documented = re.findall(r"^\| `([\w.]+)` \|", page.read(), re.MULTILINE)
         # The other figures of security need a key; test_allow_list.py compares those.
         self.assertEqual([name for name in documented if not re.match(r"security\.(?!state)", name)], figures)
+
+    def test_every_path_that_other_programs_read_has_a_row(self):
+        rows = re.findall(r"^metric\t(\S+)", self.run_aregd("--describe").stdout, re.MULTILINE)
+        with open(os.path.join(os.path.dirname(__file__), "../../core/figures.h"), encoding="utf-8") as header:
+            paths = re.findall(r'^#define FIGURE_\w+ "(.*)"', header.read(), re.MULTILINE)
+        self.assertEqual(len(rows), len(set(rows)))
+        self.assertTrue(paths)
+        self.assertLessEqual(set(paths), set(rows))
 
     def test_help_shows_examples_and_version_the_version(self):
         result = self.run_aregd("--help")
@@ -208,7 +216,9 @@ class AregdTest(unittest.TestCase):
         process.send_signal(signal.SIGHUP)
         self.assertIn("log.level has changed", self.await_line(process, "next start"))
         self.assertIn("quota 7 MiB", self.await_line(process, "settings reloaded"))
-        self.assertEqual(self.status(process)["store"]["quota_bytes"], 7 << 20)
+        status = self.status(process)
+        self.assertEqual(status["store"]["quota_bytes"], 7 << 20)
+        self.assertEqual(status["settings"]["storage.quota"], 7 << 20)
         self.write("aregd.conf", "broken = ;")
         process.send_signal(signal.SIGHUP)
         self.assertIn("aregd.conf:1: syntax error", self.await_line(process, "settings are unchanged"))

@@ -10,3 +10,7 @@ add_test(NAME tidy.types COMMAND mypy --strict --cache-dir ${PROJECT_BINARY_DIR}
          ../tests/peers/summarize.py ../tests/tidy/client_types.py
          WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/python)
 set_tests_properties(tidy.python tidy.types PROPERTIES LABELS tidy TIMEOUT 120)
+# The generated pages agree with the tables and the help texts.
+add_test(NAME tidy.reference
+         COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/reference.py --check --bin $<TARGET_FILE_DIR:aregd>)
+set_tests_properties(tidy.reference PROPERTIES LABELS tidy TIMEOUT 60)

@@ -494,6 +494,7 @@ static void an_unknown_kind_is_answered_unsupported_and_the_packet_goes_on(void 
     assert_int_equal(read->payload.bytes, 200);
     assert_int_equal(read->payload.at[0], 2);
     assert_int_equal(status_number(&world, replies, "malformed"), 0);
+    assert_int_equal(status_number(&world, replies, "unsupported"), 2);
     free_replies(replies);
     world_stop(&world);
 }

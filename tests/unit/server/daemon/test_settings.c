@@ -327,6 +327,11 @@ static void a_path_may_begin_at_home_and_no_quota_needs_no_unit(void **state)
 
 static void an_impossible_address_is_refused_with_the_cause(void **state)
 {
+    struct settings settings;
+    char why[CONF_WHY_BYTES];
+    assert_int_equal(load_text(state, "id = s1; data = d; genesis = g; listen = \"tcp://127.1:1\";", &settings, why),
+                     AREG_OK);
+    settings_fini(&settings);
     assert_refused(state, "listen = \"tcp://h:70000\";", "not \"tcp://h:70000\": an address ends with a port");
     assert_refused(state, "listen = \"tcp://300.1.1.1:1\";", "not \"tcp://300.1.1.1:1\": ");
     assert_refused(state, "join = [ \"tcp://h:1\", \"tcp://300.1.1.1:1\" ];", "tcp://300.1.1.1:1\": ");

@@ -1,0 +1,224 @@
+/*
+ * The metrics of a host: one sample of their values, and the table that describes them. The table drives the host's
+ * status and the reference page.
+ *
+ * A new metric needs a field and a row here, and the code that sets the field. Never rename or remove a path.
+ */
+#ifndef SERVER_DAEMON_METRICS_H
+#define SERVER_DAEMON_METRICS_H
+
+#include "core/figures.h"
+#include "net/server/tcp_server.h"
+#include "server/daemon/keeper.h"
+#include "server/daemon/latency.h"
+#include "server/daemon/refusals.h"
+#include "server/tasks/tasks.h"
+
+/** What the network thread has counted. */
+struct service_figures {
+    uint64_t read_count, get_count, read_failed_count, write_count, settle_count;
+    uint64_t busy_count, confirm_dropped_count, malformed_count, version_count, unsupported_count;
+};
+
+/** What the writer thread has counted. */
+struct writer_figures {
+    uint64_t batch_count, sweep_count, message_count, full_count, lost_count, failed_count;
+    struct latency commits; /* of batches */
+};
+
+/** One sample. A text that is NULL is not reported, and a negative number is reported as null. */
+struct metrics {
+    /* The network thread gathers these from the parts of the host. */
+    struct store_stats store;
+    struct work_figures queue;
+    struct writer_figures writer;
+    struct service_figures service;
+    struct net_counters net;
+    struct task_status repair;
+    struct keeper_figures keeper;
+    struct gate_figures gate;
+    struct refusal_figures refusals;
+    const char *address, *fence_why, *heard;
+    /* status.c derives the rest. */
+    struct settings settings;
+    struct replica_counters replica;
+    bool can_decide, has_lost_data;
+    uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us, commit_max_us;
+    int64_t scrub_age_s;
+    double messages_per_batch;
+    const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
+    const char *security_state, *key, *cipher, *list_digest;
+    const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers;
+};
+
+enum metric_kind {
+    METRIC_COUNTER, /* starts at 0 with the host, and only grows */
+    METRIC_GAUGE,   /* the present value */
+    METRIC_TEXT,
+    METRIC_JSON, /* an object or an array, which the field holds as text */
+};
+
+enum metric_type { METRIC_U64, METRIC_I64, METRIC_UNSIGNED, METRIC_BOOL, METRIC_DOUBLE, METRIC_STRING };
+
+struct metric {
+    const char *path; /* "store.used_bytes" is in the object "store"; the rows of one object are consecutive */
+    enum metric_kind kind;
+    const char *unit; /* "bytes", "bytes/s", "s" or "us"; empty: none */
+    size_t offset;    /* of its field in struct metrics */
+    enum metric_type type;
+    const char *help;
+};
+
+// clang-format off
+#define ROW(path, kind, unit, field, help)                                                                             \
+    {path, kind, unit, offsetof(struct metrics, field),                                                                \
+     _Generic(((struct metrics *)0)->field, uint64_t: METRIC_U64, int64_t: METRIC_I64, unsigned: METRIC_UNSIGNED,      \
+              bool: METRIC_BOOL, double: METRIC_DOUBLE, const char *: METRIC_STRING), help}
+#define COUNTER(path, unit, field, help) ROW(path, METRIC_COUNTER, unit, field, help)
+#define GAUGE(path, unit, field, help) ROW(path, METRIC_GAUGE, unit, field, help)
+#define TEXT(path, field, help) ROW(path, METRIC_TEXT, "", field, help)
+#define JSON(path, field, help) ROW(path, METRIC_JSON, "", field, help)
+
+static const struct metric METRICS[] = {
+    GAUGE("v", "", format_version, "version of this format: 1"),
+    TEXT("host", host, "the host's id"),
+    TEXT("cluster", cluster, "the cluster's name"),
+    TEXT(FIGURE_GENESIS, genesis, "digest of the cluster file; the same on all hosts"),
+    TEXT("incarnation", incarnation, "random number, drawn when the data directory was created"),
+    TEXT("version", version, "release of `aregd`"),
+    GAUGE("protocol", "", protocol, "version of the protocol between programs"),
+    GAUGE(FIGURE_CAN_DECIDE, "", can_decide, "`true`: the host can serve decided pools; since 0.1.0"),
+    GAUGE(FIGURE_HISTORY_MAX, "", history_max,
+        "finalized configurations of each shard that the host keeps for `areg-reconfig history`; since 0.1.0"),
+    TEXT("address", address, "where the host listens"),
+    GAUGE(FIGURE_UPTIME_S, "s", uptime_s, "time since the host's start"),
+    TEXT(FIGURE_SYNC, sync, "`batch`: acknowledged writes are on the disk; `none`: a power failure may lose them"),
+    GAUGE(FIGURE_HAS_LOST_DATA, "", has_lost_data,
+        "`true`: the host is fenced, or started with an empty directory though the other hosts know it with data"),
+    TEXT(FIGURE_FENCE, fence_state, "`none`: the host serves; `waiting`: it has started, and waits for other members; "
+        "`went_back` or `damaged`: it is fenced"),
+    TEXT(FIGURE_FENCE_WHY, fence_why, "the cause, as a sentence; empty in the state `none`"),
+    GAUGE(FIGURE_REGISTER_COUNT, "", store.register_count, "stored registers; a deleted one stays, without a value"),
+    GAUGE("store.entry_count", "", store.entry_count, "entries of all registers, one for each tag"),
+    GAUGE(FIGURE_FRAGMENT_BYTES, "bytes", store.fragment_bytes, "size of all fragments"),
+    GAUGE(FIGURE_USED_BYTES, "bytes", store.used_bytes,
+        "space in use in the store's files; this counts against the quota"),
+    GAUGE(FIGURE_FILE_BYTES, "bytes", store.file_bytes, "size of the files, including space that will be reused"),
+    GAUGE(FIGURE_QUOTA_BYTES, "bytes", store.quota_bytes, "`storage.quota`; 0: none"),
+    GAUGE(FIGURE_DISK_FREE_BYTES, "bytes", store.disk_free_bytes,
+        "how much the files may still grow: free space of the disk, or less if file sizes are limited"),
+    GAUGE(FIGURE_FREE_BYTES, "bytes", store.free_bytes,
+        "how much the host may still store, within the quota, the reserve and the limit on file sizes"),
+    TEXT(FIGURE_LIMITED_BY, limited_by, "what bounds the free space: `disk`, `quota` or `file_size`"),
+    GAUGE(FIGURE_IS_FULL, "", store.is_full, "whether values are refused for lack of space"),
+    COUNTER(FIGURE_PUTS, "", replica.puts,
+        "acknowledged writes and deletes, including those by reads that complete a write, and by transfers"),
+    COUNTER(FIGURE_PUT_BYTES, "bytes", replica.put_bytes, "size of the fragments of these writes"),
+    COUNTER("replica.puts_stale", "", replica.puts_stale,
+        "writes with nothing to store: the host had this value, or a newer one"),
+    COUNTER("replica.confirms", "", replica.confirms, "notices that a value is complete, so that older ones can go"),
+    COUNTER("replica.trims", "", replica.trims, "older values dropped"),
+    COUNTER("replica.trims_forced", "", replica.trims_forced, "values dropped early: a register had too many"),
+    COUNTER(FIGURE_DAMAGED, "", replica.damaged, "fragments found with a wrong checksum, each time that they are read"),
+    COUNTER("replica.full", "", replica.full, "replies \"no room\" to writes. A write asks for space before it sends "
+        "its value, and again while it waits; refused writes that sent their value anyway count, too"),
+    COUNTER("replica.invalid", "", replica.invalid, "invalid requests, which were refused"),
+    GAUGE(FIGURE_MEMBERSHIPS, "", replica.memberships, "configurations that the host is a member of"),
+    GAUGE("replica.retired", "", replica.retired, "retired configurations whose data is being deleted"),
+    COUNTER("replica.registers_deleted", "", replica.registers_deleted, "registers deleted with them"),
+    COUNTER("replica.successors_refused", "", replica.successors_refused,
+        "second successors of one configuration; always 0, unless a program is faulty"),
+    COUNTER("replica.adoptions", "", replica.adoptions,
+        "fragments reused from the previous configuration, without the network"),
+    GAUGE("writer.queued_messages", "", queue.message_count, "requests that wait for the writer"),
+    GAUGE("writer.queued_bytes", "bytes", queue.bytes, "size of the requests that wait for the writer"),
+    COUNTER("writer.batches", "", writer.batch_count, "transactions with requests in them"),
+    COUNTER("writer.sweeps", "", writer.sweep_count,
+        "transactions without requests: they note what is complete, and delete what is no longer needed"),
+    COUNTER("writer.messages", "", writer.message_count, "requests handled in batches"),
+    GAUGE("writer.messages_per_batch", "", messages_per_batch, "mean number of requests in a batch"),
+    GAUGE(FIGURE_COMMIT_P50_US, "us", commit_p50_us, "median time of a commit"),
+    GAUGE(FIGURE_COMMIT_P99_US, "us", commit_p99_us, "99th percentile of the time of a commit"),
+    GAUGE("writer.commit_max_us", "us", commit_max_us, "the longest commit"),
+    COUNTER("writer.full", "", writer.full_count, "requests that reached the writer and were refused for lack of "
+        "space. This may stay 0 on a full host, since writes ask before: watch `replica.full`"),
+    COUNTER("writer.lost", "", writer.lost_count, "requests without an answer: their register's record is damaged"),
+    COUNTER("writer.failed_batches", "", writer.failed_count, "batches dropped for lack of memory; clients retry"),
+    COUNTER("service.reads", "", service.read_count, "requests answered without the writer"),
+    COUNTER(FIGURE_GETS, "", service.get_count, "reads of registers; part of `service.reads`"),
+    COUNTER("service.reads_failed", "", service.read_failed_count, "unanswered reads: a damaged record, or no memory"),
+    COUNTER("service.writes", "", service.write_count, "requests handed to the writer"),
+    COUNTER("service.settles", "", service.settle_count, "requests to take a helping step for a reader or a writer"),
+    COUNTER("service.busy", "", service.busy_count,
+        "requests refused because too many were waiting, or the allow-list was not confirmed yet; clients retry"),
+    COUNTER("service.confirms_dropped", "", service.confirm_dropped_count,
+        "notices (`replica.confirms`) dropped for the reasons of `service.busy`, without harm"),
+    COUNTER("service.malformed", "", service.malformed_count, "malformed packets"),
+    COUNTER("service.other_versions", "", service.version_count, "packets of other versions of the protocol"),
+    COUNTER("service.unsupported", "", service.unsupported_count, "requests of a later release's kind; since 0.2.0"),
+    COUNTER("net.packets_in", "", net.packets_received, "packets received"),
+    COUNTER("net.packets_out", "", net.packets_sent, "packets sent"),
+    COUNTER("net.packets_unsent", "", net.packets_unsent, "packets dropped: the other end was gone or too slow"),
+    COUNTER("net.bytes_in", "bytes", net.bytes_received, "data received"),
+    COUNTER("net.bytes_out", "bytes", net.bytes_sent, "data sent"),
+    GAUGE(FIGURE_SCRUB_IS_RUNNING, "", repair.scrub.figures.is_running, "whether a scrub is reading the fragments"),
+    GAUGE(FIGURE_SCRUB_CHECKS_INDEX, "", repair.scrub.checks_index,
+        "whether a scrub is at its last step, the check of the store's index"),
+    GAUGE(FIGURE_SCRUB_REGISTERS, "", repair.scrub.figures.register_count,
+        "registers that the running scrub has read, or else the last one; also after a restart"),
+    GAUGE(FIGURE_SCRUB_BYTES, "bytes", repair.scrub.figures.bytes, "size of the fragments that this scrub has read"),
+    GAUGE(FIGURE_SCRUB_DAMAGED, "", repair.scrub.figures.damaged_count, "damaged fragments and records among them"),
+    GAUGE(FIGURE_SCRUB_AGE_S, "s", scrub_age_s, "time since the last whole scrub ended; `null`: there was none"),
+    GAUGE(FIGURE_SCRUB_EVERY_S, "s", settings.scrub.every_s, "`scrub.every`; 0: never"),
+    GAUGE("scrub.bytes_per_s", "bytes/s", settings.scrub.bytes_per_s, "`scrub.rate`"),
+    GAUGE(FIGURE_REPAIR_IS_RUNNING, "", repair.is_asked,
+        "whether the survey after a scrub, or one that an admin has asked for, is under way with its repairs"),
+    COUNTER(FIGURE_REPAIR_COMPARED, "", repair.counters.compared_count,
+        "registers that surveys have compared with the other members"),
+    COUNTER(FIGURE_REPAIR_FRAGMENTS, "", repair.counters.fragment_count, "fragments rebuilt"),
+    COUNTER("repair.bytes", "bytes", repair.counters.fragment_bytes, "size of the rebuilt fragments"),
+    JSON(FIGURE_REPAIR_SHARDS, repair_shards, "for each shard in which the host lacks something: `is_catching_up`, "
+        "`missing_s`, and the numbers of `missing`, `damaged`, `lost` and `bad_records`; `*` sums up the shards "
+        "after the first 16"),
+    JSON(FIGURE_REPAIR_KEYS, repair_keys, "up to 8 of the registers in the worst state, each with `shard`, `key` or "
+        "`key_base64`, and `state`; empty for the roles `read` and `write`"),
+    TEXT(FIGURE_SECURITY_STATE, security_state, "`off`: the host has no key; `open`: it has one, and also serves "
+        "connections without a key; `closed`: only listed keys get in"),
+    TEXT(FIGURE_SECURITY_KEY, key, "the host's public key"),
+    TEXT("security.cipher", cipher, "the library that encrypts packets: `ipsec-mb` or `openssl`"),
+    GAUGE(FIGURE_SECURITY_IS_CONFIRMED, "", keeper.is_confirmed,
+        "`true`: other hosts have confirmed the allow-list since the start. Until then, the host serves no clients"),
+    TEXT(FIGURE_SECURITY_LIST, list_digest, "digest of the allow-list; the same on all hosts once a change has spread"),
+    GAUGE(FIGURE_SEALED_CONNECTIONS, "", gate.sealed_count, "connections with a key"),
+    GAUGE(FIGURE_OPEN_CONNECTIONS, "", gate.open_count, "connections without a key"),
+    GAUGE("security.handshakes", "", gate.handshake_count, "connections whose handshake is not finished"),
+    COUNTER("security.refused_unlisted", "", refusals.counts[REFUSAL_UNLISTED],
+        "connections refused because their key is not in the allow-list"),
+    COUNTER("security.refused_removed", "", refusals.counts[REFUSAL_REMOVED],
+        "connections refused or closed because their key was removed"),
+    COUNTER("security.refused_open", "", refusals.counts[REFUSAL_OPEN],
+        "connections without a key, refused or closed because the cluster is closed"),
+    COUNTER("security.refused_handshakes", "", refusals.counts[REFUSAL_HANDSHAKE],
+        "handshakes that were malformed, forged or replayed"),
+    COUNTER("security.forged_packets", "", refusals.counts[REFUSAL_FORGED],
+        "sealed packets that were changed, invented or replayed; each closes its connection"),
+    COUNTER("security.denied_requests", "", refusals.denied_count,
+        "requests outside the role or the prefixes of their key"),
+    JSON(FIGURE_OPEN_CALLERS, open_callers, "up to 64 addresses that connect without a key, each with its `address`, "
+        "its present `connections`, and `idle_s`, the seconds since its last connection ended"),
+    JSON("settings", numbers, "the value in force of each setting that is a number, by its name, in bytes, seconds or "
+        "bytes a second; since 0.2.0"),
+    JSON(FIGURE_TRANSFERS, transfers, "for each unfinished transfer of this host, by `SHARD/cINDEX`: `moving`, "
+        "`paused`, or `stuck` if registers cannot be moved"),
+    JSON(FIGURE_HEARD_MS, heard, "for each host that this one reaches, by `ID@ADDRESS`: milliseconds since its last "
+        "reply to a greeting. Hosts greet each other every 2 s"),
+};
+// clang-format on
+
+#undef ROW
+#undef COUNTER
+#undef GAUGE
+#undef TEXT
+#undef JSON
+
+#endif
