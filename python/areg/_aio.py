@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 from . import _library as c
 from ._aio_coordination import AsyncCoordination
 from ._calls import Call, Data
-from ._client import READERS, Client, Handle, KeyFiles
+from ._client import Client, Handle, KeyFiles, outcome_of
 from ._errors import Busy, Canceled, Error, InvalidArgument, NotFound
 from ._waiting import Background, Backoff, Deadline, Undo
 
@@ -118,12 +118,7 @@ class AsyncClient(AsyncCoordination):
             return default
 
     async def put(
-        self,
-        key: str | bytes,
-        data: bytes | bytearray | memoryview,
-        *,
-        base: c.Tag | None = None,
-        timeout: float | None = None,
+        self, key: str | bytes, data: Data, *, base: c.Tag | None = None, timeout: float | None = None
     ) -> c.Tag:
         """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
         tag: c.Tag = await self._do(c.PUT, key, data, base, timeout)
@@ -243,9 +238,7 @@ class AsyncClient(AsyncCoordination):
             op, future = self._under_way.pop(result.id)
             self._make_room()
             try:
-                if result.error:
-                    raise c.error_of(result.error, result.detail, result.tag)
-                outcome = READERS[op](result)
+                outcome = outcome_of(op, result)
             except Error as error:
                 if not future.done():
                     future.set_exception(error)

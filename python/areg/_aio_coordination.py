@@ -11,12 +11,14 @@ import abc
 import contextlib
 import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from ctypes import byref, c_int64, c_uint64, c_void_p, pointer
 from typing import Any, TypeVar
 
 from . import _calls as calls
 from . import _library as c
-from ._calls import Call, Data, JobCounts, Page, Record, Tail
-from ._errors import Busy, NotFound, Stale, Unavailable
+from ._calls import Call, Data, JobCounts, Page, Record, Tail, Taken
+from ._calls import allow_missing, command, integer, lease_options, op_options
+from ._errors import Busy, InvalidArgument, NotFound, Stale, Unavailable
 from ._waiting import Backoff, Deadline, Undo
 
 T = TypeVar("T")
@@ -79,15 +81,23 @@ class AsyncCoordination(abc.ABC):
 
     async def increment(self, key: str | bytes, delta: int = 1, *, timeout: float | None = None) -> int:
         """Add to a counter, which begins at 0, and return the sum. A delta of 0 only reads."""
-        return await self._run(calls.increment(key, delta, timeout))
+        total = c_int64()
+        arguments = key, integer("delta", delta, -(2**63), 2**63 - 1), op_options(timeout), byref(total)
+        call = Call(c.lib.areg_increment, *arguments, result=lambda: total.value, takes_turns=delta != 0)
+        return await self._run(call)
 
     async def fenced_get(self, key: str | bytes, *, token: int | None, timeout: float | None = None) -> bytes | None:
         """Read a fenced register, which refuses smaller tokens from now on. token=None only reads."""
-        return await self._run(calls.fenced_get(key, token, timeout))
+        value = c_void_p()
+        arguments = key, 0 if token is None else integer("a token", token, 1), op_options(timeout), byref(value)
+        return await self._run(
+            Call(c.lib.areg_fenced_get, *arguments, result=lambda: c.take_value(value.value), recover=allow_missing)
+        )
 
     async def fenced_put(self, key: str | bytes, data: Data, *, token: int, timeout: float | None = None) -> None:
         """Write a fenced register. Raises Stale if a larger token has read or written it."""
-        await self._run(calls.fenced_put(key, data, token, timeout))
+        content, token = c.data_bytes(data), integer("a token", token, 1)
+        await self._run(command(c.lib.areg_fenced_put, key, token, content, len(content), op_options(timeout)))
 
     def lock(
         self, key: str | bytes, *, lease: float = 10, wait: float = math.inf, timeout: float | None = None
@@ -137,8 +147,8 @@ class AsyncLock:
 
     async def renew(self) -> None:
         """Begin a new lease. Raises Stale if another client has acquired the lock."""
-        call = calls.renew_lease(c.lib.areg_lock_renew, self._key, self.token, self._lease, self._timeout)
-        await self._client._run(call)
+        options = lease_options(self._timeout, self._lease)
+        await self._client._run(command(c.lib.areg_lock_renew, self._key, self.token, options))
 
     async def release(self) -> None:
         """Raises Stale like renew(). After any other error, the lock is free when its lease ends."""
@@ -156,8 +166,10 @@ class AsyncLock:
 
     async def _wait_for_token(self) -> int:
         wait, backoff = self._client._split_wait(self._wait)
+        token = c_uint64()
         while True:
-            call = calls.acquire(self._key, self._lease, wait, self._timeout)
+            options = lease_options(self._timeout, self._lease, wait)
+            call = Call(c.lib.areg_lock_acquire, self._key, options, byref(token), result=lambda: token.value)
             try:
                 return await self._client._run(call, self._releasing)
             except Busy:
@@ -166,7 +178,7 @@ class AsyncLock:
             await self._client._sleep(backoff.pause())
 
     def _releasing(self, token: int) -> Call[None]:
-        return calls.end_lease(c.lib.areg_lock_release, self._key, token, self._timeout)
+        return command(c.lib.areg_lock_release, self._key, token, op_options(self._timeout))
 
 
 class AsyncQueue:
@@ -177,23 +189,36 @@ class AsyncQueue:
 
     async def push(self, data: Data) -> int:
         """Add a job, and return its id."""
-        return await self._client._run(calls.push(self._key, data, self._timeout))
+        content, job_id = c.data_bytes(data), c_uint64()
+        arguments = self._key, content, len(content), op_options(self._timeout), byref(job_id)
+        call = Call(c.lib.areg_queue_push, *arguments, result=lambda: job_id.value, takes_turns=True)
+        return await self._client._run(call)
 
     async def take(self, *, wait: float = 0) -> AsyncJob | None:
         """The first job without a running lease; None if there is none after `wait` seconds."""
         wait, backoff = self._client._split_wait(wait)
+        job = c.CJob()
+
+        def result() -> Taken | None:
+            return Taken(job.id, job.token, job.attempt, c.take_value(job.value))
+
         while True:
-            taken = await self._client._run(calls.take(self._key, self._lease, wait, self._timeout), self._releasing)
+            options = lease_options(self._timeout, self._lease, wait)
+            call = Call(c.lib.areg_queue_take, self._key, options, byref(job), result=result, recover=allow_missing)
+            taken = await self._client._run(call, self._releasing)
             if taken or not backoff.left():
                 return AsyncJob(self, taken) if taken else None
             await self._client._sleep(backoff.pause())
 
     async def counts(self) -> JobCounts:
         """How many jobs are waiting, and how many are taken."""
-        return await self._client._run(calls.count(self._key, self._timeout))
+        waiting, taken = c_uint64(), c_uint64()
+        arguments = self._key, op_options(self._timeout), byref(waiting), byref(taken)
+        await self._client._run(command(c.lib.areg_queue_count, *arguments))
+        return JobCounts(waiting.value, taken.value)
 
-    def _releasing(self, job: calls.Taken | AsyncJob) -> Call[None]:
-        return calls.end_lease(c.lib.areg_queue_release, self._key, job.token, self._timeout)
+    def _releasing(self, job: Taken | AsyncJob) -> Call[None]:
+        return command(c.lib.areg_queue_release, self._key, job.token, op_options(self._timeout))
 
 
 class AsyncJob:
@@ -211,12 +236,13 @@ class AsyncJob:
     async def renew(self) -> None:
         """Begin a new lease."""
         queue = self._queue
-        call = calls.renew_lease(c.lib.areg_queue_renew, queue._key, self.token, queue._lease, queue._timeout)
-        await queue._client._run(call)
+        options = lease_options(queue._timeout, queue._lease)
+        await queue._client._run(command(c.lib.areg_queue_renew, queue._key, self.token, options))
 
     async def finish(self) -> None:
         """Remove the job from the queue."""
-        await self._end(calls.end_lease(c.lib.areg_queue_finish, self._queue._key, self.token, self._queue._timeout))
+        queue = self._queue
+        await self._end(command(c.lib.areg_queue_finish, queue._key, self.token, op_options(queue._timeout)))
 
     async def release(self) -> None:
         """End the lease, and move the job to the back of the queue."""
@@ -255,14 +281,22 @@ class AsyncLog:
         self, records: Iterable[Record | Data], *, after: int | None = None, after_tag: int | None = None
     ) -> int:
         """Append 1 to 256 records at consecutive positions, all or none, and return the last position."""
-        return await self._client._run(calls.append(self._name, records, after, after_tag, self._timeout))
+        options = c.CAppendOptions(c.milliseconds(self._timeout), None, calls.tag_filter(after_tag))
+        if after is not None:
+            options.after = pointer(c_uint64(integer("a position", after)))
+        elif after_tag is not None:
+            raise InvalidArgument("after_tag needs after")
+        batch, position = [calls.c_record(record) for record in records], c_uint64()
+        arguments = self._name, (c.CRecord * len(batch))(*batch), len(batch), options, byref(position)
+        call = Call(c.lib.areg_log_append, *arguments, result=lambda: position.value, takes_turns=True)
+        return await self._client._run(call)
 
     async def read(
         self, start: int | None = None, *, tag: int | None = None, backward: bool = False
     ) -> AsyncIterator[Record]:
         """The records from the position `start` on. Reading forward raises Stale if the next record was trimmed."""
-        page = None
-        while page := await self._read_page(page, start, tag, backward):
+        cursor = Cursor(self, start, tag, backward)
+        while page := await cursor.read():
             for record in page.records:
                 yield record
 
@@ -271,54 +305,79 @@ class AsyncLog:
         Like read(), then each new record, without end. After a first successful read, it retries through outages.
         Raises Stale if the tail goes back, because the log was deleted.
         """
-        follower, page = self._follower(start, tag), None
-        while page := await self._follow_page(page, follower):
+        cursor = Cursor(self, start, tag, backward=False)
+        while page := await cursor.follow():
             for record in page.records:
                 yield record
 
     async def tail(self) -> Tail:
         """The last position that was appended, and the last one that was trimmed."""
-        return await self._client._run(calls.tail(self._name, self._timeout))
+        last, trimmed = c_uint64(), c_uint64()
+        arguments = self._name, op_options(self._timeout), byref(last), byref(trimmed)
+        await self._client._run(command(c.lib.areg_log_tail, *arguments))
+        return Tail(last.value, trimmed.value)
 
     async def trim(self, before: int) -> None:
         """Remove the records below this position. Raises InvalidArgument if it is above the last position plus 1."""
         last, _ = await self.tail()
-        await self._client._run(calls.trim(self._name, before, last, self._timeout))
+        if integer("a position", before) > last + 1:  # One digit too many must not empty the log.
+            raise InvalidArgument(
+                f"the log ends at position {last}; nothing was removed. To remove all records, use trim({last + 1})"
+            )
+        await self._client._run(command(c.lib.areg_log_trim, self._name, before, op_options(self._timeout)))
 
     def __aiter__(self) -> AsyncIterator[Record]:
         return self.read()
 
-    async def _read_page(self, before: Page | None, start: int | None, tag: int | None, backward: bool) -> Page | None:
-        """The page that follows `before`, or the first one; None at the end."""
-        if before and before.error:
-            raise before.error
-        if before and not before.has_more:
-            return None
-        read = calls.previous_page if backward else calls.next_page
-        page = await self._client._run(read(self._name, before.resume if before else start, tag, self._timeout))
-        return page
 
-    def _follower(self, start: int | None, tag: int | None) -> calls.Follower:
-        return calls.Follower(self._name, start, tag, self._timeout)
+class Cursor:
+    """The progress of one iterator over a log. It has no generator, which an event loop would take charge of."""
 
-    async def _follow_page(self, before: Page | None, follower: calls.Follower) -> Page:
+    def __init__(self, log: AsyncLog, start: int | None, tag: int | None, backward: bool) -> None:
+        self._log, self._client, self._start, self._tag = log, log._client, start, tag
+        self._page_call = calls.previous_page if backward else calls.next_page
+        self._page: Page | None = None  # the latest
+        self._reached = 0  # the highest position that the log has had
+
+    async def read(self) -> Page | None:
+        """The next page; None at the end."""
+        if self._page and self._page.error:
+            raise self._page.error
+        return await self._fetch() if not self._page or self._page.has_more else None
+
+    async def follow(self) -> Page:
         """After the first page, poll the tag of the log's register, so that an idle log transfers no values."""
-        if not before:
-            return await self._client._run(follower.next_page())
-        follower.pass_page(before)
+        if not self._page:
+            return await self._fetch()
+        if self._page.error and not isinstance(self._page.error, Unavailable):
+            raise self._page.error
         backoff = Backoff(math.inf)
         seen = None
         while True:
             with contextlib.suppress(Unavailable):
                 head = c.Size(0, c.Tag(0, 0))
                 with contextlib.suppress(NotFound):
-                    head = await self._client._do(c.STAT, self._name, b"", None, self._timeout)
+                    head = await self._client._do(c.STAT, self._log._name, b"", None, self._log._timeout)
                 if head != seen:
-                    page = await self._client._run(follower.next_page())
+                    page = await self._fetch()
                     if page.records:
                         return page
-                    follower.pass_page(page)
-                    last, _ = await self.tail()
-                    follower.check_tail(last)
+                    await self._check_tail()
                     seen = head
             await self._client._sleep(backoff.pause())
+
+    async def _fetch(self) -> Page:
+        page = await self._client._run(self._page_call(self._log._name, self._start, self._tag, self._log._timeout))
+        self._page, self._start = page, page.resume
+        if page.records:
+            self._reached = max(self._reached, page.records[-1].position)
+        return page
+
+    async def _check_tail(self) -> None:
+        last, _ = await self._log.tail()
+        if last < self._reached:
+            raise Stale(
+                f"the log was deleted after position {self._reached}; "
+                "to read a new log of this name, follow it from its beginning"
+            )
+        self._reached = last

@@ -1,6 +1,6 @@
 """
-The library's blocking calls for coordination and logs. Each function here checks its arguments and returns a Call,
-which Client and AsyncClient run in their own ways. No code of the application runs inside the library.
+The library's blocking calls for coordination and logs, as objects that Client and AsyncClient run in their own ways,
+and the checks of their arguments. No code of the application runs inside the library.
 """
 
 from __future__ import annotations
@@ -10,12 +10,12 @@ import ctypes
 import enum
 import math
 import operator
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from ctypes import byref, c_uint64, c_void_p
 from typing import Any, Final, Generic, NamedTuple, TypeVar, Union
 
 from . import _library as c
-from ._errors import Error, InvalidArgument, LeaseError, NotFound, Stale, Unavailable
+from ._errors import Error, InvalidArgument, LeaseError, NotFound
 
 T = TypeVar("T")
 Data = Union[bytes, bytearray, memoryview]
@@ -114,30 +114,31 @@ class Call(Generic[T]):
         raise error
 
 
-def _integer(what: str, number: int, low: int = 0, high: int = 2**64 - 1) -> int:
+def command(function: Any, key: str | bytes, *arguments: Any) -> Call[None]:
+    """A call without a result."""
+    return Call(function, key, *arguments, result=lambda: None)
+
+
+def integer(what: str, number: int, low: int = 0, high: int = 2**64 - 1) -> int:
     """ctypes would silently cut a number that does not fit."""
     if not low <= operator.index(number) <= high:
         raise InvalidArgument(f"{what} must be between {low} and {high}, not {number}")
     return number
 
 
-def _filter(tag: int | None) -> int:
-    return 0 if tag is None else _integer("a tag", tag, 1)
+def tag_filter(tag: int | None) -> int:
+    return 0 if tag is None else integer("a tag", tag, 1)
 
 
-def _options(timeout: float | None) -> c.COpOptions:
+def op_options(timeout: float | None) -> c.COpOptions:
     return c.COpOptions(c.milliseconds(timeout), None)
 
 
-def _lease_options(timeout: float | None, lease: float, wait: float = 0) -> c.CLeaseOptions:
+def lease_options(timeout: float | None, lease: float, wait: float = 0) -> c.CLeaseOptions:
     return c.CLeaseOptions(c.milliseconds(timeout), c.lease_milliseconds(lease), c.wait_milliseconds(wait))
 
 
-def _nothing() -> None:
-    return None
-
-
-def _allow_missing(error: Error) -> None:
+def allow_missing(error: Error) -> None:
     if not isinstance(error, NotFound):
         raise error
 
@@ -154,7 +155,7 @@ def read_decided(key: str | bytes, timeout: float | None) -> Call[tuple[bytes | 
             return c.WRITE  # without a value, which gives AREG_ENOMEM
         return c.LEAVE
 
-    arguments = _options(timeout), c.UPDATE_FN(note), None, byref(tag)
+    arguments = op_options(timeout), c.UPDATE_FN(note), None, byref(tag)
     return Call(c.lib.areg_update, key, *arguments, result=lambda: (found[-1], c.tag_of(tag)))
 
 
@@ -167,26 +168,6 @@ def checked_change(wanted: object) -> bytes | Change:
     return bytes(wanted)
 
 
-def increment(key: str | bytes, delta: int, timeout: float | None) -> Call[int]:
-    total = ctypes.c_int64()
-    arguments = _integer("delta", delta, -(2**63), 2**63 - 1), _options(timeout), byref(total)
-    return Call(c.lib.areg_increment, key, *arguments, result=lambda: total.value, takes_turns=delta != 0)
-
-
-def acquire(key: str | bytes, lease: float, wait: float, timeout: float | None) -> Call[int]:
-    token = c_uint64()
-    options = _lease_options(timeout, lease, wait)
-    return Call(c.lib.areg_lock_acquire, key, options, byref(token), result=lambda: token.value)
-
-
-def renew_lease(function: Any, key: str | bytes, token: int, lease: float, timeout: float | None) -> Call[None]:
-    return Call(function, key, token, _lease_options(timeout, lease), result=_nothing)
-
-
-def end_lease(function: Any, key: str | bytes, token: int, timeout: float | None) -> Call[None]:
-    return Call(function, key, token, _options(timeout), result=_nothing)
-
-
 @contextlib.contextmanager
 def leaving_block(raised: type[BaseException] | None, action: str) -> Iterator[None]:
     """For ending a lease after a `with` block. A NoEffect error would invite the caller to run the block again."""
@@ -197,60 +178,11 @@ def leaving_block(raised: type[BaseException] | None, action: str) -> Iterator[N
             raise LeaseError(f"the block has run, and its effects stay, but {action} failed ({error})") from error
 
 
-def fenced_get(key: str | bytes, token: int | None, timeout: float | None) -> Call[bytes | None]:
-    value = c_void_p()
-    arguments = 0 if token is None else _integer("a token", token, 1), _options(timeout), byref(value)
-    return Call(
-        c.lib.areg_fenced_get, key, *arguments, result=lambda: c.take_value(value.value), recover=_allow_missing
-    )
-
-
-def fenced_put(key: str | bytes, data: Data, token: int, timeout: float | None) -> Call[None]:
-    content = c.data_bytes(data)
-    token = _integer("a token", token, 1)
-    return Call(c.lib.areg_fenced_put, key, token, content, len(content), _options(timeout), result=_nothing)
-
-
-def push(key: str | bytes, data: Data, timeout: float | None) -> Call[int]:
-    content, job_id = c.data_bytes(data), c_uint64()
-    arguments = content, len(content), _options(timeout), byref(job_id)
-    return Call(c.lib.areg_queue_push, key, *arguments, result=lambda: job_id.value, takes_turns=True)
-
-
-def take(key: str | bytes, lease: float, wait: float, timeout: float | None) -> Call[Taken | None]:
-    job = c.CJob()
-
-    def result() -> Taken:
-        return Taken(job.id, job.token, job.attempt, c.take_value(job.value))
-
-    options = _lease_options(timeout, lease, wait)
-    return Call(c.lib.areg_queue_take, key, options, byref(job), result=result, recover=_allow_missing)
-
-
-def count(key: str | bytes, timeout: float | None) -> Call[JobCounts]:
-    waiting, taken = c_uint64(), c_uint64()
-    arguments = _options(timeout), byref(waiting), byref(taken)
-    return Call(c.lib.areg_queue_count, key, *arguments, result=lambda: JobCounts(waiting.value, taken.value))
-
-
-def _c_record(record: Record | Data) -> c.CRecord:
+def c_record(record: Record | Data) -> c.CRecord:
     data = c.data_bytes(record.data if isinstance(record, Record) else record)
-    tags = [_integer("a tag", tag, 1) for tag in record.tags] if isinstance(record, Record) else []
+    tags = [integer("a tag", tag, 1) for tag in record.tags] if isinstance(record, Record) else []
     copy = (ctypes.c_char * len(data)).from_buffer_copy(data)
     return c.CRecord(0, (c_uint64 * len(tags))(*tags), len(tags), copy, len(data))
-
-
-def append(
-    log: str | bytes, records: Iterable[Record | Data], after: int | None, after_tag: int | None, timeout: float | None
-) -> Call[int]:
-    options = c.CAppendOptions(c.milliseconds(timeout), None, _filter(after_tag))
-    if after is not None:
-        options.after = ctypes.pointer(c_uint64(_integer("a position", after)))
-    elif after_tag is not None:
-        raise InvalidArgument("after_tag needs after")
-    batch, position = [_c_record(record) for record in records], c_uint64()
-    arguments = (c.CRecord * len(batch))(*batch), len(batch), options, byref(position)
-    return Call(c.lib.areg_log_append, log, *arguments, result=lambda: position.value, takes_turns=True)
 
 
 class _Collector:
@@ -284,8 +216,8 @@ class _Collector:
 
 def next_page(log: str | bytes, start: int | None, tag: int | None, timeout: float | None) -> Call[Page]:
     found, resume = _Collector(), c_uint64()
-    options = c.CReadOptions(c.milliseconds(timeout), c.NO_WAIT, _filter(tag))
-    arguments = _integer("a position", start or 0), options, c.RECORD_FN(found.note), None, byref(resume)
+    options = c.CReadOptions(c.milliseconds(timeout), c.NO_WAIT, tag_filter(tag))
+    arguments = integer("a position", start or 0), options, c.RECORD_FN(found.note), None, byref(resume)
 
     def page(error: Error | None = None) -> Page:
         return found.page(resume.value, error)
@@ -295,50 +227,10 @@ def next_page(log: str | bytes, start: int | None, tag: int | None, timeout: flo
 
 def previous_page(log: str | bytes, start: int | None, tag: int | None, timeout: float | None) -> Call[Page]:
     found = _Collector()
-    options = c.CReadOptions(c.milliseconds(timeout), c.NO_WAIT, _filter(tag))
-    start = LOG_END if start is None else _integer("a position", start)
+    options = c.CReadOptions(c.milliseconds(timeout), c.NO_WAIT, tag_filter(tag))
+    start = LOG_END if start is None else integer("a position", start)
 
     def page(error: Error | None = None) -> Page:
         return found.page(found.records[-1].position - 1 if found.records else 0, error)
 
     return Call(c.lib.areg_log_prev, log, start, options, c.RECORD_FN(found.note), None, result=page, recover=page)
-
-
-class Follower:
-    """The progress of follow()."""
-
-    def __init__(self, log: str | bytes, start: int | None, tag: int | None, timeout: float | None) -> None:
-        self._log, self._start, self._tag, self._timeout = log, start, tag, timeout
-        self._reached = 0  # the highest position that the log has had
-
-    def next_page(self) -> Call[Page]:
-        return next_page(self._log, self._start, self._tag, self._timeout)
-
-    def pass_page(self, page: Page) -> None:
-        if page.error and not isinstance(page.error, Unavailable):
-            raise page.error
-        self._start = page.resume
-        if page.records:
-            self._reached = max(self._reached, page.records[-1].position)
-
-    def check_tail(self, last: int) -> None:
-        if last < self._reached:
-            raise Stale(
-                f"the log was deleted after position {self._reached}; "
-                "to read a new log of this name, follow it from its beginning"
-            )
-        self._reached = last
-
-
-def tail(log: str | bytes, timeout: float | None) -> Call[Tail]:
-    last, trimmed = c_uint64(), c_uint64()
-    arguments = _options(timeout), byref(last), byref(trimmed)
-    return Call(c.lib.areg_log_tail, log, *arguments, result=lambda: Tail(last.value, trimmed.value))
-
-
-def trim(log: str | bytes, before: int, last: int, timeout: float | None) -> Call[None]:
-    if _integer("a position", before) > last + 1:  # One digit too many must not empty the log.
-        raise InvalidArgument(
-            f"the log ends at position {last}; nothing was removed. To remove all records, use trim({last + 1})"
-        )
-    return Call(c.lib.areg_log_trim, log, before, _options(timeout), result=_nothing)

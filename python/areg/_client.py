@@ -20,22 +20,14 @@ from ._waiting import Background, Undo
 T = TypeVar("T")
 
 
-def _read_value(result: c.CResult) -> c.Value:
-    return c.Value(c.take_bytes(result), c.tag_of(result.tag))
-
-
-def _read_size(result: c.CResult) -> c.Size:
-    return c.Size(result.value_bytes, c.tag_of(result.tag))
-
-
-def _read_tag(result: c.CResult) -> c.Tag:
-    return c.tag_of(result.tag)
-
-
-# For each kind of operation, the function that converts its result to Python.
-READERS: dict[int, Callable[[c.CResult], Any]] = {
-    c.GET: _read_value, c.STAT: _read_size, c.PUT: _read_tag, c.DEL: _read_tag,
-}  # fmt: skip
+def outcome_of(op: int, result: c.CResult) -> Any:
+    """Return or raise what an operation has ended with."""
+    if result.error:
+        raise c.error_of(result.error, result.detail, result.tag)
+    tag = c.tag_of(result.tag)
+    if op == c.GET:
+        return c.Value(c.take_bytes(result), tag)
+    return c.Size(result.value_bytes, tag) if op == c.STAT else tag
 
 
 class KeyFiles(NamedTuple):
@@ -147,13 +139,10 @@ class Pending(Generic[T]):
 
     def _end(self, result: c.CResult) -> None:
         self._has_ended = True
-        if result.error:
-            self._error = c.error_of(result.error, result.detail, result.tag)
-            return
         try:
-            self._value = READERS[self._op](result)
+            self._value = outcome_of(self._op, result)
         except Error as error:
-            self._error = error
+            self._error = error.with_traceback(None)  # which would refer to this object
 
     def done(self) -> bool:
         """Whether the operation has ended; does not block."""
@@ -256,14 +245,7 @@ class Client(Coordination):
         """The value and its tag."""
         return self._wait(self.begin_read(key, timeout=timeout))
 
-    def put(
-        self,
-        key: str | bytes,
-        data: bytes | bytearray | memoryview,
-        *,
-        base: c.Tag | None = None,
-        timeout: float | None = None,
-    ) -> c.Tag:
+    def put(self, key: str | bytes, data: Data, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
         """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
         return self._wait(self.begin_put(key, data, base=base, timeout=timeout))
 
@@ -294,12 +276,7 @@ class Client(Coordination):
         return self._begin(c.GET, key, b"", None, timeout)
 
     def begin_put(
-        self,
-        key: str | bytes,
-        data: bytes | bytearray | memoryview,
-        *,
-        base: c.Tag | None = None,
-        timeout: float | None = None,
+        self, key: str | bytes, data: Data, *, base: c.Tag | None = None, timeout: float | None = None
     ) -> Pending[c.Tag]:
         return self._begin(c.PUT, key, data, base, timeout)
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import _calls as calls
 from . import _library as c
-from ._aio_coordination import AsyncCoordination, AsyncJob, AsyncLock, AsyncLog, AsyncQueue
+from ._aio_coordination import AsyncCoordination, AsyncJob, AsyncLock, AsyncLog, AsyncQueue, Cursor
 from ._calls import Call, Data, Record
 from ._waiting import Backoff, Deadline, Undo
 
@@ -190,14 +190,14 @@ class Log:
 
     @_documented_as(AsyncLog.read)
     def read(self, start: int | None = None, *, tag: int | None = None, backward: bool = False) -> Iterator[Record]:
-        page = None
-        while page := _finish(self._twin._read_page(page, start, tag, backward)):
+        cursor = Cursor(self._twin, start, tag, backward)
+        while page := _finish(cursor.read()):
             yield from page.records
 
     @_documented_as(AsyncLog.follow)
     def follow(self, start: int | None = None, *, tag: int | None = None) -> Iterator[Record]:
-        follower, page = self._twin._follower(start, tag), None
-        while page := _finish(self._twin._follow_page(page, follower)):
+        cursor = Cursor(self._twin, start, tag, backward=False)
+        while page := _finish(cursor.follow()):
             yield from page.records
 
     def __iter__(self) -> Iterator[Record]:
