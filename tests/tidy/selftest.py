@@ -197,8 +197,19 @@ def judge_changed():
         return is_right and reported("HEAD~1") == (1, ["README.md", "new.md", "second.md"])
 
 
+def judge_other_llvm(tidy):
+    """Whether only the findings that do not depend on LLVM's version count with another version."""
+    tidy.is_reference = lambda tool: False
+    planted = source("core/a.c", "#define TWICE(a) a * 2\nint  f(void)\n{\n    int *a = 0;\n    return *a;\n}\n")
+    return [(found.rule, found.line) for found in judge(tidy, planted, rules={"format", "lint"})] == [("lint", 2)]
+
+
 def run(tidy):
     failed = 0
+    if not judge_other_llvm(tidy):
+        failed += 1
+        print("the verdict depends on the version of LLVM")
+    tidy.is_reference = lambda tool: True  # All versions agree about what is planted.
     found = judge(tidy, {}, ("int areg_it(void); int areg_it(void) { return 0; }", ""))
     if found:
         failed += 1

@@ -68,6 +68,7 @@ GLOBALS = {
 }
 
 LINT_EXEMPT = "tests/tidy/lint_exempt.txt"
+LLVM_VERSION = 14  # that of Debian 12, with which every change is checked
 
 FILE_LINES_MAX = 800
 FUNCTION_LINES_MAX = 90
@@ -389,6 +390,12 @@ def rule_cmake(tree):
             yield path, 1, f"{lists} does not name it"
 
 
+def is_reference(tool):
+    """Versions of LLVM lay out some code differently, and analyze other paths. Only one of them can be obeyed."""
+    printed = subprocess.run([tool, "--version"], capture_output=True, text=True, check=True).stdout
+    return f"version {LLVM_VERSION}." in printed
+
+
 def rule_format(tree):
     files = tree.files(C_NAMES)
     if not files:
@@ -398,8 +405,11 @@ def rule_format(tree):
         return
     result = subprocess.run(["clang-format", "--style=file", "--dry-run", *files], cwd=tree.root, capture_output=True,
                             text=True, check=False)
-    for path in dict.fromkeys(re.findall(r"^(\S+?):\d+:\d+: warning:", result.stderr, re.MULTILINE)):
-        yield path, 0, "not as clang-format lays it out: run scripts/format.sh"
+    paths = dict.fromkeys(re.findall(r"^(\S+?):\d+:\d+: warning:", result.stderr, re.MULTILINE))
+    if is_reference("clang-format"):
+        yield from ((path, 0, "not as clang-format lays it out: run scripts/format.sh") for path in paths)
+    elif paths:
+        tree.notices.append(f"this clang-format is not version {LLVM_VERSION}, and would change {' '.join(paths)}")
 
 
 # ---------------------------------------------------------------- headers
@@ -465,7 +475,12 @@ def rule_lint(tree):
         for path, result in zip(paths, pool.map(lint, paths)):
             findings = re.findall(r"^(.+?):(\d+):\d+: (?:error|warning): (.*)", result.stdout, re.MULTILINE)
             for file, line, message in findings:
-                yield (path, int(line), message) if file.endswith(path) else (path, 0, f"{file}:{line}: {message}")
+                if "[clang-analyzer-" in message and not is_reference("clang-tidy"):
+                    tree.notices.append(f"{file}:{line}: {message}")
+                elif file.endswith(path):
+                    yield path, int(line), message
+                else:
+                    yield path, 0, f"{file}:{line}: {message}"
             if result.returncode != 0 and not findings:
                 yield path, 0, f"clang-tidy failed: {result.stdout}{result.stderr}"
 
