@@ -8,6 +8,7 @@ runs' experiment.cfg. Without this list, default plots are drawn.
 from __future__ import annotations
 
 import argparse
+import contextlib
 import importlib.util
 import io
 import json
@@ -45,6 +46,21 @@ def find_matplotlib() -> int:
                 "apt-get install python3-matplotlib, or pip install matplotlib")  # fmt: skip
 
 
+def write_file(path: pathlib.Path, data: bytes) -> None:
+    """Write a file completely or not at all; a device is written directly. An OSError names the file."""
+    is_device = path.exists() and not path.is_file()
+    partial = path if is_device else path.with_name(f"{path.name}.partial")
+    try:
+        partial.write_bytes(data)
+        if not is_device:
+            partial.replace(path)
+    except OSError as error:
+        if not is_device and partial.is_file():
+            partial.unlink()
+        error.filename = path
+        raise
+
+
 def write_plots(directory: pathlib.Path, plots: list[Drawn]) -> int:
     """Replace the plot files in `directory`. Plots that could not be drawn are reported; the others are written."""
     code = 0
@@ -54,7 +70,7 @@ def write_plots(directory: pathlib.Path, plots: list[Drawn]) -> int:
             path.unlink()
     for number, drawn in enumerate(plots, 1):
         for extension, data in drawn.files.items():
-            (directory / f"{number:02}-{drawn.kind}.{extension}").write_bytes(data)
+            write_file(directory / f"{number:02}-{drawn.kind}.{extension}", data)
         if drawn.problem:
             code = fail(INVALID, f"{directory.parent}: plot {number} ({drawn.kind}): {drawn.problem}")
     return code
@@ -88,12 +104,8 @@ def draw_runs(has_plots: bool, page: str, directories: list[str]) -> int:
         runs.append(run)
         plots.append(drawn)
     if page:
-        is_new_or_file = not os.path.exists(page) or os.path.isfile(page)
-        partial = pathlib.Path(f"{page}.partial" if is_new_or_file else page)  # renamed when complete
         try:
-            partial.write_text(make_page(runs, plots), encoding="utf-8", errors="replace")
-            if is_new_or_file:
-                partial.replace(page)
+            write_file(pathlib.Path(page), make_page(runs, plots).encode("utf-8", "replace"))
         except OSError as error:
             return fail(FAILED, f"{page}: {error.strerror}")
     return code
@@ -118,10 +130,7 @@ def fail_data(error: Exception) -> int:
     return fail(INVALID, str(error))
 
 
-def main(arguments: list[str]) -> int:
-    for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(encoding="utf-8", errors="surrogateescape")
+def run_command(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="areg_lab", description="Draw and compare runs of areg-lab experiments.")
     commands = parser.add_subparsers(dest="command", required=True)
     drawing = commands.add_parser("draw", help="figures and reports; stdin: a JSON list of the plots of each run")
@@ -131,13 +140,25 @@ def main(arguments: list[str]) -> int:
     comparing = commands.add_parser("compare", help="show what is worse in the second of two runs")
     for name in ("metrics", "tolerance", "form", "before", "after"):
         comparing.add_argument(name)
-    given = parser.parse_args(arguments)
     try:
-        if given.command == "draw":
-            code = draw_runs(given.plots, given.page, given.runs)
-        else:
-            code = compare_runs(given.metrics, float(given.tolerance), given.form, given.before, given.after)
-        sys.stdout.flush()
+        given = parser.parse_args(arguments)
+    except SystemExit as end:  # after the help, or an error
+        return INVALID if end.code else 0
+    if given.command == "draw":
+        return draw_runs(given.plots, given.page, given.runs)
+    return compare_runs(given.metrics, float(given.tolerance), given.form, given.before, given.after)
+
+
+def main(arguments: list[str]) -> int:
+    """Output is collected and written at the end, because print() and argparse both hide some failures to write."""
+    if isinstance(sys.stderr, io.TextIOWrapper):
+        sys.stderr.reconfigure(encoding="utf-8", errors="surrogateescape")
+    try:
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            code = run_command(arguments)
+        if output.getvalue():
+            with open(1, "w", encoding="utf-8", errors="surrogateescape", closefd=False) as stdout:
+                stdout.write(output.getvalue())
     except (OSError, DataError) as error:
         code = fail_data(error)
     except KeyboardInterrupt:

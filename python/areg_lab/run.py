@@ -43,7 +43,7 @@ def read_text(path: pathlib.Path) -> str:
         data = file.read(FILE_BYTES_MAX + 1)
     if len(data) > FILE_BYTES_MAX:
         raise DataError(f"{path}: larger than {FILE_BYTES_MAX >> 20} MiB")
-    return clean(data.decode("utf-8", "replace"))
+    return clean(data.decode("utf-8-sig", "replace"))
 
 
 def clean(text: str) -> str:
@@ -51,7 +51,7 @@ def clean(text: str) -> str:
 
 
 class Table:
-    """Rows by column names. A last line without a newline was still being written, and is left out."""
+    """Rows by column names, without empty ones. A last line without a newline is incomplete, and is left out."""
 
     def __init__(self, path: pathlib.Path | None = None) -> None:
         self.columns: list[str] = []
@@ -61,12 +61,12 @@ class Table:
         text = read_text(path)
         reader = csv.reader(io.StringIO(text, newline=""))
         try:
-            lines = [(reader.line_num, cells) for cells in reader]
+            lines = [(reader.line_num, cells) for cells in reader if any(cell.strip() for cell in cells)]
         except csv.Error as error:
             raise DataError(f"{path}:{reader.line_num}: {error}") from None
-        if lines and (not text.endswith("\n") or text.count('"') % 2):
+        if lines and (not text.rstrip(" \t").endswith(("\n", "\r")) or text.count('"') % 2):
             lines.pop()
-        if not lines or not lines[0][1]:
+        if not lines:
             raise DataError(f"{path}:1: there is no line of column names")
         self.columns = lines[0][1]
         if "" in self.columns or len(set(self.columns)) < len(self.columns):
