@@ -70,7 +70,7 @@ class Upgrades:
             if cluster.is_secure:
                 name = f"client{len(list(cluster.dir.glob('*.secret')))}"
                 key = harness.keygen(cluster.dir, name)
-                harness.must(cluster.reconfig("allow", "add", name, key, "--role", "read"))
+                harness.must(cluster.with_programs(bin_dir).reconfig("allow", "add", name, key, "--role", "read"))
             cluster.start_hosts(host)
             if cluster.is_secure:
                 self.await_one_allow_list(cluster)
