@@ -2,8 +2,6 @@
 
 #include "server/replica/note.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 struct queued_effect {
@@ -34,16 +32,6 @@ bool task_emit(struct task *task, const struct task_effect *effect)
 bool task_note(struct task *task, const struct request *note)
 {
     return task_emit(task, &(struct task_effect){.kind = TASK_EFFECT_NOTE, .note = *note});
-}
-
-void task_log(struct task *task, const char *format, ...)
-{
-    struct task_effect effect = {.kind = TASK_EFFECT_LOG};
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(effect.text, sizeof effect.text, format, arguments);
-    va_end(arguments);
-    task_emit(task, &effect);
 }
 
 const struct task_effect *task_next_effect(const struct task *task)

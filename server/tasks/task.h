@@ -145,8 +145,6 @@ static inline void task_wake_at(struct task *task, uint64_t wake_ns)
 bool task_emit(struct task *task, const struct task_effect *effect);
 /** The same for a note. The writer may still drop it, for example if the disk is full. */
 bool task_note(struct task *task, const struct request *note);
-/** The same for an error in the log. */
-void task_log(struct task *task, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /** For the runner: the oldest effect, lent until task_drop_effect(); NULL: none. */
 const struct task_effect *task_next_effect(const struct task *task);

@@ -9,6 +9,7 @@
 #include "server/tasks/config_poll.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -320,12 +321,14 @@ static void repeat_page(struct task *task, struct job *job, uint64_t now_ns)
     if (stuck->count != job->progress.stuck_count &&
         note_progress(task, job, now_ns, (struct transferred){.stuck_count = stuck->count})) {
         job->progress.stuck_count = stuck->count;
-        task_log(task,
+        struct task_effect line = {.kind = TASK_EFFECT_LOG};
+        snprintf(line.text, sizeof line.text,
                  "%" PRIu32 " register%s of shard %" PRIu32
                  " cannot be moved; the first is \"%s\": %s%s%s. The transfer keeps trying; to let it end, write "
                  "such registers anew or delete them",
                  stuck->count, stuck->count == 1 ? "" : "s", job->target.shard, stuck->key, error_name(stuck->error),
                  stuck->detail[0] ? ", " : "", stuck->detail);
+        task_emit(task, &line);
     }
     job->again_ns = now_ns + (TASK_RETRY_NS << u64_min(job->failure_count++, RETRY_DOUBLINGS_MAX));
     begin_page(job);
