@@ -16,7 +16,7 @@ enum load_stage {
 };
 
 struct load {
-    struct load_shared shared;
+    struct load_shared shared; /* first, so that it leads the clients' threads to their load */
     struct load_client *clients;
     pthread_t *threads;
     unsigned client_count; /* initialised */
@@ -27,12 +27,6 @@ struct load {
     unsigned filled_count;
     unsigned ended_count;
     int stage_over_fd;
-};
-
-/* A client's number, for its thread. */
-struct load_thread_arg {
-    struct load *load;
-    unsigned index;
 };
 
 const char *load_kind_name(enum load_kind kind)
@@ -55,10 +49,8 @@ static void tell_stage_is_over(struct load *load)
 
 static void *run_thread(void *arg)
 {
-    const struct load_thread_arg self = *(struct load_thread_arg *)arg;
-    free(arg);
-    struct load *load = self.load;
-    struct load_client *client = &load->clients[self.index];
+    struct load_client *client = arg;
+    struct load *load = (struct load *)client->shared;
     if (load->shared.options.fills_first)
         load_client_fill(client);
     if (load->shared.options.history && load->shared.options.is_updating)
@@ -82,11 +74,7 @@ static void *run_thread(void *arg)
 static enum areg_error start_threads(struct load *load, char why[LOAD_WHY_BYTES])
 {
     for (unsigned i = 0; i < load->client_count; i++) {
-        struct load_thread_arg *arg = malloc(sizeof *arg);
-        if (arg)
-            *arg = (struct load_thread_arg){.load = load, .index = i};
-        if (!arg || pthread_create(&load->threads[i], NULL, run_thread, arg) != 0) {
-            free(arg);
+        if (pthread_create(&load->threads[i], NULL, run_thread, &load->clients[i]) != 0) {
             snprintf(why, LOAD_WHY_BYTES, "cannot start thread %u of %u", i + 1, load->client_count);
             return AREG_ENOMEM;
         }

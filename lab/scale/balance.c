@@ -113,22 +113,18 @@ static void tell_quantity(const struct scale_options *options, const double *sum
         scale_check_most(result, "busy-slots-balanced", max, mean + 4, "most slots that serve reads on one host");
 }
 
-enum areg_error study_balance(const struct scale_options *options, struct scale_result *result)
+enum areg_error study_balance(const struct scale_options *options, struct field *field, struct scale_result *result)
 {
-    struct field field;
     double *sums = calloc((size_t)options->host_count * QUANTITY_COUNT, sizeof *sums);
-    enum areg_error error = field_init(&field, options);
-    if (!sums || (!error && !add_partners(&field, sums)))
-        error = AREG_ENOMEM;
-    if (!error) {
-        add_at_rest(&field, options, sums);
-        add_load(&field, options, sums);
+    const bool has_memory = sums && add_partners(field, sums);
+    if (has_memory) {
+        add_at_rest(field, options, sums);
+        add_load(field, options, sums);
         for (unsigned i = 0; i < QUANTITY_COUNT; i++)
             tell_quantity(options, sums, (enum quantity)i, result);
     }
-    field_fini(&field);
     free(sums);
-    return error;
+    return has_memory ? AREG_OK : AREG_ENOMEM;
 }
 
 /* ---------------------------------------------------------------- movement */
@@ -194,33 +190,29 @@ static struct movement compare(const struct field *field, const struct scale_opt
     return movement;
 }
 
-enum areg_error study_movement(const struct scale_options *options, struct scale_result *result)
+enum areg_error study_movement(const struct scale_options *options, struct field *field, struct scale_result *result)
 {
-    struct field field;
-    enum areg_error error = field_init(&field, options);
-    if (!error)
-        error = field_change(&field, options);
-    if (!error) {
-        const struct movement movement = compare(&field, options);
-        const double value_bytes = (double)options->value_bytes;
-        struct scale_table *table = &result->points;
-        study_row(options, result);
-        scale_cell_text(table, "change", options->change);
-        scale_cell_count(table, "slots", field_slot_count(&field));
-        scale_cell_count(table, "slots_moved", movement.slots);
-        scale_cell_count(table, "slots_lost", movement.slots_out);
-        scale_cell_count(table, "slots_least", movement.least_slots);
-        scale_cell_number(table, "moved_over_least", (double)movement.slots / (double)movement.least_slots);
-        scale_cell_count(table, "shards_changed", movement.shards);
-        scale_cell_number(table, "stored_bytes", movement.all_values * value_bytes * options->code.n / options->code.k);
-        scale_cell_number(table, "network_bytes", movement.values * value_bytes);
-        scale_cell_number(table, "network_least_bytes", movement.copied_values * value_bytes);
-        scale_cell_number(table, "network_over_least",
-                          movement.copied_values > 0 ? movement.values / movement.copied_values : 1);
-        if (study_is_settled(options))
-            scale_check_most(result, "movement-least", (double)movement.slots, (double)movement.least_slots * 1.05,
-                             "moved slots; the limit is 5 % above the minimum for a fair placement");
-    }
-    field_fini(&field);
-    return error;
+    const enum areg_error error = field_change(field, options);
+    if (error)
+        return error;
+    const struct movement movement = compare(field, options);
+    const double value_bytes = (double)options->value_bytes;
+    struct scale_table *table = &result->points;
+    study_row(options, result);
+    scale_cell_text(table, "change", options->change);
+    scale_cell_count(table, "slots", field_slot_count(field));
+    scale_cell_count(table, "slots_moved", movement.slots);
+    scale_cell_count(table, "slots_lost", movement.slots_out);
+    scale_cell_count(table, "slots_least", movement.least_slots);
+    scale_cell_number(table, "moved_over_least", (double)movement.slots / (double)movement.least_slots);
+    scale_cell_count(table, "shards_changed", movement.shards);
+    scale_cell_number(table, "stored_bytes", movement.all_values * value_bytes * options->code.n / options->code.k);
+    scale_cell_number(table, "network_bytes", movement.values * value_bytes);
+    scale_cell_number(table, "network_least_bytes", movement.copied_values * value_bytes);
+    scale_cell_number(table, "network_over_least",
+                      movement.copied_values > 0 ? movement.values / movement.copied_values : 1);
+    if (study_is_settled(options))
+        scale_check_most(result, "movement-least", (double)movement.slots, (double)movement.least_slots * 1.05,
+                         "moved slots; the limit is 5 % above the minimum for a fair placement");
+    return AREG_OK;
 }

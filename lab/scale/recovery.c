@@ -15,7 +15,6 @@
 
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum {
     PORTION_COUNT = 250,    /* for each worker; enough to make the last portion negligible */
@@ -132,11 +131,11 @@ static void happen(struct recovery *recovery, struct timer event)
 }
 
 /* The workers of one shard, each for an equal part of its registers. */
-static void add_workers(struct recovery *recovery, const struct field *field, const uint16_t *before, uint32_t shard)
+static void add_workers(struct recovery *recovery, const struct field *field, uint32_t shard)
 {
     const unsigned n = field->rules.member_count;
     const uint16_t *now = field_members(field, shard);
-    const uint16_t *then = &before[(size_t)shard * n];
+    const uint16_t *then = &field->before[(size_t)shard * n];
     struct shard_worker made = {.shard = shard};
     uint16_t comers[MEMBER_COUNT_MAX];
     unsigned comer_count = 0;
@@ -209,43 +208,32 @@ static void tell(const struct recovery *recovery, const struct field *field, str
                      "full_s; the limit is 25 % above the busiest host's transfer time, plus 1 s");
 }
 
-enum areg_error study_recovery(const struct scale_options *options, struct scale_result *result)
+enum areg_error study_recovery(const struct scale_options *options, struct field *field, struct scale_result *result)
 {
-    struct field field;
-    struct recovery recovery = {.options = options};
-    uint16_t *before = NULL;
-    enum areg_error error = field_init(&field, options);
-    if (!error) {
-        const size_t slot_count = field_slot_count(&field);
-        before = malloc(slot_count * sizeof *before);
-        recovery.gates = calloc(PLACEMENT_HOST_COUNT_MAX, sizeof *recovery.gates);
-        recovery.workers = calloc(slot_count, sizeof *recovery.workers);
-        recovery.open_workers = calloc(options->shard_count, sizeof *recovery.open_workers);
-        recovery.whole_ns = calloc(options->shard_count, sizeof *recovery.whole_ns);
-        if (!before || !recovery.gates || !recovery.workers || !recovery.open_workers || !recovery.whole_ns)
-            error = AREG_ENOMEM;
-    }
-    if (!error) {
-        memcpy(before, field.members, field_slot_count(&field) * sizeof *before);
-        error = field_change(&field, options);
-    }
+    struct recovery recovery = {
+        .options = options,
+        .gates = calloc(PLACEMENT_HOST_COUNT_MAX, sizeof *recovery.gates),
+        .workers = calloc(field_slot_count(field), sizeof *recovery.workers),
+        .open_workers = calloc(options->shard_count, sizeof *recovery.open_workers),
+        .whole_ns = calloc(options->shard_count, sizeof *recovery.whole_ns),
+    };
+    const bool has_memory = recovery.gates && recovery.workers && recovery.open_workers && recovery.whole_ns;
+    const enum areg_error error = has_memory ? field_change(field, options) : AREG_ENOMEM;
     if (!error) {
         for (uint32_t shard = 0; shard < options->shard_count; shard++)
-            add_workers(&recovery, &field, before, shard);
+            add_workers(&recovery, field, shard);
         for (uint32_t i = 0; i < recovery.worker_count; i++)
             for (unsigned j = 0; j < PORTIONS_UNDER_WAY; j++)
                 begin_portion(&recovery, i);
         for (struct timer event; timer_heap_pop(&recovery.events, &event);)
             happen(&recovery, event);
         CHECK(recovery.whole_count == recovery.shard_count - recovery.lost_count);
-        tell(&recovery, &field, result);
+        tell(&recovery, field, result);
     }
     timer_heap_fini(&recovery.events);
-    free(before);
     free(recovery.gates);
     free(recovery.workers);
     free(recovery.open_workers);
     free(recovery.whole_ns);
-    field_fini(&field);
     return error;
 }

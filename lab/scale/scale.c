@@ -115,7 +115,7 @@ enum areg_error scale_validate(const struct scale_options *options, char why[WHY
 
 /* A study and the shape of its table, in the order of study_names. Column names end with their unit. */
 struct scale_study {
-    enum areg_error (*run)(const struct scale_options *, struct scale_result *);
+    study_fn *run;
     unsigned row_count; /* 0: see study_simulator_rows() */
     const char *columns[SCALE_COLUMN_MAX + 1];
 };
@@ -223,7 +223,12 @@ enum areg_error scale_run(const struct scale_options *options, struct scale_resu
     memset(result, 0, sizeof *result);
     result->points.columns = scale_columns(options);
     result->limits.columns = study_limit_columns;
-    const enum areg_error error = study_of(options)->run(options, result);
+    study_fn *run = study_of(options)->run;
+    struct field field = {0};
+    enum areg_error error = run == study_simulator ? AREG_OK : field_init(&field, options);
+    if (!error)
+        error = run(options, &field, result);
+    field_fini(&field);
     CHECK(error || result->points.row_count == scale_row_count(options));
     return error;
 }

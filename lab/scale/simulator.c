@@ -246,8 +246,9 @@ unsigned study_simulator_rows(const struct scale_options *options)
     return 5 + spare_count(options);
 }
 
-enum areg_error study_simulator(const struct scale_options *options, struct scale_result *result)
+enum areg_error study_simulator(const struct scale_options *options, struct field *field, struct scale_result *result)
 {
+    (void)field;
     static const char *const loads[] = {"idle", "loaded"};
     for (unsigned i = 0; i < 2; i++) {
         struct sample sample = small_sample(options, loads[i]);

@@ -52,33 +52,28 @@ static double little_error(const struct scale_options *options, const struct tra
     return expected > 0 ? fabs(report->in_flight_mean / expected - 1) : 0;
 }
 
-enum areg_error study_slow_hosts(const struct scale_options *options, struct scale_result *result)
+enum areg_error study_slow_hosts(const struct scale_options *options, struct field *field, struct scale_result *result)
 {
-    struct field field;
     struct traffic_report *reports = calloc(2, sizeof *reports);
-    enum areg_error error = field_init(&field, options);
     if (!reports)
-        error = AREG_ENOMEM;
-    for (unsigned hedges = 0; !error && hedges <= 1; hedges++) {
-        traffic_run(&(struct traffic_options){.scale = options, .hedges = hedges == 1}, &field, &reports[hedges]);
+        return AREG_ENOMEM;
+    for (unsigned hedges = 0; hedges <= 1; hedges++) {
+        traffic_run(&(struct traffic_options){.scale = options, .hedges = hedges == 1}, field, &reports[hedges]);
         for (unsigned kind = 0; kind < TRAFFIC_KIND_COUNT; kind++)
             tell_kind(options, &reports[hedges], (enum traffic_kind)kind, hedges == 1, result);
     }
-    if (!error) {
-        const struct traffic_tally *without = &reports[0].kinds[TRAFFIC_READ];
-        const struct traffic_tally *with = &reports[1].kinds[TRAFFIC_READ];
-        const double most = us_of(without, 99000) * 1.1;
-        scale_check_most(result, "hedging-harmless", us_of(with, 99000), most,
-                         "p99_us of reads; the limit is 10 % above that without hedging");
-        scale_check_most(result, "hedging-cheap", (double)with->hedge_count,
-                         (double)with->op_count * (options->slow_per_mille / 1000.0 * options->code.k * 1.5 + 0.005),
-                         "hedged fetches; the limit is 1.5 times the fetches from slow hosts, plus 0.5 % of reads");
-        scale_check_most(result, "nothing-refused", (double)(reports[0].refused_count + reports[1].refused_count), 0,
-                         "operations that found hosts overloaded");
-        scale_check_most(result, "little", little_error(options, &reports[1]), 0.1,
-                         "relative difference between operations in flight and rate times latency");
-    }
-    field_fini(&field);
+    const struct traffic_tally *without = &reports[0].kinds[TRAFFIC_READ];
+    const struct traffic_tally *with = &reports[1].kinds[TRAFFIC_READ];
+    const double most = us_of(without, 99000) * 1.1;
+    scale_check_most(result, "hedging-harmless", us_of(with, 99000), most,
+                     "p99_us of reads; the limit is 10 % above that without hedging");
+    scale_check_most(result, "hedging-cheap", (double)with->hedge_count,
+                     (double)with->op_count * (options->slow_per_mille / 1000.0 * options->code.k * 1.5 + 0.005),
+                     "hedged fetches; the limit is 1.5 times the fetches from slow hosts, plus 0.5 % of reads");
+    scale_check_most(result, "nothing-refused", (double)(reports[0].refused_count + reports[1].refused_count), 0,
+                     "operations that found hosts overloaded");
+    scale_check_most(result, "little", little_error(options, &reports[1]), 0.1,
+                     "relative difference between operations in flight and rate times latency");
     free(reports);
-    return error;
+    return AREG_OK;
 }

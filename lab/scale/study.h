@@ -4,13 +4,11 @@
 #ifndef LAB_SCALE_STUDY_H
 #define LAB_SCALE_STUDY_H
 
-#include "lab/scale/scale.h"
+#include "lab/scale/field.h"
 
-enum areg_error study_balance(const struct scale_options *options, struct scale_result *result) MUST_USE;
-enum areg_error study_movement(const struct scale_options *options, struct scale_result *result) MUST_USE;
-enum areg_error study_recovery(const struct scale_options *options, struct scale_result *result) MUST_USE;
-enum areg_error study_slow_hosts(const struct scale_options *options, struct scale_result *result) MUST_USE;
-enum areg_error study_simulator(const struct scale_options *options, struct scale_result *result) MUST_USE;
+/** `field` is the modelled cluster, before any change; empty for study_simulator(), whose runs make their own. */
+typedef enum areg_error study_fn(const struct scale_options *options, struct field *field, struct scale_result *result);
+study_fn study_balance, study_movement, study_recovery, study_slow_hosts, study_simulator;
 
 /** Columns that all studies begin with, and those of the table of limits. */
 #define STUDY_COLUMNS "study", "hosts", "racks", "shards", "code", "placement"

@@ -303,12 +303,12 @@ static bool watch(struct door *door, int *fd)
     return epoll_ctl(door->epoll_fd, EPOLL_CTL_ADD, *fd, &event) == 0;
 }
 
-enum areg_error door_open(struct door **door, int listen_fd, int wake_fd, const struct gate_options *options)
+struct door *door_open(int listen_fd, int wake_fd, const struct gate_options *options)
 {
     struct door *made = malloc(sizeof *made);
     if (!made) {
         close(listen_fd);
-        return AREG_ENOMEM;
+        return NULL;
     }
     *made = (struct door){
         .listen_fd = listen_fd,
@@ -326,11 +326,10 @@ enum areg_error door_open(struct door **door, int listen_fd, int wake_fd, const 
     if (!watch(made, &made->listen_fd) || !watch(made, &made->stop_fd) ||
         pthread_create(&made->thread, NULL, run, made) != 0) {
         door_free(made);
-        return AREG_EIO;
+        return NULL;
     }
     pthread_setname_np(made->thread, "aregd door"); /* for top -H and profilers */
-    *door = made;
-    return AREG_OK;
+    return made;
 }
 
 void door_close(struct door *door)

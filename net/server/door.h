@@ -22,9 +22,9 @@ struct arrival {
 
 /**
  * Start the thread; takes `listen_fd`, also after an error. It writes to the eventfd `wake_fd` when there is news.
- * AREG_ENOMEM, AREG_EIO.
+ * NULL without memory, threads or descriptors.
  */
-enum areg_error door_open(struct door **door, int listen_fd, int wake_fd, const struct gate_options *options) MUST_USE;
+struct door *door_open(int listen_fd, int wake_fd, const struct gate_options *options);
 /** NULL is allowed. */
 void door_close(struct door *door);
 

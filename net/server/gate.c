@@ -345,8 +345,8 @@ static bool gate_open(struct tcp_server *server, int listen_fd, const struct gat
     gate->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     gate->refused = options->refused;
     gate->arg = options->arg;
-    return door_open(&gate->door, listen_fd, server->wake_fd, options) == AREG_OK &&
-           epoll_ctl(gate->epoll_fd, EPOLL_CTL_ADD, server->wake_fd, &event) == 0;
+    gate->door = door_open(listen_fd, server->wake_fd, options);
+    return gate->door && epoll_ctl(gate->epoll_fd, EPOLL_CTL_ADD, server->wake_fd, &event) == 0;
 }
 
 /* Close the connections that have sent everything; all if `is_late`. Returns whether any are left. */
