@@ -2,8 +2,10 @@
 
 import json
 import os
+import pathlib
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
@@ -105,8 +107,9 @@ class LocalClusters(unittest.TestCase):
                     self.assertIn(b"stdout: No space left", result.stderr)
 
     def test_no_program_succeeds_with_a_full_or_closed_stdout(self):
+        package = pathlib.Path(__file__).resolve().parents[2] / "python" / "areg_lab"
         commands = [[harness.program(name), flag] for name in ("areg", "areg-reconfig", "areg-lab", "aregd")
-                    for flag in ("--help", "--version")]
+                    for flag in ("--help", "--version")] + [[sys.executable, package, "--help"]]
         for command in commands:
             for redirection in (">/dev/full", ">&-"):
                 with self.subTest(command=command, redirection=redirection):
@@ -407,6 +410,14 @@ class Check(unittest.TestCase):
                 history.write_bytes(content)
                 for command in ("check", "summary"):
                     self.assertIn(answer, lab(command, history).stderr.decode())
+
+    def test_a_table_from_a_spreadsheet_is_read(self):
+        with harness.Workspace("tables") as workspace:
+            for name, text in (("a", "point,repeat,op,p50_us\n0,0,read,5\n"),
+                               ("b", "\ufeffpoint,repeat,op,p50_us\r\n\r\n0,0,read,5\r\n,,,\r\n")):
+                (workspace.dir / name).mkdir()
+                (workspace.dir / name / "points.csv").write_bytes(text.encode())
+            harness.must(lab("compare", workspace.dir / "a", workspace.dir / "b", "--metric", "p50_us"))
 
     def test_a_malformed_history_is_no_verdict(self):
         with harness.Workspace("check") as workspace:
