@@ -57,7 +57,7 @@ class History(unittest.TestCase):
         with harness.Cluster(3, "repl:3", name="history", sync="none") as cluster:
             change(cluster, "one", "delta", 1)
             change(cluster, "two", "delta", 2)
-            for key in range(8):
+            for key in range(40):  # a few would be moved at once, whatever the rate
                 harness.must(cluster.areg("put", key, "-", stdin=bytes(100_000)))
             apply = cluster.reconfig_begin("apply", *replace_all(cluster), "-m", "moved", "--rate", "1 kB/s")
             harness.wait_until(lambda: cluster.shard()["pending"] is not None, 20, "the change is decided")
