@@ -8,9 +8,9 @@
 #define SERVER_DAEMON_METRICS_H
 
 #include "core/figures.h"
+#include "core/histogram.h"
 #include "net/server/tcp_server.h"
 #include "server/daemon/keeper.h"
-#include "server/daemon/latency.h"
 #include "server/daemon/refusals.h"
 #include "server/tasks/tasks.h"
 
@@ -23,7 +23,7 @@ struct service_figures {
 /** What the writer thread has counted. */
 struct writer_figures {
     uint64_t batch_count, sweep_count, message_count, full_count, lost_count, failed_count;
-    struct latency commits; /* of batches */
+    struct histogram commits_us; /* of batches */
 };
 
 /** One sample. A text that is NULL is not reported, and a negative number is reported as null. */
@@ -43,7 +43,7 @@ struct metrics {
     struct settings settings;
     struct replica_counters replica;
     bool can_decide, has_lost_data;
-    uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us, commit_max_us;
+    uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us;
     int64_t scrub_age_s;
     double messages_per_batch;
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
@@ -63,17 +63,18 @@ enum metric_type { METRIC_U64, METRIC_I64, METRIC_UNSIGNED, METRIC_BOOL, METRIC_
 struct metric {
     const char *path; /* "store.used_bytes" is in the object "store"; the rows of one object are consecutive */
     enum metric_kind kind;
+    enum metric_type type;
     const char *unit; /* "bytes", "bytes/s", "s" or "us"; empty: none */
     size_t offset;    /* of its field in struct metrics */
-    enum metric_type type;
     const char *help;
 };
 
 // clang-format off
 #define ROW(path, kind, unit, field, help)                                                                             \
-    {path, kind, unit, offsetof(struct metrics, field),                                                                \
+    {path, kind,                                                                                                       \
      _Generic(((struct metrics *)0)->field, uint64_t: METRIC_U64, int64_t: METRIC_I64, unsigned: METRIC_UNSIGNED,      \
-              bool: METRIC_BOOL, double: METRIC_DOUBLE, const char *: METRIC_STRING), help}
+              bool: METRIC_BOOL, double: METRIC_DOUBLE, const char *: METRIC_STRING),                                  \
+     unit, offsetof(struct metrics, field), help}
 #define COUNTER(path, unit, field, help) ROW(path, METRIC_COUNTER, unit, field, help)
 #define GAUGE(path, unit, field, help) ROW(path, METRIC_GAUGE, unit, field, help)
 #define TEXT(path, field, help) ROW(path, METRIC_TEXT, "", field, help)
@@ -139,7 +140,7 @@ static const struct metric METRICS[] = {
     GAUGE("writer.messages_per_batch", "", messages_per_batch, "mean number of requests in a batch"),
     GAUGE(FIGURE_COMMIT_P50_US, "us", commit_p50_us, "median time of a commit"),
     GAUGE(FIGURE_COMMIT_P99_US, "us", commit_p99_us, "99th percentile of the time of a commit"),
-    GAUGE("writer.commit_max_us", "us", commit_max_us, "the longest commit"),
+    GAUGE("writer.commit_max_us", "us", writer.commits_us.max, "the longest commit"),
     COUNTER("writer.full", "", writer.full_count, "requests that reached the writer and were refused for lack of "
         "space. This may stay 0 on a full host, since writes ask before: watch `replica.full`"),
     COUNTER("writer.lost", "", writer.lost_count, "requests without an answer: their register's record is damaged"),

@@ -170,9 +170,8 @@ static void derive_work(struct metrics *sample, struct status_text *texts)
     const uint64_t wall_s = (uint64_t)time(NULL);
     sample->limited_by = LIMITS[sample->store.limit];
     sample->messages_per_batch = writer->batch_count ? (double)writer->message_count / (double)writer->batch_count : 0;
-    sample->commit_p50_us = latency_percentile_us(&writer->commits, 50);
-    sample->commit_p99_us = latency_percentile_us(&writer->commits, 99);
-    sample->commit_max_us = writer->commits.max_us;
+    sample->commit_p50_us = histogram_quantile(&writer->commits_us, 50000);
+    sample->commit_p99_us = histogram_quantile(&writer->commits_us, 99000);
     sample->service.malformed_count += sample->net.packets_malformed;
     sample->scrub_age_s = ended_s == 0 ? -1 : (int64_t)(wall_s > ended_s ? wall_s - ended_s : 0);
     sample->repair_shards = print_shards(texts, &sample->repair);

@@ -167,7 +167,7 @@ static enum areg_error commit(struct writer *writer, const struct attempt *attem
     const uint64_t end_ns = clock_now_ns();
     if (error == AREG_OK && attempt->jobs) {
         pthread_mutex_lock(&writer->lock);
-        latency_add(&writer->figures.commits, end_ns - begin_ns);
+        histogram_add(&writer->figures.commits_us, (end_ns - begin_ns) / 1000);
         pthread_mutex_unlock(&writer->lock);
     }
     return error;
