@@ -1,47 +1,19 @@
 #include "net/wire/reply.h"
 
 #include "core/check.h"
-#include "net/wire/ballot.h"
+#include "net/wire/body.h"
 #include "net/wire/entry.h"
 #include "net/wire/seal.h"
 
-enum { REPLY_HEAD_FIELD_COUNT = 7 };
+enum { REPLY_HEAD_FIELD_COUNT = 7, DATA_FIELD_COUNT = 4 };
 
-/* ---------------------------------------------------------------- the bodies: validate, encode, decode */
+/* ---------------------------------------------------------------- what a valid body is, and the two that are no plain
+ * lists */
 
 static const char *hello_problem(const struct reply *reply)
 {
     struct host_id parsed;
     return host_id_parse(reply->hello.host.text, &parsed) ? NULL : "the host's id is invalid";
-}
-
-static void put_hello(struct bytes_writer *writer, const struct reply *reply)
-{
-    field_put_text(writer, reply->hello.host.text);
-    field_put_number(writer, reply->hello.incarnation);
-    field_put_number(writer, reply->hello.version_min);
-    field_put_number(writer, reply->hello.version_max);
-}
-
-static void get_hello(struct field_reader *reader, struct reply *reply)
-{
-    struct hello_reply *hello = &reply->hello;
-    hello->host = field_get_host_id(reader);
-    hello->incarnation = field_get_number(reader, UINT64_MAX, "the incarnation is not a number");
-    hello->version_min = (uint32_t)field_get_number(reader, UINT32_MAX, "the lowest version is not a 32-bit number");
-    hello->version_max = (uint32_t)field_get_number(reader, UINT32_MAX, "the highest version is not a 32-bit number");
-}
-
-static void put_tag(struct bytes_writer *writer, const struct reply *reply)
-{
-    field_put_tag(writer, reply->tag.newest);
-    field_put_bool(writer, reply->tag.is_full);
-}
-
-static void get_tag(struct field_reader *reader, struct reply *reply)
-{
-    reply->tag.newest = field_get_tag(reader, "the newest tag is malformed");
-    reply->tag.is_full = field_get_bool(reader, "`is full` is not a boolean");
 }
 
 static const char *data_problem(const struct reply *reply)
@@ -93,16 +65,6 @@ static void get_data(struct field_reader *reader, struct reply *reply)
         data->promised = field_get_tag(reader, "the promised tag is malformed");
 }
 
-static void put_keys(struct bytes_writer *writer, const struct reply *reply)
-{
-    field_put_bool(writer, reply->keys.has_more);
-}
-
-static void get_keys(struct field_reader *reader, struct reply *reply)
-{
-    reply->keys.has_more = field_get_bool(reader, "`has more` is not a boolean");
-}
-
 /* Of PREPARE and ACCEPT. */
 static const char *consensus_problem(const struct reply *reply)
 {
@@ -112,61 +74,6 @@ static const char *consensus_problem(const struct reply *reply)
     return ballot_is_none(consensus->accepted) != (consensus->descriptor.bytes == 0)
                ? "an accepted descriptor without a ballot, or an accepted ballot without a descriptor"
                : NULL;
-}
-
-static void put_consensus(struct bytes_writer *writer, const struct reply *reply)
-{
-    field_put_bool(writer, reply->consensus.is_granted);
-    ballot_put(writer, reply->consensus.promised);
-    ballot_put(writer, reply->consensus.accepted);
-    field_put_bin_or_nil(writer, reply->consensus.descriptor);
-}
-
-static void get_consensus(struct field_reader *reader, struct reply *reply)
-{
-    struct consensus_reply *consensus = &reply->consensus;
-    consensus->is_granted = field_get_bool(reader, "`is granted` is not a boolean");
-    consensus->promised = ballot_get(reader, "the promised ballot is malformed");
-    consensus->accepted = ballot_get(reader, "the accepted ballot is malformed");
-    consensus->descriptor =
-        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the accepted descriptor is malformed or too long");
-}
-
-static void put_adopt(struct bytes_writer *writer, const struct reply *reply)
-{
-    field_put_bool(writer, reply->adopt.is_adopted);
-}
-
-static void get_adopt(struct field_reader *reader, struct reply *reply)
-{
-    reply->adopt.is_adopted = field_get_bool(reader, "`is adopted` is not a boolean");
-}
-
-static void put_transfer(struct bytes_writer *writer, const struct reply *reply)
-{
-    const struct transfer_progress *progress = &reply->transfer;
-    field_put_number(writer, progress->parts_given);
-    field_put_number(writer, progress->parts_moved);
-    field_put_number(writer, progress->register_count);
-    field_put_number(writer, progress->bytes);
-    field_put_bool(writer, progress->is_paused);
-    field_put_number(writer, progress->bytes_per_s);
-    field_put_number(writer, progress->stuck_count);
-}
-
-static void get_transfer(struct field_reader *reader, struct reply *reply)
-{
-    struct transfer_progress *progress = &reply->transfer;
-    progress->parts_given =
-        (uint32_t)field_get_number(reader, UINT32_MAX, "the slices that were given are not a 32-bit number");
-    progress->parts_moved =
-        (uint32_t)field_get_number(reader, UINT32_MAX, "the slices that were moved are not a 32-bit number");
-    progress->register_count = field_get_number(reader, UINT64_MAX, "the count of registers is not a number");
-    progress->bytes = field_get_number(reader, UINT64_MAX, "the bytes that were moved are not a number");
-    progress->is_paused = field_get_bool(reader, "`is paused` is not a boolean");
-    progress->bytes_per_s = field_get_number(reader, UINT64_MAX, "the rate limit is not a number");
-    progress->stuck_count =
-        (uint32_t)field_get_number(reader, UINT32_MAX, "the count of stuck registers is not a 32-bit number");
 }
 
 static const char *settle_problem(const struct reply *reply)
@@ -181,36 +88,6 @@ static const char *settle_problem(const struct reply *reply)
                : "the settled value is not of the announced size";
 }
 
-static void put_settle(struct bytes_writer *writer, const struct reply *reply)
-{
-    field_put_number(writer, reply->settle.result);
-    field_put_tag(writer, reply->settle.tag);
-    field_put_number(writer, reply->settle.value_bytes);
-}
-
-static void get_settle(struct field_reader *reader, struct reply *reply)
-{
-    struct settle_reply *settle = &reply->settle;
-    settle->result = (enum settle_result)field_get_number(reader, SETTLED_ABSENT, "the result of a settle is invalid");
-    settle->tag = field_get_tag(reader, "the settled tag is malformed");
-    settle->value_bytes = (uint32_t)field_get_number(reader, UINT32_MAX, "a size that is not a 32-bit number");
-}
-
-static void put_allow(struct bytes_writer *writer, const struct reply *reply)
-{
-    field_put_bool(writer, reply->allow.is_fresh);
-}
-
-static void get_allow(struct field_reader *reader, struct reply *reply)
-{
-    reply->allow.is_fresh = field_get_bool(reader, "`is fresh` is not a boolean");
-}
-
-static void put_denial(struct bytes_writer *writer, const struct reply *reply)
-{
-    field_put_number(writer, reply->denial);
-}
-
 /* Older releases send no reason. One that only a later release knows is reported as a matter of the role. */
 static void get_denial(struct field_reader *reader, struct reply *reply)
 {
@@ -223,34 +100,66 @@ static void get_denial(struct field_reader *reader, struct reply *reply)
 /* ---------------------------------------------------------------- the kinds */
 
 struct reply_kind {
+    const struct body_field *body;
+    const char *(*problem)(const struct reply *reply); /* NULL: any body is good */
     uint32_t payload_bytes_max;
     bool has_payload_seal; /* which is one more field, after those of the body */
-    uint32_t body_field_count;
-    const char *(*problem)(const struct reply *reply); /* NULL: any body is good */
-    void (*put_body)(struct bytes_writer *writer, const struct reply *reply);
-    void (*get_body)(struct field_reader *reader, struct reply *reply);
+    bool has_data;         /* the body is a struct data_reply */
 };
+
+#define FIELD(member, why) BODY_FIELD(struct reply, member, 0, why)
+#define SEALED_PAYLOAD(bytes_max) .payload_bytes_max = (bytes_max), .has_payload_seal = true
+
+// clang-format off
+static const struct body_field hello_body[] = {
+    FIELD(hello.host, NULL),
+    FIELD(hello.incarnation, "the incarnation is not a number"),
+    FIELD(hello.version_min, "the lowest version is not a 32-bit number"),
+    FIELD(hello.version_max, "the highest version is not a 32-bit number"),
+    {0}};
+
+static const struct body_field consensus_body[] = {
+    FIELD(consensus.is_granted, "`is granted` is not a boolean"),
+    FIELD(consensus.promised, "the promised ballot is malformed"),
+    FIELD(consensus.accepted, "the accepted ballot is malformed"),
+    {BODY_BIN_OR_NIL, CONFIG_ENCODED_BYTES_MAX, offsetof(struct reply, consensus.descriptor),
+        "the accepted descriptor is malformed or too long"},
+    {0}};
 
 /* The formats of the OK replies that have a body or a payload. */
 static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
-    [MESSAGE_HELLO] = {CLUSTER_ENCODED_BYTES_MAX, true, 4, hello_problem, put_hello, get_hello},
-    [MESSAGE_GET_TAG] = {0, false, 2, NULL, put_tag, get_tag},
-    [MESSAGE_GET_DATA] = {AREG_VALUE_BYTES_MAX, false, 4, data_problem, put_data, get_data},
-    [MESSAGE_LIST_KEYS] = {KEY_PAGE_BYTES_MAX, true, 1, NULL, put_keys, get_keys},
-    [MESSAGE_STATUS] = {STATUS_BYTES_MAX, true, 0, NULL, NULL, NULL},
-    [MESSAGE_PREPARE] = {0, false, 4, consensus_problem, put_consensus, get_consensus},
-    [MESSAGE_ACCEPT] = {0, false, 4, consensus_problem, put_consensus, get_consensus},
-    [MESSAGE_ADOPT] = {0, false, 1, NULL, put_adopt, get_adopt},
-    [MESSAGE_TRANSFER] = {0, false, 7, NULL, put_transfer, get_transfer},
-    [MESSAGE_CLAIM] = {0, false, 4, data_problem, put_data, get_data},
-    [MESSAGE_SETTLE] = {AREG_VALUE_BYTES_MAX, true, 3, settle_problem, put_settle, get_settle},
-    [MESSAGE_ALLOW] = {ALLOW_ENCODED_BYTES_MAX, true, 1, NULL, put_allow, get_allow},
-    [MESSAGE_READ_HISTORY] = {HISTORY_PAGE_BYTES_MAX, true, 0, NULL, NULL, NULL},
+    [MESSAGE_HELLO] = {.problem = hello_problem, SEALED_PAYLOAD(CLUSTER_ENCODED_BYTES_MAX), .body = hello_body},
+    [MESSAGE_GET_TAG] = {.body = BODY(
+        FIELD(tag.newest, "the newest tag is malformed"),
+        FIELD(tag.is_full, "`is full` is not a boolean"))},
+    [MESSAGE_GET_DATA] = {.problem = data_problem, .payload_bytes_max = AREG_VALUE_BYTES_MAX, .has_data = true},
+    [MESSAGE_LIST_KEYS] = {SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .body = BODY(
+        FIELD(keys.has_more, "`has more` is not a boolean"))},
+    [MESSAGE_STATUS] = {SEALED_PAYLOAD(STATUS_BYTES_MAX)},
+    [MESSAGE_PREPARE] = {.problem = consensus_problem, .body = consensus_body},
+    [MESSAGE_ACCEPT] = {.problem = consensus_problem, .body = consensus_body},
+    [MESSAGE_ADOPT] = {.body = BODY(FIELD(adopt.is_adopted, "`is adopted` is not a boolean"))},
+    [MESSAGE_TRANSFER] = {.body = BODY(
+        FIELD(transfer.parts_given, "the slices that were given are not a 32-bit number"),
+        FIELD(transfer.parts_moved, "the slices that were moved are not a 32-bit number"),
+        FIELD(transfer.register_count, "the count of registers is not a number"),
+        FIELD(transfer.bytes, "the bytes that were moved are not a number"),
+        FIELD(transfer.is_paused, "`is paused` is not a boolean"),
+        FIELD(transfer.bytes_per_s, "the rate limit is not a number"),
+        FIELD(transfer.stuck_count, "the count of stuck registers is not a 32-bit number"))},
+    [MESSAGE_CLAIM] = {.problem = data_problem, .has_data = true},
+    [MESSAGE_SETTLE] = {.problem = settle_problem, SEALED_PAYLOAD(AREG_VALUE_BYTES_MAX), .body = BODY(
+        BODY_FIELD(struct reply, settle.result, SETTLED_ABSENT, "the result of a settle is invalid"),
+        FIELD(settle.tag, "the settled tag is malformed"),
+        FIELD(settle.value_bytes, "a size that is not a 32-bit number"))},
+    [MESSAGE_ALLOW] = {SEALED_PAYLOAD(ALLOW_ENCODED_BYTES_MAX), .body = BODY(
+        FIELD(allow.is_fresh, "`is fresh` is not a boolean"))},
+    [MESSAGE_READ_HISTORY] = {SEALED_PAYLOAD(HISTORY_PAGE_BYTES_MAX)},
 };
+// clang-format on
 
 /* The formats of replies with any other status. */
-static const struct reply_kind version_kind = {0, false, 4, hello_problem, put_hello, get_hello};
-static const struct reply_kind denial_kind = {0, false, 1, NULL, put_denial, get_denial};
+static const struct reply_kind version_kind = {.problem = hello_problem, .body = hello_body};
 static const struct reply_kind refusal_kind = {0};
 
 static const struct reply_kind *kind_of(uint64_t number, enum reply_status status)
@@ -261,8 +170,6 @@ static const struct reply_kind *kind_of(uint64_t number, enum reply_status statu
         return status == REPLY_UNSUPPORTED || status == REPLY_BUSY ? &refusal_kind : NULL;
     if (status == REPLY_OK)
         return &kinds[number];
-    if (status == REPLY_DENIED)
-        return &denial_kind;
     return status == REPLY_VERSION ? &version_kind : &refusal_kind;
 }
 
@@ -333,10 +240,11 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
 {
     CHECK(reply_problem(reply) == NULL);
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
-    const bool has_promise = kind->put_body == put_data && !tag_is_zero(reply->data.promised);
+    const unsigned data_count = kind->has_data ? DATA_FIELD_COUNT + !tag_is_zero(reply->data.promised) : 0;
+    const bool is_denied = reply->status == REPLY_DENIED;
     const unsigned fence_count = fence_field_count(reply);
-    field_put_array(writer, REPLY_HEAD_FIELD_COUNT + kind->body_field_count + has_promise + kind->has_payload_seal +
-                                fence_count);
+    field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
+                                kind->has_payload_seal + fence_count);
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
@@ -344,8 +252,11 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     field_put_number(writer, reply->next.status);
     field_put_bin_or_nil(writer, reply->next.descriptor);
     field_put_size_or_nil(writer, reply->payload.bytes);
-    if (kind->put_body)
-        kind->put_body(writer, reply);
+    body_put(writer, kind->body, reply);
+    if (kind->has_data)
+        put_data(writer, reply);
+    if (is_denied)
+        field_put_number(writer, reply->denial);
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
     if (fence_count > 0)
@@ -374,8 +285,11 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
         return;
     }
     reply->kind = (enum message_kind)number;
-    if (kind->get_body)
-        kind->get_body(reader, reply);
+    body_get(reader, kind->body, reply);
+    if (kind->has_data)
+        get_data(reader, reply);
+    if (reply->status == REPLY_DENIED)
+        get_denial(reader, reply);
     payload_seal->is_there = kind->has_payload_seal;
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
