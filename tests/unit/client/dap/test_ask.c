@@ -165,8 +165,8 @@ static void a_quorum_of_different_members_decides(void **state)
 static void only_ok_is_a_vote(void **state)
 {
     (void)state;
-    static const enum reply_status statuses[] = {REPLY_UNKNOWN_CONFIG, REPLY_RETIRED, REPLY_BUSY,   REPLY_FULL,
-                                                 REPLY_INVALID,        REPLY_DENIED,  REPLY_VERSION};
+    static const enum reply_status statuses[] = {REPLY_UNKNOWN_CONFIG, REPLY_RETIRED, REPLY_BUSY,    REPLY_FULL,
+                                                 REPLY_INVALID,        REPLY_DENIED,  REPLY_VERSION, REPLY_UNSUPPORTED};
     script_open("repl:5");
     for (unsigned i = 0; i < sizeof statuses / sizeof statuses[0]; i++) {
         for (unsigned kind = 0; kind < 3; kind++) {
@@ -243,6 +243,20 @@ static void whoever_shuts_us_out_for_good_fails_the_ask_at_once(void **state)
     script_refuse(1, REPLY_BUSY);
     assert_int_equal(ask->state, ASK_WAITING);
     script_refuse(1, REPLY_VERSION);
+    assert_int_equal(ask->state, ASK_FAILED);
+    assert_int_equal(ask->error, AREG_EVERSION);
+    script_close();
+}
+
+static void an_unsupported_request_fails_the_ask_once_no_quorum_is_left(void **state)
+{
+    (void)state;
+    script_open("rs:5,3"); /* tolerates one */
+    asks_begin_get_tag(0);
+    script_take();
+    script_refuse(0, REPLY_UNSUPPORTED);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_refuse(1, REPLY_UNSUPPORTED);
     assert_int_equal(ask->state, ASK_FAILED);
     assert_int_equal(ask->error, AREG_EVERSION);
     script_close();
@@ -626,6 +640,7 @@ int main(void)
         cmocka_unit_test(a_successor_in_any_reply_is_seen),
         cmocka_unit_test(an_answer_to_a_question_that_was_not_asked_is_no_vote),
         cmocka_unit_test(whoever_shuts_us_out_for_good_fails_the_ask_at_once),
+        cmocka_unit_test(an_unsupported_request_fails_the_ask_once_no_quorum_is_left),
         cmocka_unit_test(who_does_not_know_the_configuration_is_asked_again_soon_and_then_ever_more_rarely),
         cmocka_unit_test(the_silent_are_asked_again_only_when_a_request_is_lost),
         cmocka_unit_test(a_fragment_that_is_late_stays_late_when_it_is_asked_for_again),
