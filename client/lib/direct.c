@@ -90,7 +90,7 @@ void direct_clear(struct direct *direct)
 
 static bool is_unsupported(const struct reply *reply)
 {
-    return reply->status == REPLY_VERSION;
+    return reply->status == REPLY_VERSION || reply->status == REPLY_UNSUPPORTED;
 }
 
 static void take_reply(struct direct *direct, unsigned line, struct direct_request *asked, const struct reply *reply)

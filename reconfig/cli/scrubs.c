@@ -39,7 +39,9 @@ struct host_asked scrub_run_query(const struct scrub_run *run)
 static void hear_acceptance(struct scrub_run *run, enum reply_status status, uint64_t now_ns)
 {
     if (status != REPLY_OK) {
-        run->state = status == REPLY_DENIED ? SCRUB_DENIED : SCRUB_NOT_SERVING;
+        run->state = status == REPLY_DENIED        ? SCRUB_DENIED
+                     : status == REPLY_UNSUPPORTED ? SCRUB_UNSUPPORTED
+                                                   : SCRUB_NOT_SERVING;
         return;
     }
     run->state = SCRUB_RUNNING;

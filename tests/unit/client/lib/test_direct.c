@@ -106,7 +106,7 @@ static enum direct_verdict answer_for_first(struct direct *direct, struct direct
 static void an_unsupported_request_ends_at_once_whatever_the_caller_would_retry(void **state)
 {
     struct setting *setting = *state;
-    enum reply_status statuses[] = {REPLY_VERSION};
+    enum reply_status statuses[] = {REPLY_VERSION, REPLY_UNSUPPORTED};
     local_hosts_set_faults(setting->hosts, 0, LOCAL_SILENT);
     for (unsigned i = 0; i < sizeof statuses / sizeof statuses[0]; i++) {
         struct direct direct = {.client = setting->client, .on_reply = answer_for_first, .arg = &statuses[i]};
@@ -176,7 +176,7 @@ static void a_run_sleeps_although_an_outcome_waits_for_its_callback(void **state
     ask_status(setting, &direct, DIRECT_USUAL);
     const uint64_t cpu_ns = thread_cpu_ns();
     assert_int_equal(direct_run(&direct, clock_now_ns() + 300 * MS), AREG_OK);
-    assert_true(thread_cpu_ns() - cpu_ns < 30 * MS);
+    assert_true(thread_cpu_ns() - cpu_ns < 15 * MS);
     direct_fini(&direct);
     assert_int_equal(seen.count, 0);
     assert_int_equal(areg_run(setting->client, AREG_NO_WAIT), 1);
