@@ -5,9 +5,6 @@
 
 #include "sim/sim.h"
 
-/* A row ends after the last field that it needs. */
-#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
-
 static const struct {
     const char *name;
     const char *sentence;

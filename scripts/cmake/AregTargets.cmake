@@ -41,6 +41,8 @@ set(AREG_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined o
 add_compile_definitions(_GNU_SOURCE)
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith
                     -Wcast-qual -Wwrite-strings -Wvla -Wundef -Wimplicit-fallthrough -fno-strict-aliasing)
+# Unlike gcc, clang reports a short initializer inside a designated one, where leaving the rest zero is intended.
+add_compile_options($<$<C_COMPILER_ID:Clang>:-Wno-missing-field-initializers>)
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 if(AREG_CHECK_SLOW)
     add_compile_definitions(AREG_CHECK_SLOW)
