@@ -21,8 +21,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The shortest interval between log lines about a lasting or recurring problem. */
-#define REPEAT_NS UINT64_C(60000000000)
 #define WATCH_NS UINT64_C(1000000000)
 
 /** The message for an error of the store. The messages of areg.h are worded for clients. */
@@ -505,7 +503,7 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
                           .data = settings->data,
                           .configs_lock = PTHREAD_MUTEX_INITIALIZER,
                           .seeds = settings->join};
-    host->troubles.log = log;
+    troubles_init(&host->troubles, log);
     why[0] = 0;
     CHECK(host_id_parse(settings->id, &host->id));
     if (!settings->join && cluster_host_index(cluster, &host->id) < 0) {
@@ -605,15 +603,6 @@ enum areg_error host_accept_data(const char *path, bool *was_fenced, char why[HO
 
 /* ---------------------------------------------------------------- troubles */
 
-/** Whether REPEAT_NS has passed since `*logged_ns`. If so, sets it to now. */
-static bool may_repeat(uint64_t *logged_ns, uint64_t now_ns)
-{
-    if (*logged_ns && now_ns - *logged_ns < REPEAT_NS)
-        return false;
-    *logged_ns = now_ns;
-    return true;
-}
-
 void host_watch_descriptors(struct host *host)
 {
     const uint64_t now_ns = clock_now_ns();
@@ -627,10 +616,9 @@ void host_watch_descriptors(struct host *host)
         if (host->descriptors.are_missing)
             log_write(host->log, LOG_INFO, "new connections can be accepted again");
         host->descriptors.are_missing = false;
-    } else if (may_repeat(&host->descriptors.logged_ns, now_ns)) {
-        host->descriptors.are_missing = true;
-        log_write(
-            host->log, LOG_ERROR,
+    } else {
+        host->descriptors.are_missing |= log_about(
+            host->log, &host->troubles.shortages, now_ns, slice_borrow("descriptors", 11), LOG_ERROR,
             "no new connection can be accepted: %s. Open connections are still served. Raise the limit (ulimit -n, or "
             "LimitNOFILE= in systemd) and restart the host, or close some connections",
             strerror(cause));

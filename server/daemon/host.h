@@ -51,9 +51,8 @@ struct host {
     struct troubles troubles;
     struct {
         uint64_t looked_ns;
-        uint64_t logged_ns; /* when the shortage was last logged; 0: never */
-        bool are_missing;   /* the shortage is logged, but not its end */
-    } descriptors;          /* host_watch_descriptors() */
+        bool are_missing; /* the shortage is logged, but not its end */
+    } descriptors;        /* host_watch_descriptors() */
 };
 
 /**

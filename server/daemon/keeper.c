@@ -154,10 +154,8 @@ static void unpublish(struct keeper *keeper)
 
 static void complain(struct keeper *keeper, const char *source, enum areg_error error)
 {
-    uint64_t hidden_count;
-    if (log_limit_take(&keeper->trouble, clock_now_ns(), &hidden_count))
-        log_write(keeper->host->log, LOG_ERROR, "keys from %s were not added to the allow-list: %s", source,
-                  error == AREG_ETOOBIG ? "the list is full" : "out of memory");
+    log_limited(keeper->host->log, &keeper->trouble, LOG_ERROR, "keys from %s were not added to the allow-list: %s",
+                source, error == AREG_ETOOBIG ? "the list is full" : "out of memory");
 }
 
 /** False: nothing was merged. */

@@ -355,18 +355,3 @@ void log_stop(struct log *log)
 }
 
 /* ---------------------------------------------------------------- limits */
-
-bool log_limit_take(struct log_limit *limit, uint64_t now_ns, uint64_t *hidden_count)
-{
-    pthread_mutex_lock(&limit->lock);
-    if (now_ns - limit->period_start_ns >= LOG_LIMIT_PERIOD_NS) {
-        limit->period_start_ns = now_ns;
-        limit->logged_count = 0;
-    }
-    const bool may_log = limit->logged_count < LOG_LIMIT_COUNT_MAX;
-    *hidden_count = may_log ? limit->hidden_count : 0;
-    limit->logged_count += may_log;
-    limit->hidden_count = may_log ? 0 : limit->hidden_count + 1;
-    pthread_mutex_unlock(&limit->lock);
-    return may_log;
-}

@@ -53,23 +53,6 @@ void log_write(const struct log *log, enum log_level level, const char *format, 
 /** A message with a JSON object, of any length. */
 void log_object(const struct log *log, enum log_level level, const char *message, const char *object);
 
-/**
- * A rate limit for one kind of message that peers can provoke: a few are logged per period, and the rest are counted.
- * Zero it before the first use. Threads may share it.
- */
-struct log_limit {
-    pthread_mutex_t lock; /* zero is a valid one (PTHREAD_MUTEX_INITIALIZER) */
-    uint64_t period_start_ns;
-    unsigned logged_count;
-    uint64_t hidden_count;
-};
-
-enum { LOG_LIMIT_COUNT_MAX = 5 };
-#define LOG_LIMIT_PERIOD_NS UINT64_C(10000000000)
-
-/** Whether this message may be logged. `*hidden_count` is the number suppressed since the last logged one. */
-bool log_limit_take(struct log_limit *limit, uint64_t now_ns, uint64_t *hidden_count);
-
 /** Write `text` as a JSON string, with its quotes; cut to fit, never half a character escape. Returns `to`. */
 const char *log_quote(const char *text, char *to, size_t room_bytes);
 

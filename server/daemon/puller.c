@@ -132,10 +132,10 @@ static const char *obstacle_of(enum denial denial)
 static void note_obstacle(struct puller *puller, struct pull *pull, const char *obstacle)
 {
     const struct contact *contact = &puller->with.roll->contacts[pull->contact_index];
-    uint64_t hidden_count;
-    if (pull->obstacle != obstacle && log_limit_take(&puller->refusals, clock_now_ns(), &hidden_count))
-        log_write(puller->with.host->log, LOG_WARN, "cannot compare the allow-list with %s at %s: %s",
-                  contact->id.text[0] ? contact->id.text : "the seed", contact->address, obstacle);
+    if (pull->obstacle != obstacle)
+        log_limited(puller->with.host->log, &puller->refusals, LOG_WARN,
+                    "cannot compare the allow-list with %s at %s: %s",
+                    contact->id.text[0] ? contact->id.text : "the seed", contact->address, obstacle);
     pull->obstacle = obstacle;
 }
 

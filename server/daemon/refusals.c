@@ -16,7 +16,7 @@ enum {
 struct refusals {
     const struct log *log;
     atomic_uint_least64_t counts[KIND_COUNT];
-    struct mentions mentions[KIND_COUNT];
+    struct log_limit limits[KIND_COUNT];
 };
 
 struct refusals *refusals_create(const struct log *log)
@@ -33,25 +33,22 @@ void refusals_destroy(struct refusals *refusals)
     free(refusals);
 }
 
-/** Count a refusal, and return whether to log it. */
-static bool count(struct refusals *refusals, unsigned kind, uint64_t now_ns, const struct caller *caller,
-                  char hidden[MENTION_SUFFIX_BYTES])
-{
-    const struct slice subject = caller->has_key ? slice_borrow(&caller->key, sizeof caller->key)
-                                                 : slice_borrow(caller->address, strlen(caller->address));
-    atomic_fetch_add(&refusals->counts[kind], 1);
-    return mentions_take(&refusals->mentions[kind], now_ns, subject, hidden);
-}
-
-static void tell(const struct refusals *refusals, const char *what, const struct caller *caller, const char *why,
-                 const char *hidden)
+static void note(struct refusals *refusals, unsigned kind, uint64_t now_ns, const struct caller *caller,
+                 const char *why)
 {
     char key[PUBLIC_KEY_TEXT_BYTES];
     char who[HOST_ID_BYTES_MAX + PUBLIC_KEY_TEXT_BYTES + 16] = "";
+    const struct slice subject = caller->has_key ? slice_borrow(&caller->key, sizeof caller->key)
+                                                 : slice_borrow(caller->address, strlen(caller->address));
+    const char *what = kind >= KIND_ROLE        ? "denied a request"
+                       : kind == REFUSAL_FORGED ? "closed a connection"
+                                                : "refused a connection";
+    atomic_fetch_add(&refusals->counts[kind], 1);
     if (caller->has_key)
         snprintf(who, sizeof who, " (%s%skey %s)", caller->name, caller->name[0] ? ", " : "",
                  public_key_print(&caller->key, key));
-    log_write(refusals->log, LOG_WARN, "%s from %s%s: %s%s", what, caller->address, who, why, hidden);
+    log_about(refusals->log, &refusals->limits[kind], now_ns, subject, LOG_WARN, "%s from %s%s: %s", what,
+              caller->address, who, why);
 }
 
 void refusals_note(struct refusals *refusals, uint64_t now_ns, enum refusal refusal, const struct caller *caller)
@@ -63,10 +60,7 @@ void refusals_note(struct refusals *refusals, uint64_t now_ns, enum refusal refu
         [REFUSAL_HANDSHAKE] = "the handshake was malformed, forged or replayed",
         [REFUSAL_FORGED] = "a packet was changed, invented or replayed",
     };
-    char hidden[MENTION_SUFFIX_BYTES];
-    if (count(refusals, refusal, now_ns, caller, hidden))
-        tell(refusals, refusal == REFUSAL_FORGED ? "closed a connection" : "refused a connection", caller,
-             REASONS[refusal], hidden);
+    note(refusals, refusal, now_ns, caller, REASONS[refusal]);
 }
 
 static const char *deed_of(enum message_kind kind)
@@ -97,15 +91,12 @@ void refusals_note_denied(struct refusals *refusals, uint64_t now_ns, enum denia
 {
     char key[KEY_TEXT_BYTES];
     char why[KEY_TEXT_BYTES + 64];
-    char hidden[MENTION_SUFFIX_BYTES];
-    if (!count(refusals, denial == DENIAL_PREFIX ? KIND_PREFIX : KIND_ROLE, now_ns, caller, hidden))
-        return;
     if (denial == DENIAL_PREFIX)
         snprintf(why, sizeof why, "its prefixes do not allow it to %s \"%s\"", deed_of(request->kind),
                  key_print(request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key, key));
     else
         snprintf(why, sizeof why, "the role %s may not %s", role_name(role), deed_of(request->kind));
-    tell(refusals, "denied a request", caller, why, hidden);
+    note(refusals, denial == DENIAL_PREFIX ? KIND_PREFIX : KIND_ROLE, now_ns, caller, why);
 }
 
 void refusals_figures(struct refusals *refusals, struct refusal_figures *figures)

@@ -8,7 +8,7 @@
 
 #include "core/message.h"
 #include "net/server/gate.h"
-#include "server/daemon/mentions.h"
+#include "server/daemon/log_limit.h"
 
 struct refusals;
 

@@ -105,10 +105,7 @@ static void take_done(struct service *service)
 /** Log an error that may recur, with a rate limit. */
 static void complain(struct service *service, const char *what, enum areg_error error)
 {
-    uint64_t hidden_count;
-    if (log_limit_take(&service->trouble, clock_now_ns(), &hidden_count))
-        log_write(service->host->log, LOG_ERROR, "%s: %s (similar messages suppressed: %" PRIu64 ")", what,
-                  error_name(error), hidden_count);
+    log_limited(service->host->log, &service->trouble, LOG_ERROR, "%s: %s", what, error_name(error));
 }
 
 /** The status as a counted slice; empty without memory. A damaged host has no `txn`. */
@@ -394,11 +391,8 @@ static void take_request(struct service *service, const struct sender *from, con
 
 static void note_malformed(struct service *service, const char *why)
 {
-    uint64_t hidden_count;
     service->figures.malformed_count++;
-    if (log_limit_take(&service->malformed, clock_now_ns(), &hidden_count))
-        log_write(service->host->log, LOG_WARN,
-                  "a malformed packet was dropped: %s (similar messages suppressed: %" PRIu64 ")", why, hidden_count);
+    log_limited(service->host->log, &service->malformed, LOG_WARN, "a malformed packet was dropped: %s", why);
 }
 
 /** Tell a peer of another version which ones we speak. */

@@ -6,15 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A host on the edge of its quota runs out of room again and again. */
-#define NO_ROOM_REPEAT_NS UINT64_C(60000000000)
-
-static bool is_no_room_news(struct troubles *troubles, uint64_t now_ns)
+void troubles_init(struct troubles *troubles, const struct log *log)
 {
-    uint64_t logged_ns = atomic_load(&troubles->no_room_ns);
-    if (atomic_load(&troubles->refused_bytes) > 0 || (logged_ns != 0 && now_ns < logged_ns + NO_ROOM_REPEAT_NS))
-        return false;
-    return atomic_compare_exchange_strong(&troubles->no_room_ns, &logged_ns, now_ns);
+    /* A host on the edge of a limit runs into it again and again. */
+    *troubles = (struct troubles){.log = log, .shortages.repeat_ns = UINT64_C(60000000000)};
 }
 
 static bool read_stats(struct store *store, struct store_stats *stats)
@@ -41,7 +36,10 @@ void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct st
     };
     char used[UNITS_TEXT_BYTES];
     struct store_stats stats;
-    if (!is_no_room_news(troubles, now_ns) || !read_stats(store, &stats))
+    uint64_t hidden_count;
+    if (atomic_load(&troubles->refused_bytes) > 0 ||
+        !log_limit_take(&troubles->shortages, now_ns, slice_borrow("room", 4), &hidden_count) ||
+        !read_stats(store, &stats))
         return;
     const uint64_t refused_bytes = fragment_bytes > 0 ? fragment_bytes : 1;
     /* If the fragment seems to fit, then the file system has refused it. */
@@ -65,13 +63,11 @@ void troubles_watch_room(struct troubles *troubles, struct store *store)
 
 void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const struct request *request)
 {
-    char suffix[MENTION_SUFFIX_BYTES];
     char key[KEY_TEXT_BYTES];
-    if (mentions_take(&troubles->damaged, now_ns, request->key, suffix))
-        log_write(troubles->log, LOG_ERROR,
-                  "the fragment of register \"%s\" in shard %" PRIu32
-                  " is damaged: this host tries to rebuild it from the others. Check the disk%s",
-                  key_print(request->key, key), request->shard, suffix);
+    log_about(troubles->log, &troubles->damaged, now_ns, request->key, LOG_ERROR,
+              "the fragment of register \"%s\" in shard %" PRIu32
+              " is damaged: this host tries to rebuild it from the others. Check the disk",
+              key_print(request->key, key), request->shard);
 }
 
 enum { EXAMPLES_TEXT_BYTES = EXAMPLE_COUNT_MAX * (KEY_TEXT_BYTES + 16) };
@@ -114,7 +110,6 @@ static void tell_lacks(const struct troubles *troubles, const struct host_id *se
 void troubles_note_repairs(struct troubles *troubles, uint64_t now_ns, const struct host_id *self,
                            const struct mender_news *news)
 {
-    char suffix[MENTION_SUFFIX_BYTES];
     uint64_t hidden_count;
     const uint64_t *counts = news->lacks.counts;
     /* A full host lacks more with every write, which is no news. */
@@ -122,35 +117,32 @@ void troubles_note_repairs(struct troubles *troubles, uint64_t now_ns, const str
                                 counts[LACK_MISSING] + counts[LACK_DAMAGED] > 0};
     const bool lacks_any = subject[1] || subject[2] || subject[3];
     if (lacks_any && news->has_changed &&
-        mentions_take(&troubles->lacks, now_ns, slice_borrow(subject, sizeof subject), suffix))
+        log_limit_take(&troubles->lacks, now_ns, slice_borrow(subject, sizeof subject), &hidden_count))
         tell_lacks(troubles, self, news);
-    if ((news->rebuilt_count > 0 || !lacks_any) && log_limit_take(&troubles->repairs, now_ns, &hidden_count))
-        log_write(troubles->log, LOG_INFO, "shard %" PRIu32 ": %" PRIu64 " fragment%s rebuilt%s", news->shard,
-                  news->rebuilt_count, news->rebuilt_count == 1 ? "" : "s",
-                  lacks_any ? "" : "; no other is known to be missing or damaged");
+    if (news->rebuilt_count > 0 || !lacks_any)
+        log_about(troubles->log, &troubles->repairs, now_ns, (struct slice){0}, LOG_INFO,
+                  "shard %" PRIu32 ": %" PRIu64 " fragment%s rebuilt%s", news->shard, news->rebuilt_count,
+                  news->rebuilt_count == 1 ? "" : "s", lacks_any ? "" : "; no other is known to be missing or damaged");
 }
 
 void troubles_note_other_cluster(struct troubles *troubles, uint64_t now_ns, const struct other_cluster *peer)
 {
-    char suffix[MENTION_SUFFIX_BYTES];
     char digest[CONFIG_ID_TEXT_BYTES];
     char own_digest[CONFIG_ID_TEXT_BYTES];
-    if (mentions_take(&troubles->other_clusters, now_ns, slice_borrow(peer->address, strlen(peer->address)), suffix))
-        log_write(troubles->log, LOG_ERROR,
-                  "%s at %s belongs to another cluster: its cluster file (genesis) has the digest %s, and this host's "
-                  "has %s. The two hosts do not work together. To see which is wrong, run: areg-reconfig status%s",
-                  peer->host.text, peer->address, config_id_print(peer->digest, digest),
-                  config_id_print(peer->own_digest, own_digest), suffix);
+    log_about(troubles->log, &troubles->other_clusters, now_ns, slice_borrow(peer->address, strlen(peer->address)),
+              LOG_ERROR,
+              "%s at %s belongs to another cluster: its cluster file (genesis) has the digest %s, and this host's "
+              "has %s. The two hosts do not work together. To see which is wrong, run: areg-reconfig status",
+              peer->host.text, peer->address, config_id_print(peer->digest, digest),
+              config_id_print(peer->own_digest, own_digest));
 }
 
 void troubles_note_other_incarnation(struct troubles *troubles, uint64_t now_ns, const struct registration *peer)
 {
-    char suffix[MENTION_SUFFIX_BYTES];
     const struct slice subject = slice_borrow(&peer->incarnation, sizeof peer->incarnation);
-    if (mentions_take(&troubles->other_incarnations, now_ns, subject, suffix))
-        log_write(troubles->log, LOG_WARN,
-                  "%s was refused: it has another data directory (incarnation %016" PRIx64
-                  ") than the member of this name, so it does not serve. If its data is gone, run: areg-reconfig "
-                  "apply replace %s %s%s",
-                  peer->host.text, peer->incarnation, peer->host.text, peer->host.text, suffix);
+    log_about(troubles->log, &troubles->other_incarnations, now_ns, subject, LOG_WARN,
+              "%s was refused: it has another data directory (incarnation %016" PRIx64
+              ") than the member of this name, so it does not serve. If its data is gone, run: areg-reconfig "
+              "apply replace %s %s",
+              peer->host.text, peer->incarnation, peer->host.text, peer->host.text);
 }

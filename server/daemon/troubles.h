@@ -5,23 +5,24 @@
 #ifndef SERVER_DAEMON_TROUBLES_H
 #define SERVER_DAEMON_TROUBLES_H
 
-#include "server/daemon/mentions.h"
+#include "server/daemon/log_limit.h"
 #include "server/store/store.h"
 #include "server/tasks/mender.h"
 
 #include <stdatomic.h>
 
-/** Zero it, and set `log`. */
 struct troubles {
     const struct log *log;               /* borrowed */
     atomic_uint_least64_t refused_bytes; /* the fragment that was logged as too large; 0: there is room again */
-    atomic_uint_least64_t no_room_ns;    /* when that was; 0: never */
-    struct mentions damaged;
-    struct mentions lacks;
+    struct log_limit shortages;          /* of room, and of descriptors */
+    struct log_limit damaged;
+    struct log_limit lacks;
     struct log_limit repairs;
-    struct mentions other_clusters;
-    struct mentions other_incarnations;
+    struct log_limit other_clusters;
+    struct log_limit other_incarnations;
 };
+
+void troubles_init(struct troubles *troubles, const struct log *log);
 
 /** Log that a fragment was refused, and why: once until there is room again, and once a minute at most. */
 void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct store *store, uint64_t fragment_bytes);

@@ -84,10 +84,7 @@ static void count_full(struct attempt *attempt, const struct request *request)
 /** Log an error that may recur, with a rate limit. */
 static void complain(struct writer *writer, const char *what, unsigned request_count)
 {
-    uint64_t hidden_count;
-    if (log_limit_take(&writer->trouble, clock_now_ns(), &hidden_count))
-        log_write(writer->with.host->log, LOG_ERROR, "%s (requests: %u; similar messages suppressed: %" PRIu64 ")",
-                  what, request_count, hidden_count);
+    log_limited(writer->with.host->log, &writer->trouble, LOG_ERROR, "%s (requests: %u)", what, request_count);
 }
 
 /** If there is no memory for the reply, it counts as lost, and the client retries. */

@@ -1,5 +1,5 @@
 /* Lines of the log: one line each, valid JSON strings, and no flood. */
-#include "server/daemon/log.h"
+#include "server/daemon/log_limit.h"
 
 #include "server/daemon/host.h"
 #include "tests/unit/server/daemon/capture.h"
@@ -183,14 +183,14 @@ static void a_flood_is_hidden_and_counted(void **state)
     uint64_t now_ns = LOG_LIMIT_PERIOD_NS;
     uint64_t hidden_count;
     for (unsigned i = 0; i < LOG_LIMIT_COUNT_MAX; i++) {
-        assert_true(log_limit_take(&limit, now_ns, &hidden_count));
+        assert_true(log_limit_take(&limit, now_ns, (struct slice){0}, &hidden_count));
         assert_int_equal(hidden_count, 0);
     }
     for (unsigned i = 0; i < 1000; i++)
-        assert_false(log_limit_take(&limit, now_ns + i, &hidden_count));
-    assert_true(log_limit_take(&limit, now_ns + LOG_LIMIT_PERIOD_NS, &hidden_count));
+        assert_false(log_limit_take(&limit, now_ns + i, (struct slice){0}, &hidden_count));
+    assert_true(log_limit_take(&limit, now_ns + LOG_LIMIT_PERIOD_NS, (struct slice){0}, &hidden_count));
     assert_int_equal(hidden_count, 1000);
-    assert_true(log_limit_take(&limit, now_ns + LOG_LIMIT_PERIOD_NS, &hidden_count));
+    assert_true(log_limit_take(&limit, now_ns + LOG_LIMIT_PERIOD_NS, (struct slice){0}, &hidden_count));
     assert_int_equal(hidden_count, 0);
 }
 

@@ -24,8 +24,8 @@ static void refuse_repeatedly(const struct log *log)
     refusals_note(refusals, START_NS, REFUSAL_REMOVED, &WEB);
     refusals_note(refusals, START_NS + 1, REFUSAL_REMOVED, &moved);
     refusals_note(refusals, START_NS + 2, REFUSAL_FORGED, &WEB);
-    refusals_note(refusals, START_NS + MENTION_REPEAT_NS - 1, REFUSAL_REMOVED, &moved);
-    refusals_note(refusals, START_NS + MENTION_REPEAT_NS, REFUSAL_REMOVED, &WEB);
+    refusals_note(refusals, START_NS + LOG_LIMIT_REPEAT_NS - 1, REFUSAL_REMOVED, &moved);
+    refusals_note(refusals, START_NS + LOG_LIMIT_REPEAT_NS, REFUSAL_REMOVED, &WEB);
     refusals_figures(refusals, &figures);
     assert_int_equal(figures.counts[REFUSAL_REMOVED], 4);
     assert_int_equal(figures.counts[REFUSAL_FORGED], 1);

@@ -17,7 +17,8 @@ static unsigned count_of(const char *text, const char *part)
 
 static void run_out_of_room(const struct log *log)
 {
-    struct troubles troubles = {.log = log};
+    struct troubles troubles;
+    troubles_init(&troubles, log);
     struct store *store;
     assert_int_equal(store_memory_open(&store, &(struct store_options){.quota_bytes = 1 << 20}), AREG_OK);
     troubles_note_no_room(&troubles, START_NS, store, 2 << 20);
@@ -44,7 +45,8 @@ static void no_room_is_logged_once_until_the_refused_fragment_fits(void **state)
 
 static void meet_much_damage(const struct log *log)
 {
-    struct troubles troubles = {.log = log};
+    struct troubles troubles;
+    troubles_init(&troubles, log);
     for (unsigned i = 0; i <= 1000; i++) {
         const uint8_t key[] = {'\n', (uint8_t)(i / 10)};
         const struct request request = {.key = slice_borrow(key, sizeof key)};
