@@ -12,9 +12,17 @@
 #define CORE_ALLOW_H
 
 #include "core/access.h"
+#include "core/config.h"
 #include "core/digest.h"
 
 #include <stdatomic.h>
+
+/** What the handshake of a connection has shown. Zeroed for an open one. */
+struct proof {
+    struct host_id host;   /* check it: an attacker can lead any address to any host */
+    enum role role;        /* of our own key */
+    struct public_key key; /* of the host */
+};
 
 struct allow_record {
     struct public_key key;

@@ -10,7 +10,8 @@
  *   process.c       a process with a client engine: a client, a reconfigurer or an agent
  *   agent.c         the client engine that runs a host's worker
  *   repairs.c       a host's scrub and repair, and the check that they restore every fragment
- *   wardens.c       a host's fence, and old copies of its disk (numbers.c has their checks)
+ *   wardens.c       a host's heartbeat, and old copies of its disk (numbers.c has the checks of the fence)
+ *   allow_lists.c   changes of the allow-list, and their invariants
  *   access.c        roles, forged requests, misled and refused connections
  *   reconfigurer.c  changes of configuration and their outcomes
  *   workload.c      client operations and their outcomes
@@ -41,6 +42,7 @@
 #include "server/store/store_memory.h"
 #include "server/tasks/worker.h"
 #include "sim/access.h"
+#include "sim/allow_lists.h"
 #include "sim/decisions.h"
 #include "sim/logs.h"
 #include "sim/repairs.h"
@@ -72,6 +74,7 @@ enum event_kind {
     EVENT_REPAIR,      /* a: class of the fault to end, b: target, c: depends on the class */
     EVENT_LOG_WAKE,    /* a: client, b: its life; a pause of its operation on the log ends */
     EVENT_FENCE_WAKE,  /* a: host, b: the number of its timer */
+    EVENT_ADMIN,       /* an admin sends a change of the allow-list */
     EVENT_STUDY,       /* a: enum study_step, b: its argument */
 };
 
@@ -743,6 +746,7 @@ struct sim {
     struct packet_writer *writers[SIM_HOST_MAX]; /* scratch, one for each host */
     struct packet_writer *reply_writer;
     struct packet_writer *fence_writer;
+    struct sim_allow_lists allow_lists;
     uint64_t digest;
     bool is_broken;
     /* Set when a scenario or a test controls delivery. Each message then gets its own packet. */

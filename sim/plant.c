@@ -88,6 +88,12 @@ static const struct {
                             .needs_restores = true},
     [PLANT_NUMBER_BEFORE_COMMIT] = {"number-before-commit", "a host tells the number of a commit that is not done",
                                     .needs_restores = true},
+    [PLANT_ALLOW_MINORITY] = {"allow-minority", "a host takes its allow-list for recent after hearing a minority",
+                              .needs_roles = true, .needs_restores = true},
+    [PLANT_ALLOW_UNCHECKED] = {"allow-unchecked", "a host takes an admin's change without first hearing a majority",
+                               .needs_roles = true, .needs_restores = true},
+    [PLANT_ALLOW_UNSTORED] = {"allow-unstored", "a host shows an allow-list that it has not stored yet",
+                              .needs_roles = true, .needs_restores = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");

@@ -215,6 +215,7 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     if (!sim->is_broken)
         write_all(sim);
     numbers_await(sim);
+    allow_lists_await(sim);
     if (!sim->is_broken)
         check_emptiness(sim);
     /* After a failed invariant, the timeline shows whether clients saw the effect. */

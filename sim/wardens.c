@@ -46,25 +46,38 @@ static bool is_listening(struct sim *sim, uint32_t host_index)
     return host_is_up(sim, host_index) || warden_of(sim, host_index)->fence;
 }
 
-static uint32_t host_of_contact(const struct sim *sim, const struct fence *fence, unsigned contact_index)
+static uint32_t host_of_contact(const struct sim *sim, const struct contact *contact)
 {
     for (uint32_t i = 0; i < sim->host_count; i++)
-        if (strcmp(sim->hosts[i].address, fence_contact_address(fence, contact_index)) == 0)
+        if (strcmp(sim->hosts[i].address, contact->address) == 0)
             return i;
     return PROCESS_NONE;
 }
 
-static void send_greetings(struct sim *sim, uint32_t host_index)
+/* A connection has the number of the other host's life. */
+static void connect_to(struct sim *sim, struct contact *contact, bool is_renewed)
 {
-    struct fence *fence = warden_of(sim, host_index)->fence;
-    struct request request;
-    unsigned contact_index;
-    while (fence_next_greeting(fence, &contact_index, &request)) {
-        const uint32_t to_index = host_of_contact(sim, fence, contact_index);
-        if (!is_listening(sim, to_index))
-            continue;
-        CHECK(packet_add_request(sim->fence_writer, &request) == AREG_OK);
-        send_packet(sim, host_index, to_index, true);
+    const uint32_t to_index = host_of_contact(sim, contact);
+    const unsigned connection = is_listening(sim, to_index) ? warden_of(sim, to_index)->life : 0;
+    const struct proof proof = allow_lists_proof(sim, to_index);
+    if (is_renewed || contact->connection != connection)
+        heartbeat_note_connection(contact, connection ? &proof : NULL);
+    contact->connection = connection;
+}
+
+static void send_beats(struct sim *sim, uint32_t host_index)
+{
+    static struct beat beat;
+    struct heartbeat *heartbeat = warden_of(sim, host_index)->heartbeat;
+    FOR_EACH_CONTACT (contact, &heartbeat->contacts)
+        if (contact->address[0])
+            connect_to(sim, contact, false);
+    while (heartbeat_next_beat(heartbeat, local_now(sim, host_index), &beat)) {
+        if (beat.request_count == 0)
+            connect_to(sim, beat.contact, true);
+        for (unsigned i = 0; i < beat.request_count; i++)
+            CHECK(packet_add_request(sim->fence_writer, &beat.requests[i]) == AREG_OK);
+        send_packet(sim, host_index, host_of_contact(sim, beat.contact), true);
     }
 }
 
@@ -77,9 +90,9 @@ static void commit_copy(struct sim *sim, uint32_t host_index, bool is_numbered)
     struct store_txn *txn = begin(sim, host_index, STORE_WRITE);
     if (is_numbered)
         fence_note_write(warden->fence, &(struct request){.kind = MESSAGE_PUT_DATA}, &(struct reply){0});
-    CHECK(fence_record(warden->fence, txn, false) == AREG_OK);
+    CHECK(heartbeat_record(warden->heartbeat, local_now(sim, host_index), txn, false) == AREG_OK);
     CHECK(store_commit(txn) == AREG_OK);
-    fence_settle(warden->fence, local_now(sim, host_index), true);
+    heartbeat_end_txn(warden->heartbeat, local_now(sim, host_index), true);
     warden->has_forked |= is_numbered;
     warden->has_stored_verdict = fence_state(warden->fence) == FENCE_WENT_BACK;
 }
@@ -87,22 +100,22 @@ static void commit_copy(struct sim *sim, uint32_t host_index, bool is_numbered)
 static void schedule(struct sim *sim, uint32_t host_index)
 {
     struct sim_warden *warden = warden_of(sim, host_index);
-    const uint64_t wake_ns = clock_global(&sim->hosts[host_index].clock, fence_wake_ns(warden->fence));
+    const uint64_t wake_ns = clock_global(&sim->hosts[host_index].clock, heartbeat_wake_ns(warden->heartbeat));
     if (wake_ns >= warden->wake_ns)
         return;
     warden->wake_ns = wake_ns > sim->now_ns ? wake_ns : sim->now_ns;
     sim_push(sim, wake_ns, (struct event){.kind = EVENT_FENCE_WAKE, .a = host_index, .b = ++warden->timer_count});
 }
 
-/* What aregd's warden thread does after every event. */
-static void take_turn(struct sim *sim, uint32_t host_index)
+void warden_take_turn(struct sim *sim, uint32_t host_index)
 {
     struct sim_warden *warden = warden_of(sim, host_index);
     const uint64_t now_ns = local_now(sim, host_index);
-    fence_tick(warden->fence, now_ns);
-    send_greetings(sim, host_index);
+    heartbeat_tick(warden->heartbeat, now_ns);
+    send_beats(sim, host_index);
+    allow_lists_watch(sim, host_index);
     numbers_watch_fence(sim, host_index);
-    const bool stores = fence_take_commit(warden->fence, now_ns);
+    const bool stores = heartbeat_take_commit(warden->heartbeat, now_ns);
     const bool begins_serving = warden->serving_ns == 0 && fence_state(warden->fence) == FENCE_NONE;
     if (begins_serving)
         warden->serving_ns = sim->now_ns;
@@ -130,53 +143,66 @@ void warden_wake(struct sim *sim, uint32_t host_index, uint32_t timer)
     else if (fence_state(warden->fence) == FENCE_NONE)
         for (uint64_t count = draw_scale(sim, 1, 64); count > 0; count--) /* to overtake what it has lost */
             commit_copy(sim, host_index, true);
-    take_turn(sim, host_index);
+    warden_take_turn(sim, host_index);
 }
 
-static void answer(struct sim *sim, uint32_t asker_index, uint32_t host_index, const struct request *request)
-{
-    const struct sim_host *host = &sim->hosts[host_index];
-    struct reply reply = {.kind = MESSAGE_HELLO, .op = request->op, .hello = {host->id, host->incarnation}};
-    if (host->warden.fence)
-        fence_answer(host->warden.fence, local_now(sim, host_index), ROLE_HOST, request, &reply);
-    CHECK(packet_add_reply(sim->fence_writer, &reply) == AREG_OK);
-    send_packet(sim, asker_index, host_index, false);
-}
-
-static void hear(struct sim *sim, uint32_t host_index, uint32_t from_index, const struct reply *reply)
-{
-    struct fence *fence = warden_of(sim, host_index)->fence;
-    for (unsigned i = 0; i < fence_contact_count(fence); i++)
-        if (host_of_contact(sim, fence, i) == from_index)
-            fence_hear(fence, local_now(sim, host_index), i, reply);
-}
-
-/* Returns whether the message was intact. */
-static bool take_message(struct sim *sim, const struct transit *transit, uint32_t asker_index)
+/* A copy has no replica and no allow-list. */
+static void answer(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     static struct reply reply;
-    const struct packet packet = {.header = transit->header};
+    const struct sim_host *host = &sim->hosts[host_index];
+    struct heartbeat *heartbeat = host->warden.heartbeat;
+    struct store_txn *txn = begin(sim, host_index, STORE_READ);
+    reply = (struct reply){.kind = request->kind, .op = request->op};
+    if (request->kind == MESSAGE_HELLO)
+        reply.hello = (struct hello_reply){.host = host->id, .incarnation = host->incarnation};
+    if (request->kind == MESSAGE_HELLO && heartbeat)
+        fence_answer(heartbeat->fence, local_now(sim, host_index), ROLE_HOST, request, &reply);
+    else if (request->kind != MESSAGE_HELLO && !host->replica)
+        reply.status = REPLY_BUSY;
+    else if (request->kind == MESSAGE_ALLOW)
+        allow_sync_answer(heartbeat->allow, local_now(sim, host_index), &(struct public_key){{0}}, request, &reply);
+    else
+        CHECK(replica_read(host->replica, txn, request, &reply) == AREG_OK);
+    CHECK(packet_add_reply(sim->fence_writer, &reply) == AREG_OK);
+    slice_unref(&reply.payload);
+    store_abort(txn);
+}
+
+static struct contact *contact_of(struct sim *sim, uint32_t host_index, uint32_t other_index)
+{
+    FOR_EACH_CONTACT (contact, &warden_of(sim, host_index)->heartbeat->contacts)
+        if (host_of_contact(sim, contact) == other_index)
+            return contact;
+    return NULL;
+}
+
+/* Returns whether the packet was intact, and had a greeting or its reply for the fence. */
+static bool take_packet(struct sim *sim, const struct transit *transit, uint32_t asker_index)
+{
+    static struct reply reply;
+    struct packet packet = {.header = transit->header, .payload_count = transit->payload_count};
     struct packet_reader reader;
     struct request request;
     uint32_t version;
+    memcpy(packet.payloads, transit->payloads, transit->payload_count * sizeof *transit->payloads);
     if (packet_open(&reader, &packet, &version) != AREG_OK)
         return false;
-    if (transit->to_host) {
-        CHECK(packet_next_request(&reader, &request) == AREG_OK);
-        answer(sim, asker_index, transit->host_index, &request);
-    } else {
-        CHECK(packet_next_reply(&reader, &reply) == AREG_OK);
-        hear(sim, asker_index, transit->host_index, &reply);
+    bool has_numbers = false;
+    while (transit->to_host && packet_next_request(&reader, &request) == AREG_OK) {
+        has_numbers |= request.kind == MESSAGE_HELLO && request.hello.numbers.bytes > 0;
+        answer(sim, transit->host_index, &request);
     }
-    return true;
-}
-
-static bool is_contact(const struct sim *sim, const struct fence *fence, uint32_t host_index)
-{
-    for (unsigned i = 0; i < fence_contact_count(fence); i++)
-        if (host_of_contact(sim, fence, i) == host_index)
-            return true;
-    return false;
+    send_packet(sim, asker_index, transit->host_index, false);
+    struct sim_warden *asker = warden_of(sim, asker_index);
+    struct contact *contact = transit->to_host ? NULL : contact_of(sim, asker_index, transit->host_index);
+    while (contact && packet_next_reply(&reader, &reply) == AREG_OK) {
+        has_numbers |= reply.kind == MESSAGE_HELLO && contact->fence.is_member;
+        if (heartbeat_receive(asker->heartbeat, local_now(sim, asker_index), contact, &reply, &request) &&
+            !asker->copy_life)
+            host_note(sim, asker_index, &request);
+    }
+    return has_numbers;
 }
 
 void warden_deliver(struct sim *sim, struct transit *transit)
@@ -189,16 +215,15 @@ void warden_deliver(struct sim *sim, struct transit *transit)
                               warden_of(sim, transit->host_index)->life == transit->connection &&
                               is_listening(sim, to_index);
     const bool exposes = transit->exposes;
-    const bool is_request = transit->to_host;
-    const bool is_taken = is_connected && take_message(sim, transit, asker_index);
+    const bool has_numbers = is_connected && take_packet(sim, transit, asker_index);
     transit_free(transit);
-    if (!is_taken || !warden->fence || (!is_request && !is_contact(sim, warden->fence, from_index)))
+    if (!is_connected || !warden->fence)
         return;
-    warden->answered |= UINT64_C(1) << from_index;
-    if (exposes && fence_state(warden->fence) != FENCE_WENT_BACK)
+    warden->answered |= (uint64_t)has_numbers << from_index;
+    if (has_numbers && exposes && fence_state(warden->fence) != FENCE_WENT_BACK)
         broken(sim, "fence", "the old copy of %s has heard from %s, which knows a later commit, and is not fenced",
                sim->hosts[to_index].id.text, sim->hosts[from_index].id.text);
-    take_turn(sim, to_index);
+    warden_take_turn(sim, to_index);
 }
 
 /* ---------------------------------------------------------------- requests and commits */
@@ -244,20 +269,18 @@ void warden_record(struct sim *sim, uint32_t host_index)
     struct sim_warden *warden = warden_of(sim, host_index);
     warden->wants_commit = false;
     if (warden->fence)
-        CHECK(fence_record(warden->fence, sim->hosts[host_index].txn, true) == AREG_OK);
+        CHECK(heartbeat_record(warden->heartbeat, local_now(sim, host_index), sim->hosts[host_index].txn, true) ==
+              AREG_OK);
 }
 
 void warden_settle(struct sim *sim, uint32_t host_index, bool is_committed)
 {
-    struct fence *fence = warden_of(sim, host_index)->fence;
-    if (!fence)
+    struct heartbeat *heartbeat = warden_of(sim, host_index)->heartbeat;
+    if (!heartbeat)
         return;
-    fence_settle(fence, local_now(sim, host_index), is_committed);
-    if (is_committed && fence_needs_load(fence)) {
-        struct store_txn *txn = begin(sim, host_index, STORE_READ);
-        CHECK(fence_load(fence, txn) == AREG_OK);
-        store_abort(txn);
-    }
+    heartbeat_end_txn(heartbeat, local_now(sim, host_index), is_committed);
+    if (heartbeat->configs != sim->hosts[host_index].snapshot)
+        heartbeat_set_configs(heartbeat, sim->hosts[host_index].snapshot);
     if (is_committed)
         numbers_watch_telling(sim, host_index, true);
     schedule(sim, host_index);
@@ -269,10 +292,26 @@ static void start_fence(struct sim *sim, uint32_t host_index, bool is_new)
 {
     struct sim_host *host = &sim->hosts[host_index];
     struct sim_warden *warden = &host->warden;
-    const struct fence_options options = {
-        .self = {host->id, host->incarnation}, .cluster = sim->cluster.digest, .run = warden->life, .is_new = is_new};
+    struct heartbeat_options options = {
+        .fence = {.self = {host->id, host->incarnation},
+                  .cluster = sim->cluster.digest,
+                  .run = warden->life,
+                  .is_new = is_new},
+        .cluster = &sim->cluster,
+        .configs = config_snapshot_ref(host->snapshot),
+    };
     struct store_txn *txn = begin(sim, host_index, STORE_READ);
-    CHECK(fence_create(&warden->fence, &options, txn, local_now(sim, host_index)) == AREG_OK);
+    if (warden->copy_life) {
+        CHECK(config_snapshot_load(&options.configs, NULL, txn, &host->id, sim->cluster.shard_count) == AREG_OK);
+    } else if (sim->allow_lists.file) {
+        CHECK(allow_sync_load(&options.stored, txn) == AREG_OK);
+        CHECK(allow_merge(&options.list, options.stored, sim->allow_lists.file) == AREG_OK);
+    }
+    CHECK(heartbeat_create(&warden->heartbeat, &options, txn, local_now(sim, host_index)) == AREG_OK);
+    warden->fence = warden->heartbeat->fence;
+    config_snapshot_unref(options.configs);
+    allow_unref(options.stored);
+    allow_unref(options.list);
     numbers_watch_start(sim, host_index, txn, is_new);
     store_abort(txn);
     numbers_watch_fence(sim, host_index);
@@ -297,7 +336,8 @@ void warden_start(struct sim *sim, uint32_t host_index)
 void warden_stop(struct sim *sim, uint32_t host_index)
 {
     struct sim_warden *warden = warden_of(sim, host_index);
-    fence_destroy(warden->fence);
+    heartbeat_destroy(warden->heartbeat);
+    warden->heartbeat = NULL;
     warden->fence = NULL;
     warden->serving_ns = warden->probe_count = 0;
     warden->wants_commit = false;

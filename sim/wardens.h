@@ -1,6 +1,6 @@
 /*
- * The fence of each simulated host (server/replica/fence.h), in runs with FAULT_RESTORE: its driver, the checks of its
- * rules, and old copies of disks.
+ * The heartbeat of each simulated host (server/replica/heartbeat.h), in runs with FAULT_RESTORE: its driver, the checks
+ * of its fence, and old copies of disks.
  *
  * A copy runs in place of its host, which is down meanwhile. It exchanges numbers with the other hosts, and commits
  * once it may. Clients do not reach it: a check asks its fence whether it would vote. So the run can go on after a copy
@@ -9,16 +9,17 @@
 #ifndef SIM_WARDENS_H
 #define SIM_WARDENS_H
 
-#include "server/replica/fence.h"
+#include "server/replica/heartbeat.h"
 
 struct caller;
 struct sim;
 struct transit;
 
 struct sim_warden {
-    struct fence *fence;  /* NULL: the host is down, or acts as an older release */
-    uint32_t life;        /* also counts the starts of copies; it is the fence's run */
-    uint32_t timer_count; /* only the last timer counts */
+    struct heartbeat *heartbeat; /* NULL: the host is down, or acts as release 0.0.1 */
+    struct fence *fence;         /* of the heartbeat */
+    uint32_t life;               /* also counts the starts of copies; it is the fence's run */
+    uint32_t timer_count;        /* only the last timer counts */
     uint64_t wake_ns;
     bool has_run;       /* on this disk */
     bool was_old;       /* it has acted as an older release */
@@ -49,7 +50,9 @@ void warden_stop(struct sim *sim, uint32_t host_index);
 /** The host's disk is lost, or the run ends. */
 void warden_drop_disk(struct sim *sim, uint32_t host_index);
 void warden_wake(struct sim *sim, uint32_t host_index, uint32_t timer);
-/** A HELLO of a fence, or its reply, has arrived. Takes the transit. */
+/** What the heartbeat's thread does after every event. */
+void warden_take_turn(struct sim *sim, uint32_t host_index);
+/** A beat, or its replies, have arrived. Takes the transit. */
 void warden_deliver(struct sim *sim, struct transit *transit);
 
 /** Whether the host may change its store. */
@@ -57,7 +60,7 @@ bool warden_serves(const struct sim *sim, uint32_t host_index);
 /** Refuse a request that the fence does not admit. Returns whether it was refused. */
 bool warden_intercept(struct sim *sim, const struct caller *from, const struct request *request);
 bool warden_admits_note(struct sim *sim, uint32_t host_index, const struct request *note);
-/** The host's writer calls these three as the fence's functions of the same names. */
+/** The host's writer calls these three as aregd's does: for each request, and around each commit. */
 void warden_note_write(struct sim *sim, uint32_t host_index, const struct request *request, struct reply *reply);
 void warden_record(struct sim *sim, uint32_t host_index);
 void warden_settle(struct sim *sim, uint32_t host_index, bool is_committed);

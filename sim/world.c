@@ -136,6 +136,9 @@ static void handle(struct sim *sim, const struct event *event)
     case EVENT_FENCE_WAKE:
         warden_wake(sim, event->a, event->b);
         break;
+    case EVENT_ADMIN:
+        allow_lists_act(sim);
+        break;
     case EVENT_STUDY:
         sim->listener->on_event(event->a, event->b, sim->listener->arg);
         break;
@@ -349,6 +352,7 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     sequence_init(sim);
     nemesis_init(sim);
     access_init(sim);
+    allow_lists_init(sim);
     if (options->has_logs && sim->options.pool != SIM_POOL_PLAIN && random_below(&sim->random, 3) == 0)
         sim->logs = logs_create(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)
@@ -380,6 +384,7 @@ void sim_destroy(struct sim *sim)
     }
     packet_writer_destroy(sim->reply_writer);
     packet_writer_destroy(sim->fence_writer);
+    allow_unref(sim->allow_lists.file);
     for (uint32_t i = 0; i < sim->options.key_count; i++)
         free(sim->keys[i].chain.versions);
     names_fini(&sim->names);

@@ -291,7 +291,7 @@ static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_
 {
     client->peers[peer_index].awaited_since_ns = 0;
     if (reply->status == REPLY_OK)
-        peer_note_hello(&client->peers[peer_index], reply, now_ns);
+        peer_note_hello(&client->peers[peer_index], reply);
     /* A seed with a wrong cluster file would mislead the client for good. Give the others until the next HELLO. */
     if (reply->fence == FENCE_OUTVOTED && client->seed_count > 1 && !client->peers[peer_index].was_passed_over) {
         client->peers[peer_index].was_passed_over = true;
@@ -410,7 +410,7 @@ void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
     peer->absent_since_ns = 0;
     peer->speaks_other_version = false;
     peer->hello_ns = now_ns;
-    peer->greeted_ns = 0;
+    peer->is_greeted = false;
     peer->is_doubted = peer->name.has_cluster = false;
     peer_update_role(client);
     peer_note_heard(client, peer_index);
@@ -468,19 +468,6 @@ void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_inde
     }
 }
 
-void client_greet(struct client *client, struct slice descriptor, uint64_t now_ns)
-{
-    struct view *view = client->cluster ? sequence_view(client, descriptor) : NULL;
-    if (!view)
-        return;
-    client->greet_ns = now_ns;
-    /* A host that has just joined may not know the configuration before this one yet. */
-    const struct view *current = client->current[view->config.shard];
-    if (!current || current->config.index + 1 < view->config.index)
-        sequence_want_hint(client, view->config.shard, now_ns);
-    view_unref(view);
-}
-
 void client_tick(struct client *client, uint64_t now_ns)
 {
     confirm_tick(&client->confirmations, now_ns);
@@ -504,8 +491,8 @@ uint64_t client_wake_ns(const struct client *client)
 
 bool client_next_send(struct client *client, uint64_t now_ns, struct client_send *send)
 {
-    if (confirm_next_send(client, send) || peer_next_hello(client, now_ns, send) ||
-        peer_next_greeting(client, now_ns, send) || sequence_next_hint(client, send)) {
+    if (confirm_next_send(client, send) || peer_next_hello(client, now_ns, send) || peer_next_greeting(client, send) ||
+        sequence_next_hint(client, send)) {
         client->counters.messages_sent++;
         return true;
     }

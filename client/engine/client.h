@@ -246,13 +246,10 @@ const char *client_peer_address(const struct client *client, unsigned peer_index
 /** The id of the host that answered at a peer's address. */
 struct client_peer_name {
     struct host_id host;
-    uint64_t told_ns;         /* time of its last answer to a HELLO; 0: never */
     bool has_cluster;         /* it has sent its cluster map on this connection */
     struct config_id cluster; /* the digest of that map */
 };
 struct client_peer_name client_peer_name(const struct client *client, unsigned peer_index);
-/** Ask all peers for their host ids, including the members of this configuration and of its predecessor. */
-void client_greet(struct client *client, struct slice descriptor, uint64_t now_ns);
 
 /** The cluster's map, once a seed has answered; NULL before. Lent for the life of the client. */
 const struct cluster *client_cluster(const struct client *client);

@@ -42,7 +42,7 @@ struct client_peer {
     uint64_t awaited_since_ns; /* the same, greetings included, and without requests that are known to be lost */
     uint64_t absent_since_ns;  /* when an operation first needed it while it was down; 0: not yet */
     uint64_t hello_ns;         /* seeds: when to send the next HELLO */
-    uint64_t greeted_ns;       /* time of the last HELLO for client_greet(); 0: none on this connection */
+    bool is_greeted;           /* on this connection */
     bool was_passed_over;      /* seeds: its cluster map was not taken at its first reply */
     bool is_doubted;           /* it may belong to another cluster: ask for its map, once on this connection */
     enum fence_state fence;    /* as its last reply on this connection has shown it */
@@ -299,7 +299,6 @@ struct client {
     struct client_peer *peers; /* room for HOST_COUNT_MAX seeds and as many hosts */
     enum role role;            /* the most limited one among the connections */
     uint64_t forget_ns;        /* when to forget old refusals; UINT64_MAX: no refusals */
-    uint64_t greet_ns;         /* the last client_greet(); 0: there was none */
     bool has_doubts;           /* some peer may have `is_doubted`, and not be greeted yet */
     uint64_t round_trip_ns;    /* moving average of get replies without a large payload */
     uint64_t kib_ns;           /* moving average of the time per KiB of a large payload */
@@ -367,9 +366,9 @@ void peer_note_reply(struct client *client, unsigned peer_index, const struct as
 /** Store the cluster map that a host sent. False if it is invalid, or if out of memory. */
 bool peer_learn_cluster(struct client *client, struct slice encoded);
 bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send *send);
-/** The next HELLO to send for client_greet(). */
-bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_send *send);
-void peer_note_hello(struct client_peer *peer, const struct reply *reply, uint64_t now_ns);
+/** The next HELLO to send to a doubted peer, whose cluster map may explain its replies. */
+bool peer_next_greeting(struct client *client, struct client_send *send);
+void peer_note_hello(struct client_peer *peer, const struct reply *reply);
 bool peer_is_of_other_cluster(const struct client *client, const struct client_peer *peer);
 uint64_t peer_wake_ns(const struct client *client);
 

@@ -172,26 +172,24 @@ bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send 
 
 /* ---------------------------------------------------------------- host ids */
 
-bool peer_next_greeting(struct client *client, uint64_t now_ns, struct client_send *send)
+bool peer_next_greeting(struct client *client, struct client_send *send)
 {
-    for (unsigned i = 0; (client->greet_ns != 0 || client->has_doubts) && i < client->peer_count; i++) {
+    for (unsigned i = 0; client->has_doubts && i < client->peer_count; i++) {
         struct client_peer *peer = &client->peers[i];
-        const bool is_unexplained = peer->is_doubted && !peer->name.has_cluster && peer->greeted_ns == 0;
-        if (!peer->is_up || (peer->greeted_ns >= client->greet_ns && !is_unexplained))
+        if (!peer->is_up || !peer->is_doubted || peer->name.has_cluster || peer->is_greeted)
             continue;
-        peer->greeted_ns = now_ns;
+        peer->is_greeted = true;
         send->peer_index = i;
-        send->request = (struct request){.kind = MESSAGE_HELLO, .hello.wants_cluster = !peer->name.has_cluster};
+        send->request = (struct request){.kind = MESSAGE_HELLO, .hello.wants_cluster = true};
         return true;
     }
     client->has_doubts = false;
     return false;
 }
 
-void peer_note_hello(struct client_peer *peer, const struct reply *reply, uint64_t now_ns)
+void peer_note_hello(struct client_peer *peer, const struct reply *reply)
 {
     peer->name.host = reply->hello.host;
-    peer->name.told_ns = now_ns;
     if (reply->payload.bytes == 0)
         return;
     peer->name.has_cluster = true;

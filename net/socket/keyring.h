@@ -15,13 +15,6 @@
 
 struct keyring;
 
-/** What the handshake of a connection has shown. Zeroed for an open one. */
-struct proof {
-    struct host_id host;   /* check it: an attacker can lead any address to any host */
-    enum role role;        /* of our own key */
-    struct public_key key; /* of the host */
-};
-
 /** Copies its arguments; NULL if out of memory. Connections also need cipher_load(). */
 struct keyring *keyring_create(const struct key_pair *own, const struct public_key *hosts, unsigned host_count);
 /** Both allow NULL. */

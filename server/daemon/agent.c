@@ -2,7 +2,6 @@
 
 #include "client/lib/handle.h"
 #include "core/check.h"
-#include "core/figures.h"
 #include "core/os/clock.h"
 #include "core/text/units.h"
 
@@ -19,8 +18,6 @@
 
 /* Tasks load at least this often, because the writer drops their notes without notice if the disk is full. */
 #define LOAD_NS UINT64_C(60000000000)
-
-#define GREET_NS (GREETING_INTERVAL_MS * UINT64_C(1000000))
 
 struct lane {
     struct agent *agent;
@@ -40,8 +37,6 @@ struct agent {
     struct tasks *tasks;
     struct lane lanes[TASK_LANE_COUNT];
     atomic_bool is_stopping;
-    atomic_bool is_curious; /* send a HELLO to all peers, to see which are reachable */
-    uint64_t greet_ns;      /* time of the next periodic greeting */
     atomic_bool checks_index;
     pthread_mutex_t lock;      /* for the rest */
     bool is_asked[TASK_COUNT]; /* and its lane has not passed that on yet */
@@ -86,67 +81,6 @@ void agent_status(struct agent *agent, struct task_status *status)
     pthread_mutex_unlock(&agent->lock);
     status->scrub.checks_index = atomic_load(&agent->checks_index);
     status->scrub.pace = host_settings(agent->host).scrub;
-}
-
-/* ---------------------------------------------------------------- greetings */
-
-bool agent_print_heard(struct agent *agent, char *to, size_t room_bytes)
-{
-    size_t used_bytes = 0;
-    to[0] = 0;
-    hub_lock(agent->client);
-    const uint64_t now_ns = clock_now_ns();
-    const struct client *engine = agent->client->engine;
-    for (unsigned i = 0; i < client_peer_count(engine) && used_bytes < room_bytes; i++) {
-        const struct client_peer_name name = client_peer_name(engine, i);
-        if (name.told_ns != 0)
-            used_bytes += (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, "%s\"%s@%s\":%" PRIu64,
-                                           used_bytes > 0 ? "," : "", name.host.text, client_peer_address(engine, i),
-                                           (now_ns - name.told_ns) / 1000000);
-    }
-    hub_unlock(agent->client);
-    atomic_store(&agent->is_curious, true);
-    agent_wake(agent);
-    return used_bytes < room_bytes;
-}
-
-static void tell_other_clusters(struct agent *agent)
-{
-    const struct client *engine = agent->client->engine;
-    int lead_count = 0; /* of other clusters over this one, which has the host itself */
-    hub_lock(agent->client);
-    for (unsigned i = 0; i < client_peer_count(engine); i++) {
-        const struct client_peer_name name = client_peer_name(engine, i);
-        if (!name.has_cluster)
-            continue;
-        const bool is_other = !config_id_equal(name.cluster, agent->host->cluster->digest);
-        lead_count += is_other ? 1 : -1;
-        if (!is_other)
-            continue;
-        const struct other_cluster peer = {.host = name.host,
-                                           .address = client_peer_address(engine, i),
-                                           .digest = name.cluster,
-                                           .own_digest = agent->host->cluster->digest};
-        troubles_note_other_cluster(&agent->host->troubles, clock_now_ns(), &peer);
-    }
-    hub_unlock(agent->client);
-    atomic_store(&agent->host->is_outvoted, lead_count > 0);
-}
-
-/* Send a HELLO to all hosts that this one must reach, including members of configurations that are not decided yet. */
-static void greet(struct agent *agent)
-{
-    struct store_txn *txn = NULL;
-    struct slice descriptor;
-    struct link link;
-    enum areg_error error = store_begin(agent->host->store, STORE_READ, &txn);
-    hub_lock(agent->client);
-    agent->greet_ns = clock_now_ns() + (client_cluster(agent->client->engine) ? GREET_NS : AGAIN_NS);
-    for (uint32_t slot = 1; !error && (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK; slot++)
-        if (store_link_get(txn, slot, &link) == AREG_OK && link.status != LINK_FINALIZED)
-            client_greet(agent->client->engine, descriptor, clock_now_ns());
-    hub_unlock(agent->client);
-    store_abort(txn);
 }
 
 /* ---------------------------------------------------------------- effects */
@@ -218,9 +152,10 @@ static void load(struct lane *lane)
     struct host *host = lane->agent->host;
     struct store_txn *txn = NULL;
     const char *failed = "store";
-    uint64_t hidden_count;
     atomic_store(&lane->load_ns, clock_now_ns() + LOAD_NS); /* first, so that no later agent_wake() is missed */
-    const struct task_input input = {.configs = host_configs(host), .scrub_pace = host_settings(host).scrub};
+    const struct task_input input = {.configs = host_configs(host),
+                                     .scrub_pace = host_settings(host).scrub,
+                                     .return_count = atomic_load(&host->return_count)};
     enum areg_error error = store_begin(host->store, STORE_READ, &txn);
     if (error == AREG_OK)
         error = tasks_load(lane->agent->tasks, lane->id, &input, txn, &failed);
@@ -229,10 +164,8 @@ static void load(struct lane *lane)
     if (error == AREG_OK)
         return;
     atomic_store(&lane->load_ns, clock_now_ns() + AGAIN_NS);
-    if (log_limit_take(&lane->trouble, clock_now_ns(), &hidden_count))
-        log_write(host->log, LOG_ERROR,
-                  "cannot read the background work of the %s: %s (similar messages suppressed: %" PRIu64 ")", failed,
-                  error_name(error), hidden_count);
+    log_limited(host->log, &lane->trouble, LOG_ERROR, "cannot read the background work of the %s: %s", failed,
+                error_name(error));
 }
 
 /* Pass on the asks, and publish the status. One lock covers both, so that every status shows an open ask. */
@@ -257,20 +190,15 @@ static void take_outcome(struct areg_client *client, struct client_done *done, v
     tasks_done(clock_now_ns(), done);
 }
 
-/* The main lane's part of a turn. Returns when it is due again, apart from the tasks. */
-static uint64_t run_client(struct agent *agent, struct task_turn *turn)
+/* The main lane's part of a turn. */
+static void run_client(struct agent *agent, struct task_turn *turn)
 {
-    if (atomic_exchange(&agent->is_curious, false) || clock_now_ns() >= agent->greet_ns)
-        greet(agent);
     errands_begin(agent->errands, &(struct worker){.tasks = agent->tasks}, clock_now_ns());
     hub_lock(agent->client);
     turn->now_ns = clock_now_ns();
     tasks_step(agent->tasks, turn, agent->client->engine);
     hub_unlock(agent->client);
     areg_run(agent->client, AREG_NO_WAIT);
-    tell_other_clusters(agent);
-    host_watch_descriptors(agent->host);
-    return agent->greet_ns;
 }
 
 /* `wake_ns` is at most LOAD_NS away. */
@@ -297,7 +225,9 @@ static void *run(void *arg)
                                  .now_ns = clock_now_ns(),
                                  .wall_s = clock_wall_ns() / 1000000000};
         tasks_read(agent->tasks, &turn);
-        uint64_t wake_ns = lane->id == TASK_LANE_MAIN ? run_client(agent, &turn) : UINT64_MAX;
+        if (lane->id == TASK_LANE_MAIN)
+            run_client(agent, &turn);
+        uint64_t wake_ns = UINT64_MAX;
         if (!tasks_deliver(agent->tasks, lane->id, take_effect, agent))
             wake_ns = u64_min(wake_ns, clock_now_ns() + AGAIN_NS);
         publish(lane);

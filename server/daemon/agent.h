@@ -19,11 +19,6 @@ enum areg_error agent_start(struct agent **agent, struct host *host, struct work
 void agent_wake(struct agent *agent);
 /** Any thread: there is a new errand or suspect. */
 void agent_nudge(struct agent *agent);
-/**
- * Any thread: print the JSON members "s1@tcp://...":12,...: the hosts that this one reaches, with the milliseconds
- * since each last answered a HELLO. Also triggers a new HELLO to each. False: the text does not fit.
- */
-bool agent_print_heard(struct agent *agent, char *to, size_t room_bytes);
 /** Any thread: tasks_ask(). Every later status shows it. */
 void agent_ask(struct agent *agent, enum task_id id);
 /** Any thread. */

@@ -3,11 +3,10 @@
 #include "client/lib/handle.h"
 #include "core/check.h"
 #include "core/os/clock.h"
-#include "server/daemon/amendment.h"
 #include "server/daemon/credentials.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/relaunch.h"
-#include "server/daemon/warden.h"
+#include "server/replica/amendment.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -161,32 +160,12 @@ static enum areg_error open_store(struct host *host, const struct settings *sett
 
 /* ---------------------------------------------------------------- keys */
 
-static const char LIST_NAME[] = "allow";
-
-/** An empty list if the store has none, or is damaged. Until others confirm a list, only hosts and admins get in. */
 static enum areg_error load_list(const struct host *host, struct allow_list **list)
 {
     struct store_txn *txn = NULL;
-    struct slice encoded;
-    enum areg_error error = host->store ? store_begin(host->store, STORE_READ, &txn) : AREG_ENOTFOUND;
+    enum areg_error error = host->store ? store_begin(host->store, STORE_READ, &txn) : AREG_OK;
     if (error == AREG_OK)
-        error = store_meta_get(txn, LIST_NAME, &encoded);
-    if (error == AREG_OK)
-        error = allow_decode(list, encoded);
-    else if (error == AREG_ENOTFOUND)
-        error = allow_create(list, NULL, 0, (struct allow_closing){0});
-    store_abort(txn);
-    return error == AREG_EINVAL ? AREG_ECORRUPT : error;
-}
-
-enum areg_error host_store_list(const struct host *host, const struct allow_list *list)
-{
-    struct store_txn *txn = NULL;
-    enum areg_error error = store_begin(host->store, STORE_WRITE, &txn);
-    if (error == AREG_OK)
-        error = store_meta_put(txn, LIST_NAME, list->encoded);
-    if (error == AREG_OK)
-        return store_commit(txn);
+        error = allow_sync_load(list, txn);
     store_abort(txn);
     return error;
 }
@@ -391,13 +370,27 @@ static enum areg_error create_replica(struct host *host, struct store_txn *txn)
     return replica_create(&host->replica, &options, txn);
 }
 
-static enum areg_error create_warden(struct host *host, struct store_txn *txn, bool is_new)
+/** A damaged host has no `txn`. */
+static enum areg_error create_heartbeat(struct host *host, struct store_txn *txn, bool is_new)
 {
-    struct fence_options options = {.self = {.host = host->id, .incarnation = host->incarnation},
-                                    .cluster = host->cluster->digest,
-                                    .is_new = is_new};
-    const enum areg_error error = draw_id(&options.run);
-    return error ? error : warden_create(&host->warden, host, &options, txn);
+    struct heartbeat_options options = {
+        .fence = {.self = {host->id, host->incarnation}, .cluster = host->cluster->digest, .is_new = is_new},
+        .cluster = host->cluster,
+        .configs = host->configs,
+        .stored = host->first_stored,
+        .list = host->first_list,
+    };
+    struct seed seed;
+    enum areg_error error = draw_id(&options.fence.run);
+    if (error == AREG_OK)
+        error = heartbeat_create(&host->heartbeat, &options, txn, clock_now_ns());
+    if (error != AREG_OK)
+        return error;
+    for (const char *rest = host->seeds; settings_next_seed(&rest, &seed);)
+        heartbeat_add_seed(host->heartbeat, seed.address);
+    atomic_store(&host->fence_state, txn ? fence_state(host->heartbeat->fence) : FENCE_DAMAGED);
+    atomic_store(&host->is_confirmed, !host->keyring);
+    return AREG_OK;
 }
 
 /**
@@ -420,11 +413,15 @@ static enum areg_error open_replica(struct host *host, const struct settings *se
     if (error == AREG_OK)
         error = host_publish_configs(host, txn);
     if (error == AREG_OK)
-        error = create_warden(host, txn, is_new);
+        error = create_heartbeat(host, txn, is_new);
+    if (error == AREG_OK && is_new) /* so that the first reply shows the allow-list of the file */
+        error = heartbeat_record(host->heartbeat, clock_now_ns(), txn, true);
     if (error == AREG_OK && (host_may_serve(host) || lacks_cluster))
         error = store_commit(txn);
     else
         store_abort(txn);
+    if (error == AREG_OK && is_new)
+        heartbeat_end_txn(host->heartbeat, clock_now_ns(), true);
     if (error != AREG_OK && !why[0])
         snprintf(why, HOST_WHY_BYTES, "%s: %s", settings->data, store_error_sentence(error));
     return error;
@@ -444,7 +441,7 @@ static void tidy(struct host *host)
 
 static void close_parts(struct host *host)
 {
-    warden_destroy(host->warden);
+    heartbeat_destroy(host->heartbeat);
     config_snapshot_unref(host->configs);
     host->configs = NULL;
     replica_destroy(host->replica);
@@ -455,7 +452,7 @@ static void close_parts(struct host *host)
     allow_unref(host->first_list);
     host->keyring = NULL;
     host->first_stored = host->first_list = NULL;
-    host->warden = NULL;
+    host->heartbeat = NULL;
     host->replica = NULL;
     host->store = NULL;
 }
@@ -489,7 +486,8 @@ static enum areg_error open_damaged(struct host *host, const struct settings *se
     host->incarnation = 0;
     atomic_store(&host->fence_state, FENCE_DAMAGED);
     host_tell_fenced(host, host->damage);
-    return open_list(host, settings, credentials, why);
+    const enum areg_error error = open_list(host, settings, credentials, why);
+    return error ? error : create_heartbeat(host, NULL, false);
 }
 
 enum areg_error host_open(struct host *host, const struct settings *settings, struct cluster *cluster,

@@ -12,13 +12,11 @@
 #include "server/daemon/log.h"
 #include "server/daemon/settings.h"
 #include "server/daemon/troubles.h"
-#include "server/replica/config_snapshot.h"
+#include "server/replica/heartbeat.h"
 #include "server/replica/replica.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
-
-struct warden;
 
 enum { HOST_WHY_BYTES = 512 };
 
@@ -27,14 +25,14 @@ struct host {
     uint64_t incarnation;
     uint64_t started_ns;
     pthread_mutex_t settings_lock;
-    struct settings settings; /* under that lock: see host_settings() */
-    const struct log *log;    /* borrowed */
-    struct cluster *cluster;  /* borrowed */
-    const char *data;         /* borrowed: the path of the directory */
-    /* These three are NULL in FENCE_DAMAGED. A joined host then does not know `cluster` either. */
+    struct settings settings;    /* under that lock: see host_settings() */
+    const struct log *log;       /* borrowed */
+    struct cluster *cluster;     /* borrowed */
+    const char *data;            /* borrowed: the path of the directory */
+    struct heartbeat *heartbeat; /* while the service runs, use it through heartbeat_lock() */
+    /* In FENCE_DAMAGED there is no store, replica or snapshot. A joined host then does not know `cluster` either. */
     struct store *store;
     struct replica *replica;
-    struct warden *warden;
     pthread_mutex_t configs_lock;
     struct config_snapshot *configs; /* host_configs() */
     _Atomic enum fence_state fence_state;
@@ -42,12 +40,15 @@ struct host {
     const char *seeds;           /* borrowed; NULL: the host has started from genesis */
     struct keyring *keyring;     /* NULL: the host has no key */
     bool has_keyed_seed;
-    /* As at the start. The keeper has the present ones. */
+    /* As at the start. The heartbeat has the present ones. */
     struct public_key first_key;
     struct allow_list *first_stored; /* on the disk; empty if there is none */
     struct allow_list *first_list;   /* merged with the file */
     atomic_bool has_lost_data;       /* others know another incarnation of it; set by the agent */
-    atomic_bool is_outvoted;         /* most of its peers have another cluster file; set by the agent */
+    /* Results of the heartbeat, like `fence_state`. */
+    atomic_bool is_confirmed; /* its allow-list; always true without a key */
+    atomic_bool is_outvoted;  /* most of its peers have another cluster file */
+    atomic_uint_least64_t return_count;
     struct troubles troubles;
     struct {
         uint64_t looked_ns;
@@ -104,12 +105,10 @@ void host_tell_fenced(const struct host *host, const char *why);
 void host_allow_open(const struct host *host, const struct allow_list *list);
 /** Warn of each line of the allow file that has lost against an earlier file's line for the same key. */
 void host_tell_ignored(const struct host *host, const struct allow_list *list, const struct allow_list *file);
-/** Write the allow-list in a transaction of its own. Errors of the store. */
-enum areg_error host_store_list(const struct host *host, const struct allow_list *list) MUST_USE;
 
 /**
  * Without a free descriptor no client can connect, and ZeroMQ does not report that. So check once a second, and log
- * when descriptors run out (at most once a minute) and when they are available again. For the agent's thread.
+ * when descriptors run out (at most once a minute) and when they are available again. For the heartbeat's thread.
  */
 void host_watch_descriptors(struct host *host);
 

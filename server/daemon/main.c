@@ -13,7 +13,6 @@
 #include "server/daemon/relaunch.h"
 #include "server/daemon/service.h"
 #include "server/daemon/status.h"
-#include "server/daemon/warden.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -311,10 +310,10 @@ static void reload(struct host_program *program)
 #define QUORUM_NS UINT64_C(200000000)
 
 /** A host without a quorum is as ready as it can be: the others may be started only after it. */
-static bool is_ready(const struct host *host, uint64_t listening_ns)
+static bool is_ready(const struct host_program *program, uint64_t listening_ns)
 {
-    return host_fence_state(host) != FENCE_WAITING ||
-           (clock_now_ns() >= listening_ns + QUORUM_NS && warden_lacks_quorum(host->warden));
+    return host_fence_state(&program->host) != FENCE_WAITING ||
+           (clock_now_ns() >= listening_ns + QUORUM_NS && service_lacks_quorum(program->service));
 }
 
 /** Say when the host is ready, and handle signals until one stops it. */
@@ -324,7 +323,7 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
     const uint64_t listening_ns = clock_now_ns();
     bool has_said = false;
     for (;;) {
-        if (!has_said && is_ready(&program->host, listening_ns)) {
+        if (!has_said && is_ready(program, listening_ns)) {
             say_ready(program);
             has_said = true;
         }
@@ -343,7 +342,7 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
     }
 }
 
-/** With a key, the keeper logs whether the cluster is open. */
+/** With a key, the heartbeat logs whether the cluster is open. */
 static void say_key(const struct host_program *program)
 {
     char key[PUBLIC_KEY_TEXT_BYTES];

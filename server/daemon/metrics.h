@@ -10,8 +10,9 @@
 #include "core/figures.h"
 #include "core/histogram.h"
 #include "net/server/tcp_server.h"
-#include "server/daemon/keeper.h"
+#include "server/daemon/allow_driver.h"
 #include "server/daemon/refusals.h"
+#include "server/daemon/work.h"
 #include "server/tasks/tasks.h"
 
 /** What the network thread has counted. */
@@ -35,7 +36,7 @@ struct metrics {
     struct service_figures service;
     struct net_counters net;
     struct task_status repair;
-    struct keeper_figures keeper;
+    struct allow_status allow;
     struct gate_figures gate;
     struct refusal_figures refusals;
     const char *address, *fence_why, *heard;
@@ -187,7 +188,7 @@ static const struct metric METRICS[] = {
         "connections without a key; `closed`: only listed keys get in"),
     TEXT(FIGURE_SECURITY_KEY, key, "the host's public key"),
     TEXT("security.cipher", cipher, "the library that encrypts packets: `ipsec-mb` or `openssl`"),
-    GAUGE(FIGURE_SECURITY_IS_CONFIRMED, "", keeper.is_confirmed,
+    GAUGE(FIGURE_SECURITY_IS_CONFIRMED, "", allow.is_confirmed,
         "`true`: other hosts have confirmed the allow-list since the start. Until then, the host serves no clients"),
     TEXT(FIGURE_SECURITY_LIST, list_digest, "digest of the allow-list; the same on all hosts once a change has spread"),
     GAUGE(FIGURE_SEALED_CONNECTIONS, "", gate.sealed_count, "connections with a key"),

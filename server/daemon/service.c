@@ -4,9 +4,9 @@
 #include "core/os/clock.h"
 #include "net/server/router.h"
 #include "server/daemon/cores.h"
+#include "server/daemon/heartbeat_driver.h"
 #include "server/daemon/peers.h"
 #include "server/daemon/status.h"
-#include "server/daemon/warden.h"
 #include "server/replica/guard.h"
 
 #include <inttypes.h>
@@ -33,8 +33,8 @@ enum { LINGER_MS = 1000 };
 struct service {
     struct host *host;
     struct router *router;
-    struct gate *gate; /* NULL, like `keeper`: the host has no key */
-    struct keeper *keeper;
+    struct gate *gate; /* NULL: the host has no key */
+    struct heartbeat_driver *heartbeat;
     struct refusals *refusals;
     struct peers *peers;
     struct errands *errands;
@@ -117,21 +117,21 @@ static struct slice print_status(struct service *service, struct store_txn *txn,
     struct metrics sample = {.service = service->figures,
                              .net = *router_counters(service->router),
                              .address = router_address(service->router),
-                             .fence_why = host->warden ? fence_why : host->damage};
+                             .fence_why = txn ? fence_why : host->damage};
     if (txn && store_stats_get(txn, &sample.store) != AREG_OK)
         complain(service, "cannot read the figures of the store", AREG_EIO);
     work_queue_figures(service->jobs, &sample.queue);
     writer_figures(service->writer, &sample.writer);
-    if (host->warden)
-        warden_print_why(host->warden, fence_why);
-    if (service->agent) {
+    if (txn) {
+        fence_print_why(heartbeat_lock(service->heartbeat)->fence, fence_why);
+        heartbeat_unlock(service->heartbeat);
+        sample.heard = heartbeat_driver_print_heard(service->heartbeat, heard, sizeof heard) ? heard : NULL;
         agent_status(service->agent, &sample.repair);
-        sample.heard = agent_print_heard(service->agent, heard, sizeof heard) ? heard : NULL;
     }
     if (!shows_keys)
         sample.repair.examples = (struct examples){0};
     if (service->gate) {
-        keeper_figures(service->keeper, &sample.keeper);
+        heartbeat_driver_allow_status(service->heartbeat, &sample.allow);
         gate_figures(service->gate, &sample.gate);
         refusals_figures(service->refusals, &sample.refusals);
     }
@@ -268,7 +268,8 @@ static void answer_allow(struct service *service, const struct sender *from, con
 {
     CHECK(from->caller && from->caller->has_key); /* the guard denies it to open connections */
     struct reply reply = reply_for(request, REPLY_OK);
-    keeper_answer(service->keeper, &from->caller->key, request, &reply);
+    allow_sync_answer(heartbeat_lock(service->heartbeat)->allow, clock_now_ns(), &from->caller->key, request, &reply);
+    heartbeat_unlock(service->heartbeat);
     add_reply(service, from->peer, &reply);
     slice_unref(&reply.payload);
 }
@@ -311,10 +312,13 @@ static void answer_hello(struct service *service, const struct sender *from, con
 {
     struct reply reply;
     CHECK(replica_read(service->host->replica, NULL, request, &reply) == AREG_OK);
-    const bool is_answered = warden_answer(service->host->warden, from->grant->role, request, &reply);
+    fence_answer(heartbeat_lock(service->heartbeat)->fence, clock_now_ns(), from->grant->role, request, &reply);
+    const bool has_numbers = reply.hello.numbers.bytes > 0;
+    reply.hello.numbers = slice_copy(reply.hello.numbers);
+    heartbeat_unlock(service->heartbeat);
     if (reply.fence == FENCE_NONE && request->hello.wants_cluster && atomic_load(&service->host->is_outvoted))
         reply.fence = FENCE_OUTVOTED;
-    if (is_answered)
+    if (!has_numbers || reply.hello.numbers.owner)
         add_reply(service, from->peer, &reply);
     service->figures.read_count += request->hello.numbers.bytes == 0;
     slice_unref(&reply.hello.numbers);
@@ -375,7 +379,7 @@ static void take_request(struct service *service, const struct sender *from, con
         deny(service, from, request, denial);
     else if (!service->host->store)
         answer_damaged(service, from->peer, request);
-    else if (!warden_admits(service->host->warden, request))
+    else if (!heartbeat_driver_admits(service->heartbeat, request))
         answer_fenced(service, from->peer, request);
     else if (!service->is_confirmed && !(row.traits & TRAIT_EARLY))
         answer_busy(service, from->peer, request);
@@ -453,7 +457,7 @@ static bool take_turn(struct service *service)
     service->now_ns = clock_now_ns();
     service->read_bytes = 0;
     /* Before receiving, so that no packet of this turn was let in by an earlier list. */
-    service->is_confirmed = !service->keeper || keeper_is_confirmed(service->keeper);
+    service->is_confirmed = atomic_load(&service->host->is_confirmed);
     bool has_more = true;
     while (has_more && packet_count < PACKETS_PER_TURN && has_time(service)) {
         has_more = router_receive(service->router, &from, &service->packet);
@@ -533,9 +537,8 @@ static void *run(void *arg)
 
 static void free_parts(struct service *service, uint32_t linger_ms)
 {
-    warden_stop(service->host->warden);
+    heartbeat_driver_destroy(service->heartbeat);
     agent_stop(service->agent);
-    keeper_stop(service->keeper);
     router_destroy(service->router, linger_ms);
     refusals_destroy(service->refusals);
     errands_destroy(service->errands);
@@ -545,7 +548,7 @@ static void free_parts(struct service *service, uint32_t linger_ms)
     free(service);
 }
 
-/** Bind the socket of a host with a key, and start its keeper. */
+/** Bind the socket of a host with a key. */
 static enum areg_error open_gate(struct service *service, const char *address, char why[NET_WHY_BYTES])
 {
     struct host *host = service->host;
@@ -555,19 +558,19 @@ static enum areg_error open_gate(struct service *service, const char *address, c
         .host = host->id, .own = &own, .list = host->first_list, .refused = note_refusal, .arg = service->refusals};
     const enum areg_error error = router_create_gate(&service->router, address, &options, why);
     key_pair_wipe(&own);
-    if (error != AREG_OK)
-        return error;
-    service->gate = router_gate(service->router);
-    snprintf(why, NET_WHY_BYTES, "out of memory, threads or file descriptors");
-    return keeper_start(&service->keeper, host, service->gate, service->jobs);
+    if (error == AREG_OK)
+        service->gate = router_gate(service->router);
+    return error;
 }
 
-/** The threads that make the host a client of other hosts. A damaged host has none. */
+/** The threads that make the host a client of other hosts. A damaged host has no agent. */
 static enum areg_error start_clients(struct service *service)
 {
-    const enum areg_error error =
-        agent_start(&service->agent, service->host, service->jobs, service->errands, router_address(service->router));
-    return error ? error : warden_start(service->host->warden, service->jobs, service->agent);
+    struct host *host = service->host;
+    enum areg_error error = heartbeat_driver_create(&service->heartbeat, host, service->gate, service->jobs);
+    if (error == AREG_OK && host->store)
+        error = agent_start(&service->agent, host, service->jobs, service->errands, router_address(service->router));
+    return error ? error : heartbeat_driver_start(service->heartbeat, service->agent);
 }
 
 static enum areg_error start(struct service *service, const char *address, char why[NET_WHY_BYTES])
@@ -582,12 +585,11 @@ static enum areg_error start(struct service *service, const char *address, char 
         service->host->keyring ? open_gate(service, address, why) : router_create(&service->router, address, why);
     if (error != AREG_OK)
         return error;
-    snprintf(why, NET_WHY_BYTES, "out of memory");
+    snprintf(why, NET_WHY_BYTES, "out of memory, threads or file descriptors");
     service->done = done_queue_create();
     service->peers = peers_create(service->router, settings.memory_bytes, service->host->incarnation ^ clock_now_ns());
     service->errands = errands_create(service->router);
-    if (!service->done || !service->peers || !service->errands ||
-        (service->host->store && start_clients(service) != AREG_OK))
+    if (!service->done || !service->peers || !service->errands || start_clients(service) != AREG_OK)
         return AREG_ENOMEM;
     const struct writer_options options = {
         .host = service->host,
@@ -595,6 +597,7 @@ static enum areg_error start(struct service *service, const char *address, char 
         .done = service->done,
         .router = service->router,
         .agent = service->agent,
+        .heartbeat = service->heartbeat,
     };
     if (writer_start(&service->writer, &options) != AREG_OK)
         return AREG_ENOMEM;
@@ -629,20 +632,29 @@ const char *service_address(const struct service *service)
     return router_address(service->router);
 }
 
+bool service_lacks_quorum(struct service *service)
+{
+    const bool lacks_quorum = fence_lacks_quorum(heartbeat_lock(service->heartbeat)->fence);
+    heartbeat_unlock(service->heartbeat);
+    return lacks_quorum;
+}
+
 void service_stop(struct service *service)
 {
-    struct warden *warden = service->host->warden;
     /* Hosts that are stopped together still hear each other now, and store it with their last commit. */
-    if (warden) {
-        warden_tell(warden);
+    if (service->host->store) {
+        heartbeat_driver_flush(service->heartbeat);
         work_queue_wake(service->jobs);
     }
     atomic_store(&service->is_stopping, true);
     router_wake(service->router);
     CHECK(pthread_join(service->thread, NULL) == 0);
     writer_join(service->writer);
-    if (warden)
-        warden_tell_rest(warden);
+    const struct fence *fence = heartbeat_lock(service->heartbeat)->fence;
+    const bool has_untold = fence && fence_has_untold(fence);
+    heartbeat_unlock(service->heartbeat);
+    if (has_untold)
+        heartbeat_driver_flush(service->heartbeat);
     free_parts(service, LINGER_MS);
 }
 
@@ -651,7 +663,7 @@ void service_reload(struct service *service, const struct credentials *credentia
     const struct settings settings = host_settings(service->host);
     work_queue_set_limit(service->jobs, (unsigned)settings.inflight_max);
     if (credentials)
-        keeper_reload(service->keeper, credentials);
+        heartbeat_driver_reload(service->heartbeat, credentials);
     if (service->agent)
         agent_wake(service->agent);
 }

@@ -183,11 +183,11 @@ static void derive_work(struct metrics *sample, struct status_text *texts)
 static void derive_security(struct metrics *sample, struct status_text *texts)
 {
     char key[PUBLIC_KEY_TEXT_BYTES];
-    sample->security_state = sample->keeper.is_closed ? "closed" : "open";
-    sample->key = take(add(texts, "%s", public_key_print(&sample->keeper.key, key)));
+    sample->security_state = sample->allow.is_closed ? "closed" : "open";
+    sample->key = take(add(texts, "%s", public_key_print(&sample->allow.key, key)));
     sample->cipher = cipher_library();
     for (unsigned i = 0; i < DIGEST_BYTES; i++)
-        add(texts, "%02x", sample->keeper.digest[i]);
+        add(texts, "%02x", sample->allow.digest[i]);
     sample->list_digest = take(texts);
     sample->open_callers = print_open_callers(texts, &sample->gate);
 }

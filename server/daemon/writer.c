@@ -3,7 +3,6 @@
 #include "core/check.h"
 #include "core/os/clock.h"
 #include "server/daemon/cores.h"
-#include "server/daemon/warden.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>
@@ -116,7 +115,7 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
     struct reply reply;
     bool has_reply = false;
     struct host *host = writer->with.host;
-    if (!warden_admits(host->warden, request)) {
+    if (!heartbeat_driver_admits(writer->with.heartbeat, request)) {
         reply = fence_refusal(host_fence_state(host), request);
         if (message_has_reply(request->kind))
             answer(writer, job, &reply);
@@ -128,8 +127,10 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
         troubles_note_damage(&host->troubles, attempt->now_ns, request);
     if (error == AREG_ECORRUPT)
         attempt->damaged = item;
-    if (error == AREG_OK)
-        warden_note_write(host->warden, request, &reply);
+    if (error == AREG_OK) {
+        fence_note_write(heartbeat_lock(writer->with.heartbeat)->fence, request, &reply);
+        heartbeat_unlock(writer->with.heartbeat);
+    }
     if (error != AREG_OK || !has_reply)
         return error;
     if (reply.status == REPLY_FULL)
@@ -173,20 +174,24 @@ static enum areg_error commit(struct writer *writer, const struct attempt *attem
 /** Handle and commit the batch at the attempt's effort. On an error nothing is stored, and the outbox is empty. */
 static enum areg_error try_batch(struct writer *writer, struct attempt *attempt)
 {
+    struct heartbeat_driver *heartbeat = writer->with.heartbeat;
     struct store_txn *txn = NULL;
     enum areg_error error = store_begin(writer->with.host->store, STORE_WRITE, &txn);
     if (error != AREG_OK)
         return error;
     error = handle_jobs(writer, attempt, txn);
-    if (error == AREG_OK)
-        error = warden_record(writer->with.host->warden, txn, attempt->effort == EFFORT_ALL);
+    if (error == AREG_OK) {
+        error = heartbeat_record(heartbeat_lock(heartbeat), clock_now_ns(), txn, attempt->effort == EFFORT_ALL);
+        heartbeat_unlock(heartbeat);
+    }
     if (error == AREG_OK)
         error = commit(writer, attempt, txn);
     else
         store_abort(txn);
     replica_settle(writer->with.host->replica, error == AREG_OK);
     writer->has_old_snapshot |= replica_has_changed_configs(writer->with.host->replica);
-    warden_settle(writer->with.host->warden, error == AREG_OK);
+    heartbeat_end_txn(heartbeat_lock(heartbeat), clock_now_ns(), error == AREG_OK);
+    heartbeat_unlock(heartbeat);
     if (error != AREG_OK)
         outbox_clear(writer->outbox);
     return error;
@@ -298,7 +303,11 @@ static bool publish_configs(struct writer *writer)
     if (error != AREG_OK && error != AREG_ENOMEM)
         host_fail(host, "reading the configurations", error);
     writer->has_old_snapshot = error != AREG_OK;
-    return error == AREG_OK;
+    if (error != AREG_OK)
+        return false;
+    heartbeat_set_configs(heartbeat_lock(writer->with.heartbeat), host->configs);
+    heartbeat_unlock(writer->with.heartbeat);
+    return true;
 }
 
 static void run_batch(struct writer *writer, struct job *jobs)
@@ -308,8 +317,8 @@ static void run_batch(struct writer *writer, struct job *jobs)
     if (error != AREG_OK)
         writer->sweep_not_before_ns = attempt.now_ns + FULL_PAUSE_NS;
     count_batch(writer, &attempt, error);
-    hand_back(writer, jobs);
     const bool has_published = writer->has_old_snapshot && publish_configs(writer);
+    hand_back(writer, jobs);
     if (writer->with.agent && (has_published || replica_has_news_for_worker(writer->with.host->replica)))
         agent_wake(writer->with.agent);
     else if (writer->with.agent && suspects_are_waiting(replica_suspects(writer->with.host->replica)))

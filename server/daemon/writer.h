@@ -8,7 +8,7 @@
 #define SERVER_DAEMON_WRITER_H
 
 #include "net/server/router.h"
-#include "server/daemon/agent.h"
+#include "server/daemon/heartbeat_driver.h"
 #include "server/daemon/host.h"
 #include "server/daemon/metrics.h"
 #include "server/daemon/work.h"
@@ -22,6 +22,7 @@ struct writer_options {
     struct done_queue *done;
     struct router *router; /* is woken when there is something in `done`, and at the end */
     struct agent *agent;   /* is woken when there is something to transfer; may be NULL */
+    struct heartbeat_driver *heartbeat;
 };
 
 /** Start the thread. It ends when the queue of jobs has been closed and is empty. AREG_ENOMEM. */

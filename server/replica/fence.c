@@ -19,21 +19,6 @@ static const char VERDICT_NAME[] = "fenced";
 /* Commits of several hours; see fence_accept(). */
 #define ACCEPT_LEAP_COUNT (UINT64_C(1) << 24)
 
-/** Another member, at one address. */
-struct contact {
-    struct host_id id;
-    char address[ADDRESS_BYTES_MAX + 1]; /* "": the place is free */
-    bool is_wanted;                      /* by a configuration of the running fence_load() */
-    bool has_answered;                   /* since this host's start */
-    bool is_due;                         /* for a greeting */
-    bool is_urgent;                      /* its vote waits: greet it when its number is stored */
-    bool has_urgent_run;                 /* the same, once its reply has shown that number: see is_unproved() */
-    bool is_silent;                      /* it has sent no reply since the last greeting */
-    uint64_t awaited_op;                 /* of the last greeting; 0: that has its reply */
-    uint64_t told_count;                 /* this host's, in that greeting */
-    uint64_t stored_count;               /* this host's, on the contact's disk; UINT64_MAX: it is an older release */
-};
-
 /** The last vote that the host has granted in a configuration. */
 struct vote {
     enum message_kind kind;
@@ -41,16 +26,13 @@ struct vote {
     uint64_t count; /* of its commit; 0: there is none */
 };
 
-enum { CONTACT_SELF = DEALER_COUNT_MAX, CONTACT_NONE };
-
 /** A configuration that this host is a member of, and that is not retired. */
 struct group {
-    struct config_id id;
-    struct code code;
+    struct contact_group members;
+    uint32_t slot;
     bool is_open;       /* the host has been judged for it */
-    bool has_successor; /* on the disk, at the last fence_load() */
+    bool has_successor; /* on the disk, at the last fence_follow() */
     struct vote vote;
-    uint16_t contacts[MEMBER_COUNT_MAX]; /* by member */
 };
 
 /** The proof that the directory has gone back. */
@@ -64,17 +46,14 @@ struct fence {
     enum fence_state state;
     struct verdict verdict;
     uint64_t patience_end_ns; /* UINT64_MAX: that has passed */
-    uint64_t tell_ns;         /* of the next round of greetings */
-    uint64_t last_op;
     struct past past;
     struct commit_number told; /* the latest number of this host that has left it */
     uint64_t vote_count;       /* of the commit with the last vote */
 
-    bool needs_load;
+    struct contacts *contacts;
     unsigned group_count;
     unsigned closed_count; /* of groups */
     struct group *groups;
-    unsigned contact_count; /* places that were ever used */
 
     bool has_news;     /* numbers or the verdict wait for a transaction */
     uint64_t store_ns; /* when to make one for them; UINT64_MAX: there is no need */
@@ -83,10 +62,8 @@ struct fence {
         bool has_vote;
         bool has_hearsay;
         bool has_verdict;
-        bool changes_groups;
     } txn; /* the open write transaction */
 
-    struct contact contacts[DEALER_COUNT_MAX];
     struct hearsay hearsay;
     uint8_t room[REPORT_BYTES_MAX];
 };
@@ -95,8 +72,8 @@ struct fence {
 
 static bool has_all_answers(const struct fence *fence)
 {
-    for (unsigned i = 0; i < fence->contact_count; i++)
-        if (fence->contacts[i].address[0] && !fence->contacts[i].has_answered)
+    FOR_EACH_CONTACT (contact, fence->contacts)
+        if (contact->fence.is_member && !contact->fence.has_answered)
             return false;
     return true;
 }
@@ -104,12 +81,12 @@ static bool has_all_answers(const struct fence *fence)
 static bool has_quorum(const struct fence *fence, const struct group *group)
 {
     struct voters answered = {0};
-    for (unsigned i = 0; i < group->code.n; i++) {
-        const unsigned index = group->contacts[i];
-        if (index == CONTACT_SELF || (index != CONTACT_NONE && fence->contacts[index].has_answered))
+    for (unsigned i = 0; i < group->members.code.n; i++) {
+        const unsigned index = group->members.contacts[i];
+        if (index == CONTACT_SELF || (index != CONTACT_NONE && fence->contacts->at[index].fence.has_answered))
             voters_add(&answered, i);
     }
-    return code_is_quorum(group->code, QUORUM_READ, answered);
+    return code_is_quorum(group->members.code, QUORUM_READ, answered);
 }
 
 /* Each configuration is opened by itself, so that a shard without a quorum does not keep the host from its others. */
@@ -124,7 +101,7 @@ static void judge(struct fence *fence)
         group->is_open |= has_all || (has_waited && has_quorum(fence, group));
         fence->closed_count += !group->is_open;
     }
-    if ((has_all || fence->closed_count < fence->group_count) && !fence->needs_load)
+    if (has_all || fence->closed_count < fence->group_count)
         fence->state = FENCE_NONE;
 }
 
@@ -161,7 +138,7 @@ bool fence_admits_all(const struct fence *fence)
 static struct group *find_group(const struct fence *fence, struct config_id id)
 {
     for (unsigned i = 0; i < fence->group_count; i++)
-        if (config_id_equal(fence->groups[i].id, id))
+        if (config_id_equal(fence->groups[i].members.id, id))
             return &fence->groups[i];
     return NULL;
 }
@@ -215,9 +192,8 @@ void fence_print_why(const struct fence *fence, char why[FENCE_WHY_BYTES])
         return;
     int used_bytes = snprintf(why, FENCE_WHY_BYTES, "other members must confirm that its data directory is current");
     const char *separator = "; no answer from ";
-    for (unsigned i = 0; i < fence->contact_count && used_bytes < FENCE_WHY_BYTES; i++) {
-        const struct contact *contact = &fence->contacts[i];
-        if (!contact->address[0] || contact->has_answered)
+    FOR_EACH_CONTACT (contact, fence->contacts) {
+        if (!contact->fence.is_member || contact->fence.has_answered || used_bytes >= FENCE_WHY_BYTES)
             continue;
         used_bytes +=
             snprintf(why + used_bytes, (size_t)(FENCE_WHY_BYTES - used_bytes), "%s%s", separator, contact->id.text);
@@ -227,142 +203,64 @@ void fence_print_why(const struct fence *fence, char why[FENCE_WHY_BYTES])
 
 /* ---------------------------------------------------------------- contacts */
 
+static bool is_member_named(const struct contact *contact, const struct host_id *id)
+{
+    return contact->fence.is_member && host_id_equal(&contact->id, id);
+}
+
 static bool is_contact(const struct fence *fence, const struct host_id *id)
 {
-    for (unsigned i = 0; i < fence->contact_count; i++)
-        if (host_id_equal(&fence->contacts[i].id, id))
+    FOR_EACH_CONTACT (contact, fence->contacts)
+        if (is_member_named(contact, id))
             return true;
     return false;
 }
 
-/* Find or add the contact of a member. Hosts above the limit count as silent. */
-static uint16_t want_contact(struct fence *fence, const struct member *member)
+/* Both the groups and the snapshot ascend by slot. Returns the number of groups. */
+static unsigned follow_groups(struct fence *fence, const struct config_snapshot *configs, struct group *groups)
 {
-    if (host_id_equal(&member->id, &fence->with.self.host))
-        return CONTACT_SELF;
-    unsigned free_index = fence->contact_count;
-    for (unsigned i = fence->contact_count; i-- > 0;) {
-        struct contact *contact = &fence->contacts[i];
-        if (!contact->address[0]) {
-            free_index = i;
-        } else if (host_id_equal(&contact->id, &member->id) && strcmp(contact->address, member->address) == 0) {
-            contact->is_wanted = true;
-            return (uint16_t)i;
-        }
+    unsigned count = 0;
+    unsigned known = 0;
+    for (uint32_t i = 0; i < configs->joined_count; i++) {
+        const struct config_entry *entry = &configs->joined[i];
+        if (entry->next == LINK_FINALIZED)
+            continue;
+        while (known < fence->group_count && fence->groups[known].slot < entry->slot)
+            known++;
+        struct group *group = &groups[count++];
+        *group = known < fence->group_count && fence->groups[known].slot == entry->slot
+                     ? fence->groups[known]
+                     : (struct group){.slot = entry->slot, .is_open = fence->state == FENCE_NONE};
+        group->has_successor = entry->next == LINK_PENDING;
+        contacts_add_entry(fence->contacts, entry, &group->members);
     }
-    if (free_index == DEALER_COUNT_MAX)
-        return CONTACT_NONE;
-    fence->contacts[free_index] = (struct contact){.id = member->id, .is_wanted = true, .is_due = true};
-    memcpy(fence->contacts[free_index].address, member->address, sizeof member->address);
-    fence->contact_count += free_index == fence->contact_count;
-    return (uint16_t)free_index;
+    return count;
 }
 
-/* The first configuration from `*slot` on that is not retired. */
-static enum areg_error next_config(struct store_txn *txn, uint32_t *slot, struct config *config, bool *has_successor)
+/* No other part has added contacts since contacts_begin(), so the wanted ones are the members. */
+bool fence_follow(struct fence *fence, const struct config_snapshot *configs)
 {
-    for (;; ++*slot) {
-        struct link link;
-        struct slice descriptor;
-        enum areg_error error = store_config_next(txn, slot, &descriptor);
-        if (error == AREG_OK)
-            error = store_link_get(txn, *slot, &link);
-        if (error != AREG_OK)
-            return error;
-        *has_successor = link.status == LINK_PENDING;
-        if (link.status != LINK_FINALIZED)
-            return config_decode(descriptor, config) == AREG_OK ? AREG_OK : AREG_ECORRUPT;
-    }
-}
-
-/* Fill `groups`, and add the contacts that they need. */
-static enum areg_error load_groups(struct fence *fence, struct store_txn *txn, struct group **groups, unsigned *count)
-{
-    struct config config;
-    bool has_successor;
-    enum areg_error error;
-    unsigned room_count = 0;
-    for (uint32_t slot = 1; (error = next_config(txn, &slot, &config, &has_successor)) == AREG_OK; slot++) {
-        if (*count == room_count) {
-            room_count = 2 * room_count + 4;
-            struct group *grown = realloc(*groups, room_count * sizeof *grown);
-            if (!grown)
-                return AREG_ENOMEM;
-            *groups = grown;
-        }
-        const struct group *known = find_group(fence, config.id);
-        struct group *group = &(*groups)[(*count)++];
-        *group = known ? *known
-                       : (struct group){.id = config.id, .code = config.code, .is_open = fence->state == FENCE_NONE};
-        group->has_successor = has_successor;
-        for (unsigned i = 0; i < config.member_count; i++)
-            group->contacts[i] = want_contact(fence, &config.members[i]);
-    }
-    return error == AREG_ENOTFOUND ? AREG_OK : error;
-}
-
-enum areg_error fence_load(struct fence *fence, struct store_txn *txn)
-{
-    struct group *groups = NULL;
-    unsigned group_count = 0;
-    for (unsigned i = 0; i < fence->contact_count; i++)
-        fence->contacts[i].is_wanted = false;
-    const enum areg_error error = load_groups(fence, txn, &groups, &group_count);
-    if (error != AREG_OK) {
-        free(groups);
-        return error;
-    }
+    struct group *groups = malloc((configs->joined_count + 1) * sizeof *groups);
+    if (!groups)
+        return false;
+    fence->group_count = follow_groups(fence, configs, groups);
     free(fence->groups);
     fence->groups = groups;
-    fence->group_count = group_count;
-    fence->needs_load = false;
-    for (unsigned i = 0; i < fence->contact_count; i++)
-        if (!fence->contacts[i].is_wanted)
-            fence->contacts[i] = (struct contact){0};
+    FOR_EACH_CONTACT (contact, fence->contacts) {
+        if (contact->fence.is_member == contact->is_wanted)
+            continue;
+        contact->fence = (struct fence_contact){.is_member = contact->is_wanted};
+        contact->is_due |= contact->is_wanted;
+    }
     for (unsigned i = 0; i < fence->hearsay.count; i++)
         fence->hearsay.items[i].is_of_contact = is_contact(fence, &fence->hearsay.items[i].of.host);
     judge(fence);
-    return AREG_OK;
+    return true;
 }
 
-bool fence_needs_load(const struct fence *fence)
+bool fence_awaits(const struct contact *contact)
 {
-    return fence->needs_load;
-}
-
-unsigned fence_contact_count(const struct fence *fence)
-{
-    return fence->contact_count;
-}
-
-const char *fence_contact_address(const struct fence *fence, unsigned contact_index)
-{
-    CHECK(contact_index < fence->contact_count);
-    return fence->contacts[contact_index].address;
-}
-
-const struct host_id *fence_contact_id(const struct fence *fence, unsigned contact_index)
-{
-    CHECK(contact_index < fence->contact_count);
-    return &fence->contacts[contact_index].id;
-}
-
-void fence_greet(struct fence *fence, unsigned contact_index)
-{
-    CHECK(contact_index < fence->contact_count);
-    fence->contacts[contact_index].is_due = fence->contacts[contact_index].address[0] != 0;
-}
-
-bool fence_awaits(const struct fence *fence, unsigned contact_index)
-{
-    CHECK(contact_index < fence->contact_count);
-    return fence->contacts[contact_index].is_due || fence->contacts[contact_index].awaited_op != 0;
-}
-
-void fence_greet_all(struct fence *fence)
-{
-    for (unsigned i = 0; i < fence->contact_count; i++)
-        fence_greet(fence, i);
+    return contact->fence.is_member && (contact->is_due || contact->fence.awaited_op != 0);
 }
 
 /* ---------------------------------------------------------------- telling */
@@ -386,30 +284,17 @@ bool fence_has_untold(const struct fence *fence)
     return fence->told.count < fence->past.last.count;
 }
 
-bool fence_next_greeting(struct fence *fence, unsigned *contact_index, struct request *request)
+void fence_greet(struct fence *fence, struct contact *contact, struct request *hello)
 {
-    unsigned index = 0;
-    while (index < fence->contact_count && !fence->contacts[index].is_due)
-        index++;
-    if (index == fence->contact_count)
-        return false;
-    struct contact *contact = &fence->contacts[index];
-    if (!contact->is_silent)
+    if (!contact->fence.is_silent)
         tell_last(fence);
-    contact->is_due = false;
-    contact->is_silent = true;
-    contact->awaited_op = ++fence->last_op;
-    contact->told_count = fence->told.count;
+    contact->fence.is_silent = true;
+    contact->fence.awaited_op = hello->op;
+    contact->fence.told_count = fence->told.count;
     for (struct heard *heard = fence->hearsay.items; heard < fence->hearsay.items + fence->hearsay.count; heard++)
         if (heard->shown_op == 0 && host_id_equal(&heard->of.host, &contact->id))
-            heard->shown_op = contact->awaited_op;
-    *contact_index = index;
-    *request = (struct request){
-        .kind = MESSAGE_HELLO,
-        .op = contact->awaited_op,
-        .hello.numbers = make_report(fence, &contact->id, contact->stored_count < fence->vote_count),
-    };
-    return true;
+            heard->shown_op = contact->fence.awaited_op;
+    hello->hello.numbers = make_report(fence, &contact->id, contact->fence.stored_count < fence->vote_count);
 }
 
 void fence_tick(struct fence *fence, uint64_t now_ns)
@@ -417,10 +302,6 @@ void fence_tick(struct fence *fence, uint64_t now_ns)
     if (now_ns >= fence->patience_end_ns) {
         fence->patience_end_ns = UINT64_MAX;
         judge(fence);
-    }
-    if (now_ns >= fence->tell_ns) {
-        fence->tell_ns = now_ns + FENCE_TELL_NS;
-        fence_greet_all(fence);
     }
 }
 
@@ -432,10 +313,7 @@ static uint64_t commit_ns(const struct fence *fence)
 
 uint64_t fence_wake_ns(const struct fence *fence)
 {
-    for (unsigned i = 0; i < fence->contact_count; i++)
-        if (fence->contacts[i].is_due)
-            return 0;
-    return u64_min(u64_min(fence->tell_ns, fence->patience_end_ns), commit_ns(fence));
+    return u64_min(fence->patience_end_ns, commit_ns(fence));
 }
 
 /* ---------------------------------------------------------------- hearing */
@@ -458,11 +336,11 @@ static bool is_unproved(struct fence *fence, const struct report_item *item, boo
     const struct heard *heard = hearsay_find(&fence->hearsay, &item->of);
     if (heard && (heard->latest.run == item->number.run || heard->latest.count >= item->number.count))
         return false;
-    for (struct contact *contact = fence->contacts; contact < fence->contacts + fence->contact_count; contact++) {
-        if (item->number.count == 0 || !host_id_equal(&contact->id, &item->of.host))
+    FOR_EACH_CONTACT (contact, fence->contacts) {
+        if (item->number.count == 0 || !is_member_named(contact, &item->of.host))
             continue;
         contact->is_due = true;
-        contact->has_urgent_run |= is_urgent;
+        contact->fence.has_urgent_run |= is_urgent;
     }
     return true;
 }
@@ -489,12 +367,12 @@ static uint64_t take_items(struct fence *fence, uint64_t now_ns, struct report *
 /* Any message of a host is its answer, since it was made after this host had started. */
 static void note_answer(struct fence *fence, const struct host_id *from, uint64_t stored_count, bool is_urgent)
 {
-    for (struct contact *contact = fence->contacts; contact < fence->contacts + fence->contact_count; contact++) {
-        if (!host_id_equal(&contact->id, from))
+    FOR_EACH_CONTACT (contact, fence->contacts) {
+        if (!is_member_named(contact, from))
             continue;
-        contact->has_answered = true;
-        contact->stored_count = stored_count;
-        contact->is_urgent |= is_urgent;
+        contact->fence.has_answered = true;
+        contact->fence.stored_count = stored_count;
+        contact->fence.is_urgent |= is_urgent;
     }
     judge(fence);
 }
@@ -508,8 +386,8 @@ static bool take_report(struct fence *fence, uint64_t now_ns, struct slice encod
         return false;
     *head = report.head;
     if (asked) {
-        head->is_urgent = asked->has_urgent_run;
-        asked->has_urgent_run = false;
+        head->is_urgent = asked->fence.has_urgent_run;
+        asked->fence.has_urgent_run = false;
     }
     const uint64_t stored_count = take_items(fence, now_ns, &report, !asked);
     const struct heard *heard = hearsay_find(&fence->hearsay, &head->sender);
@@ -520,13 +398,9 @@ static bool take_report(struct fence *fence, uint64_t now_ns, struct slice encod
     return true;
 }
 
-void fence_hear(struct fence *fence, uint64_t now_ns, unsigned contact_index, const struct reply *reply)
+void fence_hear(struct fence *fence, uint64_t now_ns, struct contact *contact, const struct reply *reply)
 {
     struct report_head head;
-    CHECK(contact_index < fence->contact_count);
-    struct contact *contact = &fence->contacts[contact_index];
-    if (reply->kind != MESSAGE_HELLO || reply->status != REPLY_OK)
-        return;
     if (reply->hello.numbers.bytes == 0) {
         note_answer(fence, &reply->hello.host, reply->fence == FENCE_NONE ? UINT64_MAX : 0, false);
     } else if (take_report(fence, now_ns, reply->hello.numbers, contact, &head) && reply->fence != FENCE_WENT_BACK) {
@@ -534,11 +408,11 @@ void fence_hear(struct fence *fence, uint64_t now_ns, unsigned contact_index, co
         if (heard && heard->shown_op != 0 && heard->shown_op <= reply->op)
             heard->replaced = (struct commit_number){0};
     }
-    contact->is_silent = false;
-    if (contact->awaited_op == reply->op)
-        contact->awaited_op = 0;
-    if (contact->told_count < fence->vote_count && !PLANTED(PLANT_NUMBERS_AT_START))
-        fence_greet(fence, contact_index);
+    contact->fence.is_silent = false;
+    if (contact->fence.awaited_op == reply->op)
+        contact->fence.awaited_op = 0;
+    if (contact->fence.told_count < fence->vote_count && !PLANTED(PLANT_NUMBERS_AT_START))
+        contact->is_due = true;
 }
 
 void fence_answer(struct fence *fence, uint64_t now_ns, enum role role, const struct request *request,
@@ -567,13 +441,13 @@ bool fence_take_commit(struct fence *fence, uint64_t now_ns)
 static bool is_vote_known(const struct fence *fence, const struct group *group)
 {
     struct voters knowing = {0};
-    for (unsigned i = 0; i < group->code.n; i++) {
-        const unsigned index = group->contacts[i];
+    for (unsigned i = 0; i < group->members.code.n; i++) {
+        const unsigned index = group->members.contacts[i];
         if (index == CONTACT_SELF ||
-            (index != CONTACT_NONE && fence->contacts[index].stored_count >= group->vote.count))
+            (index != CONTACT_NONE && fence->contacts->at[index].fence.stored_count >= group->vote.count))
             voters_add(&knowing, i);
     }
-    return code_is_quorum(group->code, QUORUM_DECIDE, knowing);
+    return code_is_quorum(group->members.code, QUORUM_DECIDE, knowing);
 }
 
 /* Returns whether the reply may be sent. The same kind and ballot make the same vote, which changes nothing. */
@@ -599,7 +473,6 @@ void fence_note_write(struct fence *fence, const struct request *request, struct
 {
     const enum message_kind kind = request->kind;
     fence->txn.is_numbered |= kind != MESSAGE_CONFIRM && kind != MESSAGE_MARK && kind != MESSAGE_SCRUBBED;
-    fence->txn.changes_groups |= kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;
     if ((kind == MESSAGE_PREPARE || kind == MESSAGE_ACCEPT) && reply->status == REPLY_OK &&
         reply->consensus.is_granted && !note_vote(fence, request))
         *reply = reply_for(request, REPLY_BUSY);
@@ -640,9 +513,9 @@ static void settle_votes(struct fence *fence, bool is_committed)
             continue;
         }
         fence->vote_count = group->vote.count;
-        for (unsigned i = 0; i < group->code.n; i++)
-            if (group->contacts[i] < DEALER_COUNT_MAX)
-                fence_greet(fence, group->contacts[i]);
+        for (unsigned i = 0; i < group->members.code.n; i++)
+            if (group->members.contacts[i] < CONTACT_COUNT_MAX)
+                fence->contacts->at[group->members.contacts[i]].is_due = true;
     }
 }
 
@@ -654,14 +527,13 @@ void fence_settle(struct fence *fence, uint64_t now_ns, bool is_committed)
         past_advance(&fence->past, fence->with.run);
     if (is_committed && fence->txn.has_hearsay) {
         hearsay_note_stored(&fence->hearsay);
-        for (struct contact *contact = fence->contacts; contact < fence->contacts + fence->contact_count; contact++) {
-            contact->is_due |= contact->is_urgent;
-            contact->is_urgent &= fence->has_news;
+        FOR_EACH_CONTACT (contact, fence->contacts) {
+            contact->is_due |= contact->fence.is_urgent;
+            contact->fence.is_urgent &= fence->has_news;
         }
     }
     if (!is_committed && (fence->txn.has_hearsay || fence->txn.has_verdict))
         store_by(fence, now_ns + STORE_AGAIN_NS);
-    fence->needs_load |= is_committed && fence->txn.changes_groups;
     memset(&fence->txn, 0, sizeof fence->txn);
 }
 
@@ -680,8 +552,8 @@ static enum areg_error load_verdict(struct store_txn *txn, struct verdict *verdi
     return reader.failed || !name_is_valid(verdict->witness.text, HOST_ID_BYTES_MAX) ? AREG_ECORRUPT : AREG_OK;
 }
 
-enum areg_error fence_create(struct fence **fence, const struct fence_options *options, struct store_txn *txn,
-                             uint64_t now_ns)
+enum areg_error fence_create(struct fence **fence, const struct fence_options *options, struct contacts *contacts,
+                             struct store_txn *txn, uint64_t now_ns)
 {
     CHECK(options->run != 0);
     struct fence *made = calloc(1, sizeof *made);
@@ -689,7 +561,7 @@ enum areg_error fence_create(struct fence **fence, const struct fence_options *o
         return AREG_ENOMEM;
     made->with = *options;
     made->patience_end_ns = now_ns + FENCE_PATIENCE_NS;
-    made->tell_ns = now_ns + FENCE_TELL_NS;
+    made->contacts = contacts;
     made->store_ns = UINT64_MAX;
     enum areg_error error = past_load(&made->past, txn);
     if (error == AREG_OK)
@@ -698,8 +570,6 @@ enum areg_error fence_create(struct fence **fence, const struct fence_options *o
         error = load_verdict(txn, &made->verdict);
     made->told = made->past.last;
     made->state = made->verdict.witness.text[0] ? FENCE_WENT_BACK : options->is_new ? FENCE_NONE : FENCE_WAITING;
-    if (error == AREG_OK)
-        error = fence_load(made, txn);
     if (error == AREG_OK)
         *fence = made;
     else

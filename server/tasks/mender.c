@@ -19,8 +19,6 @@ enum { REST_KEYS_PER_S = 10000, REST_FAILURES_PER_S = 500, REST_BYTES_PER_S = 4 
 #define AGAIN_NS (3 * SECOND_NS)
 /* A write that the host seems to have missed may still be on its way. */
 #define MISSED_NS (5 * SECOND_NS)
-/* A host that has not answered greetings for this long may have been cut off, or this one may have been. */
-#define SILENCE_NS (3 * SECOND_NS)
 /* The first timeout of a listing. It doubles with each failure. */
 #define LISTING_NS (4 * SECOND_NS)
 enum { LISTING_DOUBLINGS_MAX = 2 };
@@ -70,8 +68,7 @@ struct mender {
     unsigned survey_count;
     unsigned job_count;
     struct job jobs[REPAIR_COUNT_MAX];
-    bool has_work;                        /* for step() */
-    uint64_t told_ns[2 * HOST_COUNT_MAX]; /* of the engine's peers, at the last step */
+    bool has_work; /* for step() */
     uint64_t return_count;
     bool has_return;
     struct mender_counters counters;
@@ -198,17 +195,6 @@ static void take_ask(struct mender *mender)
     for (unsigned i = 0; i < mender->ward_count; i++) {
         mender->wards[i]->is_asked = mender->wards[i]->is_final;
         mender->wards[i]->due_ns = 0;
-    }
-}
-
-/* After a partition or a pause, nobody tells a host what it has missed. And a member's return may end a loss. */
-static void watch_returns(struct mender *mender, const struct client *client, uint64_t now_ns)
-{
-    for (unsigned i = 0; i < client_peer_count(client); i++) {
-        const uint64_t told_ns = client_peer_name(client, i).told_ns;
-        if (mender->told_ns[i] != 0 && told_ns > mender->told_ns[i] + SILENCE_NS)
-            survey_all_soon(mender, now_ns);
-        mender->told_ns[i] = told_ns;
     }
 }
 
@@ -512,7 +498,6 @@ static bool submit_repairs(struct mender *mender, struct client *client, uint64_
 static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct mender *mender = (struct mender *)task;
-    watch_returns(mender, client, now_ns);
     if (!mender->has_work)
         return;
     bool has_room = submit_repairs(mender, client, now_ns);

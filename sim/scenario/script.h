@@ -86,6 +86,8 @@ enum step_kind {
     STEP_FAIL_COMMIT,     /* hosts */
     STEP_FORGE,           /* messages.process, hosts */
     STEP_MISLEAD,         /* messages.process, hosts, messages.hosts: the host that their addresses lead to */
+    STEP_REMOVE_ADMIN,    /* hosts */
+    STEP_RETURN_ADMIN,    /* hosts */
     STEP_RUN,             /* processes, hosts to exclude; optionally ops, op and progress, time_ns or messages */
     STEP_EXPECT_OUTCOME,  /* op, outcome */
     STEP_EXPECT_VALUE,    /* op: the read, ops[0]: the write of the expected value */

@@ -283,6 +283,15 @@ static bool parse_mislead(struct script_reader *reader, struct step *step)
                                            : script_complain(reader, "expected one host after \"to\"");
 }
 
+/* admin removed at s1 s2; admin returns at s3 */
+static bool parse_admin(struct script_reader *reader, struct step *step)
+{
+    reader->script->has_roles = reader->script->has_copies = true; /* Such hosts have keys and heartbeats. */
+    step->kind = words_accept(reader, "returns") ? STEP_RETURN_ADMIN : STEP_REMOVE_ADMIN;
+    return (step->kind == STEP_RETURN_ADMIN || words_require(reader, "removed")) && words_require(reader, "at") &&
+           words_hosts(reader, false, &step->hosts) && words_end(reader);
+}
+
 static bool parse_restart(struct script_reader *reader, struct step *step)
 {
     step->kind = STEP_RESTART;
@@ -411,11 +420,16 @@ static const struct {
     const char *word;
     bool (*parse)(struct script_reader *reader, struct step *step);
 } sentences[] = {
-    {"deliver", parse_deliver}, {"drop", parse_drop},       {"duplicate", parse_duplicate},  {"cancel", parse_cancel},
-    {"crash", parse_crash},     {"restart", parse_restart}, {"pause", parse_pause},          {"advance", parse_advance},
-    {"hold", parse_hold},       {"commit", parse_commit},   {"release", parse_release},      {"fail", parse_fail},
-    {"lose", parse_lose},       {"copy", parse_copy},       {"start", parse_start},          {"run", parse_run},
-    {"forge", parse_forge},     {"mislead", parse_mislead}, {"expect", script_parse_expect},
+    {"deliver", parse_deliver},     {"drop", parse_drop},
+    {"duplicate", parse_duplicate}, {"cancel", parse_cancel},
+    {"crash", parse_crash},         {"restart", parse_restart},
+    {"pause", parse_pause},         {"advance", parse_advance},
+    {"hold", parse_hold},           {"commit", parse_commit},
+    {"release", parse_release},     {"fail", parse_fail},
+    {"lose", parse_lose},           {"copy", parse_copy},
+    {"start", parse_start},         {"run", parse_run},
+    {"forge", parse_forge},         {"mislead", parse_mislead},
+    {"admin", parse_admin},         {"expect", script_parse_expect},
 };
 enum { SENTENCE_COUNT = sizeof sentences / sizeof sentences[0] };
 

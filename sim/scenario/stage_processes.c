@@ -197,6 +197,20 @@ static bool play_attack(struct stage *stage, const struct step *step)
     return stage_is_well(stage);
 }
 
+static bool play_admin(struct stage *stage, const struct step *step)
+{
+    for (unsigned i = 0; i < step->hosts.count; i++) {
+        const uint32_t host_index = step->hosts.hosts[i];
+        if (!host_is_up(stage->sim, host_index))
+            return stage_fail(stage, "%s is down", host_name(stage, host_index));
+        if (step->kind == STEP_REMOVE_ADMIN)
+            allow_lists_remove(stage->sim, host_index);
+        else
+            allow_lists_come_back(stage->sim, host_index);
+    }
+    return stage_is_well(stage);
+}
+
 /* ---------------------------------------------------------------- disks */
 
 static bool play_disk(struct stage *stage, const struct step *step, uint32_t host_index)
@@ -255,6 +269,9 @@ bool stage_play_process(struct stage *stage, const struct step *step)
         return play_copy(stage, step);
     case STEP_PAUSE:
         return play_pause(stage, step);
+    case STEP_REMOVE_ADMIN:
+    case STEP_RETURN_ADMIN:
+        return play_admin(stage, step);
     case STEP_FORGE:
     case STEP_MISLEAD:
         return play_attack(stage, step);

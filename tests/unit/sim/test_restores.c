@@ -20,9 +20,25 @@ static void every_planted_bug_is_found(void **state)
 {
     (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
-        assert_int_equal(seeds_needed[plant] > 0, plant_needs_restores(plant) && !plant_scenario(plant));
+        assert_int_equal(seeds_needed[plant] > 0,
+                         plant_needs_restores(plant) && !plant_needs_roles(plant) && !plant_scenario(plant));
     const struct sim_options options = {.seed = search_seed(), .restores = SIM_RESTORES_ON, .op_count = 400};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
+}
+
+static void every_planted_bug_in_the_exchange_of_allow_lists_is_found(void **state)
+{
+    (void)state;
+    static const unsigned needed[PLANT_COUNT] = {
+        [PLANT_ALLOW_MINORITY] = 10,
+        [PLANT_ALLOW_UNCHECKED] = 5,
+        [PLANT_ALLOW_UNSTORED] = 2,
+    };
+    for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
+        assert_int_equal(needed[plant] > 0, plant_needs_restores(plant) && plant_needs_roles(plant));
+    const struct sim_options options = {
+        .seed = search_seed(), .restores = SIM_RESTORES_ON, .roles = SIM_ROLES_ON, .op_count = 400};
+    assert_int_equal(plant_find_all(&options, needed), 0);
 }
 
 static void copies_are_fenced_and_nothing_breaks(void **state)
@@ -44,6 +60,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_planted_bug_is_found),
+        cmocka_unit_test(every_planted_bug_in_the_exchange_of_allow_lists_is_found),
         cmocka_unit_test(copies_are_fenced_and_nothing_breaks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

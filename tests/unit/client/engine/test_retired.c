@@ -236,47 +236,14 @@ static void a_hint_of_nonsense_of_the_past_or_of_another_cluster_changes_nothing
 
 /* ---------------------------------------------------------------- host ids */
 
-/* The id ("s2") that the host has reported since `since_ns`, or "". */
-static const char *name_of(unsigned host_index, uint64_t since_ns)
-{
-    static struct client_peer_name name;
-    name = client_peer_name(world.client, world_peer(host_index));
-    return name.told_ns >= since_ns ? name.host.text : "";
-}
-
-static void hosts_that_are_greeted_are_known_by_what_they_answer(void **state)
-{
-    (void)state;
-    world_open("repl:3", "012");
-    const unsigned after = world_describe(0, "repl:3", "345");
-    world.hosts[1].is_silent = true;
-    assert_string_equal(name_of(0, 1), "");
-    client_greet(world.client, world.descriptors[after], world.now_ns);
-    world_settle();
-    assert_string_equal(name_of(0, 1), "s0");
-    assert_string_equal(name_of(1, 1), "");
-    assert_string_equal(name_of(5, 1), "s5");
-    /* Once for each greeting. */
-    assert_int_equal(world_count(0, MESSAGE_HELLO, -1), WORLD_HOST_COUNT);
-    world.now_ns += MS;
-    world.hosts[1].is_silent = false;
-    world.hosts[5].is_silent = true;
-    client_greet(world.client, world.descriptors[after], world.now_ns);
-    world_settle();
-    assert_string_equal(name_of(1, world.now_ns), "s1");
-    assert_string_equal(name_of(5, world.now_ns), "");
-    world_close();
-}
-
 static void the_cluster_of_a_host_is_forgotten_with_its_connection(void **state)
 {
     (void)state;
     world_open("repl:3", "012");
-    client_greet(world.client, world.descriptors[0], world.now_ns);
     world_settle();
-    assert_true(client_peer_name(world.client, 1).has_cluster);
-    client_peer_down(world.client, world.now_ns, 1);
-    assert_false(client_peer_name(world.client, 1).has_cluster);
+    assert_true(client_peer_name(world.client, 0).has_cluster);
+    client_peer_down(world.client, world.now_ns, 0);
+    assert_false(client_peer_name(world.client, 0).has_cluster);
     world_close();
 }
 
@@ -289,7 +256,6 @@ int main(void)
         cmocka_unit_test(after_two_hops_the_chain_is_followed_to_its_end),
         cmocka_unit_test(if_nobody_of_it_answers_any_host_tells_which_is_in_use),
         cmocka_unit_test(hints_are_not_asked_for_while_members_answer),
-        cmocka_unit_test(hosts_that_are_greeted_are_known_by_what_they_answer),
         cmocka_unit_test(the_cluster_of_a_host_is_forgotten_with_its_connection),
         cmocka_unit_test(a_hint_of_nonsense_of_the_past_or_of_another_cluster_changes_nothing),
     };

@@ -2,7 +2,6 @@
  * The writer against a scripted replica and store, both defined in this file. No reply may precede its commit, and a
  * failure may affect only the requests that it has to.
  */
-#include "server/daemon/warden.h"
 #include "server/daemon/writer.h"
 
 #include "core/os/clock.h"
@@ -216,9 +215,26 @@ void troubles_note_other_incarnation(struct troubles *troubles, uint64_t now_ns,
     (void)troubles, (void)now_ns, (void)peer;
 }
 
-bool warden_admits(struct warden *warden, const struct request *request)
+struct heartbeat *heartbeat_lock(struct heartbeat_driver *driver)
 {
-    (void)warden, (void)request;
+    static struct heartbeat none;
+    (void)driver;
+    return &none;
+}
+
+void heartbeat_unlock(struct heartbeat_driver *driver)
+{
+    (void)driver;
+}
+
+void heartbeat_set_configs(struct heartbeat *heartbeat, struct config_snapshot *configs)
+{
+    (void)heartbeat, (void)configs;
+}
+
+bool heartbeat_driver_admits(struct heartbeat_driver *driver, const struct request *request)
+{
+    (void)driver, (void)request;
     return true;
 }
 
@@ -227,20 +243,20 @@ struct reply fence_refusal(enum fence_state state, const struct request *request
     return (struct reply){.kind = request->kind, .status = REPLY_BUSY, .fence = state};
 }
 
-void warden_note_write(struct warden *warden, const struct request *request, struct reply *reply)
+void fence_note_write(struct fence *fence, const struct request *request, struct reply *reply)
 {
-    (void)warden, (void)request, (void)reply;
+    (void)fence, (void)request, (void)reply;
 }
 
-enum areg_error warden_record(struct warden *warden, struct store_txn *txn, bool has_room)
+enum areg_error heartbeat_record(struct heartbeat *heartbeat, uint64_t now_ns, struct store_txn *txn, bool has_room)
 {
-    (void)warden, (void)txn, (void)has_room;
+    (void)heartbeat, (void)now_ns, (void)txn, (void)has_room;
     return AREG_OK;
 }
 
-void warden_settle(struct warden *warden, bool is_committed)
+void heartbeat_end_txn(struct heartbeat *heartbeat, uint64_t now_ns, bool is_committed)
 {
-    (void)warden, (void)is_committed;
+    (void)heartbeat, (void)now_ns, (void)is_committed;
 }
 
 /** The process would end here; the thread does. */

@@ -1,7 +1,7 @@
 /*
  * The fences of three hosts, whose messages and commits the tests make by hand. tests/sim/ has them under faults.
  */
-#include "server/replica/fence.h"
+#include "server/replica/heartbeat.h"
 
 #include "tests/unit/fixture/requests.h"
 
@@ -13,7 +13,8 @@
 
 struct site {
     struct test_host host;
-    struct fence *fence;
+    struct heartbeat *heartbeat;
+    struct fence *fence; /* of the heartbeat */
 };
 
 static struct site sites[3];
@@ -23,13 +24,19 @@ static uint64_t last_run;
 
 static void start_as(struct site *site, uint64_t run, bool is_new)
 {
-    struct fence_options options = {.self = {site->host.options.host, site->host.options.incarnation},
-                                    .cluster = genesis[0].config.cluster,
-                                    .run = run,
-                                    .is_new = is_new};
+    struct heartbeat_options options = {.fence = {.self = {site->host.options.host, site->host.options.incarnation},
+                                                  .cluster = genesis[0].config.cluster,
+                                                  .run = run,
+                                                  .is_new = is_new},
+                                        .cluster = site->host.options.cluster};
     struct store_txn *txn = test_host_begin(&site->host, STORE_READ);
-    fence_destroy(site->fence);
-    assert_int_equal(fence_create(&site->fence, &options, txn, now_ns), AREG_OK);
+    heartbeat_destroy(site->heartbeat);
+    assert_int_equal(
+        config_snapshot_load(&options.configs, NULL, txn, &site->host.options.host, options.cluster->shard_count),
+        AREG_OK);
+    assert_int_equal(heartbeat_create(&site->heartbeat, &options, txn, now_ns), AREG_OK);
+    site->fence = site->heartbeat->fence;
+    config_snapshot_unref(options.configs);
     store_abort(txn);
 }
 
@@ -65,14 +72,16 @@ static void commit(struct site *site, enum message_kind kind)
 }
 
 /* The greeting of `from` for `to`; those for others are lost. */
-static struct request greeting(struct site *from, const struct site *to, unsigned *contact_index)
+static struct request greeting(struct site *from, const struct site *to, struct contact **contact)
 {
-    struct request request;
-    fence_greet_all(from->fence);
+    struct beat beat;
+    FOR_EACH_CONTACT (other, &from->heartbeat->contacts)
+        heartbeat_note_connection(other, &(struct proof){0});
     do
-        assert_true(fence_next_greeting(from->fence, contact_index, &request));
-    while (strcmp(fence_contact_address(from->fence, *contact_index), genesis[0].config.members[to - sites].address));
-    return request;
+        assert_true(heartbeat_next_beat(from->heartbeat, now_ns, &beat));
+    while (strcmp(beat.contact->address, genesis[0].config.members[to - sites].address));
+    *contact = beat.contact;
+    return beat.requests[0];
 }
 
 static struct reply hello_of(const struct site *site, const struct request *request)
@@ -83,12 +92,12 @@ static struct reply hello_of(const struct site *site, const struct request *requ
 
 static void greet_as(struct site *from, struct site *to, enum role role)
 {
-    unsigned contact_index;
-    const struct request request = greeting(from, to, &contact_index);
+    struct contact *contact;
+    const struct request request = greeting(from, to, &contact);
     struct reply answer = hello_of(to, &request);
     fence_answer(to->fence, now_ns, role, &request, &answer);
     if (role == ROLE_HOST)
-        fence_hear(from->fence, now_ns, contact_index, &answer);
+        fence_hear(from->fence, now_ns, contact, &answer);
     else
         assert_int_equal(answer.hello.numbers.bytes, 0);
 }
@@ -104,10 +113,10 @@ static void greet(struct site *from, struct site *to)
 
 static void greet_older_release(struct site *from, const struct site *to)
 {
-    unsigned contact_index;
-    const struct request request = greeting(from, to, &contact_index);
+    struct contact *contact;
+    const struct request request = greeting(from, to, &contact);
     const struct reply answer = hello_of(to, &request);
-    fence_hear(from->fence, now_ns, contact_index, &answer);
+    fence_hear(from->fence, now_ns, contact, &answer);
 }
 
 static void pass(struct site *site, uint64_t ns)
@@ -137,8 +146,8 @@ static int close_sites(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < 3; i++) {
-        fence_destroy(sites[i].fence);
-        sites[i].fence = NULL;
+        heartbeat_destroy(sites[i].heartbeat);
+        sites[i].heartbeat = NULL;
         test_host_close(&sites[i].host);
     }
     return 0;
@@ -304,7 +313,7 @@ static void an_accepted_copy_at_another_address_does_not_fence_its_original(void
 {
     (void)state;
     bool was_fenced;
-    unsigned contact_index;
+    struct contact *contact;
     commit(s1, MESSAGE_PUT_DATA);
     greet(s1, s2);
     struct site trial = {.host = {.options = s1->host.options, .store = copy_of(s1)}};
@@ -312,7 +321,7 @@ static void an_accepted_copy_at_another_address_does_not_fence_its_original(void
     assert_int_equal(fence_accept(txn, 1, &was_fenced), AREG_OK);
     assert_int_equal(store_commit(txn), AREG_OK);
     restart(&trial);
-    const struct request request = greeting(&trial, s2, &contact_index);
+    const struct request request = greeting(&trial, s2, &contact);
     struct reply answer = hello_of(s2, &request);
     fence_answer(s2->fence, now_ns, ROLE_HOST, &request, &answer);
     greet(s2, s1);

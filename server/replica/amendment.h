@@ -1,8 +1,8 @@
 /*
  * How a host's allow-list takes in another list, and how the difference reads in the log. Pure functions.
  */
-#ifndef SERVER_DAEMON_AMENDMENT_H
-#define SERVER_DAEMON_AMENDMENT_H
+#ifndef SERVER_REPLICA_AMENDMENT_H
+#define SERVER_REPLICA_AMENDMENT_H
 
 #include "core/allow.h"
 

@@ -1,6 +1,6 @@
 /* Two hosts with keys in this process, asked over loopback: when they serve, and which changes of the list they take.
  */
-#include "server/daemon/keeper.h"
+#include "server/daemon/allow_driver.h"
 
 #include "core/os/clock.h"
 #include "net/crypto/cipher.h"

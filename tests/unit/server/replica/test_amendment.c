@@ -1,5 +1,5 @@
 /* Changes of a host's allow-list: what a full list takes, and what the log shows. */
-#include "server/daemon/amendment.h"
+#include "server/replica/amendment.h"
 #include "tests/unit/server/daemon/scratch.h"
 
 static struct allow_record record_of(unsigned number, enum role role, uint64_t version)

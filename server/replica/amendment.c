@@ -1,4 +1,4 @@
-#include "server/daemon/amendment.h"
+#include "server/replica/amendment.h"
 
 #include <stdio.h>
 #include <stdlib.h>

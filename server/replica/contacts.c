@@ -1,0 +1,76 @@
+#include "server/replica/contacts.h"
+
+#include <stdio.h>
+#include <string.h>
+
+void contacts_begin(struct contacts *contacts)
+{
+    FOR_EACH_CONTACT (contact, contacts)
+        contact->is_wanted = false;
+}
+
+/* Find or add a contact. */
+static uint16_t want(struct contacts *contacts, const struct host_id *id, const char *address)
+{
+    if (host_id_equal(id, &contacts->self))
+        return CONTACT_SELF;
+    unsigned free_index = contacts->count;
+    for (unsigned i = contacts->count; i-- > 0;) {
+        struct contact *contact = &contacts->at[i];
+        if (!contact->address[0]) {
+            free_index = i;
+        } else if (host_id_equal(&contact->id, id) && strcmp(contact->address, address) == 0) {
+            contact->is_wanted = true;
+            return (uint16_t)i;
+        }
+    }
+    if (free_index == CONTACT_COUNT_MAX)
+        return CONTACT_NONE;
+    struct contact *contact = &contacts->at[free_index];
+    *contact = (struct contact){.id = *id, .is_wanted = true};
+    snprintf(contact->address, sizeof contact->address, "%s", address);
+    contacts->count += free_index == contacts->count;
+    return (uint16_t)free_index;
+}
+
+void contacts_add_config(struct contacts *contacts, const struct config *config, struct contact_group *group)
+{
+    *group = (struct contact_group){.id = config->id, .member_count = config->member_count, .code = config->code};
+    for (unsigned i = 0; i < config->member_count; i++) {
+        group->contacts[i] = want(contacts, &config->members[i].id, config->members[i].address);
+        group->has_self |= group->contacts[i] == CONTACT_SELF;
+    }
+}
+
+void contacts_add_entry(struct contacts *contacts, const struct config_entry *entry, struct contact_group *group)
+{
+    struct config config;
+    bool is_known = config_id_equal(group->id, entry->id);
+    for (unsigned i = 0; i < group->member_count && is_known; i++) {
+        is_known = group->contacts[i] != CONTACT_NONE;
+        if (group->contacts[i] < CONTACT_COUNT_MAX)
+            contacts->at[group->contacts[i]].is_wanted = true;
+    }
+    if (is_known)
+        return;
+    config_entry_decode(entry, &config);
+    contacts_add_config(contacts, &config, group);
+}
+
+void contacts_add_host(struct contacts *contacts, const struct host_id *id, const char *address)
+{
+    FOR_EACH_CONTACT (contact, contacts)
+        if (contact->is_wanted && strcmp(contact->address, address) == 0)
+            return;
+    want(contacts, id, address);
+}
+
+void contacts_end(struct contacts *contacts)
+{
+    FOR_EACH_CONTACT (contact, contacts) {
+        if (contact->is_wanted)
+            continue;
+        allow_unref(contact->allow.held.list);
+        *contact = (struct contact){0};
+    }
+}

@@ -1,0 +1,323 @@
+#include "server/replica/heartbeat.h"
+
+#include "core/check.h"
+#include "core/minmax.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A connection on which a beat has had no reply for this long is made anew. */
+#define SILENCE_NS UINT64_C(2500000000)
+
+/* A host whose allow-list is not fresh begins to search this long after its start. */
+#define SEARCH_NS UINT64_C(1000000000)
+
+/* ---------------------------------------------------------------- contacts */
+
+/* The members of retired configurations, the seeds, and the hosts of genesis. */
+static void add_all_hosts(struct heartbeat *heartbeat)
+{
+    const struct config_snapshot *configs = heartbeat->configs;
+    struct config config;
+    for (uint32_t i = 0; configs && i < configs->joined_count; i++) {
+        if (configs->joined[i].next != LINK_FINALIZED)
+            continue;
+        config_entry_decode(&configs->joined[i], &config);
+        for (unsigned j = 0; j < config.member_count; j++)
+            contacts_add_host(&heartbeat->contacts, &config.members[j].id, config.members[j].address);
+    }
+    for (unsigned i = 0; i < heartbeat->seed_count; i++)
+        contacts_add_host(&heartbeat->contacts, &(struct host_id){{0}}, heartbeat->seeds[i]);
+    for (unsigned i = 0; i < heartbeat->cluster->host_count; i++)
+        contacts_add_host(&heartbeat->contacts, &heartbeat->cluster->hosts[i].id, heartbeat->cluster->hosts[i].address);
+}
+
+/*
+ * Add the members of the latest finalized configurations: of the shards that the host stores, because a transfer reads
+ * from them; with a key, of all shards. Returns whether the host is behind in a shard.
+ */
+static bool add_final_members(struct heartbeat *heartbeat)
+{
+    const struct config_snapshot *configs = heartbeat->configs;
+    bool is_stored[SHARD_COUNT_MAX] = {false};
+    bool is_behind = false;
+    memset(heartbeat->is_behind, 0, sizeof heartbeat->is_behind);
+    for (uint32_t i = 0; i < configs->joined_count; i++) {
+        const struct config_entry *joined = &configs->joined[i];
+        const struct config_entry *final = &configs->final[joined->shard];
+        if (joined->next == LINK_FINALIZED)
+            continue;
+        is_stored[joined->shard] = true;
+        if (final->descriptor.bytes == 0 || final->index + 1 < joined->index)
+            is_behind = heartbeat->is_behind[joined->shard] = true;
+    }
+    for (uint32_t shard = 0; shard < configs->shard_count; shard++) {
+        if (configs->final[shard].descriptor.bytes > 0 && (is_stored[shard] || heartbeat->allow))
+            contacts_add_entry(&heartbeat->contacts, &configs->final[shard], &heartbeat->contacts.final[shard]);
+        else
+            heartbeat->contacts.final[shard] = (struct contact_group){0};
+    }
+    return is_behind;
+}
+
+/* Without memory the contacts stay as they are, and the next tick tries again. */
+static void renew_contacts(struct heartbeat *heartbeat)
+{
+    contacts_begin(&heartbeat->contacts);
+    heartbeat->has_old_contacts = heartbeat->fence && !fence_follow(heartbeat->fence, heartbeat->configs);
+    if (heartbeat->has_old_contacts)
+        return;
+    const bool is_behind = heartbeat->configs && add_final_members(heartbeat);
+    if (is_behind || heartbeat->is_searching || (heartbeat->allow && !allow_sync_is_member(heartbeat->allow)))
+        add_all_hosts(heartbeat);
+    contacts_end(&heartbeat->contacts);
+    if (is_behind)
+        heartbeat_hurry(heartbeat);
+}
+
+void heartbeat_set_configs(struct heartbeat *heartbeat, struct config_snapshot *configs)
+{
+    config_snapshot_ref(configs);
+    config_snapshot_unref(heartbeat->configs);
+    heartbeat->configs = configs;
+    renew_contacts(heartbeat);
+}
+
+void heartbeat_add_seed(struct heartbeat *heartbeat, const char *address)
+{
+    CHECK(heartbeat->seed_count < HOST_COUNT_MAX);
+    snprintf(heartbeat->seeds[heartbeat->seed_count++], sizeof heartbeat->seeds[0], "%s", address);
+    heartbeat->has_old_contacts = true;
+}
+
+void heartbeat_note_connection(struct contact *contact, const struct proof *proof)
+{
+    contact->is_up = proof != NULL;
+    contact->is_due |= contact->is_up;
+    contact->proof = proof ? *proof : (struct proof){0};
+    contact->has_cluster = false;
+    contact->asked_ns = contact->allow.asked_ns = contact->allow.awaited_op = 0;
+}
+
+bool heartbeat_has_other_cluster(const struct heartbeat *heartbeat, const struct contact *contact)
+{
+    return heartbeat->fence && contact->has_cluster && !config_id_equal(contact->cluster, heartbeat->cluster->digest);
+}
+
+bool heartbeat_is_outvoted(struct heartbeat *heartbeat)
+{
+    int lead_count = -1;
+    FOR_EACH_CONTACT (contact, &heartbeat->contacts)
+        if (contact->has_cluster && !host_id_equal(&contact->heard_id, &heartbeat->contacts.self))
+            lead_count += heartbeat_has_other_cluster(heartbeat, contact) ? 1 : -1;
+    return lead_count > 0;
+}
+
+/* ---------------------------------------------------------------- time */
+
+void heartbeat_hurry(struct heartbeat *heartbeat)
+{
+    FOR_EACH_CONTACT (contact, &heartbeat->contacts)
+        contact->is_due = contact->address[0] != 0;
+}
+
+void heartbeat_tick(struct heartbeat *heartbeat, uint64_t now_ns)
+{
+    struct allow_sync *allow = heartbeat->allow;
+    if (heartbeat->fence)
+        fence_tick(heartbeat->fence, now_ns);
+    if (allow) {
+        allow_sync_tick(allow, now_ns);
+        const bool is_searching =
+            !allow_sync_is_fresh(allow->compared_ns, now_ns) && now_ns >= heartbeat->started_ns + SEARCH_NS;
+        heartbeat->has_old_contacts |= is_searching != heartbeat->is_searching;
+        heartbeat->is_searching = is_searching;
+    }
+    if (heartbeat->has_old_contacts)
+        renew_contacts(heartbeat);
+    if (now_ns < heartbeat->round_ns)
+        return;
+    heartbeat->round_ns = now_ns + HEARTBEAT_NS;
+    heartbeat->first_hint += BEAT_HINT_COUNT_MAX;
+    if (allow)
+        allow->round_ns = now_ns;
+    heartbeat_hurry(heartbeat);
+}
+
+/* A host changes its store only after the fence has judged it. */
+static bool stores_list(const struct heartbeat *heartbeat)
+{
+    return heartbeat->allow && heartbeat->fence && fence_state(heartbeat->fence) == FENCE_NONE;
+}
+
+static uint64_t list_commit_ns(const struct heartbeat *heartbeat)
+{
+    return stores_list(heartbeat) ? u64_max(allow_sync_commit_ns(heartbeat->allow), heartbeat->wake_writer_ns)
+                                  : UINT64_MAX;
+}
+
+uint64_t heartbeat_wake_ns(const struct heartbeat *heartbeat)
+{
+    for (unsigned i = 0; i < heartbeat->contacts.count; i++)
+        if (heartbeat->contacts.at[i].is_due)
+            return 0;
+    uint64_t wake_ns = u64_min(heartbeat->round_ns, list_commit_ns(heartbeat));
+    if (heartbeat->fence)
+        wake_ns = u64_min(wake_ns, fence_wake_ns(heartbeat->fence));
+    return heartbeat->allow ? u64_min(wake_ns, heartbeat->allow->release_ns) : wake_ns;
+}
+
+/* ---------------------------------------------------------------- beats */
+
+static bool wants_hint(const struct heartbeat *heartbeat, uint32_t shard)
+{
+    return heartbeat->is_behind[shard] || (heartbeat->is_searching && heartbeat->contacts.final[shard].has_self);
+}
+
+static void add_hints(const struct heartbeat *heartbeat, struct beat *beat)
+{
+    const uint32_t shard_count = heartbeat->contacts.shard_count;
+    const unsigned end = beat->request_count + BEAT_HINT_COUNT_MAX;
+    for (uint32_t i = 0; i < shard_count && beat->request_count < end; i++) {
+        const uint32_t shard = (heartbeat->first_hint + i) % shard_count;
+        if (wants_hint(heartbeat, shard))
+            beat->requests[beat->request_count++] = (struct request){.kind = MESSAGE_HINT, .shard = shard};
+    }
+}
+
+/* Returns whether the contact has a connection for it. */
+static bool make_beat(struct heartbeat *heartbeat, uint64_t now_ns, struct contact *contact, struct beat *beat)
+{
+    struct request *hello = &beat->requests[0];
+    *hello = (struct request){
+        .kind = MESSAGE_HELLO, .op = ++heartbeat->last_op, .hello.wants_cluster = !contact->has_cluster};
+    if (contact->fence.is_member)
+        fence_greet(heartbeat->fence, contact, hello);
+    contact->is_due = false;
+    contact->unheard_ns = contact->unheard_ns ? contact->unheard_ns : now_ns;
+    if (!contact->is_up)
+        return false;
+    beat->contact = contact;
+    if (contact->asked_ns != 0 && now_ns - contact->asked_ns > SILENCE_NS) {
+        contact->asked_ns = beat->request_count = 0;
+        return true;
+    }
+    contact->asked_ns = contact->asked_ns ? contact->asked_ns : now_ns;
+    beat->request_count = 1;
+    if (heartbeat->allow && allow_sync_ask(heartbeat->allow, now_ns, contact, hello, &beat->requests[1]))
+        beat->request_count++;
+    add_hints(heartbeat, beat);
+    return true;
+}
+
+bool heartbeat_next_beat(struct heartbeat *heartbeat, uint64_t now_ns, struct beat *beat)
+{
+    FOR_EACH_CONTACT (contact, &heartbeat->contacts)
+        if (contact->is_due && make_beat(heartbeat, now_ns, contact, beat))
+            return true;
+    return false;
+}
+
+static void take_hello(struct heartbeat *heartbeat, uint64_t now_ns, struct contact *contact, const struct reply *reply)
+{
+    heartbeat->return_count += contact->heard_ns != 0 && now_ns > contact->heard_ns + SILENCE_NS;
+    contact->heard_ns = now_ns;
+    contact->heard_id = reply->hello.host;
+    if (reply->payload.bytes > 0) {
+        contact->has_cluster = true;
+        digest_of(reply->payload, contact->cluster.bytes);
+    }
+    if (contact->fence.is_member)
+        fence_hear(heartbeat->fence, now_ns, contact, reply);
+}
+
+static bool take_hint(const struct heartbeat *heartbeat, const struct reply *reply, struct request *note)
+{
+    struct config final;
+    if (reply->next.status != LINK_FINALIZED || config_decode(reply->next.descriptor, &final) != AREG_OK ||
+        !config_id_equal(final.cluster, heartbeat->cluster->digest) || final.shard >= heartbeat->contacts.shard_count ||
+        !wants_hint(heartbeat, final.shard))
+        return false;
+    const struct config_entry *known = &heartbeat->configs->final[final.shard];
+    *note = (struct request){
+        .kind = MESSAGE_FINALIZE, .shard = final.shard, .config = final.id, .descriptor = reply->next.descriptor};
+    return known->descriptor.bytes == 0 || known->index < final.index;
+}
+
+bool heartbeat_receive(struct heartbeat *heartbeat, uint64_t now_ns, struct contact *contact, const struct reply *reply,
+                       struct request *note)
+{
+    contact->asked_ns = contact->unheard_ns = 0;
+    if (heartbeat->allow)
+        allow_sync_hear(heartbeat->allow, now_ns, contact, reply);
+    if (reply->status == REPLY_OK && reply->kind == MESSAGE_HELLO)
+        take_hello(heartbeat, now_ns, contact, reply);
+    return reply->status == REPLY_OK && reply->kind == MESSAGE_HINT && take_hint(heartbeat, reply, note);
+}
+
+/* ---------------------------------------------------------------- commits */
+
+bool heartbeat_take_commit(struct heartbeat *heartbeat, uint64_t now_ns)
+{
+    const bool is_list_due = now_ns >= list_commit_ns(heartbeat);
+    if (is_list_due)
+        heartbeat->wake_writer_ns = now_ns + HEARTBEAT_NS;
+    return (heartbeat->fence && fence_take_commit(heartbeat->fence, now_ns)) || is_list_due;
+}
+
+enum areg_error heartbeat_record(struct heartbeat *heartbeat, uint64_t now_ns, struct store_txn *txn, bool has_room)
+{
+    const enum areg_error error = fence_record(heartbeat->fence, txn, has_room);
+    return error == AREG_OK && has_room && stores_list(heartbeat) ? allow_sync_record(heartbeat->allow, now_ns, txn)
+                                                                  : error;
+}
+
+void heartbeat_end_txn(struct heartbeat *heartbeat, uint64_t now_ns, bool is_committed)
+{
+    fence_settle(heartbeat->fence, now_ns, is_committed);
+    if (!heartbeat->allow || !heartbeat->allow->recorded)
+        return;
+    heartbeat->wake_writer_ns = 0;
+    allow_sync_end_txn(heartbeat->allow, now_ns, is_committed);
+}
+
+/* ---------------------------------------------------------------- creation */
+
+enum areg_error heartbeat_create(struct heartbeat **heartbeat, const struct heartbeat_options *options,
+                                 struct store_txn *txn, uint64_t now_ns)
+{
+    struct heartbeat *made = calloc(1, sizeof *made);
+    if (!made)
+        return AREG_ENOMEM;
+    made->cluster = options->cluster;
+    made->started_ns = now_ns;
+    made->contacts.self = options->fence.self.host;
+    made->contacts.shard_count = options->configs ? options->configs->shard_count : 0;
+    if (options->list) {
+        made->allow = &made->allow_room;
+        allow_sync_init(made->allow, &made->contacts, options->stored, options->list);
+    }
+    enum areg_error error = txn ? fence_create(&made->fence, &options->fence, &made->contacts, txn, now_ns) : AREG_OK;
+    if (error == AREG_OK)
+        heartbeat_set_configs(made, options->configs);
+    if (error == AREG_OK && made->has_old_contacts)
+        error = AREG_ENOMEM;
+    if (error == AREG_OK)
+        *heartbeat = made;
+    else
+        heartbeat_destroy(made);
+    return error;
+}
+
+void heartbeat_destroy(struct heartbeat *heartbeat)
+{
+    if (!heartbeat)
+        return;
+    contacts_begin(&heartbeat->contacts);
+    contacts_end(&heartbeat->contacts);
+    allow_sync_fini(&heartbeat->allow_room);
+    fence_destroy(heartbeat->fence);
+    config_snapshot_unref(heartbeat->configs);
+    free(heartbeat);
+}

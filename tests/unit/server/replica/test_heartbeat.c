@@ -1,0 +1,180 @@
+/* What a heartbeat sends, and what it makes of replies. test_fence.c and test_allow_sync.c have its two parts. */
+#include "server/replica/heartbeat.h"
+
+#include "tests/unit/fixture/requests.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define SECOND (1000 * MS)
+
+static struct test_host host;
+static struct heartbeat *heartbeat;
+static struct beat beat;
+static struct request note;
+
+static void follow_store(void)
+{
+    struct config_snapshot *configs;
+    struct store_txn *txn = test_host_begin(&host, STORE_READ);
+    assert_int_equal(config_snapshot_load(&configs, heartbeat ? heartbeat->configs : NULL, txn, &host.options.host,
+                                          cluster.shard_count),
+                     AREG_OK);
+    const struct heartbeat_options options = {.fence = {.self = {host.options.host, host.options.incarnation},
+                                                        .cluster = cluster.digest,
+                                                        .run = 1,
+                                                        .is_new = true},
+                                              .cluster = &cluster,
+                                              .configs = configs};
+    if (heartbeat)
+        heartbeat_set_configs(heartbeat, configs);
+    else
+        assert_int_equal(heartbeat_create(&heartbeat, &options, txn, host.now_ns), AREG_OK);
+    config_snapshot_unref(configs);
+    store_abort(txn);
+}
+
+static void start(unsigned number)
+{
+    open_host(&host, ONE_POOL, number);
+    follow_store();
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    heartbeat_destroy(heartbeat);
+    heartbeat = NULL;
+    test_host_close(&host);
+    return 0;
+}
+
+/** With a connection. NULL: it is no contact. */
+static struct contact *contact_of(const char *id)
+{
+    FOR_EACH_CONTACT (contact, &heartbeat->contacts) {
+        if (strcmp(contact->id.text, id) != 0)
+            continue;
+        if (!contact->is_up)
+            heartbeat_note_connection(contact, &(struct proof){0});
+        return contact;
+    }
+    return NULL;
+}
+
+/** Let time pass. Returns whether there is a beat for the contact, which is then in `beat`. */
+static bool beats_after(uint64_t ns, const struct contact *contact)
+{
+    host.now_ns += ns;
+    heartbeat_tick(heartbeat, host.now_ns);
+    while (heartbeat_next_beat(heartbeat, host.now_ns, &beat))
+        if (beat.contact == contact)
+            return true;
+    return false;
+}
+
+static void answer_hello(struct contact *contact, const char *map)
+{
+    reply = (struct reply){.kind = MESSAGE_HELLO, .hello.host = contact->id, .payload = slice_borrow(map, strlen(map))};
+    assert_false(heartbeat_receive(heartbeat, host.now_ns, contact, &reply, &note));
+}
+
+static bool takes_hint(const struct described *final)
+{
+    reply = (struct reply){.kind = MESSAGE_HINT, .next = {LINK_FINALIZED, descriptor_of(final)}};
+    return heartbeat_receive(heartbeat, host.now_ns, contact_of("s2"), &reply, &note);
+}
+
+static void a_member_gets_a_beat_twice_a_second_and_is_asked_for_its_map_once(void **state)
+{
+    (void)state;
+    start(1);
+    struct contact *s2 = contact_of("s2");
+    assert_null(contact_of("s4"));
+    assert_true(beats_after(0, s2));
+    assert_int_equal(beat.request_count, 1);
+    assert_true(beat.requests[0].hello.wants_cluster && beat.requests[0].hello.numbers.bytes > 0);
+    answer_hello(s2, "map");
+    assert_false(beats_after(HEARTBEAT_NS - 1, s2));
+    assert_true(beats_after(1, s2));
+    assert_false(beat.requests[0].hello.wants_cluster);
+}
+
+static void a_silent_connection_is_made_anew_and_the_return_of_its_host_is_counted(void **state)
+{
+    (void)state;
+    start(1);
+    struct contact *s2 = contact_of("s2");
+    answer_hello(s2, "");
+    assert_true(beats_after(0, s2) && beats_after(2 * SECOND, s2));
+    assert_int_equal(beat.request_count, 1);
+    assert_true(beats_after(SECOND, s2));
+    assert_int_equal(beat.request_count, 0);
+    assert_int_equal(heartbeat->return_count, 0);
+    answer_hello(s2, "");
+    answer_hello(s2, "");
+    assert_int_equal(heartbeat->return_count, 1);
+}
+
+static void a_host_is_outvoted_while_most_connections_show_another_map(void **state)
+{
+    (void)state;
+    start(1);
+    answer_hello(contact_of("s2"), "another map");
+    assert_true(heartbeat_has_other_cluster(heartbeat, contact_of("s2")));
+    assert_false(heartbeat_is_outvoted(heartbeat));
+    answer_hello(contact_of("s3"), "another map");
+    assert_true(heartbeat_is_outvoted(heartbeat));
+    heartbeat_note_connection(contact_of("s3"), NULL);
+    assert_false(heartbeat_is_outvoted(heartbeat));
+}
+
+static void a_host_that_joins_finds_the_members_of_the_configuration_before(void **state)
+{
+    (void)state;
+    static struct described next;
+    start(4);
+    assert_null(contact_of("s1"));
+    describe_next(&next, &genesis[0].config, "rs:3,1", OTHERS, 0);
+    assert_int_equal(join(&host, &next), REPLY_OK);
+    follow_store();
+    assert_true(beats_after(0, contact_of("s1")));
+    assert_int_equal(beat.requests[0].hello.numbers.bytes, 0);
+    assert_int_equal(beat.request_count, 2);
+    assert_int_equal(beat.requests[1].kind, MESSAGE_HINT);
+    assert_false(takes_hint(&genesis[1]));
+    assert_true(takes_hint(&genesis[0]));
+    assert_int_equal(write_one(&host, note), REPLY_OK);
+    follow_store();
+    assert_true(beats_after(HEARTBEAT_NS, contact_of("s1")));
+    assert_int_equal(beat.request_count, 1);
+}
+
+static void only_a_later_configuration_of_an_own_shard_is_news(void **state)
+{
+    (void)state;
+    static struct described next;
+    start(1);
+    describe_next(&next, &genesis[0].config, "rs:3,1", OTHERS, 0);
+    assert_false(takes_hint(&next));
+    heartbeat->is_searching = true;
+    assert_true(takes_hint(&next));
+    assert_false(takes_hint(&genesis[0]));
+}
+
+#define CASE(name) cmocka_unit_test_teardown(name, stop)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(a_member_gets_a_beat_twice_a_second_and_is_asked_for_its_map_once),
+        CASE(a_silent_connection_is_made_anew_and_the_return_of_its_host_is_counted),
+        CASE(a_host_is_outvoted_while_most_connections_show_another_map),
+        CASE(a_host_that_joins_finds_the_members_of_the_configuration_before),
+        CASE(only_a_later_configuration_of_an_own_shard_is_news),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
