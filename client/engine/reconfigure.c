@@ -80,7 +80,7 @@ struct reconfiguration {
 
 /* Backoff between attempts at consensus: a few round trips, doubling, with jitter so that one proposer wins. */
 #define PROPOSE_AGAIN_NS_MIN UINT64_C(5000000)
-enum { PROPOSE_DOUBLINGS_MAX = 7 };
+enum { PROPOSE_DOUBLINGS_MAX = 10 };
 
 /* RECONFIGURE_LOOK waits no longer than this for members of a pending configuration: they may be the very hosts that
  * are down. */
