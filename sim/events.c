@@ -4,52 +4,34 @@
  */
 #include "sim/inside.h"
 
-#include <stdlib.h>
-
-static bool is_before(const struct event *a, const struct event *b)
+void events_push(struct timer_heap *events, struct event event)
 {
-    return a->due_ns < b->due_ns || (a->due_ns == b->due_ns && a->tie < b->tie);
+    const struct timer timer = {.due_ns = event.due_ns,
+                                .tie = event.tie,
+                                .subject = event.packet,
+                                .words = {event.kind, event.a, event.b, event.c}};
+    timer_heap_set(events, &timer);
 }
 
-void events_push(struct events *events, struct event event)
+struct event events_first(const struct timer_heap *events)
 {
-    if (events->count == events->room) {
-        events->room = events->room ? 2 * events->room : 1024;
-        events->heap = realloc(events->heap, events->room * sizeof *events->heap);
-        CHECK(events->heap != NULL);
-    }
-    size_t at = events->count++;
-    for (; at > 0 && is_before(&event, &events->heap[(at - 1) / 2]); at = (at - 1) / 2)
-        events->heap[at] = events->heap[(at - 1) / 2];
-    events->heap[at] = event;
+    const struct timer *timer = &events->at[0];
+    const uint32_t *words = timer->words;
+    return (struct event){timer->due_ns, timer->tie, words[0], words[1], words[2], words[3], timer->subject};
 }
 
-bool events_pop(struct events *events, struct event *event)
+bool events_pop(struct timer_heap *events, struct event *event)
 {
-    if (events->count == 0)
-        return false;
-    *event = events->heap[0];
-    const struct event last = events->heap[--events->count];
-    size_t at = 0;
-    for (;;) {
-        size_t child = 2 * at + 1;
-        if (child >= events->count)
-            break;
-        if (child + 1 < events->count && is_before(&events->heap[child + 1], &events->heap[child]))
-            child++;
-        if (!is_before(&events->heap[child], &last))
-            break;
-        events->heap[at] = events->heap[child];
-        at = child;
-    }
-    events->heap[at] = last;
-    return true;
+    struct timer first;
+    if (events->count > 0)
+        *event = events_first(events);
+    return timer_heap_pop(events, &first);
 }
 
-void events_fini(struct events *events)
+void events_fini(struct timer_heap *events)
 {
     for (size_t i = 0; i < events->count; i++)
-        if (events->heap[i].packet)
-            transit_free(events->heap[i].packet);
-    free(events->heap);
+        if (events->at[i].subject)
+            transit_free(events->at[i].subject);
+    timer_heap_fini(events);
 }

@@ -35,6 +35,7 @@
 #include "client/engine/client.h"
 #include "core/check.h"
 #include "core/random.h"
+#include "core/timer_heap.h"
 #include "net/link/link.h"
 #include "net/wire/packet.h"
 #include "server/replica/config_snapshot.h"
@@ -88,15 +89,11 @@ struct event {
     struct transit *packet;
 };
 
-struct events {
-    struct event *heap;
-    size_t count;
-    size_t room;
-};
-
-void events_push(struct events *events, struct event event);
-bool events_pop(struct events *events, struct event *event);
-void events_fini(struct events *events);
+void events_push(struct timer_heap *events, struct event event);
+/** The heap must not be empty. */
+struct event events_first(const struct timer_heap *events);
+bool events_pop(struct timer_heap *events, struct event *event);
+void events_fini(struct timer_heap *events);
 
 /* ---------------------------------------------------------------- clocks */
 
@@ -715,7 +712,7 @@ struct sim {
     struct sim_report *report;
     struct random_source random;
     uint64_t now_ns;
-    struct events events;
+    struct timer_heap events;
     uint64_t moved_count;        /* number of rescheduled events */
     uint32_t moment_event_count; /* events handled since time last advanced */
     struct weather weather;

@@ -155,9 +155,9 @@ static void move(struct sim *sim, struct event event, uint64_t due_ns)
 
 void sim_hasten(struct sim *sim, uint64_t latest_ns)
 {
-    struct events all = sim->events;
+    struct timer_heap all = sim->events;
     struct event event;
-    sim->events = (struct events){0};
+    sim->events = (struct timer_heap){0};
     while (events_pop(&all, &event)) {
         if (event.due_ns > latest_ns)
             move(sim, event, latest_ns);
@@ -173,7 +173,7 @@ enum { MOMENT_EVENT_MAX = 1000 * 1000 };
 bool sim_step(struct sim *sim, uint64_t until_ns)
 {
     struct event event;
-    if (sim->events.count == 0 || sim->events.heap[0].due_ns > until_ns || !events_pop(&sim->events, &event))
+    if (timer_heap_due_ns(&sim->events) > until_ns || !events_pop(&sim->events, &event))
         return false;
     sim->moment_event_count = event.due_ns > sim->now_ns ? 0 : sim->moment_event_count + 1;
     if (sim->moment_event_count == MOMENT_EVENT_MAX)

@@ -252,11 +252,11 @@ void stage_settle_connections(struct stage *stage)
 /* The time of the next event, or UINT64_MAX. Discards connection events, because the stage controls connections. */
 static uint64_t next_event_ns(struct stage *stage)
 {
-    struct events *events = &stage->sim->events;
+    struct timer_heap *events = &stage->sim->events;
     struct event event;
-    while (events->count > 0 && events->heap[0].kind == EVENT_CONNECTION)
+    while (events->count > 0 && events_first(events).kind == EVENT_CONNECTION)
         CHECK(events_pop(events, &event));
-    return events->count > 0 ? events->heap[0].due_ns : UINT64_MAX;
+    return timer_heap_due_ns(events);
 }
 
 static bool pass_event(struct stage *stage)

@@ -37,7 +37,7 @@ static struct event twin_pop(struct twin *twin)
 
 /* ---------------------------------------------------------------- tests */
 
-static void pop_both(struct events *events, struct twin *twin)
+static void pop_both(struct timer_heap *events, struct twin *twin)
 {
     struct event event;
     assert_true(events_pop(events, &event));
@@ -53,7 +53,7 @@ static void events_leave_in_the_order_of_a_sorted_list(void **state)
     struct random_source random = test_random();
     static struct twin twin;
     for (unsigned round = 0; round < 60; round++) {
-        struct events events = {0};
+        struct timer_heap events = {0};
         /* Ranges from all events at one instant to almost no ties. */
         const uint64_t instant_count = UINT64_C(1) << random_below(&random, 20);
         const uint64_t push_percent = 30 + random_below(&random, 60);
@@ -80,7 +80,7 @@ static void events_leave_in_the_order_of_a_sorted_list(void **state)
 static void the_largest_times_and_ties_are_ordered_too(void **state)
 {
     (void)state;
-    struct events events = {0};
+    struct timer_heap events = {0};
     static const uint64_t times[] = {UINT64_MAX, 0, UINT64_MAX - 1, 1};
     static const uint64_t ties[] = {UINT64_MAX, 0};
     for (unsigned i = 0; i < 4; i++)

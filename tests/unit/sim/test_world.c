@@ -168,10 +168,10 @@ static void await_in_order(struct calm *calm, unsigned count)
 {
     for (unsigned i = 0; i < count;) {
         assert_true(calm->sim->events.count > 0);
-        const struct event *next = &calm->sim->events.heap[0];
-        const bool arrives = next->kind == EVENT_PACKET && calm->sim->hosts[0].paused_until_ns <= next->due_ns;
+        const struct event next = events_first(&calm->sim->events);
+        const bool arrives = next.kind == EVENT_PACKET && calm->sim->hosts[0].paused_until_ns <= next.due_ns;
         if (arrives)
-            assert_memory_equal(next->packet->header.at, &i, sizeof i);
+            assert_memory_equal(next.packet->header.at, &i, sizeof i);
         i += arrives;
         assert_true(sim_step(calm->sim, UINT64_MAX));
     }
