@@ -21,17 +21,17 @@ struct errand {
 };
 
 struct errands {
-    struct router *router;
+    struct tcp_server *server;
     unsigned used_count; /* the network thread's */
     _Atomic(enum errand_state) states[SETTLE_COUNT_MAX];
     struct errand at[SETTLE_COUNT_MAX];
 };
 
-struct errands *errands_create(struct router *router)
+struct errands *errands_create(struct tcp_server *server)
 {
     struct errands *errands = calloc(1, sizeof *errands);
     if (errands)
-        errands->router = router;
+        errands->server = server;
     return errands;
 }
 
@@ -122,7 +122,7 @@ void errands_abandon(struct errands *errands)
 static void hand_back(struct errands *errands, uint64_t index)
 {
     errands->states[index] = ERRAND_ANSWERED;
-    router_wake(errands->router);
+    tcp_server_wake(errands->server);
 }
 
 void errands_begin(struct errands *errands, struct worker *worker, uint64_t now_ns)

@@ -9,8 +9,8 @@
 
 struct errands;
 
-/** The router is woken when there are replies. NULL if out of memory. */
-struct errands *errands_create(struct router *router);
+/** The server is woken when there are replies. NULL if out of memory. */
+struct errands *errands_create(struct tcp_server *server);
 /** Call it after errands_abandon() and agent_stop(). NULL is allowed. */
 void errands_destroy(struct errands *errands);
 

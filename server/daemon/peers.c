@@ -31,8 +31,7 @@ struct peer {
 };
 
 struct peers {
-    struct router *router;
-    struct gate *gate; /* of the router; NULL: none */
+    struct tcp_server *server;
     struct room *room; /* for incoming values */
     struct random_source random;
     unsigned count;
@@ -49,13 +48,12 @@ struct peers {
 
 /* ---------------------------------------------------------------- adding and forgetting peers */
 
-struct peers *peers_create(struct router *router, uint64_t memory_bytes, uint64_t random_seed)
+struct peers *peers_create(struct tcp_server *server, uint64_t memory_bytes, uint64_t random_seed)
 {
     struct peers *peers = calloc(1, sizeof *peers);
     if (!peers)
         return NULL;
-    peers->router = router;
-    peers->gate = router_gate(router);
+    peers->server = server;
     peers->random.state = random_seed;
     peers->last_parked = &peers->first_parked;
     peers->reply_bytes_max = memory_bytes / 16 * 3;
@@ -195,7 +193,7 @@ struct peer_link *peer_link_of(const struct peer *peer)
 /** Memory of all queued replies. Sealing releases a payload, and queues a copy. */
 static uint64_t used_reply_bytes(const struct peers *peers)
 {
-    return atomic_load(&peers->reply_bytes) + (peers->gate ? gate_sealed_bytes(peers->gate) : 0);
+    return atomic_load(&peers->reply_bytes) + tcp_server_sealed_bytes(peers->server);
 }
 
 void peers_note_due(struct peers *peers, struct peer *peer)
@@ -212,7 +210,7 @@ static void send_due(struct peers *peers, struct peer *peer, uint64_t now_ns)
 {
     struct packet parcel;
     while (peer->link && link_next_parcel(peer->link, now_ns, &parcel))
-        if (!router_send(peers->router, &peer->id, &parcel, peer->ledger))
+        if (!tcp_server_send(peers->server, &peer->id, &parcel, peer->ledger))
             forget(peers, peer);
 }
 
@@ -240,8 +238,7 @@ enum { SHARE = 8 };
 bool peers_have_room(const struct peers *peers, const struct peer *peer)
 {
     const uint64_t used_bytes = used_reply_bytes(peers);
-    const uint64_t socket_bytes =
-        peers->gate ? gate_queued_bytes(peers->gate, &peer->id) : ledger_queued_bytes(peer->ledger);
+    const uint64_t socket_bytes = tcp_server_queued_bytes(peers->server, &peer->id, peer->ledger);
     const uint64_t own_bytes = link_queued_bytes(peer->link) + socket_bytes;
     return own_bytes < LINK_CLOG_BYTES && used_bytes + SHARE * own_bytes < peers->reply_bytes_max;
 }

@@ -9,7 +9,7 @@
 #define SERVER_DAEMON_PEERS_H
 
 #include "net/link/link.h"
-#include "net/server/router.h"
+#include "net/server/tcp_server.h"
 
 struct peers;
 struct peer;
@@ -18,8 +18,8 @@ struct peer;
  * Create an empty table; NULL if out of memory. `memory_bytes` is the whole host's limit: incoming values use at most
  * half of it, and queued replies three sixteenths.
  */
-struct peers *peers_create(struct router *router, uint64_t memory_bytes, uint64_t random_seed);
-/** Call it after router_destroy(), when no job refers to a peer any more. NULL is allowed. */
+struct peers *peers_create(struct tcp_server *server, uint64_t memory_bytes, uint64_t random_seed);
+/** Call it after tcp_server_close(), when no job refers to a peer any more. NULL is allowed. */
 void peers_destroy(struct peers *peers);
 
 /** Find or add the peer that has just sent a packet. NULL if out of memory. */

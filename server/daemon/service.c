@@ -2,7 +2,7 @@
 
 #include "core/check.h"
 #include "core/os/clock.h"
-#include "net/server/router.h"
+#include "net/server/tcp_server.h"
 #include "server/daemon/cores.h"
 #include "server/daemon/heartbeat_driver.h"
 #include "server/daemon/peers.h"
@@ -32,8 +32,8 @@ enum { LINGER_MS = 1000 };
 
 struct service {
     struct host *host;
-    struct router *router;
-    struct gate *gate; /* NULL: the host has no key */
+    struct tcp_server *server;
+    struct gate *gate; /* for the allow-list; NULL: the host has no key */
     struct heartbeat_driver *heartbeat;
     struct refusals *refusals;
     struct peers *peers;
@@ -115,8 +115,8 @@ static struct slice print_status(struct service *service, struct store_txn *txn,
     char fence_why[FENCE_WHY_BYTES];
     char heard[STATUS_BYTES_MAX / 2];
     struct metrics sample = {.service = service->figures,
-                             .net = *router_counters(service->router),
-                             .address = router_address(service->router),
+                             .net = *tcp_server_counters(service->server),
+                             .address = tcp_server_address(service->server),
                              .fence_why = txn ? fence_why : host->damage};
     if (txn && store_stats_get(txn, &sample.store) != AREG_OK)
         complain(service, "cannot read the figures of the store", AREG_EIO);
@@ -410,10 +410,8 @@ static void answer_version(struct service *service, struct peer *from)
 /** The requests of a packet that link_receive() has accepted. */
 static void answer_packet(struct service *service, struct peer *from)
 {
-    static const struct grant OPEN = {.role = ROLE_OPEN};
-    struct sender sender = {.peer = from, .grant = &OPEN};
-    if (service->gate)
-        sender.caller = gate_caller(service->gate, &sender.grant);
+    struct sender sender = {.peer = from};
+    sender.caller = tcp_server_caller(service->server, &sender.grant);
     service->sender_is_admin = !role_is_limited(sender.grant->role);
     struct packet_reader reader;
     uint32_t version;
@@ -460,7 +458,7 @@ static bool take_turn(struct service *service)
     service->is_confirmed = atomic_load(&service->host->is_confirmed);
     bool has_more = true;
     while (has_more && packet_count < PACKETS_PER_TURN && has_time(service)) {
-        has_more = router_receive(service->router, &from, &service->packet);
+        has_more = tcp_server_receive(service->server, &from, &service->packet);
         if (has_more)
             take_packet(service, &from);
         packet_count += has_more;
@@ -503,20 +501,20 @@ static void finish(struct service *service)
     do {
         struct peer_id from;
         is_last = writer_is_done(service->writer);
-        while (router_receive(service->router, &from, &service->packet))
+        while (tcp_server_receive(service->server, &from, &service->packet))
             packet_fini(&service->packet);
         service->now_ns = clock_now_ns();
         take_done(service);
         peers_send(service->peers, service->now_ns);
         if (!is_last)
-            router_wait(service->router, -1);
+            tcp_server_wait(service->server, -1);
     } while (!is_last);
 }
 
 /** Wait until there is something to do. */
 static void rest(struct service *service)
 {
-    router_wait(service->router, peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1);
+    tcp_server_wait(service->server, peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1);
     if (peers_are_crowding(service->peers, clock_now_ns() - 4 * COLLECT_NS) && cores_are_short())
         nanosleep(&(struct timespec){.tv_nsec = COLLECT_NS}, NULL);
 }
@@ -539,7 +537,7 @@ static void free_parts(struct service *service, uint32_t linger_ms)
 {
     heartbeat_driver_destroy(service->heartbeat);
     agent_stop(service->agent);
-    router_destroy(service->router, linger_ms);
+    tcp_server_close(service->server, linger_ms);
     refusals_destroy(service->refusals);
     errands_destroy(service->errands);
     peers_destroy(service->peers);
@@ -556,10 +554,10 @@ static enum areg_error open_gate(struct service *service, const char *address, c
     keyring_own(host->keyring, &own);
     const struct gate_options options = {
         .host = host->id, .own = &own, .list = host->first_list, .refused = note_refusal, .arg = service->refusals};
-    const enum areg_error error = router_create_gate(&service->router, address, &options, why);
+    const enum areg_error error = tcp_server_open(&service->server, address, &options, why);
     key_pair_wipe(&own);
     if (error == AREG_OK)
-        service->gate = router_gate(service->router);
+        service->gate = gate_of(service->server);
     return error;
 }
 
@@ -569,7 +567,8 @@ static enum areg_error start_clients(struct service *service)
     struct host *host = service->host;
     enum areg_error error = heartbeat_driver_create(&service->heartbeat, host, service->gate, service->jobs);
     if (error == AREG_OK && host->store)
-        error = agent_start(&service->agent, host, service->jobs, service->errands, router_address(service->router));
+        error =
+            agent_start(&service->agent, host, service->jobs, service->errands, tcp_server_address(service->server));
     return error ? error : heartbeat_driver_start(service->heartbeat, service->agent);
 }
 
@@ -581,21 +580,21 @@ static enum areg_error start(struct service *service, const char *address, char 
     service->refusals = refusals_create(service->host->log);
     if (!service->jobs || !service->refusals)
         return AREG_ENOMEM;
-    const enum areg_error error =
-        service->host->keyring ? open_gate(service, address, why) : router_create(&service->router, address, why);
+    const enum areg_error error = service->host->keyring ? open_gate(service, address, why)
+                                                         : tcp_server_open(&service->server, address, NULL, why);
     if (error != AREG_OK)
         return error;
     snprintf(why, NET_WHY_BYTES, "out of memory, threads or file descriptors");
     service->done = done_queue_create();
-    service->peers = peers_create(service->router, settings.memory_bytes, service->host->incarnation ^ clock_now_ns());
-    service->errands = errands_create(service->router);
+    service->peers = peers_create(service->server, settings.memory_bytes, service->host->incarnation ^ clock_now_ns());
+    service->errands = errands_create(service->server);
     if (!service->done || !service->peers || !service->errands || start_clients(service) != AREG_OK)
         return AREG_ENOMEM;
     const struct writer_options options = {
         .host = service->host,
         .jobs = service->jobs,
         .done = service->done,
-        .router = service->router,
+        .server = service->server,
         .agent = service->agent,
         .heartbeat = service->heartbeat,
     };
@@ -629,7 +628,7 @@ enum areg_error service_start(struct service **service, struct host *host, const
 
 const char *service_address(const struct service *service)
 {
-    return router_address(service->router);
+    return tcp_server_address(service->server);
 }
 
 bool service_lacks_quorum(struct service *service)
@@ -647,7 +646,7 @@ void service_stop(struct service *service)
         work_queue_wake(service->jobs);
     }
     atomic_store(&service->is_stopping, true);
-    router_wake(service->router);
+    tcp_server_wake(service->server);
     CHECK(pthread_join(service->thread, NULL) == 0);
     writer_join(service->writer);
     const struct fence *fence = heartbeat_lock(service->heartbeat)->fence;
@@ -671,5 +670,5 @@ void service_reload(struct service *service, const struct credentials *credentia
 void service_dump(struct service *service)
 {
     atomic_store(&service->wants_dump, true);
-    router_wake(service->router);
+    tcp_server_wake(service->server);
 }

@@ -288,7 +288,7 @@ static void hand_back(struct writer *writer, struct job *jobs)
     if (!done)
         return;
     done_queue_put(writer->with.done, done, deliveries);
-    router_wake(writer->with.router);
+    tcp_server_wake(writer->with.server);
 }
 
 /** Returns whether there is a new snapshot. Without memory for it, the writer tries again soon. */
@@ -373,7 +373,7 @@ static void *run(void *arg)
             pause_after(clock_now_ns() - begin_ns);
     }
     atomic_store(&writer->is_done, true);
-    router_wake(writer->with.router);
+    tcp_server_wake(writer->with.server);
     return NULL;
 }
 

@@ -7,7 +7,7 @@
 #ifndef SERVER_DAEMON_WRITER_H
 #define SERVER_DAEMON_WRITER_H
 
-#include "net/server/router.h"
+#include "net/server/tcp_server.h"
 #include "server/daemon/heartbeat_driver.h"
 #include "server/daemon/host.h"
 #include "server/daemon/metrics.h"
@@ -20,8 +20,8 @@ struct writer_options {
     struct host *host;
     struct work_queue *jobs;
     struct done_queue *done;
-    struct router *router; /* is woken when there is something in `done`, and at the end */
-    struct agent *agent;   /* is woken when there is something to transfer; may be NULL */
+    struct tcp_server *server; /* is woken when there is something in `done`, and at the end */
+    struct agent *agent;       /* is woken when there is something to transfer; may be NULL */
     struct heartbeat_driver *heartbeat;
 };
 

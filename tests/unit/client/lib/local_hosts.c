@@ -2,7 +2,7 @@
 
 #include "core/check.h"
 #include "core/os/clock.h"
-#include "net/server/router.h"
+#include "net/server/tcp_server.h"
 #include "net/wire/packet.h"
 #include "tests/unit/fixture/host.h"
 
@@ -14,7 +14,7 @@
 
 struct local_host {
     struct test_host host;
-    struct router *router;
+    struct tcp_server *server;
     atomic_uint faults;
     atomic_uint_least64_t puts;
     pthread_t thread;
@@ -63,7 +63,7 @@ static void send(struct local_host *host, const struct peer_id *peer, struct pac
 {
     struct ledger *ledger = ledger_create();
     CHECK(ledger != NULL);
-    router_send(host->router, peer, packet, ledger);
+    tcp_server_send(host->server, peer, packet, ledger);
     ledger_unref(ledger);
 }
 
@@ -108,10 +108,10 @@ static void *serve(void *arg)
 {
     struct local_host *host = arg;
     while (!atomic_load(&host->all->is_ending)) {
-        router_wait(host->router, -1);
+        tcp_server_wait(host->server, -1);
         struct peer_id peer;
         struct packet packet;
-        while (router_receive(host->router, &peer, &packet)) {
+        while (tcp_server_receive(host->server, &peer, &packet)) {
             const unsigned faults = atomic_load(&host->faults);
             if (faults & LOCAL_GARBAGE)
                 send_garbage(host, &peer);
@@ -127,9 +127,9 @@ static void open_routers(struct local_hosts *hosts)
 {
     for (unsigned i = 0; i < hosts->count; i++) {
         char why[NET_WHY_BYTES];
-        CHECK(router_create(&hosts->hosts[i].router, "tcp://127.0.0.1:*", why) == AREG_OK);
+        CHECK(tcp_server_open(&hosts->hosts[i].server, "tcp://127.0.0.1:*", NULL, why) == AREG_OK);
         struct cluster_host *host = &hosts->cluster.hosts[i];
-        snprintf(host->address, sizeof host->address, "%s", router_address(hosts->hosts[i].router));
+        snprintf(host->address, sizeof host->address, "%s", tcp_server_address(hosts->hosts[i].server));
         snprintf(hosts->seeds + strlen(hosts->seeds), sizeof hosts->seeds - strlen(hosts->seeds), "%s%s",
                  i > 0 ? "," : "", host->address);
     }
@@ -175,11 +175,11 @@ void local_hosts_stop(struct local_hosts *hosts)
 {
     atomic_store(&hosts->is_ending, true);
     for (unsigned i = 0; i < hosts->count; i++)
-        router_wake(hosts->hosts[i].router);
+        tcp_server_wake(hosts->hosts[i].server);
     for (unsigned i = 0; i < hosts->count; i++) {
         struct local_host *host = &hosts->hosts[i];
         CHECK(pthread_join(host->thread, NULL) == 0);
-        router_destroy(host->router, 0);
+        tcp_server_close(host->server, 0);
         test_host_close(&host->host);
     }
     free(hosts);

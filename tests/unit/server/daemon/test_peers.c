@@ -9,7 +9,7 @@
 enum { VALUE_BYTES = 1 << 20 };
 
 struct fixture {
-    struct router *router;
+    struct tcp_server *server;
     struct peers *peers;
     uint64_t now_ns;
 };
@@ -19,8 +19,8 @@ static int set_up(void **state)
     static struct fixture fixture;
     char why[NET_WHY_BYTES];
     fixture.now_ns = SECOND;
-    assert_int_equal(router_create(&fixture.router, "tcp://127.0.0.1:*", why), AREG_OK);
-    fixture.peers = peers_create(fixture.router, 2 * MEMORY_BYTES_MIN, 1);
+    assert_int_equal(tcp_server_open(&fixture.server, "tcp://127.0.0.1:*", NULL, why), AREG_OK);
+    fixture.peers = peers_create(fixture.server, 2 * MEMORY_BYTES_MIN, 1);
     assert_non_null(fixture.peers);
     *state = &fixture;
     return 0;
@@ -29,7 +29,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     struct fixture *fixture = *state;
-    router_destroy(fixture->router, 0);
+    tcp_server_close(fixture->server, 0);
     peers_destroy(fixture->peers);
     return 0;
 }

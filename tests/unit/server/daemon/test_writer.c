@@ -275,7 +275,7 @@ struct stage {
     struct log log;
     struct replica replica;
     struct host host;
-    struct router *router;
+    struct tcp_server *server;
     struct work_queue *jobs;
     struct writer *writer;
     struct job *last_job;
@@ -289,7 +289,7 @@ static void stage_open(struct stage *stage)
     memset(script.replied, 255, sizeof script.replied);
     *stage = (struct stage){.log = {.level = LOG_ERROR}, .replica = {.wake_ns = UINT64_MAX}};
     stage->host = (struct host){.log = &stage->log, .replica = &stage->replica};
-    assert_int_equal(router_create(&stage->router, "tcp://127.0.0.1:*", why), AREG_OK);
+    assert_int_equal(tcp_server_open(&stage->server, "tcp://127.0.0.1:*", NULL, why), AREG_OK);
     stage->jobs = work_queue_create(QUEUE_MESSAGE_COUNT_MAX, MEMORY_BYTES_MIN);
     script.done = done_queue_create();
 }
@@ -308,7 +308,7 @@ static void stage_offer(struct stage *stage, const struct request *requests, uns
 static void stage_start(struct stage *stage)
 {
     const struct writer_options options = {
-        .host = &stage->host, .jobs = stage->jobs, .done = script.done, .router = stage->router};
+        .host = &stage->host, .jobs = stage->jobs, .done = script.done, .server = stage->server};
     assert_int_equal(writer_start(&stage->writer, &options), AREG_OK);
 }
 
@@ -335,7 +335,7 @@ static void stage_finish(struct stage *stage, uint8_t statuses[OP_COUNT_MAX])
     memcpy(statuses, script.replied, sizeof script.replied);
     work_queue_destroy(stage->jobs);
     done_queue_destroy(script.done);
-    router_destroy(stage->router, 0);
+    tcp_server_close(stage->server, 0);
     assert_false(script.was_early);
     if (atomic_load(&script.failed_count) == 0)
         assert_int_equal(script.ended_count, stage->awaited_count);
