@@ -252,7 +252,7 @@ static enum areg_error pass_to_tasks(struct sim *sim, const struct caller *from,
     /* As in aregd, the task runs after the network thread. */
     sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_CLIENT_WAKE, .a = agent, .b = sim->clients[agent].life});
     const enum areg_error error =
-        tasks_request(sim->hosts[from->host_index].repairer.tasks, process_now(sim, agent), token, request);
+        tasks_request(sim->hosts[from->host_index].tasks, process_now(sim, agent), token, request);
     if (error != AREG_OK)
         connection_end_work(sim, from, turn, 1);
     return error;

@@ -28,12 +28,11 @@ uint32_t agent_host(const struct sim *sim, uint32_t client_index)
 static void load_lane(const struct sim *sim, const struct sim_host *host, enum task_lane lane)
 {
     const struct task_input input = {.configs = host->snapshot,
-                                     .scrub_pace =
-                                         sim->scrub_pace.bytes_per_s ? sim->scrub_pace : host->repairer.scrub_pace};
+                                     .scrub_pace = sim->scrub_pace.bytes_per_s ? sim->scrub_pace : host->scrub_pace};
     struct store_txn *txn;
     const char *failed;
     CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
-    CHECK(tasks_load(host->repairer.tasks, lane, &input, txn, &failed) == AREG_OK);
+    CHECK(tasks_load(host->tasks, lane, &input, txn, &failed) == AREG_OK);
     store_abort(txn);
 }
 
@@ -45,12 +44,11 @@ void agent_start(struct sim *sim, uint32_t host_index)
     struct sim_host *host = &sim->hosts[host_index];
     const char *seed = host->address;
     if (sim->options.repairs == SIM_REPAIRS_ON) {
-        host->repairer.scrub_pace.every_s = draw_between(sim, 1, SCRUB_EVERY_S_MAX);
-        host->repairer.scrub_pace.bytes_per_s = draw_scale(sim, 1 << 20, 64 << 20);
+        host->scrub_pace.every_s = draw_between(sim, 1, SCRUB_EVERY_S_MAX);
+        host->scrub_pace.bytes_per_s = draw_scale(sim, 1 << 20, 64 << 20);
     }
-    host->repairer.tasks = tasks_create(&(struct task_host){{host->id, host->incarnation}, host->store, host->replica});
-    CHECK(host->repairer.tasks != NULL);
-    sim->clients[client_index].worker = worker_create(&(struct registration){0});
+    host->tasks = tasks_create(&(struct task_host){{host->id, host->incarnation}, host->store, host->replica});
+    CHECK(host->tasks != NULL);
     load_lane(sim, host, TASK_LANE_DISK); /* It needs no engine. */
     process_open(sim, client_index, &seed, 1);
     agent_load(sim, host_index);
@@ -63,15 +61,13 @@ void agent_stop(struct sim *sim, uint32_t host_index)
         return;
     struct sim_client *agent = &sim->clients[client_index];
     client_destroy(agent->engine);
-    worker_destroy(agent->worker);
     agent->engine = NULL;
-    agent->worker = NULL;
     agent->life++;
 }
 
 void agent_load(struct sim *sim, uint32_t host_index)
 {
-    if (!sim->hosts[host_index].repairer.tasks)
+    if (!sim->hosts[host_index].tasks)
         return;
     for (enum task_lane lane = 0; lane < TASK_LANE_COUNT; lane++)
         load_lane(sim, &sim->hosts[host_index], lane);
@@ -101,7 +97,7 @@ uint64_t agent_wake_ns(const struct sim *sim, uint32_t client_index)
     uint64_t wake_ns = UINT64_MAX;
     for (enum task_lane lane = 0; lane < TASK_LANE_COUNT; lane++) {
         const struct task_turn turn = turn_of(sim, client_index, lane);
-        wake_ns = u64_min(wake_ns, tasks_wake_ns(sim->hosts[agent_host(sim, client_index)].repairer.tasks, &turn));
+        wake_ns = u64_min(wake_ns, tasks_wake_ns(sim->hosts[agent_host(sim, client_index)].tasks, &turn));
     }
     return wake_ns;
 }
@@ -120,7 +116,7 @@ static bool take_effect(const struct task_effect *effect, void *arg)
     else if (effect->kind == TASK_EFFECT_REPLY)
         access_send_settled(taker->sim, taker->host_index, effect->answer.token, &effect->answer.reply);
     else if (effect->kind == TASK_EFFECT_ASK)
-        tasks_ask(taker->sim->hosts[taker->host_index].repairer.tasks, effect->asked);
+        tasks_ask(taker->sim->hosts[taker->host_index].tasks, effect->asked);
     return true;
 }
 
@@ -132,9 +128,9 @@ void agent_step(struct sim *sim, uint32_t client_index)
     do {
         for (enum task_lane lane = TASK_LANE_COUNT; lane-- > 0;) {
             const struct task_turn turn = turn_of(sim, client_index, lane);
-            tasks_read(host->repairer.tasks, &turn);
-            tasks_step(host->repairer.tasks, &turn, sim->clients[client_index].engine);
-            tasks_deliver(host->repairer.tasks, lane, take_effect, &taker);
+            tasks_read(host->tasks, &turn);
+            tasks_step(host->tasks, &turn, sim->clients[client_index].engine);
+            tasks_deliver(host->tasks, lane, take_effect, &taker);
         }
         if (++step_count == STEP_COUNT_MAX) {
             broken(sim, "liveness", "the tasks of %s are in an endless loop", host->id.text);

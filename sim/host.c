@@ -403,7 +403,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     jobs_free(batch);
     if (has_news && host_is_up(sim, host_index))
         agent_load(sim, host_index);
-    else if (host->repairer.tasks && agent_wake_ns(sim, agent_of_host(sim, host_index)) == 0)
+    else if (host->tasks && agent_wake_ns(sim, agent_of_host(sim, host_index)) == 0)
         process_drain(sim, agent_of_host(sim, host_index));
     host_wake(sim, host_index);
 }
@@ -506,11 +506,11 @@ static void end_process(struct sim *sim, struct sim_host *host)
     replica_counters(host->replica, &counters);
     sim->report->trims_forced += counters.trims_forced;
     struct task_status status = {0};
-    if (host->repairer.tasks)
-        tasks_status(host->repairer.tasks, TASK_LANE_MAIN, &status);
+    if (host->tasks)
+        tasks_status(host->tasks, TASK_LANE_MAIN, &status);
     sim->report->rebuilt_count += status.counters.fragment_count;
-    tasks_destroy(host->repairer.tasks);
-    host->repairer.tasks = NULL;
+    tasks_destroy(host->tasks);
+    host->tasks = NULL;
     replica_destroy(host->replica);
     host->replica = NULL;
     config_snapshot_unref(host->snapshot);

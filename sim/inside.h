@@ -41,7 +41,7 @@
 #include "server/replica/config_snapshot.h"
 #include "server/replica/replica.h"
 #include "server/store/store_memory.h"
-#include "server/tasks/worker.h"
+#include "server/tasks/tasks.h"
 #include "sim/access.h"
 #include "sim/allow_lists.h"
 #include "sim/decisions.h"
@@ -322,7 +322,8 @@ struct sim_host {
     uint32_t finalizer_life;
     uint64_t touched[SIM_KEY_MAX / 64]; /* bitmap of registers that requests may have changed since the last check */
     uint32_t final;                     /* the last configuration that it has recorded as finalized, or CONFIG_NONE */
-    struct sim_repairer repairer;
+    struct tasks *tasks;                /* NULL: the host is down, or the run has no agents */
+    struct scrub_pace scrub_pace;
     struct sim_warden warden;
 };
 
@@ -428,7 +429,6 @@ void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_
 
 struct sim_client {
     struct client *engine; /* NULL: an agent whose host is down */
-    struct worker *worker; /* agents only */
     struct sim_access access;
     uint32_t life;
     bool has_links; /* see struct sim_host */
@@ -471,10 +471,10 @@ uint32_t agent_host(const struct sim *sim, uint32_t client_index);
 /** An agent starts and stops with its host. */
 void agent_start(struct sim *sim, uint32_t host_index);
 void agent_stop(struct sim *sim, uint32_t host_index);
-/** Reload the worker's tasks from the host's store. */
+/** Reload the tasks from the host's store. */
 void agent_load(struct sim *sim, uint32_t host_index);
 void agent_done(struct sim *sim, uint32_t client_index, struct client_done *done);
-/** Run the worker until it has to wait. */
+/** Run the tasks until they have to wait. */
 void agent_step(struct sim *sim, uint32_t client_index);
 uint64_t agent_wake_ns(const struct sim *sim, uint32_t client_index);
 

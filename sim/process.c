@@ -103,7 +103,7 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
     uint64_t local_ns = client_wake_ns(client->engine);
-    if (client->worker && agent_wake_ns(sim, client_index) < local_ns)
+    if (process_role(sim, client_index) == ROLE_AGENT && agent_wake_ns(sim, client_index) < local_ns)
         local_ns = agent_wake_ns(sim, client_index);
     for (unsigned i = 0; i < client->peers_told; i++) {
         const struct peer_link *link = link_to(sim, client_index, i);
@@ -155,7 +155,7 @@ void process_drain(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
     send_requests(sim, client_index);
-    if (client->worker) {
+    if (process_role(sim, client_index) == ROLE_AGENT) {
         agent_step(sim, client_index);
         while (take_outcomes(sim, client_index))
             agent_step(sim, client_index);
@@ -266,7 +266,7 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
     struct sim_client *client = &sim->clients[client_index];
     const struct client_options options = {
         .random_seed = random_next(&sim->random),
-        .inflight_max = client->worker ? INFLIGHT_DEFAULT : SIM_DEPTH_MAX + 1,
+        .inflight_max = process_role(sim, client_index) == ROLE_AGENT ? INFLIGHT_DEFAULT : SIM_DEPTH_MAX + 1,
         .seeds = seeds,
         .seed_count = seed_count,
     };

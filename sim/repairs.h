@@ -2,14 +2,9 @@
 #ifndef SIM_REPAIRS_H
 #define SIM_REPAIRS_H
 
-#include "server/tasks/tasks.h"
+#include "client/engine/client.h"
 
 struct sim;
-
-struct sim_repairer {
-    struct tasks *tasks; /* NULL: the host is down, or the run has no agents */
-    struct scrub_pace scrub_pace;
-};
 
 /** A repair that finds a value complete confirms it, so it has to pass the checks of a read. */
 void repairs_watch_rebuild(struct sim *sim, const struct client_done *done);

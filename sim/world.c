@@ -374,7 +374,6 @@ void sim_destroy(struct sim *sim)
     for (uint32_t i = 0; i < sim->process_count; i++) {
         connection_drop(sim, i);
         client_destroy(sim->clients[i].engine);
-        worker_destroy(sim->clients[i].worker);
     }
     reconfigurer_fini(sim);
     logs_destroy(sim->logs);

@@ -37,13 +37,4 @@ static inline uint64_t clock_thread_ns(void)
     return clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
 }
 
-/**
- * When to reload a host's configurations again, at the earliest, after a reload that began at this clock_thread_ns().
- * Each reload reads all shards, so one for each step of a change would cost the square of their number.
- */
-static inline uint64_t clock_rested_ns(uint64_t began_thread_ns)
-{
-    return clock_now_ns() + 16 * (clock_thread_ns() - began_thread_ns);
-}
-
 #endif

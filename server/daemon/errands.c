@@ -8,8 +8,8 @@
 /*
  *   FREE --> ASKED --> TAKEN --> ANSWERED --> FREE
  *
- * The network thread ends FREE and ANSWERED, and the agent ends the other two. Only the thread that ends a state uses
- * the request and the reply in it.
+ * The network thread ends FREE and ANSWERED, and the task runner ends the other two. Only the thread that ends a state
+ * uses the request and the reply in it.
  */
 enum errand_state { ERRAND_FREE, ERRAND_ASKED, ERRAND_TAKEN, ERRAND_ANSWERED };
 
@@ -117,7 +117,7 @@ void errands_abandon(struct errands *errands)
             release_peer(&errands->at[i]);
 }
 
-/* ---------------------------------------------------------------- the agent */
+/* ---------------------------------------------------------------- the task runner */
 
 static void hand_back(struct errands *errands, uint64_t index)
 {
@@ -125,26 +125,23 @@ static void hand_back(struct errands *errands, uint64_t index)
     tcp_server_wake(errands->server);
 }
 
-void errands_begin(struct errands *errands, struct worker *worker, uint64_t now_ns)
+void errands_begin(struct errands *errands, struct tasks *tasks, uint64_t now_ns)
 {
     for (unsigned i = 0; i < SETTLE_COUNT_MAX; i++) {
         if (errands->states[i] != ERRAND_ASKED)
             continue;
         errands->states[i] = ERRAND_TAKEN;
-        if (worker_settle(worker, now_ns, i, &errands->at[i].request) != AREG_OK) {
+        if (tasks_request(tasks, now_ns, i, &errands->at[i].request) != AREG_OK) {
             refuse(&errands->at[i]);
             hand_back(errands, i);
         }
     }
 }
 
-void errands_end(struct errands *errands, struct worker *worker)
+void errands_end(struct errands *errands, uint64_t index, const struct reply *reply)
 {
-    struct reply reply;
-    uint64_t index;
-    while (worker_next_settled(worker, &index, &reply)) {
-        CHECK(index < SETTLE_COUNT_MAX && errands->states[index] == ERRAND_TAKEN);
-        errands->at[index].reply = reply;
-        hand_back(errands, index);
-    }
+    CHECK(index < SETTLE_COUNT_MAX && errands->states[index] == ERRAND_TAKEN);
+    errands->at[index].reply = *reply;
+    slice_ref(reply->payload);
+    hand_back(errands, index);
 }

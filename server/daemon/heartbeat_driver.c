@@ -24,7 +24,7 @@ struct connection {
 struct heartbeat_driver {
     struct host *host;
     struct work_queue *jobs;
-    struct agent *agent;
+    struct task_runner *runner;
     struct dealers *dealers;
     struct packet_writer *writer;
     pthread_t thread;
@@ -267,8 +267,8 @@ static uint64_t take_turn(struct heartbeat_driver *driver)
     const bool has_verdict = heartbeat->fence && log_fence(driver, heartbeat->fence, now_ns);
     if (heartbeat_take_commit(heartbeat, now_ns) || has_verdict)
         work_queue_wake(driver->jobs);
-    if (driver->agent && (has_verdict || has_returns))
-        agent_wake(driver->agent); /* After a verdict, it repeats the notes that were dropped meanwhile. */
+    if (driver->runner && (has_verdict || has_returns))
+        task_runner_wake(driver->runner); /* After a verdict, it repeats the notes that were dropped meanwhile. */
     for (unsigned i = 0; i < dealers_count(driver->dealers); i++)
         if (driver->connections[i].contact)
             log_contact(driver, &driver->connections[i], now_ns);
@@ -308,7 +308,7 @@ enum areg_error heartbeat_driver_create(struct heartbeat_driver **driver, struct
         heartbeat_driver_destroy(made);
         return error;
     }
-    /* The gate admits the agent from now on, and a sole host is confirmed before it is ready. */
+    /* The gate admits the task runner from now on, and a sole host is confirmed before it is ready. */
     heartbeat_tick(host->heartbeat, clock_now_ns());
     if (gate)
         allow_driver_init(&made->allow, host, gate);
@@ -317,9 +317,9 @@ enum areg_error heartbeat_driver_create(struct heartbeat_driver **driver, struct
     return AREG_OK;
 }
 
-enum areg_error heartbeat_driver_start(struct heartbeat_driver *driver, struct agent *agent)
+enum areg_error heartbeat_driver_start(struct heartbeat_driver *driver, struct task_runner *runner)
 {
-    driver->agent = agent;
+    driver->runner = runner;
     driver->is_running = pthread_create(&driver->thread, NULL, run, driver) == 0;
     if (!driver->is_running)
         return AREG_ENOMEM;

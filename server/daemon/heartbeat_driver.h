@@ -5,8 +5,8 @@
 #ifndef SERVER_DAEMON_HEARTBEAT_DRIVER_H
 #define SERVER_DAEMON_HEARTBEAT_DRIVER_H
 
-#include "server/daemon/agent.h"
 #include "server/daemon/allow_driver.h"
+#include "server/daemon/task_runner.h"
 
 struct heartbeat_driver;
 
@@ -16,8 +16,8 @@ struct heartbeat_driver;
  */
 enum areg_error heartbeat_driver_create(struct heartbeat_driver **driver, struct host *host, struct gate *gate,
                                         struct work_queue *jobs) MUST_USE;
-/** Start the thread. It wakes the agent, which must outlive it; a damaged host has none. AREG_ENOMEM. */
-enum areg_error heartbeat_driver_start(struct heartbeat_driver *driver, struct agent *agent) MUST_USE;
+/** Start the thread. It wakes the task runner, which must outlive it; a damaged host has none. AREG_ENOMEM. */
+enum areg_error heartbeat_driver_start(struct heartbeat_driver *driver, struct task_runner *runner) MUST_USE;
 /** End the thread, and free. NULL is allowed. */
 void heartbeat_driver_destroy(struct heartbeat_driver *driver);
 

@@ -44,7 +44,7 @@ struct host {
     struct public_key first_key;
     struct allow_list *first_stored; /* on the disk; empty if there is none */
     struct allow_list *first_list;   /* merged with the file */
-    atomic_bool has_lost_data;       /* others know another incarnation of it; set by the agent */
+    atomic_bool has_lost_data;       /* others know another incarnation of it; set by the task runner */
     /* Results of the heartbeat, like `fence_state`. */
     atomic_bool is_confirmed; /* its allow-list; always true without a key */
     atomic_bool is_outvoted;  /* most of its peers have another cluster file */

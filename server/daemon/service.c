@@ -41,7 +41,7 @@ struct service {
     struct work_queue *jobs;
     struct done_queue *done;
     struct writer *writer;
-    struct agent *agent;
+    struct task_runner *runner;
     pthread_t thread;
     atomic_bool is_stopping;
     atomic_bool wants_dump;
@@ -126,7 +126,7 @@ static struct slice print_status(struct service *service, struct store_txn *txn,
         fence_print_why(heartbeat_lock(service->heartbeat)->fence, fence_why);
         heartbeat_unlock(service->heartbeat);
         sample.heard = heartbeat_driver_print_heard(service->heartbeat, heard, sizeof heard) ? heard : NULL;
-        agent_status(service->agent, &sample.repair);
+        task_runner_status(service->runner, &sample.repair);
     }
     if (!shows_keys)
         sample.repair.examples = (struct examples){0};
@@ -278,7 +278,7 @@ static void take_settle(struct service *service, const struct sender *from, cons
 {
     service->figures.settle_count++;
     if (errands_add(service->errands, from->peer, request))
-        agent_nudge(service->agent);
+        task_runner_nudge(service->runner);
     else
         answer_busy(service, from->peer, request);
 }
@@ -286,7 +286,7 @@ static void take_settle(struct service *service, const struct sender *from, cons
 static void take_scrub(struct service *service, const struct sender *from, const struct request *request)
 {
     const struct reply reply = reply_for(request, REPLY_OK);
-    agent_ask(service->agent, request->scrub.reads_fragments ? TASK_SCRUB : TASK_REPAIR);
+    task_runner_ask(service->runner, request->scrub.reads_fragments ? TASK_SCRUB : TASK_REPAIR);
     add_reply(service, from->peer, &reply);
 }
 
@@ -536,7 +536,7 @@ static void *run(void *arg)
 static void free_parts(struct service *service, uint32_t linger_ms)
 {
     heartbeat_driver_destroy(service->heartbeat);
-    agent_stop(service->agent);
+    task_runner_stop(service->runner);
     tcp_server_close(service->server, linger_ms);
     refusals_destroy(service->refusals);
     errands_destroy(service->errands);
@@ -561,15 +561,15 @@ static enum areg_error open_gate(struct service *service, const char *address, c
     return error;
 }
 
-/** The threads that make the host a client of other hosts. A damaged host has no agent. */
+/** The threads that make the host a client of other hosts. A damaged host has no runner. */
 static enum areg_error start_clients(struct service *service)
 {
     struct host *host = service->host;
     enum areg_error error = heartbeat_driver_create(&service->heartbeat, host, service->gate, service->jobs);
     if (error == AREG_OK && host->store)
-        error =
-            agent_start(&service->agent, host, service->jobs, service->errands, tcp_server_address(service->server));
-    return error ? error : heartbeat_driver_start(service->heartbeat, service->agent);
+        error = task_runner_start(&service->runner, host, service->jobs, service->errands,
+                                  tcp_server_address(service->server));
+    return error ? error : heartbeat_driver_start(service->heartbeat, service->runner);
 }
 
 static enum areg_error start(struct service *service, const char *address, char why[NET_WHY_BYTES])
@@ -595,7 +595,7 @@ static enum areg_error start(struct service *service, const char *address, char 
         .jobs = service->jobs,
         .done = service->done,
         .server = service->server,
-        .agent = service->agent,
+        .runner = service->runner,
         .heartbeat = service->heartbeat,
     };
     if (writer_start(&service->writer, &options) != AREG_OK)
@@ -663,8 +663,8 @@ void service_reload(struct service *service, const struct credentials *credentia
     work_queue_set_limit(service->jobs, (unsigned)settings.inflight_max);
     if (credentials)
         heartbeat_driver_reload(service->heartbeat, credentials);
-    if (service->agent)
-        agent_wake(service->agent);
+    if (service->runner)
+        task_runner_wake(service->runner);
 }
 
 void service_dump(struct service *service)

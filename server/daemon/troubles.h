@@ -7,7 +7,7 @@
 
 #include "server/daemon/log_limit.h"
 #include "server/store/store.h"
-#include "server/tasks/mender.h"
+#include "server/tasks/task_status.h"
 
 #include <stdatomic.h>
 

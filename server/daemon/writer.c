@@ -319,10 +319,10 @@ static void run_batch(struct writer *writer, struct job *jobs)
     count_batch(writer, &attempt, error);
     const bool has_published = writer->has_old_snapshot && publish_configs(writer);
     hand_back(writer, jobs);
-    if (writer->with.agent && (has_published || replica_has_news_for_worker(writer->with.host->replica)))
-        agent_wake(writer->with.agent);
-    else if (writer->with.agent && suspects_are_waiting(replica_suspects(writer->with.host->replica)))
-        agent_nudge(writer->with.agent);
+    if (writer->with.runner && (has_published || replica_has_news_for_worker(writer->with.host->replica)))
+        task_runner_wake(writer->with.runner);
+    else if (writer->with.runner && suspects_are_waiting(replica_suspects(writer->with.host->replica)))
+        task_runner_nudge(writer->with.runner);
     note_fullness(writer, &attempt);
 }
 

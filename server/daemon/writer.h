@@ -20,8 +20,8 @@ struct writer_options {
     struct host *host;
     struct work_queue *jobs;
     struct done_queue *done;
-    struct tcp_server *server; /* is woken when there is something in `done`, and at the end */
-    struct agent *agent;       /* is woken when there is something to transfer; may be NULL */
+    struct tcp_server *server;  /* is woken when there is something in `done`, and at the end */
+    struct task_runner *runner; /* is woken when there is something to transfer; may be NULL */
     struct heartbeat_driver *heartbeat;
 };
 

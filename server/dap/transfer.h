@@ -1,6 +1,6 @@
 /*
  * The answering half of a transfer: how a member of the new configuration handles transfer messages inside a store
- * transaction [ARES, update-config]. The host's worker (server/tasks/worker.h) moves the registers; this file stores
+ * transaction [ARES, update-config]. The host's task (server/tasks/transfer.c) moves the registers; this file stores
  * its job and progress.
  *
  * Errors come from the store, and produce no reply. The rules of config_answer.h apply.

@@ -6,7 +6,7 @@
 
 #include "core/check.h"
 #include "core/key.h"
-#include "server/tasks/worker.h"
+#include "server/tasks/tasks.h"
 #include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
@@ -166,7 +166,7 @@ static void a_reconfiguration(void **state)
 
 static struct store *store;
 static uint32_t slot;
-static struct worker *worker;
+static struct tasks *tasks;
 static uint32_t parts_noted;
 
 static const char *key_of(unsigned number, char text[16])
@@ -194,7 +194,7 @@ static void prepare_transfer(void)
     CHECK(store_transfer_put(txn, slot, &stored) == AREG_OK);
     CHECK(store_commit(txn) == AREG_OK);
     parts_noted = 0;
-    worker = NULL;
+    tasks = NULL;
 }
 
 /* False: not yet. */
@@ -202,14 +202,19 @@ static bool load(void)
 {
     struct store_txn *txn;
     const struct registration self = {.host = world.cluster.hosts[3].id, .incarnation = world.hosts[3].incarnation};
-    if (!worker)
-        worker = worker_create(&self);
-    if (!worker)
+    if (!tasks)
+        tasks = tasks_create(&(struct task_host){.self = self, .store = store});
+    if (!tasks)
         return false;
     memory_rest();
     CHECK(store_begin(store, STORE_READ, &txn) == AREG_OK);
     memory_resume();
-    const enum areg_error error = worker_load(worker, txn);
+    struct task_input input = {0};
+    const char *failed;
+    enum areg_error error = config_snapshot_load(&input.configs, NULL, txn, &self.host, 1);
+    if (error == AREG_OK)
+        error = tasks_load(tasks, TASK_LANE_MAIN, &input, txn, &failed);
+    config_snapshot_unref(input.configs);
     memory_rest();
     store_abort(txn);
     memory_resume();
@@ -217,19 +222,26 @@ static bool load(void)
     return error == AREG_OK;
 }
 
+static bool take_effect(const struct task_effect *effect, void *arg)
+{
+    (void)arg;
+    if (effect->kind == TASK_EFFECT_NOTE && effect->note.kind == MESSAGE_TRANSFERRED &&
+        effect->note.transferred.after.bytes == 0)
+        parts_noted |= effect->note.transferred.parts;
+    return true;
+}
+
 static void turn(void)
 {
     struct client_done done;
-    struct request note;
     world_settle();
     while (client_next_done(world.client, &done)) {
-        worker_done(worker, world.client, world.now_ns, &done);
+        tasks_done(world.now_ns, &done);
         slice_unref(&done.page);
         slice_unref(&done.more_after);
     }
-    worker_step(worker, world.client, world.now_ns);
-    while (worker_next_note(worker, &note))
-        parts_noted |= note.transferred.after.bytes ? 0 : note.transferred.parts;
+    tasks_step(tasks, &(struct task_turn){.now_ns = world.now_ns}, world.client);
+    tasks_deliver(tasks, TASK_LANE_MAIN, take_effect, NULL);
 }
 
 /* Until all is moved, or for so long. */
@@ -245,8 +257,8 @@ static void work(uint64_t ns)
         }
         turn();
         uint64_t wake_ns = client_wake_ns(world.client);
-        if (worker_wake_ns(worker) < wake_ns)
-            wake_ns = worker_wake_ns(worker);
+        if (tasks_wake_ns(tasks, &(struct task_turn){0}) < wake_ns)
+            wake_ns = tasks_wake_ns(tasks, &(struct task_turn){0});
         if (wake_ns > world.now_ns)
             world.now_ns = wake_ns < until_ns ? wake_ns : until_ns;
         world_tick();
@@ -268,7 +280,7 @@ static void work_with_memory(void)
         assert_true(world_holds(after, "345", key_of(i, text), tag, value));
         slice_unref(&value);
     }
-    worker_destroy(worker);
+    tasks_destroy(tasks);
     store_close(store);
 }
 

@@ -71,7 +71,7 @@ static struct task_status status_of(const struct calm *calm, uint32_t host_index
 {
     struct task_status status = {0};
     for (enum task_lane lane = 0; lane < TASK_LANE_COUNT; lane++)
-        tasks_status(calm->sim->hosts[host_index].repairer.tasks, lane, &status);
+        tasks_status(calm->sim->hosts[host_index].tasks, lane, &status);
     return status;
 }
 
@@ -92,7 +92,7 @@ static struct scrub_figures scrub_of(const struct calm *calm, uint32_t host_inde
 
 static void ask_scrub(struct calm *calm, uint32_t host_index)
 {
-    tasks_ask(calm->sim->hosts[host_index].repairer.tasks, TASK_SCRUB);
+    tasks_ask(calm->sim->hosts[host_index].tasks, TASK_SCRUB);
     process_drain(calm->sim, agent_of_host(calm->sim, host_index));
 }
 

@@ -172,9 +172,9 @@ enum areg_error host_publish_configs(struct host *host, struct store_txn *txn)
     return AREG_OK;
 }
 
-void agent_wake(struct agent *agent)
+void task_runner_wake(struct task_runner *runner)
 {
-    (void)agent;
+    (void)runner;
 }
 
 struct suspects *replica_suspects(struct replica *replica)
@@ -184,9 +184,9 @@ struct suspects *replica_suspects(struct replica *replica)
     return &none;
 }
 
-void agent_nudge(struct agent *agent)
+void task_runner_nudge(struct task_runner *runner)
 {
-    (void)agent;
+    (void)runner;
 }
 
 uint64_t replica_uncommitted_damage(const struct replica *replica)

@@ -1,7 +1,0 @@
-/* For files that still include this name. */
-#ifndef SERVER_TASKS_SCRUBBER_H
-#define SERVER_TASKS_SCRUBBER_H
-
-#include "server/tasks/task_status.h"
-
-#endif
