@@ -37,8 +37,8 @@ struct service {
     struct heartbeat_driver *heartbeat;
     struct refusals *refusals;
     struct peers *peers;
-    struct errands *errands;
-    struct work_queue *jobs;
+    struct work_queue *jobs;     /* for the writer */
+    struct work_queue *requests; /* for tasks */
     struct done_queue *done;
     struct writer *writer;
     struct task_runner *runner;
@@ -78,7 +78,20 @@ static void answer_busy(struct service *service, struct peer *from, const struct
     add_reply(service, from, &reply);
 }
 
-/** Post the writer's replies, and end their jobs. */
+/** A value for which the peer has no room becomes BUSY. */
+static void post_task_reply(struct service *service, const struct job *job)
+{
+    struct reply *reply = job->reply;
+    if (reply && (reply->payload.bytes == 0 || peers_have_room(service->peers, job->from))) {
+        peers_count_reply(service->peers, &reply->payload);
+        add_reply(service, job->from, reply);
+    } else {
+        answer_busy(service, job->from, &job->items[0].request);
+    }
+    peers_note_due(service->peers, job->from);
+}
+
+/** Post the replies of the writer and of tasks, and end their jobs. The writer empties its jobs. */
 static void take_done(struct service *service)
 {
     struct job *jobs;
@@ -92,6 +105,8 @@ static void take_done(struct service *service)
         peers_note_due(service->peers, delivery->to);
     }
     for (struct job *job = jobs; job; job = job->next) {
+        if (peer_link_of(job->from) && job->item_count > 0 && !atomic_load(&service->is_stopping))
+            post_task_reply(service, job);
         if (peer_link_of(job->from))
             link_work_end(peer_link_of(job->from), job->turn, job->awaited_count);
         peer_release(job->from);
@@ -213,31 +228,30 @@ static bool answer_parked(struct service *service)
     return read != NULL || !has_time(service);
 }
 
-/* ---------------------------------------------------------------- mutating */
+/* ---------------------------------------------------------------- other threads */
 
-static void hand_over_mutating(struct service *service, struct peer *from)
+/** Queue requests of the present packet as one job. If there is no room, answer BUSY, and return false. */
+static bool hand_over(struct service *service, struct peer *from, struct work_queue *queue,
+                      const struct request *requests, unsigned count)
 {
-    if (service->mutating_count == 0)
-        return;
     struct peer_link *link = peer_link_of(from);
-    struct job *job = job_create(from, &service->packet, service->mutating, service->mutating_count, service->now_ns);
+    struct job *job = job_create(from, &service->packet, requests, count, service->now_ns);
     if (job) {
         const unsigned awaited_count = job->awaited_count;
-        job->is_admitted = link_has_pieces(link) && service->mutating[0].payload.bytes > PIECE_BYTES_MAX;
+        job->is_admitted = link_has_pieces(link) && requests[0].payload.bytes > PIECE_BYTES_MAX;
         job->turn = link_work_begin(link, awaited_count);
         if (awaited_count > 0)
             peer_hold(from);
-        if (work_queue_offer(service->jobs, job)) { /* the writer now owns the job */
-            service->figures.write_count += service->mutating_count;
-            return;
-        }
+        if (work_queue_offer(queue, job))
+            return true;
         link_work_end(link, job->turn, awaited_count);
         if (awaited_count > 0)
             peer_release(from);
         job_destroy(job);
     }
-    for (unsigned i = 0; i < service->mutating_count; i++)
-        answer_busy(service, from, &service->mutating[i]);
+    for (unsigned i = 0; i < count; i++)
+        answer_busy(service, from, &requests[i]);
+    return false;
 }
 
 /* ---------------------------------------------------------------- access */
@@ -277,10 +291,8 @@ static void answer_allow(struct service *service, const struct sender *from, con
 static void take_settle(struct service *service, const struct sender *from, const struct request *request)
 {
     service->figures.settle_count++;
-    if (errands_add(service->errands, from->peer, request))
+    if (hand_over(service, from->peer, service->requests, request, 1))
         task_runner_nudge(service->runner);
-    else
-        answer_busy(service, from->peer, request);
 }
 
 static void take_scrub(struct service *service, const struct sender *from, const struct request *request)
@@ -425,7 +437,9 @@ static void answer_packet(struct service *service, struct peer *from)
     }
     if (error != AREG_ENOTFOUND)
         note_malformed(service, packet_why(&reader));
-    hand_over_mutating(service, from);
+    if (service->mutating_count > 0 &&
+        hand_over(service, from, service->jobs, service->mutating, service->mutating_count))
+        service->figures.write_count += service->mutating_count;
     packet_fini(&service->packet);
 }
 
@@ -471,7 +485,6 @@ static bool take_turn(struct service *service)
     store_abort(service->txn);
     service->txn = NULL;
     take_done(service);
-    errands_post(service->errands, service->peers, service->now_ns);
     peers_send(service->peers, service->now_ns);
     return has_more || has_parked;
 }
@@ -496,7 +509,6 @@ static void dump_status(struct service *service)
 static void finish(struct service *service)
 {
     work_queue_close(service->jobs);
-    errands_abandon(service->errands);
     bool is_last;
     do {
         struct peer_id from;
@@ -537,11 +549,13 @@ static void free_parts(struct service *service, uint32_t linger_ms)
 {
     heartbeat_driver_destroy(service->heartbeat);
     task_runner_stop(service->runner);
+    if (service->runner)
+        take_done(service);
     tcp_server_close(service->server, linger_ms);
     refusals_destroy(service->refusals);
-    errands_destroy(service->errands);
     peers_destroy(service->peers);
     work_queue_destroy(service->jobs);
+    work_queue_destroy(service->requests);
     done_queue_destroy(service->done);
     free(service);
 }
@@ -567,8 +581,9 @@ static enum areg_error start_clients(struct service *service)
     struct host *host = service->host;
     enum areg_error error = heartbeat_driver_create(&service->heartbeat, host, service->gate, service->jobs);
     if (error == AREG_OK && host->store)
-        error = task_runner_start(&service->runner, host, service->jobs, service->errands,
-                                  tcp_server_address(service->server));
+        error =
+            task_runner_start(&service->runner, &(struct task_runner_options){host, service->jobs, service->requests,
+                                                                              service->done, service->server});
     return error ? error : heartbeat_driver_start(service->heartbeat, service->runner);
 }
 
@@ -577,8 +592,9 @@ static enum areg_error start(struct service *service, const char *address, char 
     const struct settings settings = host_settings(service->host);
     snprintf(why, NET_WHY_BYTES, "out of memory");
     service->jobs = work_queue_create((unsigned)settings.inflight_max, settings.memory_bytes / 16 * 3);
+    service->requests = work_queue_create(SETTLE_COUNT_MAX, settings.memory_bytes / 16);
     service->refusals = refusals_create(service->host->log);
-    if (!service->jobs || !service->refusals)
+    if (!service->jobs || !service->requests || !service->refusals)
         return AREG_ENOMEM;
     const enum areg_error error = service->host->keyring ? open_gate(service, address, why)
                                                          : tcp_server_open(&service->server, address, NULL, why);
@@ -587,8 +603,7 @@ static enum areg_error start(struct service *service, const char *address, char 
     snprintf(why, NET_WHY_BYTES, "out of memory, threads or file descriptors");
     service->done = done_queue_create();
     service->peers = peers_create(service->server, settings.memory_bytes, service->host->incarnation ^ clock_now_ns());
-    service->errands = errands_create(service->server);
-    if (!service->done || !service->peers || !service->errands || start_clients(service) != AREG_OK)
+    if (!service->done || !service->peers || start_clients(service) != AREG_OK)
         return AREG_ENOMEM;
     const struct writer_options options = {
         .host = service->host,

@@ -30,9 +30,8 @@ struct lane {
 };
 
 struct task_runner {
-    struct host *host;
-    struct work_queue *jobs;
-    struct errands *errands;
+    struct task_runner_options with;
+    struct job *held;           /* the main lane's: requests that tasks work on */
     struct areg_client *client; /* the main lane's */
     struct tasks *tasks;
     struct lane lanes[TASK_LANE_COUNT];
@@ -80,7 +79,42 @@ void task_runner_status(struct task_runner *runner, struct task_status *status)
         status->scrub.figures = (struct scrub_figures){.is_running = true, .ended_s = status->scrub.figures.ended_s};
     pthread_mutex_unlock(&runner->lock);
     status->scrub.checks_index = atomic_load(&runner->checks_index);
-    status->scrub.pace = host_settings(runner->host).scrub;
+    status->scrub.pace = host_settings(runner->with.host).scrub;
+}
+
+/* ---------------------------------------------------------------- requests */
+
+/* A request's token is the address of its job. Without a reply, or without memory for it, the host answers BUSY. */
+static void end_request(struct task_runner *runner, uint64_t token, const struct reply *reply)
+{
+    struct job **link = &runner->held;
+    while ((uintptr_t)*link != token)
+        link = &(*link)->next;
+    struct job *job = *link;
+    *link = job->next;
+    job->next = NULL;
+    job->reply = reply ? malloc(sizeof *reply) : NULL;
+    if (job->reply) {
+        *job->reply = *reply;
+        slice_ref(reply->payload);
+    }
+    done_queue_put(runner->with.done, job, NULL);
+    tcp_server_wake(runner->with.server);
+}
+
+static void begin_requests(struct task_runner *runner)
+{
+    struct job *jobs;
+    while (work_queue_take(runner->with.requests, 0, 0, &jobs) && jobs) {
+        while (jobs) {
+            struct job *job = jobs;
+            jobs = job->next;
+            job->next = runner->held;
+            runner->held = job;
+            if (tasks_request(runner->tasks, clock_now_ns(), (uintptr_t)job, &job->items[0].request) != AREG_OK)
+                end_request(runner, (uintptr_t)job, NULL);
+        }
+    }
 }
 
 /* ---------------------------------------------------------------- effects */
@@ -101,13 +135,13 @@ static void end_scrub(struct task_runner *runner, const struct scrub_figures *fi
 {
     char bytes[UNITS_TEXT_BYTES];
     atomic_store(&runner->checks_index, true);
-    const enum areg_error error = store_index_verify(runner->host->store);
+    const enum areg_error error = store_index_verify(runner->with.host->store);
     atomic_store(&runner->checks_index, false);
     if (error != AREG_OK)
-        log_write(runner->host->log, LOG_WARN, "the scrub could not check the store's index: %s",
+        log_write(runner->with.host->log, LOG_WARN, "the scrub could not check the store's index: %s",
                   error_sentence(error));
     const enum log_level level = figures->register_count ? LOG_INFO : LOG_DEBUG;
-    log_write(runner->host->log, figures->damaged_count ? LOG_WARN : level,
+    log_write(runner->with.host->log, figures->damaged_count ? LOG_WARN : level,
               "scrub finished: %" PRIu64 " register%s read (%s), %" PRIu64 " damaged", figures->register_count,
               figures->register_count == 1 ? "" : "s", units_print_bytes(figures->bytes, bytes),
               figures->damaged_count);
@@ -116,16 +150,16 @@ static void end_scrub(struct task_runner *runner, const struct scrub_figures *fi
 static bool take_effect(const struct task_effect *effect, void *arg)
 {
     struct task_runner *runner = arg;
-    struct host *host = runner->host;
+    struct host *host = runner->with.host;
     switch (effect->kind) {
     case TASK_EFFECT_NOTE:
-        if (!work_queue_offer_note(runner->jobs, &effect->note))
+        if (!work_queue_offer_note(runner->with.jobs, &effect->note))
             return false;
         if (effect->note.kind == MESSAGE_MARK && effect->note.mark.is_damaged)
             troubles_note_damage(&host->troubles, clock_now_ns(), &effect->note);
         break;
     case TASK_EFFECT_REPLY:
-        errands_end(runner->errands, effect->answer.token, &effect->answer.reply);
+        end_request(runner, effect->answer.token, &effect->answer.reply);
         break;
     case TASK_EFFECT_LOG:
         log_write(host->log, LOG_ERROR, "%s", effect->text);
@@ -150,7 +184,7 @@ static bool take_effect(const struct task_effect *effect, void *arg)
 
 static void load(struct lane *lane)
 {
-    struct host *host = lane->runner->host;
+    struct host *host = lane->runner->with.host;
     struct store_txn *txn = NULL;
     const char *failed = "store";
     atomic_store(&lane->load_ns, clock_now_ns() + LOAD_NS); /* first, so that no later task_runner_wake() is missed */
@@ -194,7 +228,7 @@ static void take_outcome(struct areg_client *client, struct client_done *done, v
 /* The main lane's part of a turn. */
 static void run_client(struct task_runner *runner, struct task_turn *turn)
 {
-    errands_begin(runner->errands, runner->tasks, clock_now_ns());
+    begin_requests(runner);
     hub_lock(runner->client);
     turn->now_ns = clock_now_ns();
     tasks_step(runner->tasks, turn, runner->client->engine);
@@ -221,8 +255,8 @@ static void *run(void *arg)
         if (clock_now_ns() >= atomic_load(&lane->load_ns))
             load(lane);
         struct task_turn turn = {.lane = lane->id,
-                                 .is_fenced = host_is_fenced(runner->host),
-                                 .may_serve = host_may_serve(runner->host),
+                                 .is_fenced = host_is_fenced(runner->with.host),
+                                 .may_serve = host_may_serve(runner->with.host),
                                  .now_ns = clock_now_ns(),
                                  .wall_s = clock_wall_ns() / 1000000000};
         tasks_read(runner->tasks, &turn);
@@ -243,7 +277,7 @@ static void *run(void *arg)
 static enum areg_error start(struct task_runner *runner, const char *address)
 {
     static const char *const NAMES[] = {"aregd agent", "aregd scrub"}; /* for top -H and profilers */
-    struct host *host = runner->host;
+    struct host *host = runner->with.host;
     for (enum task_lane id = 0; id < TASK_LANE_COUNT; id++)
         runner->lanes[id] =
             (struct lane){.runner = runner, .id = id, .wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
@@ -268,15 +302,14 @@ static enum areg_error start(struct task_runner *runner, const char *address)
     return AREG_OK;
 }
 
-enum areg_error task_runner_start(struct task_runner **runner, struct host *host, struct work_queue *jobs,
-                                  struct errands *errands, const char *address)
+enum areg_error task_runner_start(struct task_runner **runner, const struct task_runner_options *options)
 {
     struct task_runner *made = malloc(sizeof *made);
     if (!made)
         return AREG_ENOMEM;
-    *made = (struct task_runner){.host = host, .jobs = jobs, .errands = errands};
+    *made = (struct task_runner){.with = *options};
     pthread_mutex_init(&made->lock, NULL);
-    const enum areg_error error = start(made, address);
+    const enum areg_error error = start(made, tcp_server_address(options->server));
     if (error == AREG_OK)
         *runner = made;
     else
@@ -295,6 +328,9 @@ void task_runner_stop(struct task_runner *runner)
     for (unsigned i = 0; i < TASK_LANE_COUNT; i++)
         if (runner->lanes[i].wake_fd >= 0)
             close(runner->lanes[i].wake_fd);
+    if (runner->tasks)
+        begin_requests(runner);
+    done_queue_put(runner->with.done, runner->held, NULL);
     areg_close(runner->client);
     tasks_destroy(runner->tasks);
     pthread_mutex_destroy(&runner->lock);

@@ -5,19 +5,27 @@
 #ifndef SERVER_DAEMON_TASK_RUNNER_H
 #define SERVER_DAEMON_TASK_RUNNER_H
 
-#include "server/daemon/errands.h"
+#include "net/server/tcp_server.h"
 #include "server/daemon/host.h"
 #include "server/daemon/work.h"
 #include "server/tasks/tasks.h"
 
 struct task_runner;
 
-/** Start the threads; the arguments must outlive them. `address` is this host's own. AREG_ENOMEM, AREG_EIO. */
-enum areg_error task_runner_start(struct task_runner **runner, struct host *host, struct work_queue *jobs,
-                                  struct errands *errands, const char *address) MUST_USE;
+/** All of these must outlive the runner. */
+struct task_runner_options {
+    struct host *host;
+    struct work_queue *jobs;     /* the writer's */
+    struct work_queue *requests; /* for tasks; call task_runner_nudge() after adding one */
+    struct done_queue *done;     /* gets each of these back, by the end of task_runner_stop() */
+    struct tcp_server *server;   /* is woken then */
+};
+
+/** Start the threads. AREG_ENOMEM, AREG_EIO. */
+enum areg_error task_runner_start(struct task_runner **runner, const struct task_runner_options *options) MUST_USE;
 /** Any thread: the configurations, the settings or the fence have changed, so the tasks load again. */
 void task_runner_wake(struct task_runner *runner);
-/** Any thread: there is a new errand or suspect. */
+/** Any thread: there is a new request or suspect. */
 void task_runner_nudge(struct task_runner *runner);
 /** Any thread: tasks_ask(). Every later status shows it. */
 void task_runner_ask(struct task_runner *runner, enum task_id id);

@@ -52,6 +52,9 @@ void job_empty(struct job *job)
 void job_destroy(struct job *job)
 {
     job_empty(job);
+    if (job->reply)
+        slice_unref(&job->reply->payload);
+    free(job->reply);
     free(job);
 }
 

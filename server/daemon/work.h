@@ -1,6 +1,6 @@
 /*
- * The queues between a host's threads: jobs (mutating requests) go from the network thread to the writer, and come back
- * with their replies. This file does not interpret either.
+ * The queues between a host's threads: jobs go from the network thread to the writer or to the task runner, and come
+ * back with their replies. This file does not interpret either.
  */
 #ifndef SERVER_DAEMON_WORK_H
 #define SERVER_DAEMON_WORK_H
@@ -21,7 +21,8 @@ struct job_item {
 /** The sender of a job. Only the network thread uses it. */
 struct peer;
 
-/** The mutating requests of one packet. Keys and payloads are references to what was received, not copies. */
+/** The mutating requests of one packet, or one request for a task. Keys and payloads are references to what was
+ * received, not copies. */
 struct job {
     struct job *next;
     struct peer *from;      /* NULL: this host itself */
@@ -30,7 +31,8 @@ struct job {
     struct slice header;    /* counted; the requests' keys and lineages lie in it */
     uint64_t bytes;         /* of header and payloads */
     uint64_t arrived_ns;
-    bool is_admitted; /* room was reserved for its value, so the queue's limits do not apply */
+    bool is_admitted;    /* room was reserved for its value, so the queue's limits do not apply */
+    struct reply *reply; /* of a task, with a reference to its payload; NULL: none. The writer makes deliveries. */
     unsigned item_count;
     struct job_item items[];
 };
@@ -104,7 +106,7 @@ struct delivery *outbox_take(struct outbox *outbox);
 void outbox_clear(struct outbox *outbox);
 void deliveries_destroy(struct delivery *chain);
 
-/** Finished jobs and their replies, for the network thread. Bounded by the number of jobs handed to the writer. */
+/** Finished jobs and their replies, for the network thread. Bounded by the number of jobs handed out. */
 struct done_queue;
 
 struct done_queue *done_queue_create(void); /* NULL if out of memory */

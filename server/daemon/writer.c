@@ -38,6 +38,7 @@ struct writer {
     atomic_bool is_done;
     struct outbox *outbox;
     uint64_t sweep_not_before_ns;
+    bool has_dropped_note; /* for lack of room; tasks repeat their notes when they load */
     bool has_old_snapshot; /* of the configurations */
     struct log_limit trouble;
     pthread_mutex_t lock;
@@ -95,6 +96,7 @@ static void answer(struct writer *writer, const struct job *job, const struct re
 
 static void refuse(struct writer *writer, struct attempt *attempt, const struct job *job, const struct request *request)
 {
+    writer->has_dropped_note |= !job->from;
     if (!message_has_reply(request->kind))
         return;
     const struct reply reply = reply_for(request, REPLY_FULL);
@@ -318,8 +320,11 @@ static void run_batch(struct writer *writer, struct job *jobs)
         writer->sweep_not_before_ns = attempt.now_ns + FULL_PAUSE_NS;
     count_batch(writer, &attempt, error);
     const bool has_published = writer->has_old_snapshot && publish_configs(writer);
+    const bool has_room_again = writer->has_dropped_note && error == AREG_OK && attempt.effort == EFFORT_ALL;
+    writer->has_dropped_note &= !has_room_again;
     hand_back(writer, jobs);
-    if (writer->with.runner && (has_published || replica_has_news_for_worker(writer->with.host->replica)))
+    if (writer->with.runner &&
+        (has_published || has_room_again || replica_has_news_for_worker(writer->with.host->replica)))
         task_runner_wake(writer->with.runner);
     else if (writer->with.runner && suspects_are_waiting(replica_suspects(writer->with.host->replica)))
         task_runner_nudge(writer->with.runner);
