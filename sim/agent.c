@@ -87,7 +87,7 @@ static struct task_turn turn_of(const struct sim *sim, uint32_t client_index, en
     const uint64_t now_ns = process_now(sim, client_index);
     return (struct task_turn){.lane = lane,
                               .may_serve = sim->options.repairs == SIM_REPAIRS_ON &&
-                                           warden_serves(sim, agent_host(sim, client_index)),
+                                           heartbeats_serves(sim, agent_host(sim, client_index)),
                               .now_ns = now_ns,
                               .wall_s = 1 + now_ns / SECOND};
 }

@@ -59,7 +59,7 @@ void allow_lists_init(struct sim *sim)
 
 static struct allow_sync *sync_of(const struct sim *sim, uint32_t host_index)
 {
-    const struct heartbeat *heartbeat = sim->hosts[host_index].warden.heartbeat;
+    const struct heartbeat *heartbeat = sim->hosts[host_index].heartbeat.engine;
     return heartbeat ? heartbeat->allow : NULL;
 }
 
@@ -111,7 +111,7 @@ static uint64_t push(struct sim *sim, uint32_t host_index, unsigned author, stru
     allow_unref(changes);
     allow_unref(shown);
     allow_unref(stored);
-    warden_take_turn(sim, host_index);
+    heartbeats_take_turn(sim, host_index);
     return version;
 }
 

@@ -270,7 +270,8 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
     for (unsigned i = 0; i < job->item_count; i++) {
         struct reply reply;
         bool has_reply;
-        if (job->caller.client_index == PROCESS_NONE && !warden_admits_note(sim, host_index, &job->items[i].request)) {
+        if (job->caller.client_index == PROCESS_NONE &&
+            !heartbeats_admits_note(sim, host_index, &job->items[i].request)) {
             job->items[i].status = REPLY_BUSY;
             job->items[i].told = CONFIG_NONE;
             continue;
@@ -280,7 +281,7 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
             replica_write(host->replica, host->txn, local_now(sim, host), &job->items[i].request, &reply, &has_reply);
         if (error != AREG_OK)
             return error;
-        warden_note_write(sim, host_index, &job->items[i].request, &reply);
+        heartbeats_note_write(sim, host_index, &job->items[i].request, &reply);
         note_reply(sim, host_index, &job->items[i], &reply);
         decisions_handled(sim, host_index, &job->items[i], before);
         if (job->items[i].request.kind == MESSAGE_FINALIZE) {
@@ -305,7 +306,7 @@ static uint64_t batch_payload_bytes(const struct host_job *job)
 
 static uint64_t sweep_ns(const struct sim *sim, uint32_t host_index)
 {
-    return warden_serves(sim, host_index) ? replica_wake_ns(sim->hosts[host_index].replica) : UINT64_MAX;
+    return heartbeats_serves(sim, host_index) ? replica_wake_ns(sim->hosts[host_index].replica) : UINT64_MAX;
 }
 
 /* Handle the batch in a fresh transaction, which stays open until the disk is done. */
@@ -315,7 +316,7 @@ static void begin_batch(struct sim *sim, uint32_t host_index)
     if (host->txn)
         return;
     const bool sweeps = sweep_ns(sim, host_index) <= local_now(sim, host);
-    if (!host->first_job && !sweeps && !host->warden.wants_commit)
+    if (!host->first_job && !sweeps && !host->heartbeat.wants_commit)
         return;
     host->batch = take_batch(host);
     host->txn = begin(host, STORE_WRITE);
@@ -323,7 +324,7 @@ static void begin_batch(struct sim *sim, uint32_t host_index)
         CHECK(handle_job(sim, host_index, job) == AREG_OK);
     if (sweeps)
         CHECK(replica_tick(host->replica, host->txn, local_now(sim, host)) == AREG_OK);
-    warden_record(sim, host_index);
+    heartbeats_record(sim, host_index);
     if (PLANTED(PLANT_REPLY_BEFORE_COMMIT))
         release_replies(sim, host_index, host->batch);
     uint64_t delay_ns = draw_between(sim, host->disk_min_ns, host->disk_max_ns);
@@ -389,7 +390,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     }
     if (error == AREG_OK)
         watch_commit(sim, host_index);
-    warden_settle(sim, host_index, error == AREG_OK);
+    heartbeats_settle(sim, host_index, error == AREG_OK);
     if (sim->listener)
         sim->listener->on_commit(host_index, sim->listener->arg);
     if (error == AREG_EIO) {
@@ -453,7 +454,7 @@ void host_receive(struct sim *sim, const struct caller *from, struct packet *pac
     if (error == AREG_EVERSION)
         answer_version(sim, from);
     while (error == AREG_OK && (error = packet_next_request(&reader, &request)) == AREG_OK) {
-        if (access_intercept(sim, from, &request) || warden_intercept(sim, from, &request))
+        if (access_intercept(sim, from, &request) || heartbeats_intercept(sim, from, &request))
             continue;
         const struct reply busy = refusal_of(&request, REPLY_BUSY);
         if (message_is_read_only(request.kind))
@@ -473,7 +474,7 @@ void host_start(struct sim *sim, uint32_t host_index)
 {
     struct sim_host *host = &sim->hosts[host_index];
     CHECK(!host->replica);
-    warden_end_copy(sim, host_index);
+    heartbeats_end_copy(sim, host_index);
     const struct replica_options options = {.host = host->id,
                                             .incarnation = host->incarnation,
                                             .must_register = agent_of_host(sim, host_index) != PROCESS_NONE,
@@ -489,7 +490,7 @@ void host_start(struct sim *sim, uint32_t host_index)
     host->wake_ns = UINT64_MAX;
     trace(sim, TRACE_HOST_UP, host_index, host->life, 0, 0);
     watch_disk(sim, host_index);
-    warden_start(sim, host_index);
+    heartbeats_start(sim, host_index);
     for (uint32_t i = 0; i < sim->process_count; i++)
         sim_push(sim, sim->now_ns + draw_between(sim, 10 * US, 5 * MS),
                  (struct event){.kind = EVENT_CONNECTION, .a = i, .b = host_index, .c = 1});
@@ -537,7 +538,7 @@ void host_crash(struct sim *sim, uint32_t host_index)
     host->batch = host->first_job = host->last_job = NULL;
     host->waiting_count = 0;
     end_process(sim, host);
-    warden_stop(sim, host_index);
+    heartbeats_stop(sim, host_index);
     agent_stop(sim, host_index);
     host->paused_until_ns = 0;
     store_memory_crash(host->store);
@@ -569,7 +570,7 @@ void host_renew(struct sim *sim, uint32_t host_index)
 {
     struct sim_host *host = &sim->hosts[host_index];
     CHECK(host->is_lost && !host_is_up(sim, host_index));
-    warden_drop_disk(sim, host_index);
+    heartbeats_drop_disk(sim, host_index);
     close_disk(host);
     open_disk(host);
     host->is_lost = false;
@@ -599,6 +600,6 @@ void host_fini(struct sim *sim, uint32_t host_index)
     jobs_free(host->batch);
     jobs_free(host->first_job);
     end_process(sim, host);
-    warden_drop_disk(sim, host_index);
+    heartbeats_drop_disk(sim, host_index);
     close_disk(host);
 }

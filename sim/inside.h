@@ -10,7 +10,7 @@
  *   process.c       a process with a client engine: a client, a reconfigurer or an agent
  *   agent.c         the client engine that runs a host's worker
  *   repairs.c       a host's scrub and repair, and the check that they restore every fragment
- *   wardens.c       a host's heartbeat, and old copies of its disk (numbers.c has the checks of the fence)
+ *   heartbeats.c    a host's heartbeat, and old copies of its disk (numbers.c has the checks of the fence)
  *   allow_lists.c   changes of the allow-list, and their invariants
  *   access.c        roles, forged requests, misled and refused connections
  *   reconfigurer.c  changes of configuration and their outcomes
@@ -45,11 +45,11 @@
 #include "sim/access.h"
 #include "sim/allow_lists.h"
 #include "sim/decisions.h"
+#include "sim/heartbeats.h"
 #include "sim/logs.h"
 #include "sim/repairs.h"
 #include "sim/sim.h"
 #include "sim/trace.h"
-#include "sim/wardens.h"
 
 #define US UINT64_C(1000)
 #define MS UINT64_C(1000000)
@@ -124,7 +124,7 @@ struct transit {
     uint32_t host_index;
     uint32_t connection; /* sequence number of the connection between this process and this host */
     bool to_host;
-    bool is_of_fence;       /* `client_life` and `connection` are the lives of two wardens */
+    bool is_of_fence;       /* `client_life` and `connection` are the lives of two heartbeats */
     bool exposes;           /* see numbers_expose() */
     enum message_kind kind; /* kind of the first message; 0 if the packet has no messages */
     enum transit_stage stage;
@@ -324,7 +324,7 @@ struct sim_host {
     uint32_t final;                     /* the last configuration that it has recorded as finalized, or CONFIG_NONE */
     struct tasks *tasks;                /* NULL: the host is down, or the run has no agents */
     struct scrub_pace scrub_pace;
-    struct sim_warden warden;
+    struct sim_heartbeat heartbeat;
 };
 
 /** The incarnation of a host's first disk. */

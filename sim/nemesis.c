@@ -298,16 +298,16 @@ static void strike_lost(struct sim *sim)
 static void strike_restore(struct sim *sim)
 {
     const uint32_t whom = (uint32_t)random_below(&sim->random, sim->host_count);
-    const struct sim_warden *warden = &sim->hosts[whom].warden;
-    if (warden->copy_life) {
+    const struct sim_heartbeat *state = &sim->hosts[whom].heartbeat;
+    if (state->copy_life) {
         if (random_below(&sim->random, 4) == 0)
-            warden_start_copy(sim, whom);
-    } else if (!warden->copy || random_below(&sim->random, 4) == 0) {
-        warden_copy_disk(sim, whom);
+            heartbeats_start_copy(sim, whom);
+    } else if (!state->copy || random_below(&sim->random, 4) == 0) {
+        heartbeats_copy_disk(sim, whom);
     } else if (host_is_up(sim, whom) && may_go_down(sim, whom)) {
         count(sim, FAULT_RESTORE, whom);
         host_crash(sim, whom);
-        warden_start_copy(sim, whom);
+        heartbeats_start_copy(sim, whom);
         repair_after(sim, FAULT_RESTORE, whom, 0, draw_scale(sim, 10 * MS, 8 * SECOND));
     }
 }
@@ -686,7 +686,7 @@ void nemesis_heal(struct sim *sim)
         struct sim_host *host = &sim->hosts[i];
         store_memory_fail_commit(host->store, (struct store_fault){.error = AREG_EIO, .commits_before = UINT32_MAX});
         store_set_quota(host->store, 0, 0);
-        warden_end_copy(sim, i);
+        heartbeats_end_copy(sim, i);
         host->paused_until_ns = 0;
         host->disk_min_ns = 50 * US;
         host->disk_max_ns = 300 * US;

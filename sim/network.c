@@ -324,7 +324,7 @@ void network_deliver(struct sim *sim, struct transit *transit)
     struct sim_link *link = link_of(sim, transit->client_index, transit->host_index);
     const struct sim_client *client = &sim->clients[transit->client_index];
     if (transit->is_of_fence && link->cut[transit->to_host] == 0) {
-        warden_deliver(sim, transit);
+        heartbeats_deliver(sim, transit);
         return;
     }
     const bool is_gone = transit->to_host

@@ -13,7 +13,7 @@
     (1u << FAULT_LOSS | 1u << FAULT_CORRUPT | 1u << FAULT_PARTITION | 1u << FAULT_CLOG | 1u << FAULT_PAUSE |           \
      1u << FAULT_CLOCK | 1u << FAULT_DISK | 1u << FAULT_FULL)
 
-_Static_assert(CONFIG_COUNT_MAX <= 2 * 64, "configurations must fit the bitmap of a warden");
+_Static_assert(CONFIG_COUNT_MAX <= 2 * 64, "configurations must fit the bitmap of a host");
 
 uint32_t numbers_calm_faults(uint32_t faults)
 {
@@ -49,15 +49,15 @@ static struct heard stored_of(struct sim *sim, uint32_t host_index, uint32_t of_
 
 /* ---------------------------------------------------------------- judging */
 
-static bool is_lacking(const struct sim_warden *warden, struct commit_number number)
+static bool is_lacking(const struct sim_heartbeat *state, struct commit_number number)
 {
-    return number.count > warden->copy_count && number.run < warden->copy_life;
+    return number.count > state->copy_count && number.run < state->copy_life;
 }
 
 bool numbers_expose(struct sim *sim, uint32_t from_index, uint32_t to_index)
 {
-    const struct sim_warden *from = &sim->hosts[from_index].warden;
-    const struct sim_warden *to = &sim->hosts[to_index].warden;
+    const struct sim_heartbeat *from = &sim->hosts[from_index].heartbeat;
+    const struct sim_heartbeat *to = &sim->hosts[to_index].heartbeat;
     if (!to->copy_life || !from->fence || from->copy_life)
         return false;
     const struct heard heard = stored_of(sim, from_index, to_index);
@@ -66,16 +66,16 @@ bool numbers_expose(struct sim *sim, uint32_t from_index, uint32_t to_index)
 
 void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn *txn, bool is_new)
 {
-    struct sim_warden *warden = &sim->hosts[host_index].warden;
+    struct sim_heartbeat *state = &sim->hosts[host_index].heartbeat;
     struct slice descriptor;
     struct link link;
-    warden->started_ns = clock_local(&sim->hosts[host_index].clock, sim->now_ns);
-    warden->answered = UINT64_C(1) << host_index;
-    memset(warden->unjudged, 0, sizeof warden->unjudged);
+    state->started_ns = clock_local(&sim->hosts[host_index].clock, sim->now_ns);
+    state->answered = UINT64_C(1) << host_index;
+    memset(state->unjudged, 0, sizeof state->unjudged);
     for (uint32_t slot = 1; !is_new && store_config_next(txn, &slot, &descriptor) == AREG_OK; slot++) {
         const uint32_t number = sequence_number(sim, descriptor);
         CHECK(store_link_get(txn, slot, &link) == AREG_OK);
-        warden->unjudged[number / 64] |= (uint64_t)(link.status != LINK_FINALIZED) << number % 64;
+        state->unjudged[number / 64] |= (uint64_t)(link.status != LINK_FINALIZED) << number % 64;
     }
 }
 
@@ -84,34 +84,34 @@ static bool is_judged(const struct sim *sim, uint32_t host_index, const struct s
     const struct sim_host *host = &sim->hosts[host_index];
     struct voters answered = {0};
     for (unsigned i = 0; i < config->config.member_count; i++)
-        if (host->warden.answered >> config->hosts[i] & 1)
+        if (host->heartbeat.answered >> config->hosts[i] & 1)
             voters_add(&answered, i);
-    const bool has_waited = clock_local(&host->clock, sim->now_ns) >= host->warden.started_ns + 2 * SECOND;
+    const bool has_waited = clock_local(&host->clock, sim->now_ns) >= host->heartbeat.started_ns + 2 * SECOND;
     return voters_count(answered) == config->config.member_count ||
            (has_waited && code_is_quorum(config->config.code, QUORUM_READ, answered));
 }
 
 static bool has_retired(const struct sim_host *host, uint32_t number)
 {
-    return !host->warden.copy_life && host->configs[number].link == LINK_FINALIZED;
+    return !host->heartbeat.copy_life && host->configs[number].link == LINK_FINALIZED;
 }
 
 void numbers_watch_fence(struct sim *sim, uint32_t host_index)
 {
     const struct sim_host *host = &sim->hosts[host_index];
-    struct sim_warden *warden = &sim->hosts[host_index].warden;
-    const bool is_fenced = fence_state(warden->fence) == FENCE_WENT_BACK;
-    if (is_fenced && !warden->copy_life)
+    struct sim_heartbeat *state = &sim->hosts[host_index].heartbeat;
+    const bool is_fenced = fence_state(state->fence) == FENCE_WENT_BACK;
+    if (is_fenced && !state->copy_life)
         broken(sim, "fence", "host %s is fenced, although its disk has never gone back", host->id.text);
-    if (!is_fenced && warden->has_stored_verdict)
+    if (!is_fenced && state->has_stored_verdict)
         broken(sim, "fence", "the old copy of %s was fenced, and no longer is", host->id.text);
-    for (uint32_t number = 0; number < sim->sequence.config_count && (warden->unjudged[0] || warden->unjudged[1]);
+    for (uint32_t number = 0; number < sim->sequence.config_count && (state->unjudged[0] || state->unjudged[1]);
          number++) {
         const struct sim_config *config = sim->sequence.configs[number];
         const struct request vote = {.kind = MESSAGE_PUT_DATA, .config = config->config.id};
-        if (!(warden->unjudged[number / 64] >> number % 64 & 1) || !fence_admits(warden->fence, &vote))
+        if (!(state->unjudged[number / 64] >> number % 64 & 1) || !fence_admits(state->fence, &vote))
             continue;
-        warden->unjudged[number / 64] &= ~(UINT64_C(1) << number % 64);
+        state->unjudged[number / 64] &= ~(UINT64_C(1) << number % 64);
         if (!is_judged(sim, host_index, config) && !has_retired(host, number))
             broken(sim, "fence", "host %s votes in c%u before enough members have answered", host->id.text,
                    config->config.index);
@@ -136,7 +136,7 @@ void numbers_watch_vote(struct sim *sim, uint32_t host_index, const struct reque
     for (unsigned i = 0; i < config->config.member_count; i++) {
         const uint32_t other = config->hosts[i];
         const struct sim_host *host = &sim->hosts[other];
-        const bool is_excused = host->warden.was_old || host->incarnation != host_first_incarnation(other);
+        const bool is_excused = host->heartbeat.was_old || host->incarnation != host_first_incarnation(other);
         if (other == host_index || is_excused ||
             (is_committed && stored_of(sim, other, host_index).latest.count >= shadow->vote_count))
             voters_add(&knowing, i);
@@ -158,38 +158,38 @@ static uint64_t telling_ns(const struct sim *sim)
 }
 
 /* Whether the host has served the configuration of the probe all the time since then. */
-static bool has_served(const struct sim *sim, uint32_t host_index, const struct sim_warden *prober)
+static bool has_served(const struct sim *sim, uint32_t host_index, const struct sim_heartbeat *prober)
 {
     const struct sim_host *host = &sim->hosts[host_index];
     const uint32_t number = prober->probe_config;
-    return host->warden.fence && !host->warden.copy_life && host->warden.serving_ns != 0 &&
-           host->warden.serving_ns <= prober->probe_ns && number < host->config_room && host->configs[number].slot &&
+    return host->heartbeat.fence && !host->heartbeat.copy_life && host->heartbeat.serving_ns != 0 &&
+           host->heartbeat.serving_ns <= prober->probe_ns && number < host->config_room && host->configs[number].slot &&
            host->configs[number].link != LINK_FINALIZED;
 }
 
 void numbers_watch_telling(struct sim *sim, uint32_t host_index, bool has_committed)
 {
-    struct sim_warden *warden = &sim->hosts[host_index].warden;
-    if (warden->probe_count == 0 && has_committed && telling_ns(sim) != 0) {
+    struct sim_heartbeat *state = &sim->hosts[host_index].heartbeat;
+    if (state->probe_count == 0 && has_committed && telling_ns(sim) != 0) {
         struct store_txn *txn;
         CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
-        warden->probe_count = numbers_own_count(txn);
+        state->probe_count = numbers_own_count(txn);
         store_abort(txn);
-        warden->probe_ns = sim->now_ns;
-        warden->probe_config = sim->sequence.numbers[sim->sequence.base];
+        state->probe_ns = sim->now_ns;
+        state->probe_config = sim->sequence.numbers[sim->sequence.base];
     }
-    if (warden->probe_count == 0 || sim->now_ns < warden->probe_ns + telling_ns(sim))
+    if (state->probe_count == 0 || sim->now_ns < state->probe_ns + telling_ns(sim))
         return;
-    const struct sim_config *config = sim->sequence.configs[warden->probe_config];
-    for (unsigned i = 0; i < config->config.member_count && has_served(sim, host_index, warden); i++) {
+    const struct sim_config *config = sim->sequence.configs[state->probe_config];
+    for (unsigned i = 0; i < config->config.member_count && has_served(sim, host_index, state); i++) {
         const uint32_t other = config->hosts[i];
-        if (other != host_index && has_served(sim, other, warden) &&
-            stored_of(sim, other, host_index).latest.count < warden->probe_count)
+        if (other != host_index && has_served(sim, other, state) &&
+            stored_of(sim, other, host_index).latest.count < state->probe_count)
             broken(sim, "fence", "host %s has not stored commit %llu of %s after %llu ms without faults",
-                   host_name(sim, other), (unsigned long long)warden->probe_count, host_name(sim, host_index),
-                   (unsigned long long)((sim->now_ns - warden->probe_ns) / MS));
+                   host_name(sim, other), (unsigned long long)state->probe_count, host_name(sim, host_index),
+                   (unsigned long long)((sim->now_ns - state->probe_ns) / MS));
     }
-    warden->probe_count = 0;
+    state->probe_count = 0;
 }
 
 void numbers_await(struct sim *sim)

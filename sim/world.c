@@ -134,7 +134,7 @@ static void handle(struct sim *sim, const struct event *event)
             logs_wake(sim, event->a);
         break;
     case EVENT_FENCE_WAKE:
-        warden_wake(sim, event->a, event->b);
+        heartbeats_wake(sim, event->a, event->b);
         break;
     case EVENT_ADMIN:
         allow_lists_act(sim);

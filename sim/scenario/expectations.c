@@ -288,7 +288,7 @@ static bool expect_fence(struct stage *stage, const struct step *step, unsigned 
 {
     static const char *const names[] = {
         [FENCE_NONE] = "serving", [FENCE_WAITING] = "waiting", [FENCE_WENT_BACK] = "fenced"};
-    const struct fence *fence = stage->sim->hosts[host].warden.fence;
+    const struct fence *fence = stage->sim->hosts[host].heartbeat.fence;
     if (!fence)
         return stage_fail(stage, "%s is down, or the scenario copies no disk", host_name(stage, host));
     const enum fence_state expected = step->kind == STEP_EXPECT_SERVING   ? FENCE_NONE

@@ -166,11 +166,11 @@ static bool play_copy(struct stage *stage, const struct step *step)
     for (unsigned i = 0; i < step->hosts.count; i++) {
         const uint32_t host_index = step->hosts.hosts[i];
         if (step->kind == STEP_COPY_DISK)
-            warden_copy_disk(stage->sim, host_index);
-        else if (host_is_up(stage->sim, host_index) || !stage->sim->hosts[host_index].warden.copy)
+            heartbeats_copy_disk(stage->sim, host_index);
+        else if (host_is_up(stage->sim, host_index) || !stage->sim->hosts[host_index].heartbeat.copy)
             return stage_fail(stage, "%s must be down, and its disk copied", host_name(stage, host_index));
         else
-            warden_start_copy(stage->sim, host_index);
+            heartbeats_start_copy(stage->sim, host_index);
     }
     return stage_is_well(stage);
 }

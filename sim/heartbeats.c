@@ -1,12 +1,12 @@
-#include "sim/wardens.h"
+#include "sim/heartbeats.h"
 
 #include "sim/inside.h"
 
 #include <string.h>
 
-static struct sim_warden *warden_of(struct sim *sim, uint32_t host_index)
+static struct sim_heartbeat *state_of(struct sim *sim, uint32_t host_index)
 {
-    return &sim->hosts[host_index].warden;
+    return &sim->hosts[host_index].heartbeat;
 }
 
 static uint64_t local_now(const struct sim *sim, uint32_t host_index)
@@ -19,7 +19,7 @@ static struct store_txn *begin(struct sim *sim, uint32_t host_index, enum store_
 {
     const struct sim_host *host = &sim->hosts[host_index];
     struct store_txn *txn;
-    CHECK(store_begin(host->warden.copy_life ? host->warden.copy : host->store, mode, &txn) == AREG_OK);
+    CHECK(store_begin(host->heartbeat.copy_life ? host->heartbeat.copy : host->store, mode, &txn) == AREG_OK);
     return txn;
 }
 
@@ -30,9 +30,9 @@ static void send_packet(struct sim *sim, uint32_t asker_index, uint32_t answerer
 {
     const struct transit like = {
         .client_index = agent_of_host(sim, asker_index),
-        .client_life = warden_of(sim, asker_index)->life,
+        .client_life = state_of(sim, asker_index)->life,
         .host_index = answerer_index,
-        .connection = warden_of(sim, answerer_index)->life,
+        .connection = state_of(sim, answerer_index)->life,
         .to_host = is_request,
         .is_of_fence = true,
         .exposes = is_request ? numbers_expose(sim, asker_index, answerer_index)
@@ -43,7 +43,7 @@ static void send_packet(struct sim *sim, uint32_t asker_index, uint32_t answerer
 
 static bool is_listening(struct sim *sim, uint32_t host_index)
 {
-    return host_is_up(sim, host_index) || warden_of(sim, host_index)->fence;
+    return host_is_up(sim, host_index) || state_of(sim, host_index)->fence;
 }
 
 static uint32_t host_of_contact(const struct sim *sim, const struct contact *contact)
@@ -58,7 +58,7 @@ static uint32_t host_of_contact(const struct sim *sim, const struct contact *con
 static void connect_to(struct sim *sim, struct contact *contact, bool is_renewed)
 {
     const uint32_t to_index = host_of_contact(sim, contact);
-    const unsigned connection = is_listening(sim, to_index) ? warden_of(sim, to_index)->life : 0;
+    const unsigned connection = is_listening(sim, to_index) ? state_of(sim, to_index)->life : 0;
     const struct proof proof = allow_lists_proof(sim, to_index);
     if (is_renewed || contact->connection != connection)
         heartbeat_note_connection(contact, connection ? &proof : NULL);
@@ -68,7 +68,7 @@ static void connect_to(struct sim *sim, struct contact *contact, bool is_renewed
 static void send_beats(struct sim *sim, uint32_t host_index)
 {
     static struct beat beat;
-    struct heartbeat *heartbeat = warden_of(sim, host_index)->heartbeat;
+    struct heartbeat *heartbeat = state_of(sim, host_index)->engine;
     FOR_EACH_CONTACT (contact, &heartbeat->contacts)
         if (contact->address[0])
             connect_to(sim, contact, false);
@@ -86,64 +86,64 @@ static void send_beats(struct sim *sim, uint32_t host_index)
 /* A copy stores no numbers of others, since the host's real disk would lack them later. */
 static void commit_copy(struct sim *sim, uint32_t host_index, bool is_numbered)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
+    struct sim_heartbeat *state = state_of(sim, host_index);
     struct store_txn *txn = begin(sim, host_index, STORE_WRITE);
     if (is_numbered)
-        fence_note_write(warden->fence, &(struct request){.kind = MESSAGE_PUT_DATA}, &(struct reply){0});
-    CHECK(heartbeat_record(warden->heartbeat, local_now(sim, host_index), txn, false) == AREG_OK);
+        fence_note_write(state->fence, &(struct request){.kind = MESSAGE_PUT_DATA}, &(struct reply){0});
+    CHECK(heartbeat_record(state->engine, local_now(sim, host_index), txn, false) == AREG_OK);
     CHECK(store_commit(txn) == AREG_OK);
-    heartbeat_end_txn(warden->heartbeat, local_now(sim, host_index), true);
-    warden->has_forked |= is_numbered;
-    warden->has_stored_verdict = fence_state(warden->fence) == FENCE_WENT_BACK;
+    heartbeat_end_txn(state->engine, local_now(sim, host_index), true);
+    state->has_forked |= is_numbered;
+    state->has_stored_verdict = fence_state(state->fence) == FENCE_WENT_BACK;
 }
 
 static void schedule(struct sim *sim, uint32_t host_index)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
-    const uint64_t wake_ns = clock_global(&sim->hosts[host_index].clock, heartbeat_wake_ns(warden->heartbeat));
-    if (wake_ns >= warden->wake_ns)
+    struct sim_heartbeat *state = state_of(sim, host_index);
+    const uint64_t wake_ns = clock_global(&sim->hosts[host_index].clock, heartbeat_wake_ns(state->engine));
+    if (wake_ns >= state->wake_ns)
         return;
-    warden->wake_ns = wake_ns > sim->now_ns ? wake_ns : sim->now_ns;
-    sim_push(sim, wake_ns, (struct event){.kind = EVENT_FENCE_WAKE, .a = host_index, .b = ++warden->timer_count});
+    state->wake_ns = wake_ns > sim->now_ns ? wake_ns : sim->now_ns;
+    sim_push(sim, wake_ns, (struct event){.kind = EVENT_FENCE_WAKE, .a = host_index, .b = ++state->timer_count});
 }
 
-void warden_take_turn(struct sim *sim, uint32_t host_index)
+void heartbeats_take_turn(struct sim *sim, uint32_t host_index)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
+    struct sim_heartbeat *state = state_of(sim, host_index);
     const uint64_t now_ns = local_now(sim, host_index);
-    heartbeat_tick(warden->heartbeat, now_ns);
+    heartbeat_tick(state->engine, now_ns);
     send_beats(sim, host_index);
     allow_lists_watch(sim, host_index);
     numbers_watch_fence(sim, host_index);
-    const bool stores = heartbeat_take_commit(warden->heartbeat, now_ns);
-    const bool begins_serving = warden->serving_ns == 0 && fence_state(warden->fence) == FENCE_NONE;
+    const bool stores = heartbeat_take_commit(state->engine, now_ns);
+    const bool begins_serving = state->serving_ns == 0 && fence_state(state->fence) == FENCE_NONE;
     if (begins_serving)
-        warden->serving_ns = sim->now_ns;
-    if (stores && warden->copy_life)
+        state->serving_ns = sim->now_ns;
+    if (stores && state->copy_life)
         commit_copy(sim, host_index, false);
     schedule(sim, host_index);
-    if (warden->copy_life)
+    if (state->copy_life)
         return;
-    warden->wants_commit |= stores;
-    if (begins_serving || warden->has_lost_note) {
-        warden->has_lost_note = false;
+    state->wants_commit |= stores;
+    if (begins_serving || state->has_lost_note) {
+        state->has_lost_note = false;
         agent_load(sim, host_index);
     }
     host_wake(sim, host_index);
 }
 
-void warden_wake(struct sim *sim, uint32_t host_index, uint32_t timer)
+void heartbeats_wake(struct sim *sim, uint32_t host_index, uint32_t timer)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
-    if (!warden->fence || warden->timer_count != timer)
+    struct sim_heartbeat *state = state_of(sim, host_index);
+    if (!state->fence || state->timer_count != timer)
         return;
-    warden->wake_ns = UINT64_MAX;
-    if (!warden->copy_life)
+    state->wake_ns = UINT64_MAX;
+    if (!state->copy_life)
         numbers_watch_telling(sim, host_index, false);
-    else if (fence_state(warden->fence) == FENCE_NONE)
+    else if (fence_state(state->fence) == FENCE_NONE)
         for (uint64_t count = draw_scale(sim, 1, 64); count > 0; count--) /* to overtake what it has lost */
             commit_copy(sim, host_index, true);
-    warden_take_turn(sim, host_index);
+    heartbeats_take_turn(sim, host_index);
 }
 
 /* A copy has no replica and no allow-list. */
@@ -151,7 +151,7 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
 {
     static struct reply reply;
     const struct sim_host *host = &sim->hosts[host_index];
-    struct heartbeat *heartbeat = host->warden.heartbeat;
+    struct heartbeat *heartbeat = host->heartbeat.engine;
     struct store_txn *txn = begin(sim, host_index, STORE_READ);
     reply = (struct reply){.kind = request->kind, .op = request->op};
     if (request->kind == MESSAGE_HELLO)
@@ -171,7 +171,7 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
 
 static struct contact *contact_of(struct sim *sim, uint32_t host_index, uint32_t other_index)
 {
-    FOR_EACH_CONTACT (contact, &warden_of(sim, host_index)->heartbeat->contacts)
+    FOR_EACH_CONTACT (contact, &state_of(sim, host_index)->engine->contacts)
         if (host_of_contact(sim, contact) == other_index)
             return contact;
     return NULL;
@@ -194,49 +194,49 @@ static bool take_packet(struct sim *sim, const struct transit *transit, uint32_t
         answer(sim, transit->host_index, &request);
     }
     send_packet(sim, asker_index, transit->host_index, false);
-    struct sim_warden *asker = warden_of(sim, asker_index);
+    struct sim_heartbeat *asker = state_of(sim, asker_index);
     struct contact *contact = transit->to_host ? NULL : contact_of(sim, asker_index, transit->host_index);
     while (contact && packet_next_reply(&reader, &reply) == AREG_OK) {
         has_numbers |= reply.kind == MESSAGE_HELLO && contact->fence.is_member;
-        if (heartbeat_receive(asker->heartbeat, local_now(sim, asker_index), contact, &reply, &request) &&
+        if (heartbeat_receive(asker->engine, local_now(sim, asker_index), contact, &reply, &request) &&
             !asker->copy_life)
             host_note(sim, asker_index, &request);
     }
     return has_numbers;
 }
 
-void warden_deliver(struct sim *sim, struct transit *transit)
+void heartbeats_deliver(struct sim *sim, struct transit *transit)
 {
     const uint32_t asker_index = agent_host(sim, transit->client_index);
     const uint32_t to_index = transit->to_host ? transit->host_index : asker_index;
     const uint32_t from_index = transit->to_host ? asker_index : transit->host_index;
-    struct sim_warden *warden = warden_of(sim, to_index);
-    const bool is_connected = warden_of(sim, asker_index)->life == transit->client_life &&
-                              warden_of(sim, transit->host_index)->life == transit->connection &&
+    struct sim_heartbeat *state = state_of(sim, to_index);
+    const bool is_connected = state_of(sim, asker_index)->life == transit->client_life &&
+                              state_of(sim, transit->host_index)->life == transit->connection &&
                               is_listening(sim, to_index);
     const bool exposes = transit->exposes;
     const bool has_numbers = is_connected && take_packet(sim, transit, asker_index);
     transit_free(transit);
-    if (!is_connected || !warden->fence)
+    if (!is_connected || !state->fence)
         return;
-    warden->answered |= (uint64_t)has_numbers << from_index;
-    if (has_numbers && exposes && fence_state(warden->fence) != FENCE_WENT_BACK)
+    state->answered |= (uint64_t)has_numbers << from_index;
+    if (has_numbers && exposes && fence_state(state->fence) != FENCE_WENT_BACK)
         broken(sim, "fence", "the old copy of %s has heard from %s, which knows a later commit, and is not fenced",
                sim->hosts[to_index].id.text, sim->hosts[from_index].id.text);
-    warden_take_turn(sim, to_index);
+    heartbeats_take_turn(sim, to_index);
 }
 
 /* ---------------------------------------------------------------- requests and commits */
 
-bool warden_serves(const struct sim *sim, uint32_t host_index)
+bool heartbeats_serves(const struct sim *sim, uint32_t host_index)
 {
-    const struct fence *fence = sim->hosts[host_index].warden.fence;
+    const struct fence *fence = sim->hosts[host_index].heartbeat.fence;
     return !fence || fence_state(fence) == FENCE_NONE;
 }
 
-bool warden_intercept(struct sim *sim, const struct caller *from, const struct request *request)
+bool heartbeats_intercept(struct sim *sim, const struct caller *from, const struct request *request)
 {
-    const struct fence *fence = warden_of(sim, from->host_index)->fence;
+    const struct fence *fence = state_of(sim, from->host_index)->fence;
     if (!fence || fence_admits(fence, request))
         return false;
     const struct reply reply = fence_refusal(fence_state(fence), request);
@@ -245,17 +245,17 @@ bool warden_intercept(struct sim *sim, const struct caller *from, const struct r
     return true;
 }
 
-bool warden_admits_note(struct sim *sim, uint32_t host_index, const struct request *note)
+bool heartbeats_admits_note(struct sim *sim, uint32_t host_index, const struct request *note)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
-    const bool admits = !warden->fence || fence_admits(warden->fence, note);
-    warden->has_lost_note |= !admits;
+    struct sim_heartbeat *state = state_of(sim, host_index);
+    const bool admits = !state->fence || fence_admits(state->fence, note);
+    state->has_lost_note |= !admits;
     return admits;
 }
 
-void warden_note_write(struct sim *sim, uint32_t host_index, const struct request *request, struct reply *reply)
+void heartbeats_note_write(struct sim *sim, uint32_t host_index, const struct request *request, struct reply *reply)
 {
-    struct fence *fence = warden_of(sim, host_index)->fence;
+    struct fence *fence = state_of(sim, host_index)->fence;
     if (!fence)
         return;
     fence_note_write(fence, request, reply);
@@ -264,18 +264,17 @@ void warden_note_write(struct sim *sim, uint32_t host_index, const struct reques
         numbers_watch_vote(sim, host_index, request);
 }
 
-void warden_record(struct sim *sim, uint32_t host_index)
+void heartbeats_record(struct sim *sim, uint32_t host_index)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
-    warden->wants_commit = false;
-    if (warden->fence)
-        CHECK(heartbeat_record(warden->heartbeat, local_now(sim, host_index), sim->hosts[host_index].txn, true) ==
-              AREG_OK);
+    struct sim_heartbeat *state = state_of(sim, host_index);
+    state->wants_commit = false;
+    if (state->fence)
+        CHECK(heartbeat_record(state->engine, local_now(sim, host_index), sim->hosts[host_index].txn, true) == AREG_OK);
 }
 
-void warden_settle(struct sim *sim, uint32_t host_index, bool is_committed)
+void heartbeats_settle(struct sim *sim, uint32_t host_index, bool is_committed)
 {
-    struct heartbeat *heartbeat = warden_of(sim, host_index)->heartbeat;
+    struct heartbeat *heartbeat = state_of(sim, host_index)->engine;
     if (!heartbeat)
         return;
     heartbeat_end_txn(heartbeat, local_now(sim, host_index), is_committed);
@@ -291,112 +290,112 @@ void warden_settle(struct sim *sim, uint32_t host_index, bool is_committed)
 static void start_fence(struct sim *sim, uint32_t host_index, bool is_new)
 {
     struct sim_host *host = &sim->hosts[host_index];
-    struct sim_warden *warden = &host->warden;
+    struct sim_heartbeat *state = &host->heartbeat;
     struct heartbeat_options options = {
         .fence = {.self = {host->id, host->incarnation},
                   .cluster = sim->cluster.digest,
-                  .run = warden->life,
+                  .run = state->life,
                   .is_new = is_new},
         .cluster = &sim->cluster,
         .configs = config_snapshot_ref(host->snapshot),
     };
     struct store_txn *txn = begin(sim, host_index, STORE_READ);
-    if (warden->copy_life) {
+    if (state->copy_life) {
         CHECK(config_snapshot_load(&options.configs, NULL, txn, &host->id, sim->cluster.shard_count) == AREG_OK);
     } else if (sim->allow_lists.file) {
         CHECK(allow_sync_load(&options.stored, txn) == AREG_OK);
         CHECK(allow_merge(&options.list, options.stored, sim->allow_lists.file) == AREG_OK);
     }
-    CHECK(heartbeat_create(&warden->heartbeat, &options, txn, local_now(sim, host_index)) == AREG_OK);
-    warden->fence = warden->heartbeat->fence;
+    CHECK(heartbeat_create(&state->engine, &options, txn, local_now(sim, host_index)) == AREG_OK);
+    state->fence = state->engine->fence;
     config_snapshot_unref(options.configs);
     allow_unref(options.stored);
     allow_unref(options.list);
     numbers_watch_start(sim, host_index, txn, is_new);
     store_abort(txn);
     numbers_watch_fence(sim, host_index);
-    warden->wake_ns = UINT64_MAX;
+    state->wake_ns = UINT64_MAX;
     schedule(sim, host_index);
 }
 
-void warden_start(struct sim *sim, uint32_t host_index)
+void heartbeats_start(struct sim *sim, uint32_t host_index)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
+    struct sim_heartbeat *state = state_of(sim, host_index);
     if (!fault_is_on(sim, FAULT_RESTORE))
         return;
-    warden->life++;
+    state->life++;
     /* A scenario has no links, and no older releases. */
     if (sim->hosts[host_index].has_links || sim->options.has_no_links)
-        start_fence(sim, host_index, !warden->has_run);
+        start_fence(sim, host_index, !state->has_run);
     else
-        warden->was_old = true;
-    warden->has_run = true;
+        state->was_old = true;
+    state->has_run = true;
 }
 
-void warden_stop(struct sim *sim, uint32_t host_index)
+void heartbeats_stop(struct sim *sim, uint32_t host_index)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
-    heartbeat_destroy(warden->heartbeat);
-    warden->heartbeat = NULL;
-    warden->fence = NULL;
-    warden->serving_ns = warden->probe_count = 0;
-    warden->wants_commit = false;
+    struct sim_heartbeat *state = state_of(sim, host_index);
+    heartbeat_destroy(state->engine);
+    state->engine = NULL;
+    state->fence = NULL;
+    state->serving_ns = state->probe_count = 0;
+    state->wants_commit = false;
 }
 
 /* ---------------------------------------------------------------- copies */
 
-static void drop_copy(struct sim_warden *warden)
+static void drop_copy(struct sim_heartbeat *state)
 {
-    if (warden->copy)
-        store_close(warden->copy);
-    warden->copy = NULL;
-    warden->copy_life = 0;
-    warden->has_forked = warden->has_stored_verdict = false;
+    if (state->copy)
+        store_close(state->copy);
+    state->copy = NULL;
+    state->copy_life = 0;
+    state->has_forked = state->has_stored_verdict = false;
 }
 
-void warden_drop_disk(struct sim *sim, uint32_t host_index)
+void heartbeats_drop_disk(struct sim *sim, uint32_t host_index)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
-    warden_stop(sim, host_index);
-    drop_copy(warden);
-    warden->has_run = false;
+    struct sim_heartbeat *state = state_of(sim, host_index);
+    heartbeats_stop(sim, host_index);
+    drop_copy(state);
+    state->has_run = false;
 }
 
-void warden_copy_disk(struct sim *sim, uint32_t host_index)
+void heartbeats_copy_disk(struct sim *sim, uint32_t host_index)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
+    struct sim_heartbeat *state = state_of(sim, host_index);
     struct store_txn *txn;
-    if (warden->copy_life)
+    if (state->copy_life)
         return;
-    drop_copy(warden);
-    CHECK(store_memory_copy(&warden->copy, sim->hosts[host_index].store) == AREG_OK);
-    CHECK(store_begin(warden->copy, STORE_READ, &txn) == AREG_OK);
-    warden->copy_count = numbers_own_count(txn);
+    drop_copy(state);
+    CHECK(store_memory_copy(&state->copy, sim->hosts[host_index].store) == AREG_OK);
+    CHECK(store_begin(state->copy, STORE_READ, &txn) == AREG_OK);
+    state->copy_count = numbers_own_count(txn);
     store_abort(txn);
 }
 
-void warden_start_copy(struct sim *sim, uint32_t host_index)
+void heartbeats_start_copy(struct sim *sim, uint32_t host_index)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
-    CHECK(warden->copy && !host_is_up(sim, host_index));
-    warden_stop(sim, host_index);
-    warden->life++;
-    warden->copy_life = warden->copy_life ? warden->copy_life : warden->life;
+    struct sim_heartbeat *state = state_of(sim, host_index);
+    CHECK(state->copy && !host_is_up(sim, host_index));
+    heartbeats_stop(sim, host_index);
+    state->life++;
+    state->copy_life = state->copy_life ? state->copy_life : state->life;
     start_fence(sim, host_index, false);
 }
 
 /* After commits of the copy, it is the real disk that lacks some. The admin accepts it. */
-void warden_end_copy(struct sim *sim, uint32_t host_index)
+void heartbeats_end_copy(struct sim *sim, uint32_t host_index)
 {
-    struct sim_warden *warden = warden_of(sim, host_index);
-    const bool has_forked = warden->has_forked;
+    struct sim_heartbeat *state = state_of(sim, host_index);
+    const bool has_forked = state->has_forked;
     bool was_fenced;
-    if (!warden->copy_life)
+    if (!state->copy_life)
         return;
-    sim->report->copies.fenced += fence_state(warden->fence) == FENCE_WENT_BACK;
-    sim->report->copies.unnoticed += fence_state(warden->fence) == FENCE_NONE;
-    warden_stop(sim, host_index);
-    drop_copy(warden);
+    sim->report->copies.fenced += fence_state(state->fence) == FENCE_WENT_BACK;
+    sim->report->copies.unnoticed += fence_state(state->fence) == FENCE_NONE;
+    heartbeats_stop(sim, host_index);
+    drop_copy(state);
     if (!has_forked)
         return;
     struct store_txn *txn = begin(sim, host_index, STORE_WRITE);

@@ -6,8 +6,8 @@
  * once it may. Clients do not reach it: a check asks its fence whether it would vote. So the run can go on after a copy
  * that the rules cannot notice, and the host gets its real disk back.
  */
-#ifndef SIM_WARDENS_H
-#define SIM_WARDENS_H
+#ifndef SIM_HEARTBEATS_H
+#define SIM_HEARTBEATS_H
 
 #include "server/replica/heartbeat.h"
 
@@ -15,11 +15,11 @@ struct caller;
 struct sim;
 struct transit;
 
-struct sim_warden {
-    struct heartbeat *heartbeat; /* NULL: the host is down, or acts as release 0.0.1 */
-    struct fence *fence;         /* of the heartbeat */
-    uint32_t life;               /* also counts the starts of copies; it is the fence's run */
-    uint32_t timer_count;        /* only the last timer counts */
+struct sim_heartbeat {
+    struct heartbeat *engine; /* NULL: the host is down, or acts as release 0.0.1 */
+    struct fence *fence;      /* of the heartbeat */
+    uint32_t life;            /* also counts the starts of copies; it is the fence's run */
+    uint32_t timer_count;     /* only the last timer counts */
     uint64_t wake_ns;
     bool has_run;       /* on this disk */
     bool was_old;       /* it has acted as an older release */
@@ -45,31 +45,31 @@ struct sim_warden {
 /* The following functions do nothing in a run without fences. */
 
 /** Call it after the host's replica is created. */
-void warden_start(struct sim *sim, uint32_t host_index);
-void warden_stop(struct sim *sim, uint32_t host_index);
+void heartbeats_start(struct sim *sim, uint32_t host_index);
+void heartbeats_stop(struct sim *sim, uint32_t host_index);
 /** The host's disk is lost, or the run ends. */
-void warden_drop_disk(struct sim *sim, uint32_t host_index);
-void warden_wake(struct sim *sim, uint32_t host_index, uint32_t timer);
+void heartbeats_drop_disk(struct sim *sim, uint32_t host_index);
+void heartbeats_wake(struct sim *sim, uint32_t host_index, uint32_t timer);
 /** What the heartbeat's thread does after every event. */
-void warden_take_turn(struct sim *sim, uint32_t host_index);
+void heartbeats_take_turn(struct sim *sim, uint32_t host_index);
 /** A beat, or its replies, have arrived. Takes the transit. */
-void warden_deliver(struct sim *sim, struct transit *transit);
+void heartbeats_deliver(struct sim *sim, struct transit *transit);
 
 /** Whether the host may change its store. */
-bool warden_serves(const struct sim *sim, uint32_t host_index);
+bool heartbeats_serves(const struct sim *sim, uint32_t host_index);
 /** Refuse a request that the fence does not admit. Returns whether it was refused. */
-bool warden_intercept(struct sim *sim, const struct caller *from, const struct request *request);
-bool warden_admits_note(struct sim *sim, uint32_t host_index, const struct request *note);
+bool heartbeats_intercept(struct sim *sim, const struct caller *from, const struct request *request);
+bool heartbeats_admits_note(struct sim *sim, uint32_t host_index, const struct request *note);
 /** The host's writer calls these three as aregd's does: for each request, and around each commit. */
-void warden_note_write(struct sim *sim, uint32_t host_index, const struct request *request, struct reply *reply);
-void warden_record(struct sim *sim, uint32_t host_index);
-void warden_settle(struct sim *sim, uint32_t host_index, bool is_committed);
+void heartbeats_note_write(struct sim *sim, uint32_t host_index, const struct request *request, struct reply *reply);
+void heartbeats_record(struct sim *sim, uint32_t host_index);
+void heartbeats_settle(struct sim *sim, uint32_t host_index, bool is_committed);
 
 /** Copy the host's committed data, also while it runs. Replaces an earlier copy, unless that one runs. */
-void warden_copy_disk(struct sim *sim, uint32_t host_index);
+void heartbeats_copy_disk(struct sim *sim, uint32_t host_index);
 /** Start the copy of a host that is down, or start it again. It runs until the host itself starts. */
-void warden_start_copy(struct sim *sim, uint32_t host_index);
-void warden_end_copy(struct sim *sim, uint32_t host_index);
+void heartbeats_start_copy(struct sim *sim, uint32_t host_index);
+void heartbeats_end_copy(struct sim *sim, uint32_t host_index);
 
 /* numbers.c: the checks. They read commit numbers from the disks. */
 
