@@ -88,13 +88,7 @@ static void a_host_name_as_long_as_a_key_is_no_key(void **state)
 static void only_the_roles_of_keys_are_parsed(void **state)
 {
     (void)state;
-    static const char *const others[] = {"",
-                                         "open",
-                                         "rea",
-                                         "reader",
-                                         "read ",
-                                         "\x12"
-                                         "ead"};
+    static const char *const others[] = {"", "open", "rea", "reader", "read ", "\022ead"};
     enum role role;
     for (enum role one = ROLE_READ; one <= ROLE_HOST; one++) {
         assert_true(role_parse(role_name(one), &role));

@@ -122,8 +122,8 @@ static void slices_are_ordered_by_their_bytes_and_a_prefix_is_smaller(void **sta
     enum { WORD_COUNT = 1 + 3 + 9 + 27 + 81 };
     for (unsigned i = 0; i < WORD_COUNT; i++)
         for (unsigned j = 0; j < WORD_COUNT; j++) {
-            uint8_t a[4];
-            uint8_t b[4];
+            uint8_t a[4] = {0};
+            uint8_t b[4] = {0};
             const struct slice slice_a = slice_borrow(a, word_of(i, a));
             const struct slice slice_b = slice_borrow(b, word_of(j, b));
             const int order = slice_compare(slice_a, slice_b);
