@@ -136,6 +136,10 @@ class Upgrade(Upgrades, unittest.TestCase):
                 self.install(own)
                 cluster.start_hosts("s2")
                 harness.must(client.areg("put", "k", "new"))
+                # A host that starts asks all others, so s3 is a witness without waiting for a heartbeat.
+                self.install(others)
+                cluster.start_hosts("s3")
+                self.install(own)
                 cluster.stop("s2")
                 shutil.rmtree(cluster.dir / "s2")
                 (cluster.dir / "copy").rename(cluster.dir / "s2")
