@@ -12,7 +12,7 @@ static const char UNMERGEABLE[] = "its list cannot be merged";
 #define FRESH_NS UINT64_C(5000000000)
 /* How long a host whose list is not fresh waits for the other replies, after the first. */
 #define HOLD_NS UINT64_C(500000000)
-/* After this time without a reply, or after a failed commit, the host tries again. */
+/* The retry delay after a failed commit. */
 #define AGAIN_NS UINT64_C(1000000000)
 
 void allow_sync_init(struct allow_sync *sync, struct contacts *contacts, struct allow_list *stored,
@@ -101,8 +101,7 @@ bool allow_sync_ask(struct allow_sync *sync, uint64_t now_ns, struct contact *co
                     struct request *request)
 {
     struct allow_contact *state = &contact->allow;
-    const bool is_awaited = state->awaited_op != 0 && now_ns < state->asked_ns + AGAIN_NS;
-    if (state->asked_ns != 0 && (is_awaited || state->asked_ns >= sync->round_ns))
+    if (state->asked_ns != 0 && (state->awaited_op != 0 || state->asked_ns >= sync->round_ns))
         return false;
     state->asked_ns = now_ns;
     state->awaited_op = hello->op;
@@ -133,14 +132,15 @@ void allow_sync_hear(struct allow_sync *sync, uint64_t now_ns, struct contact *c
 {
     struct allow_contact *state = &contact->allow;
     const bool is_open = contact->proof.role == ROLE_OPEN;
-    if (reply->kind != (is_open ? MESSAGE_HELLO : MESSAGE_ALLOW) || !state->awaited_op ||
-        reply->op != state->awaited_op)
+    const bool is_awaited = reply->op == state->awaited_op && reply->kind == (is_open ? MESSAGE_HELLO : MESSAGE_ALLOW);
+    const bool is_lost = reply->op > state->awaited_op; /* replies come in order */
+    if (state->awaited_op == 0 || !(is_awaited || is_lost))
         return;
     state->awaited_op = 0;
     contact->is_due |= sync->push.changes && state->asked_ns < sync->push.arrived_ns;
     if (reply->status == REPLY_DENIED)
         allow_sync_note_refusal(contact, DENIAL_ROLE);
-    if (reply->status != REPLY_OK)
+    if (is_lost || reply->status != REPLY_OK)
         return;
     struct allow_list *list = NULL; /* without a payload, it has the list that the request named as known */
     if (!is_open && reply->payload.bytes > 0 && allow_decode(&list, reply->payload) != AREG_OK) {

@@ -220,6 +220,31 @@ static void a_host_that_another_lists_as_removed_is_not_believed(void **state)
     allow_unref(removal);
 }
 
+static void a_slow_reply_counts_and_a_lost_one_is_asked_for_again(void **state)
+{
+    (void)state;
+    static struct reply reply = {.kind = MESSAGE_ALLOW, .op = 1};
+    const uint64_t late_ns = UINT64_C(2000000000);
+    struct request request;
+    call("ab", NULL);
+    struct contact *b = contact_of('b');
+    b->proof = (struct proof){.host = id_of('b'), .role = ROLE_HOST};
+    assert_true(allow_sync_ask(&sync, 10, b, &(struct request){.op = 1}, &request));
+    sync.round_ns = late_ns;
+    assert_false(allow_sync_ask(&sync, late_ns, b, &(struct request){.op = 2}, &request));
+    allow_sync_hear(&sync, late_ns, b, &reply);
+    allow_sync_tick(&sync, late_ns);
+    assert_int_equal(sync.compared_ns, 10);
+
+    assert_true(allow_sync_ask(&sync, late_ns, b, &(struct request){.op = 3}, &request));
+    reply = (struct reply){.kind = MESSAGE_HELLO, .op = 4};
+    allow_sync_hear(&sync, late_ns, b, &reply);
+    allow_sync_tick(&sync, late_ns);
+    assert_int_equal(sync.compared_ns, 10);
+    sync.round_ns++;
+    assert_true(allow_sync_ask(&sync, sync.round_ns, b, &(struct request){.op = 5}, &request));
+}
+
 static void members_that_do_not_fit_the_contacts_count_as_silent(void **state)
 {
     (void)state;
@@ -249,6 +274,7 @@ int main(void)
         CASE(a_host_without_a_key_counts_until_the_cluster_is_closed),
         CASE(a_member_of_nothing_needs_any_host_except_itself),
         CASE(a_host_that_another_lists_as_removed_is_not_believed),
+        CASE(a_slow_reply_counts_and_a_lost_one_is_asked_for_again),
         CASE(members_that_do_not_fit_the_contacts_count_as_silent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
