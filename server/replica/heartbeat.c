@@ -232,6 +232,13 @@ static void take_hello(struct heartbeat *heartbeat, uint64_t now_ns, struct cont
         fence_hear(heartbeat->fence, now_ns, contact, reply);
 }
 
+/* A hint retires configurations. An unconfirmed allow-list may have missed that the cluster was closed. */
+static bool may_hint(const struct heartbeat *heartbeat, const struct contact *contact)
+{
+    const struct allow_sync *allow = heartbeat->allow;
+    return !allow || contact->proof.role != ROLE_OPEN || (allow->is_confirmed && !allow->list->closing.is_closed);
+}
+
 static bool take_hint(const struct heartbeat *heartbeat, const struct reply *reply, struct request *note)
 {
     struct config final;
@@ -253,7 +260,8 @@ bool heartbeat_receive(struct heartbeat *heartbeat, uint64_t now_ns, struct cont
         allow_sync_hear(heartbeat->allow, now_ns, contact, reply);
     if (reply->status == REPLY_OK && reply->kind == MESSAGE_HELLO)
         take_hello(heartbeat, now_ns, contact, reply);
-    return reply->status == REPLY_OK && reply->kind == MESSAGE_HINT && take_hint(heartbeat, reply, note);
+    return reply->status == REPLY_OK && reply->kind == MESSAGE_HINT && may_hint(heartbeat, contact) &&
+           take_hint(heartbeat, reply, note);
 }
 
 /* ---------------------------------------------------------------- commits */

@@ -15,6 +15,7 @@ static struct test_host host;
 static struct heartbeat *heartbeat;
 static struct beat beat;
 static struct request note;
+static struct allow_list *own_list; /* NULL: the host has no key */
 
 static void follow_store(void)
 {
@@ -28,7 +29,9 @@ static void follow_store(void)
                                                         .run = 1,
                                                         .is_new = true},
                                               .cluster = &cluster,
-                                              .configs = configs};
+                                              .configs = configs,
+                                              .stored = own_list,
+                                              .list = own_list};
     if (heartbeat)
         heartbeat_set_configs(heartbeat, configs);
     else
@@ -48,6 +51,8 @@ static int stop(void **state)
     (void)state;
     heartbeat_destroy(heartbeat);
     heartbeat = NULL;
+    allow_unref(own_list);
+    own_list = NULL;
     test_host_close(&host);
     return 0;
 }
@@ -165,6 +170,26 @@ static void only_a_later_configuration_of_an_own_shard_is_news(void **state)
     assert_false(takes_hint(&genesis[0]));
 }
 
+static void a_hint_without_a_key_counts_only_if_the_cluster_is_confirmed_as_open(void **state)
+{
+    (void)state;
+    static struct described next;
+    assert_int_equal(allow_create(&own_list, NULL, 0, (struct allow_closing){0}), AREG_OK);
+    start(1);
+    describe_next(&next, &genesis[0].config, "rs:3,1", OTHERS, 0);
+    heartbeat->is_searching = true;
+    assert_false(takes_hint(&next));
+    heartbeat->allow->is_confirmed = true;
+    assert_true(takes_hint(&next));
+    struct allow_list *closed = NULL;
+    assert_int_equal(allow_create(&closed, NULL, 0, (struct allow_closing){.is_closed = true, .version = 1}), AREG_OK);
+    assert_true(allow_sync_merge(heartbeat->allow, closed, "the test"));
+    allow_unref(closed);
+    assert_false(takes_hint(&next));
+    heartbeat_note_connection(contact_of("s2"), &(struct proof){.role = ROLE_HOST});
+    assert_true(takes_hint(&next));
+}
+
 #define CASE(name) cmocka_unit_test_teardown(name, stop)
 
 int main(void)
@@ -175,6 +200,7 @@ int main(void)
         CASE(a_host_is_outvoted_while_most_connections_show_another_map),
         CASE(a_host_that_joins_finds_the_members_of_the_configuration_before),
         CASE(only_a_later_configuration_of_an_own_shard_is_news),
+        CASE(a_hint_without_a_key_counts_only_if_the_cluster_is_confirmed_as_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
