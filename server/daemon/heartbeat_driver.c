@@ -204,7 +204,7 @@ static void log_contact(struct heartbeat_driver *driver, struct connection *conn
                   "%s at %s has not answered for %d s: it is down, or cannot be reached from here. For what that "
                   "means, run: areg-reconfig status",
                   contact->id.text, contact->address, UNHEARD_S);
-    if (connection->is_missed && contact->unheard_ns == 0)
+    if (connection->is_missed && !is_missed && contact->fence.is_member)
         log_write(host->log, LOG_INFO, "%s answers again", contact->id.text);
     connection->is_missed = is_missed;
     if (host->heartbeat->allow && contact->allow.obstacle && contact->allow.obstacle != connection->obstacle)
