@@ -53,7 +53,8 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     for (uint32_t i = 0; i < input->configs->joined_count; i++) {
         const struct config_entry *config = &input->configs->joined[i];
         struct job *job = *place && (*place)->config.slot == config->slot ? *place : NULL;
-        if (!job && config->must_register) {
+        const bool is_needed = config->must_register && config->next != LINK_FINALIZED;
+        if (!job && is_needed) {
             job = malloc(sizeof *job);
             if (!job)
                 return AREG_ENOMEM;
@@ -61,7 +62,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
             slice_ref(config->descriptor);
             *place = job;
         }
-        if (job && !config->must_register && job->state != JOB_ASKING) {
+        if (job && !is_needed && job->state != JOB_ASKING) {
             drop_job(place);
         } else if (job) {
             job->state = job->state == JOB_NOTED ? JOB_ACCEPTED : job->state;

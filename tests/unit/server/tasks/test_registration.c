@@ -142,6 +142,27 @@ static void a_host_registers_with_a_majority_of_the_others(void **state)
     close_worker();
 }
 
+/* The writer would ignore the note, and wake the tasks, for ever. */
+static void the_note_is_repeated_until_the_configuration_is_retired(void **state)
+{
+    (void)state;
+    open_genesis_host(1);
+    struct request note;
+    for (unsigned i = 0; i < 2; i++) {
+        load();
+        run_for(1000 * MS);
+        assert_true(next_note(&note));
+    }
+    target = world_describe(0, "repl:3", "567");
+    struct store_txn *txn = begin(STORE_WRITE);
+    assert_int_equal(store_link_put(txn, slot, &(struct link){LINK_FINALIZED, world.descriptors[target]}), AREG_OK);
+    assert_int_equal(store_commit(txn), AREG_OK);
+    load();
+    run_for(1000 * MS);
+    assert_false(next_note(&note));
+    close_worker();
+}
+
 static void one_that_others_know_under_another_incarnation_is_refused(void **state)
 {
     (void)state;
@@ -252,6 +273,7 @@ int main(void)
         cmocka_unit_test(jobs_that_are_done_make_room_for_others),
         cmocka_unit_test(a_job_that_is_gone_is_forgotten),
         cmocka_unit_test(a_host_registers_with_a_majority_of_the_others),
+        cmocka_unit_test(the_note_is_repeated_until_the_configuration_is_retired),
         cmocka_unit_test(one_that_others_know_under_another_incarnation_is_refused),
         cmocka_unit_test(one_whose_key_is_refused_registers_when_the_key_is_listed),
         cmocka_unit_test(one_that_comes_after_the_end_tells_its_host_and_stays_silent),
