@@ -371,7 +371,7 @@ enum senders {
 enum message_thread {
     THREAD_NETWORK, /* at once, from committed state: replica_read(), or a handler in server/daemon/service.c */
     THREAD_WRITER,  /* after a commit: replica_write() */
-    THREAD_TASKS,   /* after asking other hosts */
+    THREAD_TASKS,   /* after asking other hosts: the task with this `request_kind` (server/tasks/task.h) */
 };
 
 /** When a host takes a request (server/replica/fence.h). */

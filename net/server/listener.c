@@ -172,8 +172,7 @@ void listener_make_room(int fd)
         if (port < 0)
             return; /* it was closed meanwhile, so there is room */
         if (port == own_port && other != fd) {
-            /* If another thread reuses the number at this very moment, it loses a new connection, and connects again.
-             */
+            /* If another thread has just reused the number, it loses a new connection, and connects again. */
             shutdown(other, SHUT_RDWR);
             return;
         }

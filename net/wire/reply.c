@@ -7,8 +7,7 @@
 
 enum { REPLY_HEAD_FIELD_COUNT = 7, DATA_FIELD_COUNT = 4 };
 
-/* ---------------------------------------------------------------- what a valid body is, and the two that are no plain
- * lists */
+/* ---------------------------------------------------------------- checks, and the bodies without a list */
 
 static const char *hello_problem(const struct reply *reply)
 {

@@ -113,8 +113,7 @@ static void log_storing(struct allow_driver *driver)
 
 /* ---------------------------------------------------------------- the gate and the keyring */
 
-/** The list with the host's own key, which its task runner needs to connect to the host itself. NULL if out of memory.
- */
+/** The list with the host's own key, with which its tasks connect to the host itself. NULL if out of memory. */
 static struct allow_list *with_own_key(const struct allow_driver *driver)
 {
     struct allow_list *list = driver->sync->list;

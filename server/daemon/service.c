@@ -288,10 +288,10 @@ static void answer_allow(struct service *service, const struct sender *from, con
     slice_unref(&reply.payload);
 }
 
-static void take_settle(struct service *service, const struct sender *from, const struct request *request)
+static void pass_to_task(struct service *service, struct peer *from, const struct request *request)
 {
-    service->figures.settle_count++;
-    if (hand_over(service, from->peer, service->requests, request, 1))
+    service->figures.settle_count += request->kind == MESSAGE_SETTLE;
+    if (hand_over(service, from, service->requests, request, 1))
         task_runner_nudge(service->runner);
 }
 
@@ -370,7 +370,6 @@ static void answer_damaged(struct service *service, struct peer *from, const str
 static void (*const HANDLERS[MESSAGE_KIND_MAX + 1])(struct service *, const struct sender *, const struct request *) = {
     [MESSAGE_HELLO] = answer_hello,
     [MESSAGE_ALLOW] = answer_allow,
-    [MESSAGE_SETTLE] = take_settle,
     [MESSAGE_SCRUB] = take_scrub,
 };
 
@@ -399,6 +398,8 @@ static void take_request(struct service *service, const struct sender *from, con
         HANDLERS[request->kind](service, from, request);
     else if (row.thread == THREAD_NETWORK)
         take_read(service, from->peer, request);
+    else if (row.thread == THREAD_TASKS)
+        pass_to_task(service, from->peer, request);
     else
         service->mutating[service->mutating_count++] = *request;
 }

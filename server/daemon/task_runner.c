@@ -203,7 +203,7 @@ static void load(struct lane *lane)
                 error_name(error));
 }
 
-/* Pass on the asks, and publish the status. One lock covers both, so that every status shows an open ask. */
+/* Pass on each task_runner_ask(), and publish the status. One lock covers both, so that no status misses one. */
 static void publish(struct lane *lane)
 {
     struct task_runner *runner = lane->runner;
@@ -262,11 +262,9 @@ static void *run(void *arg)
         tasks_read(runner->tasks, &turn);
         if (lane->id == TASK_LANE_MAIN)
             run_client(runner, &turn);
-        uint64_t wake_ns = UINT64_MAX;
-        if (!tasks_deliver(runner->tasks, lane->id, take_effect, runner))
-            wake_ns = u64_min(wake_ns, clock_now_ns() + AGAIN_NS);
+        const bool is_delivered = tasks_deliver(runner->tasks, lane->id, take_effect, runner);
         publish(lane);
-        wake_ns = u64_min(wake_ns, atomic_load(&lane->load_ns));
+        const uint64_t wake_ns = is_delivered ? atomic_load(&lane->load_ns) : clock_now_ns() + AGAIN_NS;
         sleep_until(lane, u64_min(wake_ns, tasks_wake_ns(runner->tasks, &turn)));
     }
     return NULL;
@@ -276,7 +274,7 @@ static void *run(void *arg)
 
 static enum areg_error start(struct task_runner *runner, const char *address)
 {
-    static const char *const NAMES[] = {"aregd agent", "aregd scrub"}; /* for top -H and profilers */
+    static const char *const NAMES[] = {"aregd tasks", "aregd scrub"}; /* for top -H and profilers */
     struct host *host = runner->with.host;
     for (enum task_lane id = 0; id < TASK_LANE_COUNT; id++)
         runner->lanes[id] =

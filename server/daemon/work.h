@@ -21,8 +21,7 @@ struct job_item {
 /** The sender of a job. Only the network thread uses it. */
 struct peer;
 
-/** The mutating requests of one packet, or one request for a task. Keys and payloads are references to what was
- * received, not copies. */
+/** The mutating requests of one packet, or one request for a task. Keys and payloads are referenced, not copied. */
 struct job {
     struct job *next;
     struct peer *from;      /* NULL: this host itself */

@@ -64,7 +64,7 @@ uint64_t allow_sync_compared_ns(const struct allow_sync *sync);
 uint64_t allow_sync_heard_ns(const struct allow_sync *sync, const struct contact *contact);
 /** Whether such a time is less than five seconds ago. */
 bool allow_sync_is_fresh(uint64_t then_ns, uint64_t now_ns);
-/** The host, or the contact, has refused a connection. */
+/** Either end has refused the connection to this contact. */
 void allow_sync_note_refusal(struct contact *contact, enum denial denial);
 
 /* ---------------------------------------------------------------- for the heartbeat */

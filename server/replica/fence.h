@@ -37,8 +37,7 @@ enum areg_error fence_create(struct fence **fence, const struct fence_options *o
 /** NULL is allowed. */
 void fence_destroy(struct fence *fence);
 
-/** Add the members of the configurations that are not retired to the contacts. False: no memory; nothing has changed.
- */
+/** Add the members of all configurations that are not retired to the contacts. False: no memory, and no change. */
 bool fence_follow(struct fence *fence, const struct config_snapshot *configs) MUST_USE;
 
 /**

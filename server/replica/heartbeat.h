@@ -42,16 +42,16 @@ struct heartbeat {
     struct config_snapshot *configs;
     uint64_t started_ns;
     uint64_t round_ns;       /* of the next beat to all contacts */
-    uint64_t wake_writer_ns; /* not before this, for the allow-list */
+    uint64_t wake_writer_ns; /* the next commit for the allow-list is not asked for before this */
     uint64_t last_op;
     bool is_searching;     /* too few hosts confirm the allow-list: the known members may have left the cluster */
-    bool has_old_contacts; /* they are to be renewed */
+    bool has_old_contacts; /* the next tick renews them */
     uint32_t first_hint;   /* the shard at which this round's HINTs begin */
     bool is_behind[SHARD_COUNT_MAX]; /* the host has joined a configuration whose predecessor it lacks */
     unsigned seed_count;
     char seeds[HOST_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
     struct contacts contacts;
-    struct allow_sync allow_room;
+    struct allow_sync allow_room; /* what `allow` points to */
 };
 
 /** Reads the store, and writes nothing. A damaged host has no `txn` and no `configs`. Errors of the store. */

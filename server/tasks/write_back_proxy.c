@@ -147,8 +147,7 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- answering */
 
-/* A larger complete tag covers the sender's only in a plain configuration. In a decided one, its write may have lost.
- */
+/* A larger complete tag covers the sender's only in a plain configuration: a decided write may have lost. */
 static bool covers(const struct client_done *done, struct tag tag)
 {
     const int order = tag_compare(done->tag, tag);
