@@ -62,7 +62,8 @@ static bool publish_fence(struct heartbeat_driver *driver)
 
 void heartbeat_unlock(struct heartbeat_driver *driver)
 {
-    const bool is_waking = publish_fence(driver) || heartbeat_wake_ns(driver->host->heartbeat) < driver->wake_ns;
+    const bool is_waking = publish_fence(driver) || driver->flush_end_ns != 0 ||
+                           heartbeat_wake_ns(driver->host->heartbeat) < driver->wake_ns;
     if (is_waking)
         driver->wake_ns = 0;
     pthread_mutex_unlock(&driver->lock);

@@ -17,6 +17,7 @@ struct fence_contact {
     bool is_silent;        /* it has sent no reply since the last greeting */
     uint64_t awaited_op;   /* of the last greeting; 0: that has its reply */
     uint64_t told_count;   /* this host's, in that greeting */
+    bool is_doubtful;      /* its last reply lacked that count, and it has not asked since */
     uint64_t stored_count; /* this host's, on the contact's disk; UINT64_MAX: its release has no fence */
 };
 

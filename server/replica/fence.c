@@ -260,7 +260,8 @@ bool fence_follow(struct fence *fence, const struct config_snapshot *configs)
 
 bool fence_awaits(const struct contact *contact)
 {
-    return contact->fence.is_member && (contact->is_due || contact->fence.awaited_op != 0);
+    return contact->fence.is_member &&
+           (contact->is_due || contact->fence.awaited_op != 0 || contact->fence.is_doubtful);
 }
 
 /* ---------------------------------------------------------------- telling */
@@ -345,12 +346,12 @@ static bool is_unproved(struct fence *fence, const struct report_item *item, boo
     return true;
 }
 
-/* Returns the count of this host that the sender has stored. */
-static uint64_t take_items(struct fence *fence, uint64_t now_ns, struct report *report, bool is_request)
+/* Returns what the sender has of this host. */
+static struct report_item take_items(struct fence *fence, uint64_t now_ns, struct report *report, bool is_request)
 {
     const struct registration *self = &fence->with.self;
     struct report_item item;
-    uint64_t stored_count = 0;
+    struct report_item own = {0};
     while (report_next(report, &item)) {
         if (!host_id_equal(&item.of.host, &self->host)) {
             const bool is_claim = is_request && host_id_equal(&item.of.host, &report->head.sender.host);
@@ -358,10 +359,11 @@ static uint64_t take_items(struct fence *fence, uint64_t now_ns, struct report *
                 take_item(fence, now_ns, &item);
         } else if (item.of.incarnation == self->incarnation) {
             check_own(fence, &report->head.sender.host, item.number);
-            stored_count = u64_max(stored_count, item.stored_count);
+            own.stored_count = u64_max(own.stored_count, item.stored_count);
+            own.number.count = u64_max(own.number.count, item.number.count);
         }
     }
-    return stored_count;
+    return own;
 }
 
 /* Any message of a host is its answer, since it was made after this host had started. */
@@ -371,6 +373,7 @@ static void note_answer(struct fence *fence, const struct host_id *from, uint64_
         if (!is_member_named(contact, from))
             continue;
         contact->fence.has_answered = true;
+        contact->fence.is_doubtful = false;
         contact->fence.stored_count = stored_count;
         contact->fence.is_urgent |= is_urgent;
     }
@@ -389,12 +392,14 @@ static bool take_report(struct fence *fence, uint64_t now_ns, struct slice encod
         head->is_urgent = asked->fence.has_urgent_run;
         asked->fence.has_urgent_run = false;
     }
-    const uint64_t stored_count = take_items(fence, now_ns, &report, !asked);
+    const struct report_item own = take_items(fence, now_ns, &report, !asked);
     const struct heard *heard = hearsay_find(&fence->hearsay, &head->sender);
     const bool is_urgent = head->is_urgent && heard && heard->stored_count < heard->latest.count;
     if (is_urgent && fence->state != FENCE_WENT_BACK)
         store_by(fence, now_ns);
-    note_answer(fence, &head->sender.host, stored_count, is_urgent);
+    note_answer(fence, &head->sender.host, own.stored_count, is_urgent);
+    if (asked) /* It believes a new run only when it has asked for it: see is_unproved(). */
+        asked->fence.is_doubtful = own.number.count < asked->fence.told_count;
     return true;
 }
 

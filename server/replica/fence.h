@@ -63,7 +63,7 @@ void fence_print_why(const struct fence *fence, char why[FENCE_WHY_BYTES]);
 
 /* ---------------------------------------------------------------- other hosts */
 
-/** Whether the last greeting to this contact has no reply yet, or the next one is due. */
+/** Whether this contact may still lack the number that the host has told last. */
 bool fence_awaits(const struct contact *contact);
 /** Whether the number of the last commit has not left the host yet. */
 bool fence_has_untold(const struct fence *fence);

@@ -155,6 +155,17 @@ static int close_sites(void **state)
 
 /* ---------------------------------------------------------------- judging */
 
+static void a_stopping_host_waits_until_a_member_has_asked_for_its_new_run(void **state)
+{
+    (void)state;
+    const struct contact *member = &s1->heartbeat->contacts.at[0];
+    commit(s1, MESSAGE_PUT_DATA);
+    greet_as(s1, s2, ROLE_HOST);
+    assert_true(fence_awaits(member));
+    greet_as(s2, s1, ROLE_HOST);
+    assert_false(fence_awaits(member));
+}
+
 static void a_starting_host_waits_for_all_members_or_later_for_a_quorum(void **state)
 {
     (void)state;
@@ -384,6 +395,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_SITES(a_starting_host_waits_for_all_members_or_later_for_a_quorum),
+        WITH_SITES(a_stopping_host_waits_until_a_member_has_asked_for_its_new_run),
         WITH_SITES(a_configuration_without_a_quorum_stays_closed_beside_the_others),
         WITH_SITES(a_decided_change_can_be_finished_without_a_quorum_of_the_old_members),
         WITH_SITES(a_number_that_was_passed_on_fences_a_copy),
