@@ -36,10 +36,12 @@ struct proof allow_lists_proof(const struct sim *sim, uint32_t host_index)
     return (struct proof){sim->hosts[host_index].id, ROLE_HOST, {{ROLE_HOST, (uint8_t)host_index}}};
 }
 
-/* In bursts, so that a removal is often done before the heartbeat has spread it. */
+/* In bursts to a bare majority of the hosts, so that a removal is often done before the heartbeat has spread it. */
 static void act_later(struct sim *sim)
 {
-    const uint64_t pause_ns = draw_scale(sim, 100 * US, random_below(&sim->random, 16) ? 5 * MS : SECOND);
+    const bool ends_burst = random_below(&sim->random, 16) == 0;
+    const uint64_t pause_ns = draw_scale(sim, 100 * US, ends_burst ? SECOND : 5 * MS);
+    sim->allow_lists.first_host += ends_burst;
     if (!sim->options.has_no_links && ++sim->allow_lists.act_count < ACT_COUNT_MAX)
         sim_push(sim, sim->now_ns + pause_ns, (struct event){.kind = EVENT_ADMIN});
 }
@@ -147,13 +149,15 @@ void allow_lists_come_back(struct sim *sim, uint32_t host_index)
 
 void allow_lists_act(struct sim *sim)
 {
-    const uint32_t host_index = (uint32_t)random_below(&sim->random, sim->host_count);
+    const bool comes_back = random_below(&sim->random, 4) == 0;
+    const uint64_t drawn = random_below(&sim->random, comes_back ? sim->host_count : quorum_majority(sim->host_count));
+    const uint32_t host_index = (uint32_t)((sim->allow_lists.first_host + drawn) % sim->host_count);
     if (sim->nemesis.is_over)
         return;
     act_later(sim);
     if (!sync_of(sim, host_index) || sim->hosts[host_index].paused_until_ns > sim->now_ns)
         return;
-    if (random_below(&sim->random, 4) == 0)
+    if (comes_back)
         allow_lists_come_back(sim, host_index);
     else
         allow_lists_remove(sim, host_index);

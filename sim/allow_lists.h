@@ -23,6 +23,7 @@ struct removal {
 struct sim_allow_lists {
     struct allow_list *file; /* of every host; NULL: hosts have no keys */
     unsigned act_count;
+    unsigned first_host; /* of the present burst of requests */
     unsigned done_count; /* of the removals; the next one is under way */
     struct removal removals[REMOVAL_COUNT_MAX];
 };

@@ -30,9 +30,9 @@ static void every_planted_bug_in_the_exchange_of_allow_lists_is_found(void **sta
 {
     (void)state;
     static const unsigned needed[PLANT_COUNT] = {
-        [PLANT_ALLOW_MINORITY] = 10,
-        [PLANT_ALLOW_UNCHECKED] = 5,
-        [PLANT_ALLOW_UNSTORED] = 2,
+        [PLANT_ALLOW_MINORITY] = 20,
+        [PLANT_ALLOW_UNCHECKED] = 4,
+        [PLANT_ALLOW_UNSTORED] = 3,
     };
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(needed[plant] > 0, plant_needs_restores(plant) && plant_needs_roles(plant));
