@@ -53,7 +53,7 @@
 #define FIGURE_OPEN_CALLERS "security.open_callers"
 #define FIGURE_TRANSFERS "transfers"
 
-/* How often a host greets its peers, which renews FIGURE_HEARD_MS. Older releases do so only after a STATUS. */
+/* How often a host renews FIGURE_HEARD_MS, at least. Release 0.0.1 does so only after a STATUS. */
 enum { GREETING_INTERVAL_MS = 2000 };
 
 #endif

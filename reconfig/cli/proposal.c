@@ -479,7 +479,7 @@ static void print_switch(FILE *to)
             "switches");
     fprintf(to, "  %-10s flush the disks twice, instead of once; values and their tags stay as they are\n", "writes");
     fprintf(to, "  %-10s of older releases get AREG_EUNAVAIL in this pool, and go on in all others\n", "clients");
-    fprintf(to, "  %-10s the switch cannot be undone, and the members cannot return to an older release\n", "warning");
+    fprintf(to, "  %-10s the switch cannot be undone, and the members cannot return to release 0.0.1\n", "warning");
 }
 
 static void print_plan(const struct shards *shards, const struct proposal *proposal, const struct plan *plan, FILE *to)

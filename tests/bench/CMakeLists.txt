@@ -17,7 +17,7 @@ set_target_properties(areg-bare areg-calls areg-links PROPERTIES RUNTIME_OUTPUT_
 add_executable(store_churn store_churn.c)
 target_link_libraries(store_churn PRIVATE areg_server_store PkgConfig::LMDB)
 
-# What areg-reconfig advise says, against simulations of every code (docs/operate/monitor.md).
+# What areg-reconfig advise says, against simulations of every code (docs/operate/change.md).
 add_executable(advise_truth advise_truth.c ${PROJECT_SOURCE_DIR}/tests/unit/reconfig/plan/advised.c)
 target_link_libraries(advise_truth PRIVATE areg_sim m)
 

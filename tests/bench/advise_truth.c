@@ -1,5 +1,5 @@
 /*
- * What areg-reconfig advise says of random workloads, against simulations (docs/operate/monitor.md).
+ * What areg-reconfig advise says of random workloads, against simulations (docs/operate/change.md).
  *
  *     advise_truth [FIRST_SEED [COUNT [OPERATIONS]]]     1, 50 and 2500
  *

@@ -192,7 +192,7 @@ const struct command command_history = {
     .summary = "list past configurations: who changed them, when and why",
     .text = "List the configurations of each shard. Hosts keep the first one and the latest 128. Older ones, and those "
             "that\n"
-            "hosts of an older release have not kept, are listed if the change was made from this machine.",
+            "hosts of release 0.0.1 have not kept, are listed if the change was made from this machine.",
     .examples = "  areg-reconfig history\n"
                 "  areg-reconfig history meta --json\n",
     .word_count_max = 1,

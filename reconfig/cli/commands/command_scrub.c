@@ -363,7 +363,7 @@ static enum exit_code run_either(struct call *call)
 
 #define EXIT_CODES_TEXT                                                                                                \
     "Exit code: 0 the hosts have all their fragments; 10, 11 or 12 as for status, if some still lack any; 3 a host\n"  \
-    "is not a member, 4 a host does not serve or makes no progress, 7 no admin's key, 8 a host has an older release."
+    "is not a member, 4 a host does not serve or makes no progress, 7 no admin's key, 8 a host runs release 0.0.1."
 
 const struct command command_scrub = {
     .name = "scrub",
