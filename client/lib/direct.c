@@ -8,7 +8,7 @@
 
 #define RETRY_NS UINT64_C(500000000)
 #define RETRY_SOON_NS UINT64_C(20000000)
-/* How often a host without a connection is looked at: no event says that nothing listens at its address. */
+/* The polling interval for a host without a connection: no event reports that nothing listens at its address. */
 #define LOOK_NS UINT64_C(100000000)
 
 /* The times of enum direct_wait. */
@@ -63,7 +63,7 @@ static void end_request(struct direct *direct, struct direct_request *asked, enu
     struct direct_host *host = &direct->hosts[asked->host];
     asked->error = error;
     host->pending_count--;
-    host->sent_count -= asked->is_sent;
+    host->sent_count -= asked->connection != 0;
     if (host->sent_count == 0)
         host->soon_ns = 0; /* the next batch is due */
 }
@@ -97,14 +97,14 @@ static void take_reply(struct direct *direct, unsigned line, struct direct_reque
 {
     struct direct_host *host = &direct->hosts[asked->host];
     const uint64_t now_ns = clock_now_ns();
-    if (host->line != line || !asked->is_sent || asked->error != AREG_EUNAVAIL ||
+    if (host->line != line || asked->connection == 0 || asked->error != AREG_EUNAVAIL ||
         (reply->kind != asked->request.kind && !is_unsupported(reply)))
         return;
     slice_unref(&asked->reply.payload);
     asked->has_reply = true;
     asked->reply = *reply;
     asked->reply.payload = slice_ref(reply->payload);
-    asked->round_trip_us = (uint32_t)u64_min((now_ns - host->sent_ns) / 1000, UINT32_MAX);
+    asked->round_trip_us = (uint32_t)u64_min((now_ns - asked->sent_ns) / 1000, UINT32_MAX);
     enum direct_verdict verdict = reply->status == REPLY_BUSY ? DIRECT_RETRY : DIRECT_ACCEPT;
     if (direct->on_reply && !is_unsupported(reply))
         verdict = direct->on_reply(direct, asked);
@@ -178,18 +178,20 @@ static void send_pending(struct direct *direct, unsigned index)
     struct direct_host *host = &direct->hosts[index];
     const unsigned count_max = host->wait == DIRECT_BULK ? BULK_COUNT_MAX : UINT_MAX;
     host->sent_count = 0;
+    host->sent_ns = clock_now_ns();
+    host->soon_ns = UINT64_MAX;
     for (unsigned i = 0; i < direct->request_count && host->sent_count < count_max; i++) {
         struct direct_request *asked = &direct->requests[i];
         if (!is_pending_at(asked, index))
             continue;
         asked->request.op = client_ping_op(direct->client->seat.number);
         asked->request.phase = direct->first_phase + i;
-        asked->is_sent = true;
+        if (asked->connection != host->connection)
+            asked->sent_ns = host->sent_ns;
+        asked->connection = host->connection;
         host->sent_count++;
         hub_ask(direct->client, host->line, &asked->request);
     }
-    host->sent_ns = clock_now_ns();
-    host->soon_ns = UINT64_MAX;
 }
 
 /* Send what is due. Returns when to look at the host again: 0 if the hub has something to send now. */

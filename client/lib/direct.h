@@ -20,7 +20,7 @@ enum direct_wait {
     DIRECT_OPTIONAL, /* 0.2 s: it is probably gone */
     DIRECT_QUICK,    /* 1 s in any case */
     DIRECT_AWAITED,  /* until the deadline, or 1 s if nothing listens at its address */
-    DIRECT_BULK,     /* it gets 32 requests at a time, and is given up for good after 4 s without a final reply */
+    DIRECT_BULK,     /* 4 s after its own last final reply, then it is dismissed. It gets 32 requests at a time */
 };
 
 struct direct_host {
@@ -49,8 +49,11 @@ struct direct_request {
     enum areg_error error;
     bool has_reply;
     struct reply reply; /* the last one. Its payload is kept, but its other slices last only during `on_reply` */
-    uint32_t round_trip_us;
-    bool is_sent; /* private */
+    uint32_t round_trip_us; /* since `sent_ns`: a reply that comes after a retry may belong to the first try */
+
+    /* Private. */
+    uint32_t connection; /* on which it was last sent; 0: not yet */
+    uint64_t sent_ns;    /* when it was first sent on that connection */
 };
 
 enum direct_verdict {
@@ -59,7 +62,7 @@ enum direct_verdict {
     DIRECT_RETRY_SOON, /* ask again after about the time of a commit */
 };
 
-/** The caller sets the first four fields, and zeroes the others. Callbacks run on any thread, with the hub's lock. */
+/** The caller sets the first four fields, and zeroes the others. Callbacks run on any thread, under the hub's lock. */
 struct direct {
     struct areg_client *client;
     /* A host has connected, perhaps again, and nothing was sent yet. It may add and cancel requests. NULL: none. */

@@ -10,7 +10,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -119,7 +118,7 @@ static void an_unsupported_request_ends_at_once_whatever_the_caller_would_retry(
     }
 }
 
-static void a_request_is_repeated_after_silence(void **state)
+static void a_request_is_repeated_after_silence_and_timed_from_its_first_sending(void **state)
 {
     struct setting *setting = *state;
     struct direct direct = {.client = setting->client};
@@ -133,6 +132,7 @@ static void a_request_is_repeated_after_silence(void **state)
     direct.hosts[1].wait = DIRECT_AWAITED;
     run_to_its_end(&direct);
     assert_int_equal(direct.requests[1].error, AREG_OK);
+    assert_true(direct.requests[1].round_trip_us >= 500000);
     direct_fini(&direct);
 }
 
@@ -156,13 +156,6 @@ static void a_host_is_awaited_only_if_something_listens_at_its_address(void **st
     close(fd);
 }
 
-static uint64_t thread_cpu_ns(void)
-{
-    struct timespec used;
-    assert_int_equal(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used), 0);
-    return (uint64_t)used.tv_sec * 1000 * MS + (uint64_t)used.tv_nsec;
-}
-
 static void a_run_sleeps_although_an_outcome_waits_for_its_callback(void **state)
 {
     struct setting *setting = *state;
@@ -174,9 +167,9 @@ static void a_run_sleeps_although_an_outcome_waits_for_its_callback(void **state
     local_hosts_set_faults(setting->hosts, 0, LOCAL_SILENT);
     struct direct direct = {.client = setting->client};
     ask_status(setting, &direct, DIRECT_USUAL);
-    const uint64_t cpu_ns = thread_cpu_ns();
+    const uint64_t cpu_ns = clock_thread_ns();
     assert_int_equal(direct_run(&direct, clock_now_ns() + 300 * MS), AREG_OK);
-    assert_true(thread_cpu_ns() - cpu_ns < 15 * MS);
+    assert_true(clock_thread_ns() - cpu_ns < 15 * MS);
     direct_fini(&direct);
     assert_int_equal(seen.count, 0);
     assert_int_equal(areg_run(setting->client, AREG_NO_WAIT), 1);
@@ -188,7 +181,7 @@ int main(void)
         IN_SETTING(requests_of_any_kind_get_their_own_replies_in_each_run),
         IN_SETTING(a_request_is_repeated_until_its_reply_is_accepted),
         IN_SETTING(an_unsupported_request_ends_at_once_whatever_the_caller_would_retry),
-        IN_SETTING(a_request_is_repeated_after_silence),
+        IN_SETTING(a_request_is_repeated_after_silence_and_timed_from_its_first_sending),
         IN_SETTING(a_host_is_awaited_only_if_something_listens_at_its_address),
         IN_SETTING(a_run_sleeps_although_an_outcome_waits_for_its_callback),
     };
