@@ -1,9 +1,8 @@
 #include "core/access.h"
 
 #include "core/config.h"
+#include "core/digest.h"
 
-#include <ctype.h>
-#include <stdio.h>
 #include <string.h>
 
 bool public_key_equal(const struct public_key *a, const struct public_key *b)
@@ -13,21 +12,12 @@ bool public_key_equal(const struct public_key *a, const struct public_key *b)
 
 const char *public_key_print(const struct public_key *key, char text[PUBLIC_KEY_TEXT_BYTES])
 {
-    for (unsigned i = 0; i < sizeof key->bytes; i++)
-        snprintf(text + 2 * i, 3, "%02x", key->bytes[i]);
-    return text;
+    return hex_print(key->bytes, sizeof key->bytes, text);
 }
 
 bool public_key_parse(const char *text, struct public_key *key)
 {
-    const size_t digit_count = PUBLIC_KEY_TEXT_BYTES - 1;
-    if (strspn(text, "0123456789abcdefABCDEF") != digit_count || text[digit_count])
-        return false;
-    for (unsigned i = 0; i < digit_count; i++) {
-        const int digit = isdigit((unsigned char)text[i]) ? text[i] - '0' : (text[i] | 0x20) - 'a' + 10;
-        key->bytes[i / 2] = (uint8_t)(i % 2 ? key->bytes[i / 2] | digit : digit << 4);
-    }
-    return true;
+    return hex_parse(text, key->bytes, sizeof key->bytes);
 }
 
 bool seed_parse(const char *text, size_t text_bytes, struct seed *seed)

@@ -174,6 +174,6 @@ const char *address_problem(const char *text)
     if (strchr(host, ':'))
         return parse_ipv6(host, ipv6) ? NULL : "the brackets must hold an IPv6 address, like [fd00::1]";
     if (host[0] == '.' || strstr(host, ".."))
-        return "the host has a dot too many";
+        return "the host begins with a dot, or has two dots in a row";
     return host[strspn(host, "0123456789.")] ? NULL : ipv4_problem(host);
 }

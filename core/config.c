@@ -3,7 +3,6 @@
 #include "core/check.h"
 #include "core/digest.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* Both formats have the same fields. Releases without claims reject the second, and so cannot write there. */
@@ -23,9 +22,7 @@ bool config_id_equal(struct config_id a, struct config_id b)
 
 const char *config_id_print(struct config_id id, char text[CONFIG_ID_TEXT_BYTES])
 {
-    for (size_t i = 0; i < sizeof id.bytes; i++)
-        snprintf(text + 2 * i, 3, "%02x", id.bytes[i]);
-    return text;
+    return hex_print(id.bytes, sizeof id.bytes, text);
 }
 
 /* Avoid <ctype.h>: all hosts must get the same result, whatever their locale. */

@@ -1,7 +1,7 @@
 #include "core/histogram.h"
-#include "core/minmax.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 
 /* Values below 64 have a bucket each; from there on, a bucket is 1/64 as wide as the power of two it belongs to. */
 static unsigned bucket_of(uint64_t value)

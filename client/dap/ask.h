@@ -284,7 +284,7 @@ enum areg_error ask_begin_list_keys(struct ask *ask, const struct ask_options *o
 /** Done with the first valid reply of any member. */
 enum areg_error ask_begin_settle(struct ask *ask, const struct ask_options *options, const struct settle *settle,
                                  uint64_t now_ns) MUST_USE;
-/** An ask with a table of its own; `question` is borrowed. For client/dap/config.c and settle_ask.c. */
+/** An ask with a table of its own; `question` is borrowed. For config.c and settle.c. */
 enum areg_error ask_begin_question(struct ask *ask, const struct ask_options *options, const struct dap_ask *table,
                                    enum ask_kind kind, struct config_question *question, uint64_t now_ns) MUST_USE;
 

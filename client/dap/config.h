@@ -1,7 +1,7 @@
 /*
  * The asking half of the messages about configurations: reading and writing `next`, consensus, joining, finalizing, and
  * supervising a transfer [ARES, reconfig]. Each is a question to the members of one configuration, asked with the
- * machinery of client/dap/ask.h; the answering half is config_answer.h.
+ * machinery of client/dap/ask.h; the answering half is server/dap/config.h.
  */
 #ifndef CLIENT_DAP_CONFIG_H
 #define CLIENT_DAP_CONFIG_H

@@ -48,7 +48,7 @@ struct direct_request {
      * protocol. AREG_EUNAVAIL: no final reply has come. AREG_ECANCELED: see direct_cancel(). */
     enum areg_error error;
     bool has_reply;
-    struct reply reply; /* the last one. Its payload is kept, but its other slices last only during `on_reply` */
+    struct reply reply;     /* the last one. Its payload is kept, but its other slices last only during `on_reply` */
     uint32_t round_trip_us; /* since `sent_ns`: a reply that comes after a retry may belong to the first try */
 
     /* Private. */

@@ -115,19 +115,15 @@ static enum areg_error open_keyring(struct keyring **keyring, const struct where
 {
     if (!path && where->host_key_count == 0)
         return AREG_OK;
-    if (!path) {
-        snprintf(why, WHY_BYTES,
-                 "the seeds have keys, but this client has none: set security.secret or "
-                 "AREG_SECURITY_SECRET to its key file, which areg-reconfig keygen makes");
-        return AREG_EACCES;
-    }
-    if (where->host_key_count == 0) {
-        snprintf(why, WHY_BYTES,
-                 "this client has a key (%.200s), but no seed has one, so no host can be trusted: "
-                 "write seeds as tcp://HOST:PORT/KEY, with the host's public key",
-                 path);
-        return AREG_EACCES;
-    }
+    if (!path)
+        return why_fail(why, AREG_EACCES,
+                        "the seeds have keys, but this client has none: set security.secret or "
+                        "AREG_SECURITY_SECRET to its key file, which areg-reconfig keygen makes");
+    if (where->host_key_count == 0)
+        return why_fail(why, AREG_EACCES,
+                        "this client has a key (%.200s), but no seed has one, so no host can be trusted: "
+                        "write seeds as tcp://HOST:PORT/KEY, with the host's public key",
+                        path);
     struct key_pair own;
     enum areg_error error = cipher_load(why);
     if (!error)
@@ -146,14 +142,10 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
     struct encryption *encryption = NULL;
     struct where *parsed = malloc(sizeof *parsed);
     enum areg_error error = parsed ? where_parse(where, parsed, why) : AREG_ENOMEM;
-    if (!error && options->inflight_max > INFLIGHT_MAX) {
-        snprintf(why, sizeof why, "inflight_max must be 1..%d", INFLIGHT_MAX);
-        error = AREG_EINVAL;
-    }
-    if (!error && !throttle_is("on") && !throttle_is("off")) {
-        snprintf(why, sizeof why, "the environment variable AREG_THROTTLE must be \"on\" or \"off\"");
-        error = AREG_EINVAL;
-    }
+    if (!error && options->inflight_max > INFLIGHT_MAX)
+        error = why_fail(why, AREG_EINVAL, "inflight_max must be 1..%d", INFLIGHT_MAX);
+    if (!error && !throttle_is("on") && !throttle_is("off"))
+        error = why_fail(why, AREG_EINVAL, "the environment variable AREG_THROTTLE must be \"on\" or \"off\"");
     if (!error)
         error =
             open_keyring(&keyring, parsed, choose_path(keys->secret, parsed->secret_path, "AREG_SECURITY_SECRET"), why);

@@ -49,9 +49,8 @@ static bool rewrite_file(struct syntax *syntax, const char *path)
     size_t bytes;
     char *text = file_read(path, CONF_BYTES_MAX, &bytes);
     if (!text) {
-        const int cause = errno;
-        snprintf(reading->why, CONF_WHY_BYTES, "%s: %s", path, strerror(cause));
-        reading->error = cause == ENOMEM ? AREG_ENOMEM : cause == EMFILE || cause == ENFILE ? AREG_EIO : AREG_ENOTFOUND;
+        reading->error = errno == ENOMEM ? AREG_ENOMEM : errno == EMFILE || errno == ENFILE ? AREG_EIO : AREG_ENOTFOUND;
+        snprintf(reading->why, CONF_WHY_BYTES, "%s: %s", path, strerror(errno));
     } else if (!syntax_rewrite(syntax, text, bytes) && syntax->problem) {
         reading->error = why_fail(reading->why, AREG_EINVAL, "%s:%u: %s", path, syntax->line, syntax->problem);
     }
@@ -64,9 +63,8 @@ static bool include_file(struct syntax *syntax, const char *path)
     struct reading *reading = syntax->arg;
     if (++reading->include_count <= INCLUDE_COUNT_MAX)
         return rewrite_file(syntax, path);
-    snprintf(reading->why, CONF_WHY_BYTES, "%s: more than %d files are included; does one include itself?", path,
-             INCLUDE_COUNT_MAX);
-    reading->error = AREG_EINVAL;
+    reading->error = why_fail(reading->why, AREG_EINVAL,
+                              "%s: more than %d files are included; does one include itself?", path, INCLUDE_COUNT_MAX);
     return false;
 }
 
@@ -126,10 +124,8 @@ static enum areg_error open_file(config_t *conf, const char *path, struct syntax
     syntax.arg = &reading;
     syntax.to = open_memstream(&text, &text_bytes);
     const bool is_whole = syntax.to && rewrite_file(&syntax, path) && !ferror(syntax.to);
-    if ((!syntax.to || fclose(syntax.to) != 0 || !is_whole || !text) && !reading.error) {
-        snprintf(why, CONF_WHY_BYTES, "%s: out of memory", path);
-        reading.error = AREG_ENOMEM;
-    }
+    if ((!syntax.to || fclose(syntax.to) != 0 || !is_whole || !text) && !reading.error)
+        reading.error = why_fail(why, AREG_ENOMEM, "%s: out of memory", path);
     if (!reading.error) {
         config_init(conf);
         reading.error = parse(conf, path, text, why);

@@ -5,8 +5,9 @@
  * replies. So a request that is still unanswered then is lost. In version 1 a ping is a HELLO, which only shows that
  * the host is alive; there, a timeout decides that a request is lost.
  */
-#include "core/minmax.h"
 #include "net/link/inside.h"
+
+#include "core/minmax.h"
 
 /* A reply is late after this time, which is also the interval between pings. */
 #define PING_NS UINT64_C(500000000)

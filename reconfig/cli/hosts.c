@@ -1,8 +1,8 @@
 #include "reconfig/cli/hosts.h"
 
+#include "core/digest.h"
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
-#include "reconfig/cli/print.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,7 @@
 #include "reconfig/cli/kept.h"
 
+#include "core/cli/file.h"
+#include "core/digest.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print.h"
 
@@ -176,23 +178,6 @@ enum areg_error kept_plan_write(const struct admin *admin, const char *id, const
     return error;
 }
 
-/* Read a whole file as a string. A file above KEPT_PLAN_BYTES_MAX cannot be a plan. AREG_EIO sets errno. */
-static enum areg_error read_file(const char *path, char text[KEPT_PLAN_BYTES_MAX + 1])
-{
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return errno == ENOENT ? AREG_ENOTFOUND : AREG_EIO;
-    const size_t bytes = fread(text, 1, KEPT_PLAN_BYTES_MAX + 1, file);
-    const bool has_failed = ferror(file);
-    fclose(file);
-    if (has_failed)
-        return AREG_EIO;
-    if (bytes > KEPT_PLAN_BYTES_MAX || memchr(text, 0, bytes))
-        return AREG_EINVAL;
-    text[bytes] = 0;
-    return AREG_OK;
-}
-
 enum areg_error kept_plan_read(const struct admin *admin, const char *id, struct kept_plan *plan,
                                char why[KEPT_WHY_BYTES])
 {
@@ -200,14 +185,14 @@ enum areg_error kept_plan_read(const struct admin *admin, const char *id, struct
     *plan = (struct kept_plan){0};
     if (!plan_path(admin, id, path, why))
         return AREG_EIO;
-    char *text = malloc(KEPT_PLAN_BYTES_MAX + 1);
-    enum areg_error error = text ? read_file(path, text) : AREG_ENOMEM;
-    if (!error)
-        error = kept_plan_parse(text, plan);
+    size_t bytes;
+    char *text = file_read(path, KEPT_PLAN_BYTES_MAX, &bytes);
+    if (!text)
+        return why_fail(why, errno == ENOENT ? AREG_ENOTFOUND : AREG_EIO, "%.400s: %s", path, strerror(errno));
+    const enum areg_error error = strlen(text) == bytes ? kept_plan_parse(text, plan) : AREG_EINVAL;
     if (error) {
-        snprintf(why, KEPT_WHY_BYTES, "%.400s: %s", path, error == AREG_EINVAL ? "not a plan" : strerror(errno));
         free(text);
-        return error;
+        return why_fail(why, error, "%.400s: %s", path, error == AREG_EINVAL ? "not a plan" : "out of memory");
     }
     plan->text = text;
     return AREG_OK;
@@ -262,8 +247,7 @@ static void append_config(const char *path, struct config config)
     uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
     char line[2 * CONFIG_ENCODED_BYTES_MAX + 2];
     const size_t bytes = config_encode(&config, encoded, sizeof encoded);
-    for (size_t i = 0; i < bytes; i++)
-        snprintf(line + 2 * i, 3, "%02x", encoded[i]);
+    hex_print(encoded, bytes, line);
     line[2 * bytes] = '\n';
     make_folders(path);
     const int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);

@@ -299,8 +299,8 @@ static enum areg_error gather(struct past *past, const struct admin *admin)
     enum areg_error error = hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin));
     if (!error)
         error = inquiry_open(&inquiry, admin, hosts, host_count);
-    for (const struct shard *shard = past->shards->at; !error && shard < past->shards->at + past->shards->count;
-         shard++)
+    const struct shards *shards = past->shards;
+    for (const struct shard *shard = shards->at; !error && shard < shards->at + shards->count; shard++)
         if (!is_whole(&past->at[shard->shard]))
             error = ask_members(&inquiry, shard, shard->has_pending ? &shard->pending : NULL);
     if (!error)

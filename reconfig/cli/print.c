@@ -42,21 +42,6 @@ void text_append(char *to, size_t room_bytes, const char *format, ...)
     va_end(arguments);
 }
 
-bool hex_parse(const char *text, uint8_t *to, size_t bytes)
-{
-    static const char digits[] = "0123456789abcdef";
-    if (strlen(text) != 2 * bytes)
-        return false;
-    for (size_t i = 0; i < bytes; i++) {
-        const char *high = strchr(digits, text[2 * i]);
-        const char *low = strchr(digits, text[2 * i + 1]);
-        if (!high || !low)
-            return false;
-        to[i] = (uint8_t)((high - digits) << 4 | (low - digits));
-    }
-    return true;
-}
-
 static bool is_printable(unsigned char byte, bool is_in_utf8)
 {
     return (byte >= 0x20 && byte < 0x7F) || (is_in_utf8 && byte >= 0x80);

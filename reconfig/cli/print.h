@@ -1,4 +1,4 @@
-/* Prints configurations as text and as JSON, and has small helpers for text. */
+/* Prints configurations as text and as JSON, and helps to build messages. */
 #ifndef RECONFIG_CLI_PRINT_H
 #define RECONFIG_CLI_PRINT_H
 
@@ -15,8 +15,6 @@ void print_members(FILE *to, const struct config *config, struct voters which, c
 void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last);
 /** Append to the string in `to`, as far as there is room. */
 void text_append(char *to, size_t room_bytes, const char *format, ...) __attribute__((format(printf, 3, 4)));
-/** Parse a string of exactly `2 * bytes` lowercase hexadecimal digits. */
-bool hex_parse(const char *text, uint8_t *to, size_t bytes) MUST_USE;
 /** Print free text from a descriptor, with '?' for control characters and invalid UTF-8. */
 void print_text(FILE *to, const char *text);
 /** Make the same replacements in place, in a message that repeats a user's words. Returns `text`. */

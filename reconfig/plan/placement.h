@@ -11,7 +11,7 @@
  *   - A remaining member keeps its position, because its fragment is valid only there [plan.h].
  *   - The members of a shard are in different racks; with too few racks, as few as possible share one.
  *   - As far as racks allow, each host is less than two slots away from its share by weight.
- *   - Each host has its share of the first positions, from which reads fetch [treas_ask.c].
+ *   - Each host has its share of the first positions, from which reads fetch [client/dap/treas.c].
  *   - A host shares its shards with pseudo-random partners, so that many hosts help to rebuild it.
  */
 #ifndef RECONFIG_PLAN_PLACEMENT_H

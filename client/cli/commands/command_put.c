@@ -32,7 +32,7 @@ static enum exit_code write_register(const struct call *call, struct areg_value 
     return code;
 }
 
-static enum exit_code run_either(struct call *call)
+static enum exit_code run_write(struct call *call)
 {
     const char *base_text = NULL;
     const struct flag flags[] = {{"base", 0, FLAG_TEXT, &base_text, "TAG",
@@ -73,7 +73,7 @@ const struct command command_put = {
     .is_write = true,
     .word_count_min = 1,
     .word_count_max = 2,
-    .run = run_either,
+    .run = run_write,
 };
 
 const struct command command_del = {
@@ -87,5 +87,5 @@ const struct command command_del = {
     .is_write = true,
     .word_count_min = 1,
     .word_count_max = 1,
-    .run = run_either,
+    .run = run_write,
 };
