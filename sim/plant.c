@@ -5,15 +5,7 @@
 
 #include "sim/sim.h"
 
-static const struct {
-    const char *name;
-    const char *sentence;
-    bool needs_reconfiguration; /* it shows only while configurations change */
-    const char *scenario;       /* the scenario that finds the bug if random seeds rarely do; otherwise NULL */
-    bool needs_decided;
-    bool needs_roles;
-    bool needs_restores;
-} plants[] = {
+static const struct plant_info plants[] = {
     [PLANT_NONE] = {"none", "nothing is planted"},
     [PLANT_QUORUM_SHORT] = {"quorum-short", "a quorum is one member short"},
     [PLANT_VOTES_PER_MESSAGE] = {"votes-per-message", "votes are counted per message, not per member"},
@@ -100,39 +92,9 @@ _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted b
 
 enum plant plant_active;
 
-const char *plant_name(enum plant plant)
+const struct plant_info *plant_info(enum plant plant)
 {
-    return plants[plant].name;
-}
-
-const char *plant_sentence(enum plant plant)
-{
-    return plants[plant].sentence;
-}
-
-bool plant_needs_reconfiguration(enum plant plant)
-{
-    return plants[plant].needs_reconfiguration;
-}
-
-bool plant_needs_decided(enum plant plant)
-{
-    return plants[plant].needs_decided;
-}
-
-bool plant_needs_roles(enum plant plant)
-{
-    return plants[plant].needs_roles;
-}
-
-bool plant_needs_restores(enum plant plant)
-{
-    return plants[plant].needs_restores;
-}
-
-const char *plant_scenario(enum plant plant)
-{
-    return plants[plant].scenario;
+    return &plants[plant];
 }
 
 void plant_set(enum plant plant)

@@ -207,20 +207,17 @@ void sim_run(const struct sim_options *options, struct sim_report *report);
 
 /* ---------------------------------------------------------------- planted bugs */
 
-/** "quorum-short"; "none" for PLANT_NONE. */
-const char *plant_name(enum plant plant);
-/** A one-line description of the bug. */
-const char *plant_sentence(enum plant plant);
-/** Whether the bug shows only during a change of configuration. */
-bool plant_needs_reconfiguration(enum plant plant);
-/** Whether the bug shows only in a decided pool. */
-bool plant_needs_decided(enum plant plant);
-/** Whether the bug shows only in a run with roles. */
-bool plant_needs_roles(enum plant plant);
-/** Whether the bug shows only in a run with FAULT_RESTORE. */
-bool plant_needs_restores(enum plant plant);
-/** For a bug that random seeds rarely find, the scenario that finds it; otherwise NULL. */
-const char *plant_scenario(enum plant plant);
+struct plant_info {
+    const char *name;           /* "quorum-short"; "none" for PLANT_NONE */
+    const char *sentence;       /* a one-line description */
+    bool needs_reconfiguration; /* it shows only while configurations change */
+    const char *scenario;       /* the scenario that finds the bug if random seeds rarely do; otherwise NULL */
+    bool needs_decided;         /* it shows only in a decided pool */
+    bool needs_roles;           /* it shows only in a run with roles */
+    bool needs_restores;        /* it shows only in a run with FAULT_RESTORE */
+};
+
+const struct plant_info *plant_info(enum plant plant);
 /** Enable one bug, or PLANT_NONE, for all simulations in this process. */
 void plant_set(enum plant plant);
 

@@ -179,8 +179,6 @@ struct study_report {
 
 /** For example "confirm". */
 const char *ablation_name(enum ablation ablation);
-/** Describes the behaviour without the optimisation. */
-const char *ablation_sentence(enum ablation ablation);
 /** Parse a name, "all", "none" or "" into bits of enum ablation. Returns AREG_EINVAL for an unknown name. */
 enum areg_error ablation_parse(const char *text, unsigned *switched_off) MUST_USE;
 /** Switch optimisations off for all simulations in this process. study_run() calls this itself. */

@@ -83,7 +83,7 @@ static bool parse_plant(const char *text, enum plant *plant)
 {
     const char *names[PLANT_COUNT + 1] = {0};
     for (unsigned i = PLANT_NONE + 1; i < PLANT_COUNT; i++)
-        names[i - 1] = plant_name((enum plant)i);
+        names[i - 1] = plant_info((enum plant)i)->name;
     const int index = text ? program_choose(text, names, "--plant: unknown bug", "; --plants lists the bugs") : -1;
     *plant = (enum plant)(index + 1);
     return !text || index >= 0;
@@ -285,7 +285,7 @@ static int run_many(const struct sim_flags *flags, const struct sim_options *opt
 
 static enum sim_pool pool_for(enum plant plant)
 {
-    return plant_needs_decided(plant) ? SIM_POOL_NOT_PLAIN : SIM_POOL_PLAIN;
+    return plant_info(plant)->needs_decided ? SIM_POOL_NOT_PLAIN : SIM_POOL_PLAIN;
 }
 
 /* Seeds are tried in order until one finds the bug. */
@@ -296,9 +296,10 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     struct campaign_options campaign = campaign_of(flags, options);
     campaign.seed_count = flags->seed_count ? flags->seed_count : PLANT_SEED_COUNT;
     campaign.sim.pool = pool_for(plant);
-    campaign.sim.roles = plant_needs_roles(plant) || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
+    campaign.sim.roles = plant_info(plant)->needs_roles || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
-    campaign.sim.restores = plant_needs_restores(plant) || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
+    campaign.sim.restores =
+        plant_info(plant)->needs_restores || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
     campaign.jobs = 1;
     campaign.broken_max = 1;
     campaign.shows_progress = false;
@@ -325,11 +326,11 @@ static const struct column plant_columns[] = {{"planted bug", -24, offsetof(stru
 static void print_plant(enum plant plant, const char *by, bool has_seeds, uint64_t seed_count)
 {
     struct plant_row row = {.seeds = "-"};
-    snprintf(row.name, sizeof row.name, "%s", plant_name(plant));
+    snprintf(row.name, sizeof row.name, "%s", plant_info(plant)->name);
     if (has_seeds)
         snprintf(row.seeds, sizeof row.seeds, "%" PRIu64, seed_count);
     snprintf(row.by, sizeof row.by, "%s", by);
-    snprintf(row.sentence, sizeof row.sentence, "%s", plant_sentence(plant));
+    snprintf(row.sentence, sizeof row.sentence, "%s", plant_info(plant)->sentence);
     table_print(plant_columns, &row, stdout);
 }
 
@@ -342,7 +343,7 @@ static int run_plants(const struct sim_flags *flags, const struct sim_options *o
     else
         table_print(plant_columns, NULL, stdout);
     for (unsigned i = PLANT_NONE + 1; i < PLANT_COUNT; i++) {
-        const char *scenario = plant_scenario((enum plant)i);
+        const char *scenario = plant_info((enum plant)i)->scenario;
         result = (struct campaign_result){0};
         const int exit_code = scenario ? EXIT_CODE_OK : seek_plant(flags, options, (enum plant)i, &result);
         if (exit_code)
@@ -352,7 +353,7 @@ static int run_plants(const struct sim_flags *flags, const struct sim_options *o
         missed_count += !is_found;
         if (flags->common.json)
             printf("%s{\"name\":\"%s\",\"seeds\":%" PRIu64 ",\"found\":%s,\"by\":\"%s\"}", i > 1 ? "," : "",
-                   plant_name((enum plant)i), result.seed_count, is_found ? "true" : "false", by);
+                   plant_info((enum plant)i)->name, result.seed_count, is_found ? "true" : "false", by);
         else
             print_plant((enum plant)i, by, !scenario, result.seed_count);
         fflush(stdout);
@@ -423,9 +424,9 @@ static int settle_and_run(struct sim_flags *flags)
         return EXIT_CODE_USAGE;
     if (plant != PLANT_NONE && !flags->is_decided)
         options.pool = pool_for(plant);
-    if (plant_needs_roles(plant))
+    if (plant_info(plant)->needs_roles)
         options.roles = SIM_ROLES_ON;
-    if (plant_needs_restores(plant))
+    if (plant_info(plant)->needs_restores)
         options.restores = SIM_RESTORES_ON;
     const bool is_many = flags->seed_count || flags->run_ns || flags->state;
     if ((is_many || flags->lists_plants) && (flags->logs || flags->diff || flags->history))

@@ -15,19 +15,12 @@
 #include <unistd.h>
 
 static const char *const LEVEL_NAMES[] = {"error", "warn", "info", "debug"};
-static const char *const FORMAT_NAMES[] = {"text", "json"};
 
 _Static_assert(sizeof LEVEL_NAMES / sizeof LEVEL_NAMES[0] == LOG_LEVEL_COUNT, "every level has a name");
-_Static_assert(sizeof FORMAT_NAMES / sizeof FORMAT_NAMES[0] == LOG_FORMAT_COUNT, "every format has a name");
 
 const char *log_level_name(enum log_level level)
 {
     return (unsigned)level < LOG_LEVEL_COUNT ? LEVEL_NAMES[level] : NULL;
-}
-
-const char *log_format_name(enum log_format format)
-{
-    return (unsigned)format < LOG_FORMAT_COUNT ? FORMAT_NAMES[format] : NULL;
 }
 
 const char *log_quote(const char *text, char *to, size_t room_bytes)

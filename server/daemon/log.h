@@ -17,11 +17,10 @@
 #include <stdint.h>
 
 enum log_level { LOG_ERROR = 0, LOG_WARN, LOG_INFO, LOG_DEBUG, LOG_LEVEL_COUNT };
-enum log_format { LOG_TEXT = 0, LOG_JSON, LOG_FORMAT_COUNT };
+enum log_format { LOG_TEXT = 0, LOG_JSON };
 
-/** "error", "warn", "info", "debug"; "text", "json". NULL if out of range, so that callers can iterate. */
+/** "error", "warn", "info", "debug". NULL if out of range, so that callers can iterate. */
 const char *log_level_name(enum log_level level);
-const char *log_format_name(enum log_format format);
 
 struct log {
     enum log_level level; /* less urgent lines are left out */

@@ -90,7 +90,7 @@ static bool parse_caught_with(struct script_reader *reader)
 {
     const char *names[PLANT_COUNT];
     for (unsigned i = 1; i < PLANT_COUNT; i++)
-        names[i - 1] = plant_name((enum plant)i);
+        names[i - 1] = plant_info((enum plant)i)->name;
     names[PLANT_COUNT - 1] = NULL;
     while (words_peek(reader)) {
         unsigned which;

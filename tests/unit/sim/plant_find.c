@@ -59,7 +59,7 @@ unsigned plant_find_all(const struct sim_options *options, const unsigned seeds_
             continue;
         const bool is_found = find(plant, options, seeds_needed[plant], &seed, how);
         missed_count += !is_found;
-        printf("  %-24s %6llu  %s\n", plant_name(plant), (unsigned long long)(seed - options->seed + 1),
+        printf("  %-24s %6llu  %s\n", plant_info(plant)->name, (unsigned long long)(seed - options->seed + 1),
                is_found ? how : "not found");
     }
     return missed_count;

@@ -37,8 +37,9 @@ static void every_planted_bug_is_found(void **state)
 {
     (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
-        assert_int_equal(seeds_needed[plant] > 0, !plant_needs_reconfiguration(plant) && !plant_needs_decided(plant) &&
-                                                      !plant_needs_roles(plant) && !plant_needs_restores(plant));
+        assert_int_equal(seeds_needed[plant] > 0,
+                         !plant_info(plant)->needs_reconfiguration && !plant_info(plant)->needs_decided &&
+                             !plant_info(plant)->needs_roles && !plant_info(plant)->needs_restores);
     const struct sim_options options = {.seed = search_seed()};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
@@ -61,10 +62,10 @@ static void planted_bugs_have_names(void **state)
 {
     (void)state;
     for (enum plant plant = PLANT_NONE; plant < PLANT_COUNT; plant++) {
-        assert_non_null(plant_name(plant));
-        assert_non_null(plant_sentence(plant));
+        assert_non_null(plant_info(plant)->name);
+        assert_non_null(plant_info(plant)->sentence);
         for (enum plant other = PLANT_NONE; other < plant; other++)
-            assert_string_not_equal(plant_name(plant), plant_name(other));
+            assert_string_not_equal(plant_info(plant)->name, plant_info(other)->name);
     }
 }
 

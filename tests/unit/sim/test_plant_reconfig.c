@@ -21,7 +21,8 @@ static void every_planted_bug_is_found(void **state)
 {
     (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
-        assert_int_equal(seeds_needed[plant] > 0, plant_needs_reconfiguration(plant) && !plant_scenario(plant));
+        assert_int_equal(seeds_needed[plant] > 0,
+                         plant_info(plant)->needs_reconfiguration && !plant_info(plant)->scenario);
     const struct sim_options options = {.seed = search_seed(), .reconfigurer_count = 3, .op_count = 400};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }

@@ -20,8 +20,8 @@ static void every_planted_bug_is_found(void **state)
 {
     (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
-        assert_int_equal(seeds_needed[plant] > 0,
-                         plant_needs_restores(plant) && !plant_needs_roles(plant) && !plant_scenario(plant));
+        assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_restores &&
+                                                      !plant_info(plant)->needs_roles && !plant_info(plant)->scenario);
     const struct sim_options options = {.seed = search_seed(), .restores = SIM_RESTORES_ON, .op_count = 400};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
@@ -35,7 +35,7 @@ static void every_planted_bug_in_the_exchange_of_allow_lists_is_found(void **sta
         [PLANT_ALLOW_UNSTORED] = 3,
     };
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
-        assert_int_equal(needed[plant] > 0, plant_needs_restores(plant) && plant_needs_roles(plant));
+        assert_int_equal(needed[plant] > 0, plant_info(plant)->needs_restores && plant_info(plant)->needs_roles);
     const struct sim_options options = {
         .seed = search_seed(), .restores = SIM_RESTORES_ON, .roles = SIM_ROLES_ON, .op_count = 400};
     assert_int_equal(plant_find_all(&options, needed), 0);

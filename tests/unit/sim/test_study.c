@@ -560,7 +560,6 @@ static void ablations_have_names(void **state)
     for (unsigned i = 0; i < ABLATION_COUNT; i++) {
         assert_int_equal(ablation_parse(ablation_name((enum ablation)i), &switched_off), AREG_OK);
         assert_int_equal(switched_off, 1u << i);
-        assert_true(strlen(ablation_sentence((enum ablation)i)) > 0);
     }
     assert_int_equal(ablation_parse("none", &switched_off), AREG_OK);
     assert_int_equal(switched_off, 0);

@@ -98,7 +98,7 @@ static void every_scenario_fails_with_the_bugs_that_it_is_about(void **state)
         const uint64_t caught_by = run_healthy(path_of(files, i, path));
         for (unsigned plant = 1; plant < PLANT_COUNT; plant++)
             if ((caught_by >> plant & 1) && !is_caught(path, (enum plant)plant))
-                fail_msg("%s passes with the planted bug %s", path, plant_name((enum plant)plant));
+                fail_msg("%s passes with the planted bug %s", path, plant_info((enum plant)plant)->name);
     }
 }
 
@@ -111,7 +111,7 @@ static void every_planted_bug_has_a_scenario(void **state)
         caught_by |= run_healthy(path_of(files, i, path));
     for (unsigned plant = 1; plant < PLANT_COUNT; plant++)
         if (!(caught_by >> plant & 1))
-            fail_msg("no scenario is about the planted bug %s", plant_name((enum plant)plant));
+            fail_msg("no scenario is about the planted bug %s", plant_info((enum plant)plant)->name);
 }
 
 static char *read_text(const char *path)
