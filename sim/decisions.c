@@ -218,11 +218,7 @@ static void check_effect(struct sim *sim, const struct sim_op *op)
 /* Returns the version's place. */
 static uint32_t chain_insert(struct version_chain *chain, struct tag version)
 {
-    if (chain->count == chain->room) {
-        chain->room = chain->room ? 2 * chain->room : 64;
-        chain->versions = realloc(chain->versions, chain->room * sizeof *chain->versions);
-        CHECK(chain->versions != NULL);
-    }
+    CHECK(array_grow((void **)&chain->versions, chain->count, &chain->room, sizeof *chain->versions));
     uint32_t place = chain->count++;
     for (; place > 0 && tag_compare(chain->versions[place - 1], version) > 0; place--)
         chain->versions[place] = chain->versions[place - 1];

@@ -41,7 +41,7 @@ struct write_facts {
 struct version_chain {
     struct tag *versions;
     uint32_t count;
-    uint32_t room;
+    size_t room;
 };
 
 /** A member's state before it handles a put or a claim. */

@@ -33,7 +33,9 @@
 #define SIM_INSIDE_H
 
 #include "client/engine/client.h"
+#include "core/array.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/random.h"
 #include "core/timer_heap.h"
 #include "net/link/link.h"
@@ -381,7 +383,7 @@ struct sim_config {
     bool is_finalized;    /* at least one host has recorded it as finalized */
     struct votes *votes;
     uint32_t votes_count;
-    uint32_t votes_room;
+    size_t votes_room;
     struct tag chosen_versions[]; /* by key; see decisions_chosen() */
 };
 
@@ -520,7 +522,7 @@ struct change_request {
 struct changes {
     struct sim_change **items;
     uint32_t count;
-    uint32_t room;
+    size_t room;
     uint32_t open_count;
     uint32_t floor;
 };
@@ -625,6 +627,13 @@ struct history_op workload_history_op(const struct sim_op *op, bool *is_wanted);
 
 /* ---------------------------------------------------------------- invariants */
 
+/** The checksum of a value's fragment at one position, as first seen. Codes with the same k share it. */
+struct piece {
+    uint8_t k;
+    uint8_t position; /* 0 for whole copies */
+    uint32_t checksum;
+};
+
 /** The value that belongs to a tag, as first seen anywhere. */
 struct named {
     struct tag tag; /* zero: empty slot */
@@ -634,25 +643,13 @@ struct named {
     uint32_t flags;
     bool is_completed;
     struct tag_facts facts;
+    struct piece *pieces;
+    size_t piece_count;
+    size_t piece_room;
 };
 
 struct names {
     struct named *table;
-    size_t count;
-    size_t room; /* a power of two */
-};
-
-/** The checksum of a value's fragment at one position, as first seen. Codes with the same k share it. */
-struct piece {
-    struct tag tag; /* zero: empty slot */
-    uint32_t key_index;
-    uint8_t k;
-    uint8_t position; /* 0 for whole copies */
-    uint32_t checksum;
-};
-
-struct pieces {
-    struct piece *table;
     size_t count;
     size_t room; /* a power of two */
 };
@@ -683,7 +680,6 @@ void watch_end(struct sim *sim, const struct sim_op *op);
 /** Returns NULL if the tag has not been seen yet. */
 struct named *names_find(const struct names *names, uint32_t key_index, struct tag tag);
 void names_fini(struct names *names);
-void pieces_fini(struct pieces *pieces);
 
 /* ---------------------------------------------------------------- faults */
 
@@ -735,10 +731,9 @@ struct sim {
     struct sim_key keys[SIM_KEY_MAX];
     struct sim_op *ops;
     uint32_t op_count;
-    uint32_t op_room;
+    size_t op_room;
     uint32_t open_op_count;
     struct names names;
-    struct pieces pieces;
     struct sim_logs *logs;                       /* NULL: this run has none */
     struct packet_writer *writers[SIM_HOST_MAX]; /* scratch, one for each host */
     struct packet_writer *reply_writer;

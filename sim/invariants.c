@@ -51,6 +51,8 @@ static void grow(struct names *names)
 
 void names_fini(struct names *names)
 {
+    for (size_t i = 0; i < names->room; i++)
+        free(names->table[i].pieces);
     free(names->table);
 }
 
@@ -86,64 +88,30 @@ struct named *watch_name(struct sim *sim, uint32_t key_index, const struct entry
 
 /* ---------------------------------------------------------------- I6: a value has one fragment at each position */
 
-static struct piece *piece_place(const struct pieces *pieces, const struct piece *piece)
-{
-    uint64_t mixed = (piece->tag.z * UINT64_C(0x9E3779B97F4A7C15)) ^ (piece->tag.w * UINT64_C(0xC2B2AE3D27D4EB4F)) ^
-                     ((uint64_t)piece->key_index << 16 | (uint64_t)piece->k << 8 | piece->position);
-    mixed ^= mixed >> 29;
-    size_t place = (size_t)(mixed * UINT64_C(0xBF58476D1CE4E5B9) >> 20) & (pieces->room - 1);
-    for (;; place = (place + 1) & (pieces->room - 1)) {
-        struct piece *found = &pieces->table[place];
-        if (tag_is_zero(found->tag) || (tag_equal(found->tag, piece->tag) && found->key_index == piece->key_index &&
-                                        found->k == piece->k && found->position == piece->position))
-            return found;
-    }
-}
-
-static void grow_pieces(struct pieces *pieces)
-{
-    struct pieces grown = {.room = pieces->room ? 2 * pieces->room : 4096, .count = pieces->count};
-    grown.table = calloc(grown.room, sizeof *grown.table);
-    CHECK(grown.table != NULL);
-    for (size_t i = 0; i < pieces->room; i++)
-        if (!tag_is_zero(pieces->table[i].tag))
-            *piece_place(&grown, &pieces->table[i]) = pieces->table[i];
-    free(pieces->table);
-    *pieces = grown;
-}
-
-void pieces_fini(struct pieces *pieces)
-{
-    free(pieces->table);
-}
-
 /* Compares the checksums stored with the entries, so later bit rot does not matter. */
-static void watch_piece(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
+static void watch_piece(struct sim *sim, uint32_t host_index, uint32_t number, struct named *named,
                         const struct stored_entry *stored)
 {
     const struct sim_config *config = sim->sequence.configs[number];
     const int position = sequence_member(config, host_index);
-    struct pieces *pieces = &sim->pieces;
     /* A directory stores the value's location instead of a fragment. */
     if (stored->fragment_bytes == 0 || position < 0 ||
         !voters_has(code_holders(config->config.code), (unsigned)position))
         return;
     const uint8_t k = config->config.code.k;
-    const struct piece piece = {.tag = stored->entry.tag,
-                                .key_index = key_index,
-                                .k = k,
-                                .position = k == 1 ? 0 : (uint8_t)position,
-                                .checksum = stored->entry.fragment_checksum};
-    if (2 * pieces->count >= pieces->room)
-        grow_pieces(pieces);
-    struct piece *known = piece_place(pieces, &piece);
-    if (tag_is_zero(known->tag)) {
-        *known = piece;
-        pieces->count++;
-    } else if (known->checksum != piece.checksum) {
-        broken(sim, "I6", "%s: on host %s, fragment %d of " TAG_FORMAT " differs from an earlier copy",
-               sim->keys[key_index].text, sim->hosts[host_index].id.text, position, TAG_ARGUMENTS(piece.tag));
+    const struct piece piece = {k, k == 1 ? 0 : (uint8_t)position, stored->entry.fragment_checksum};
+    for (size_t i = 0; i < named->piece_count; i++) {
+        const struct piece *known = &named->pieces[i];
+        if (known->k != piece.k || known->position != piece.position)
+            continue;
+        if (known->checksum != piece.checksum)
+            broken(sim, "I6", "%s: on host %s, fragment %d of " TAG_FORMAT " differs from an earlier copy",
+                   sim->keys[named->key_index].text, sim->hosts[host_index].id.text, position,
+                   TAG_ARGUMENTS(named->tag));
+        return;
     }
+    CHECK(array_grow((void **)&named->pieces, named->piece_count, &named->piece_room, sizeof piece));
+    named->pieces[named->piece_count++] = piece;
 }
 
 /* ---------------------------------------------------------------- I3: the clients' cluster identity */
@@ -274,8 +242,7 @@ void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint3
             accuse(sim, "I7", "is listed, but is not above `trimmed`", place, entry->tag);
         if (i > 0 && tag_compare(found->entries[i - 1].entry.tag, entry->tag) >= 0)
             accuse(sim, "I7", "is listed out of order", place, entry->tag);
-        watch_name(sim, key_index, entry);
-        watch_piece(sim, host_index, number, key_index, &found->entries[i]);
+        watch_piece(sim, host_index, number, watch_name(sim, key_index, entry), &found->entries[i]);
     }
 }
 

@@ -126,11 +126,7 @@ static bool leave_together(const struct transit *a, const struct transit *b)
 
 void network_hold(struct sim *sim, struct transit *transit)
 {
-    if (sim->held_count == sim->held_room) {
-        sim->held_room = sim->held_room ? 2 * sim->held_room : 64;
-        sim->held = realloc(sim->held, sim->held_room * sizeof *sim->held);
-        CHECK(sim->held != NULL);
-    }
+    CHECK(array_grow((void **)&sim->held, sim->held_count, &sim->held_room, sizeof *sim->held));
     /* Packets sent together are held in host order, regardless of the client's shuffling. */
     size_t place = sim->held_count++;
     for (; place > 0 && leave_together(sim->held[place - 1], transit); place--) {

@@ -172,11 +172,7 @@ static void spell_out(const struct sim *sim, const struct wish *wish, uint32_t c
 static struct sim_change *add_change(struct sim *sim, uint32_t client_index, enum reconfigure_goal goal)
 {
     struct changes *changes = &sim->changes;
-    if (changes->count == changes->room) {
-        changes->room = changes->room ? 2 * changes->room : 32;
-        changes->items = realloc(changes->items, changes->room * sizeof(struct sim_change *));
-        CHECK(changes->items != NULL);
-    }
+    CHECK(array_grow((void **)&changes->items, changes->count, &changes->room, sizeof(struct sim_change *)));
     struct sim_change *change = calloc(1, sizeof *change);
     CHECK(change != NULL);
     *change = (struct sim_change){.client_index = client_index,

@@ -198,11 +198,7 @@ static struct votes *votes_under(struct sim_config *config, struct ballot ballot
     for (uint32_t i = 0; i < config->votes_count; i++)
         if (ballot_order(config->votes[i].ballot, ballot) == 0)
             return &config->votes[i];
-    if (config->votes_count == config->votes_room) {
-        config->votes_room = config->votes_room ? 2 * config->votes_room : 8;
-        config->votes = realloc(config->votes, config->votes_room * sizeof *config->votes);
-        CHECK(config->votes != NULL);
-    }
+    CHECK(array_grow((void **)&config->votes, config->votes_count, &config->votes_room, sizeof *config->votes));
     config->votes[config->votes_count] = (struct votes){.ballot = ballot, .successor = successor};
     return &config->votes[config->votes_count++];
 }

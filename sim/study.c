@@ -276,11 +276,7 @@ static uint64_t interval_ns(struct study *study)
 
 static void add_due(struct study_client *client, uint64_t due_ns)
 {
-    if (client->due_end == client->due_room) {
-        client->due_room = client->due_room ? 2 * client->due_room : 64;
-        client->dues_ns = realloc(client->dues_ns, client->due_room * sizeof *client->dues_ns);
-        CHECK(client->dues_ns != NULL);
-    }
+    CHECK(array_grow((void **)&client->dues_ns, client->due_end, &client->due_room, sizeof *client->dues_ns));
     client->dues_ns[client->due_end++] = due_ns;
 }
 

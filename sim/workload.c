@@ -40,17 +40,6 @@ static struct slice make_value(struct sim *sim, struct sim_key *key, size_t valu
 
 /* ---------------------------------------------------------------- beginning */
 
-static struct sim_op *add_op(struct sim *sim, uint32_t *op_index)
-{
-    if (sim->op_count == sim->op_room) {
-        sim->op_room = sim->op_room ? 2 * sim->op_room : 1024;
-        sim->ops = realloc(sim->ops, sim->op_room * sizeof *sim->ops);
-        CHECK(sim->ops != NULL);
-    }
-    *op_index = sim->op_count++;
-    return &sim->ops[*op_index];
-}
-
 static bool is_write(enum client_op_kind kind)
 {
     return kind == CLIENT_PUT || kind == CLIENT_DEL;
@@ -73,8 +62,9 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
     struct sim_client *client = &sim->clients[client_index];
     struct sim_key *key = &sim->keys[request->key_index];
     const uint64_t now_ns = process_now(sim, client_index);
-    uint32_t op_index;
-    struct sim_op *op = add_op(sim, &op_index);
+    CHECK(array_grow((void **)&sim->ops, sim->op_count, &sim->op_room, sizeof *sim->ops));
+    const uint32_t op_index = sim->op_count++;
+    struct sim_op *op = &sim->ops[op_index];
     struct slice value = {0};
     if (request->kind == CLIENT_PUT)
         value = request->value.bytes ? slice_copy(request->value) : make_value(sim, key, request->value_bytes);

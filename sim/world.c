@@ -387,7 +387,6 @@ void sim_destroy(struct sim *sim)
     for (uint32_t i = 0; i < sim->options.key_count; i++)
         free(sim->keys[i].chain.versions);
     names_fini(&sim->names);
-    pieces_fini(&sim->pieces);
     sequence_fini(&sim->sequence);
     free(sim->links);
     free(sim->ops);

@@ -1,6 +1,7 @@
 /*
  * areg-lab check: check recorded histories.
  */
+#include "core/array.h"
 #include "core/text/json.h"
 #include "lab/load/history_file.h"
 #include "lab/program.h"
@@ -49,13 +50,8 @@ static int refuse(const struct check *check, const char *path, uint32_t line_num
 static enum areg_error add_op(struct check *check, const struct history_file *file, const char *path)
 {
     const size_t index = atomicity_counts(check->atomicity)->ops;
-    if (index == check->place_room) {
-        check->place_room = 2 * index + 1024;
-        struct line_place *places = realloc(check->places, check->place_room * sizeof *places);
-        if (!places)
-            return AREG_ENOMEM;
-        check->places = places;
-    }
+    if (!array_grow((void **)&check->places, index, &check->place_room, sizeof *check->places))
+        return AREG_ENOMEM;
     check->places[index] = (struct line_place){path, file->line_number};
     return atomicity_add(check->atomicity, &file->op, slice_borrow(file->key, file->key_bytes));
 }

@@ -1,5 +1,6 @@
 #include "sim/history/atomicity.h"
 
+#include "core/array.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "sim/history/value_order.h"
@@ -54,20 +55,6 @@ const struct atomicity_counts *atomicity_counts(const struct atomicity *atomicit
 
 /* ---------------------------------------------------------------- adding operations */
 
-/* Make room for one more element. Returns false if out of memory. */
-static bool grow(void **elements, size_t count, size_t *room, size_t element_bytes)
-{
-    if (count < *room)
-        return true;
-    const size_t new_room = *room ? *room * 2 : 1024;
-    void *moved = realloc(*elements, new_room * element_bytes);
-    if (!moved)
-        return false;
-    *elements = moved;
-    *room = new_room;
-    return true;
-}
-
 /* The table slot that holds the key, or the empty slot where it belongs. */
 static size_t find_slot(const struct atomicity *atomicity, struct slice key)
 {
@@ -100,7 +87,7 @@ static bool find_or_add_key(struct atomicity *atomicity, struct slice key, uint3
         return false;
     const size_t slot = find_slot(atomicity, key);
     if (atomicity->table[slot] == 0) {
-        if (!grow((void **)&atomicity->keys, atomicity->key_count, &atomicity->key_room, sizeof *atomicity->keys))
+        if (!array_grow((void **)&atomicity->keys, atomicity->key_count, &atomicity->key_room, sizeof *atomicity->keys))
             return false;
         const struct slice copy = slice_copy(key);
         if (!copy.owner)
@@ -118,9 +105,9 @@ enum areg_error atomicity_add(struct atomicity *atomicity, const struct history_
     if (atomicity->op_count == UINT32_MAX - 1)
         return AREG_EBUSY;
     uint32_t key_index;
-    if (!grow((void **)&atomicity->ops, atomicity->op_count, &atomicity->op_room, sizeof *atomicity->ops) ||
-        !grow((void **)&atomicity->key_indices, atomicity->op_count, &atomicity->key_index_room,
-              sizeof *atomicity->key_indices) ||
+    if (!array_grow((void **)&atomicity->ops, atomicity->op_count, &atomicity->op_room, sizeof *atomicity->ops) ||
+        !array_grow((void **)&atomicity->key_indices, atomicity->op_count, &atomicity->key_index_room,
+                    sizeof *atomicity->key_indices) ||
         !find_or_add_key(atomicity, key, &key_index))
         return AREG_ENOMEM;
     atomicity->key_indices[atomicity->op_count] = key_index;
