@@ -45,7 +45,7 @@ bool access_allows(const struct sim *sim, uint32_t client_index, enum client_op_
     bool is_inside = grant->prefix_count == 0 || kind == CLIENT_LIST;
     for (unsigned i = 0; i < grant->prefix_count; i++)
         is_inside |= strncmp(sim->keys[key_index].text, grant->prefixes[i], strlen(grant->prefixes[i])) == 0;
-    return is_inside && (grant->role != ROLE_READ || (kind != CLIENT_PUT && kind != CLIENT_DEL));
+    return is_inside && (grant->role != ROLE_READ || !op_is_write(kind));
 }
 
 struct slice access_prefix(const struct sim *sim, uint32_t client_index)
@@ -269,11 +269,8 @@ bool access_intercept(struct sim *sim, const struct caller *from, const struct r
         sim->report->roles.denied++;
         watch_denial(sim, from, request);
     }
-    const struct reply reply = {.kind = request->kind,
-                                .op = request->op,
-                                .phase = request->phase,
-                                .status = denial == DENIAL_NONE ? REPLY_BUSY : REPLY_DENIED,
-                                .denial = denial};
+    struct reply reply = reply_for(request, denial == DENIAL_NONE ? REPLY_BUSY : REPLY_DENIED);
+    reply.denial = denial;
     if (request->kind != MESSAGE_CONFIRM)
         connection_answer(sim, from, &reply);
     return true;

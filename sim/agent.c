@@ -29,9 +29,8 @@ static void load_lane(const struct sim *sim, const struct sim_host *host, enum t
 {
     const struct task_input input = {.configs = host->snapshot,
                                      .scrub_pace = sim->scrub_pace.bytes_per_s ? sim->scrub_pace : host->scrub_pace};
-    struct store_txn *txn;
     const char *failed;
-    CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
+    struct store_txn *txn = host_begin(host, STORE_READ);
     CHECK(tasks_load(host->tasks, lane, &input, txn, &failed) == AREG_OK);
     store_abort(txn);
 }

@@ -13,11 +13,6 @@ bool connection_draw_links(struct sim *sim)
     return !sim->options.has_no_links && !draw_chance(sim, sim->old_permyriad);
 }
 
-static uint64_t host_now(const struct sim *sim, uint32_t host_index)
-{
-    return clock_local(&sim->hosts[host_index].clock, sim->now_ns);
-}
-
 /* Send everything that the link has ready. */
 static void flush(struct sim *sim, struct peer_link *link, uint64_t now_ns, const struct transit *like)
 {

@@ -50,7 +50,7 @@ static void add_version(struct sim *sim, uint32_t client_index, uint32_t key_ind
         struct sim_op *op = &sim->ops[i];
         if (op->client_index != client_index || op->engine_id != request->op)
             continue;
-        if ((op->kind != CLIENT_PUT && op->kind != CLIENT_DEL) || op->value_digest != entry->value_digest)
+        if (!op_is_write(op->kind) || op->value_digest != entry->value_digest)
             break;
         facts->op_index = i;
         facts->is_decided = entry->lineage.bytes > 0;
@@ -162,8 +162,7 @@ void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_j
 void decisions_promised(struct sim *sim, uint32_t host_index, const struct host_job_item *item)
 {
     const struct sim_host *host = &sim->hosts[host_index];
-    struct store_txn *txn;
-    CHECK(store_begin(host->store, STORE_READ, &txn) == AREG_OK);
+    struct store_txn *txn = host_begin(host, STORE_READ);
     const struct promise_state committed = state_in(txn, &item->request);
     store_abort(txn);
     if (committed.is_watched && tag_compare(committed.promised, item->promised) < 0)

@@ -17,22 +17,36 @@ bool host_is_up(const struct sim *sim, uint32_t host_index)
     return sim->hosts[host_index].replica != NULL;
 }
 
-static uint64_t local_now(const struct sim *sim, const struct sim_host *host)
+const char *host_name(const struct sim *sim, uint32_t host_index)
 {
-    return clock_local(&host->clock, sim->now_ns);
+    return sim->hosts[host_index].id.text;
 }
 
-static struct store_txn *begin(const struct sim_host *host, enum store_mode mode)
+uint64_t host_now(const struct sim *sim, uint32_t host_index)
+{
+    return clock_local(&sim->hosts[host_index].clock, sim->now_ns);
+}
+
+struct store_txn *host_begin(const struct sim_host *host, enum store_mode mode)
 {
     struct store_txn *txn;
     CHECK(store_begin(host->store, mode, &txn) == AREG_OK);
     return txn;
 }
 
+struct store_stats host_stats(const struct sim_host *host)
+{
+    struct store_txn *txn = host_begin(host, STORE_READ);
+    struct store_stats stats;
+    CHECK(store_stats_get(txn, &stats) == AREG_OK);
+    store_abort(txn);
+    return stats;
+}
+
 static void publish_configs(const struct sim *sim, struct sim_host *host)
 {
     struct config_snapshot *earlier = host->snapshot;
-    struct store_txn *txn = begin(host, STORE_READ);
+    struct store_txn *txn = host_begin(host, STORE_READ);
     CHECK(config_snapshot_load(&host->snapshot, earlier, txn, &host->id, sim->cluster.shard_count) == AREG_OK);
     store_abort(txn);
     config_snapshot_unref(earlier);
@@ -42,7 +56,7 @@ bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32
                    struct stored_register *found)
 {
     const struct sim_key *key = &sim->keys[key_index];
-    struct store_txn *txn = begin(&sim->hosts[host_index], STORE_READ);
+    struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     uint32_t slot;
     enum areg_error error = store_config_find(txn, sim->sequence.configs[number]->config.id, &slot);
     if (error == AREG_OK)
@@ -158,22 +172,17 @@ static struct host_job *take_batch(struct sim_host *host)
 
 /* ---------------------------------------------------------------- replies */
 
-static struct reply refusal_of(const struct request *request, enum reply_status status)
-{
-    return (struct reply){.kind = request->kind, .op = request->op, .phase = request->phase, .status = status};
-}
-
 static void answer_read(struct sim *sim, const struct request *request, const struct caller *to)
 {
     const uint32_t host_index = to->host_index;
     const struct sim_host *host = &sim->hosts[host_index];
     struct reply reply;
     if (request->kind == MESSAGE_GET_DATA && connection_is_clogged(sim, to)) {
-        reply = refusal_of(request, REPLY_BUSY);
+        reply = reply_for(request, REPLY_BUSY);
         connection_answer(sim, to, &reply);
         return;
     }
-    struct store_txn *txn = begin(host, STORE_READ);
+    struct store_txn *txn = host_begin(host, STORE_READ);
     CHECK(replica_read(host->replica, txn, request, &reply) == AREG_OK);
     watch_told(sim, host_index, watch_answer(sim, host_index, txn, request, &reply));
     connection_answer(sim, to, &reply);
@@ -277,8 +286,8 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
             continue;
         }
         const struct promise_state before = decisions_state(sim, host_index, &job->items[i].request);
-        const enum areg_error error =
-            replica_write(host->replica, host->txn, local_now(sim, host), &job->items[i].request, &reply, &has_reply);
+        const enum areg_error error = replica_write(host->replica, host->txn, host_now(sim, host_index),
+                                                    &job->items[i].request, &reply, &has_reply);
         if (error != AREG_OK)
             return error;
         heartbeats_note_write(sim, host_index, &job->items[i].request, &reply);
@@ -315,15 +324,15 @@ static void begin_batch(struct sim *sim, uint32_t host_index)
     struct sim_host *host = &sim->hosts[host_index];
     if (host->txn)
         return;
-    const bool sweeps = sweep_ns(sim, host_index) <= local_now(sim, host);
+    const bool sweeps = sweep_ns(sim, host_index) <= host_now(sim, host_index);
     if (!host->first_job && !sweeps && !host->heartbeat.wants_commit)
         return;
     host->batch = take_batch(host);
-    host->txn = begin(host, STORE_WRITE);
+    host->txn = host_begin(host, STORE_WRITE);
     for (struct host_job *job = host->batch; job; job = job->next)
         CHECK(handle_job(sim, host_index, job) == AREG_OK);
     if (sweeps)
-        CHECK(replica_tick(host->replica, host->txn, local_now(sim, host)) == AREG_OK);
+        CHECK(replica_tick(host->replica, host->txn, host_now(sim, host_index)) == AREG_OK);
     heartbeats_record(sim, host_index);
     if (PLANTED(PLANT_REPLY_BEFORE_COMMIT))
         release_replies(sim, host_index, host->batch);
@@ -340,7 +349,7 @@ static void refuse_batch(struct sim *sim, struct host_job *jobs)
         for (unsigned i = 0; i < job->item_count && job->caller.client_index != PROCESS_NONE; i++) {
             job->items[i].status = REPLY_FULL;
             job->items[i].told = CONFIG_NONE;
-            const struct reply refusal = refusal_of(&job->items[i].request, REPLY_FULL);
+            const struct reply refusal = reply_for(&job->items[i].request, REPLY_FULL);
             if (refusal.kind != MESSAGE_CONFIRM)
                 keep_reply(sim, &refusal);
         }
@@ -456,7 +465,7 @@ void host_receive(struct sim *sim, const struct caller *from, struct packet *pac
     while (error == AREG_OK && (error = packet_next_request(&reader, &request)) == AREG_OK) {
         if (access_intercept(sim, from, &request) || heartbeats_intercept(sim, from, &request))
             continue;
-        const struct reply busy = refusal_of(&request, REPLY_BUSY);
+        const struct reply busy = reply_for(&request, REPLY_BUSY);
         if (message_is_read_only(request.kind))
             answer_read(sim, &request, from);
         else if (host->waiting_count + write_count < sim->queue_max)
@@ -482,7 +491,7 @@ void host_start(struct sim *sim, uint32_t host_index)
     host->has_links = connection_draw_links(sim);
     host->room = room_create(sim->room_bytes);
     CHECK(host->room != NULL);
-    struct store_txn *txn = begin(host, STORE_WRITE);
+    struct store_txn *txn = host_begin(host, STORE_WRITE);
     CHECK(replica_create(&host->replica, &options, txn) == AREG_OK);
     CHECK(store_commit(txn) == AREG_OK);
     publish_configs(sim, host);

@@ -303,7 +303,6 @@ struct sim_host {
     uint32_t life;
     uint64_t incarnation; /* identifies the disk; written at the first start */
     bool is_lost;         /* the disk is lost and not yet replaced */
-    bool is_full;
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns; /* time of the scheduled wake-up; UINT64_MAX: none */
@@ -339,6 +338,12 @@ static inline uint64_t host_first_incarnation(uint32_t host_index)
 void host_init(struct sim *sim, uint32_t host_index);
 void host_fini(struct sim *sim, uint32_t host_index);
 bool host_is_up(const struct sim *sim, uint32_t host_index);
+const char *host_name(const struct sim *sim, uint32_t host_index);
+/** The time by the host's own clock. */
+uint64_t host_now(const struct sim *sim, uint32_t host_index);
+/** Begin a transaction on the host's disk. */
+struct store_txn *host_begin(const struct sim_host *host, enum store_mode mode);
+struct store_stats host_stats(const struct sim_host *host);
 void host_start(struct sim *sim, uint32_t host_index);
 /** Restart a host that lost its disk, with an empty one. */
 void host_renew(struct sim *sim, uint32_t host_index);
@@ -538,8 +543,7 @@ void reconfigurer_strike(struct sim *sim);
 uint32_t reconfigurer_finish(struct sim *sim);
 /** Start a random change that uses only running hosts. Returns the index of the change. */
 uint32_t reconfigurer_change(struct sim *sim);
-/** Start a change to this code and these hosts, without a rate limit. Returns the index of the change. */
-uint32_t reconfigurer_want(struct sim *sim, uint32_t client_index, struct code code, const uint32_t *hosts);
+void reconfigurer_cancel(struct sim *sim, struct sim_change *change);
 void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct client_done *done);
 void reconfigurer_died(struct sim *sim, uint32_t client_index);
 /** After the faults have ended, cancel the changes that need a host that stays down. */
@@ -586,6 +590,11 @@ struct sim_key {
     bool was_deleted;        /* a delete was started, whatever its outcome */
     struct version_chain chain;
 };
+
+static inline bool op_is_write(enum client_op_kind kind)
+{
+    return kind == CLIENT_PUT || kind == CLIENT_DEL;
+}
 
 struct op_request {
     enum client_op_kind kind;

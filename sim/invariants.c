@@ -268,19 +268,14 @@ void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint
 
 /* ---------------------------------------------------------------- I5 and I11: what has completed */
 
-static bool is_write(const struct sim_op *op)
-{
-    return op->kind == CLIENT_PUT || op->kind == CLIENT_DEL;
-}
-
 static void check_order(struct sim *sim, const struct sim_op *op)
 {
     const int order = tag_compare(op->tag, op->floor);
-    if (order > 0 || (order == 0 && !is_write(op)))
+    if (order > 0 || (order == 0 && !op_is_write(op->kind)))
         return;
     broken(sim, op->is_decided ? "D3" : "I5",
            "%s: a %s ended with tag " TAG_FORMAT ", but tag " TAG_FORMAT " had completed before it began",
-           sim->keys[op->key_index].text, is_write(op) ? "write" : "read", TAG_ARGUMENTS(op->tag),
+           sim->keys[op->key_index].text, op_is_write(op->kind) ? "write" : "read", TAG_ARGUMENTS(op->tag),
            TAG_ARGUMENTS(op->floor));
 }
 
@@ -360,14 +355,14 @@ static void check_quorum(struct sim *sim, const struct sim_op *op)
     broken(sim, "I11",
            "%s: a %s with tag " TAG_FORMAT
            " completed without a quorum: %u hosts of c%u have the tag (smallest quorum: %u)",
-           sim->keys[op->key_index].text, is_write(op) ? "write" : "read", TAG_ARGUMENTS(op->tag),
+           sim->keys[op->key_index].text, op_is_write(op->kind) ? "write" : "read", TAG_ARGUMENTS(op->tag),
            voters_count(watch_holders(sim, last, op->key_index, op->tag)), sequence->count - 1,
            code_quorum(sequence->configs[last]->config.code));
 }
 
 static void check_value(struct sim *sim, const struct sim_op *op)
 {
-    if (is_write(op)) {
+    if (op_is_write(op->kind)) {
         const struct entry entry = {.tag = op->tag,
                                     .value_digest = op->value_digest,
                                     .value_bytes = op->value_bytes,
@@ -390,7 +385,7 @@ static void check_value(struct sim *sim, const struct sim_op *op)
 void watch_turn(struct sim *sim, const struct sim_op *op)
 {
     struct tag *last = &sim->clients[op->client_index].written[op->key_index];
-    if (!is_write(op) || (op->error != AREG_OK && op->error != AREG_EMAYBE) || tag_is_zero(op->tag))
+    if (!op_is_write(op->kind) || (op->error != AREG_OK && op->error != AREG_EMAYBE) || tag_is_zero(op->tag))
         return;
     /* Ballots start anew in each configuration, so sim/decisions.c compares only writes that take effect. */
     if (op->is_decided)
@@ -413,16 +408,16 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
         is_possible = true;
         break;
     case AREG_ENOTFOUND:
-        is_possible = !is_write(op) && op->kind != CLIENT_LIST;
+        is_possible = !op_is_write(op->kind) && op->kind != CLIENT_LIST;
         break;
     case AREG_ESTALE:
         is_possible = op->has_base;
         break;
     case AREG_EFULL:
-        is_possible = is_write(op) && sim->report->fault_counts[FAULT_FULL] > 0;
+        is_possible = op_is_write(op->kind) && sim->report->fault_counts[FAULT_FULL] > 0;
         break;
     case AREG_EMAYBE: /* decisions_ended() has the rule for decided configurations. */
-        is_possible = is_write(op) &&
+        is_possible = op_is_write(op->kind) &&
                       (op->is_decided || op->is_limited || op->is_refused || sim->report->fault_counts[FAULT_FULL] > 0);
         break;
     case AREG_EUNAVAIL:

@@ -1,7 +1,6 @@
 #include "sim/logs.h"
 
 #include "client/log/log.h"
-#include "core/minmax.h"
 #include "sim/inside.h"
 
 #include <inttypes.h>
@@ -165,7 +164,7 @@ static bool is_intact(const struct sim_logs *logs, const struct areg_record *rec
 /* A backward read may have fetched the log's end before newer records came. */
 static uint64_t upper_end(const struct log_call *call)
 {
-    return call->cursor < call->floor ? call->cursor : call->floor;
+    return u64_min(call->cursor, call->floor);
 }
 
 static void check_record(struct sim *sim, struct log_call *call, const struct areg_record *record)

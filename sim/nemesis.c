@@ -198,14 +198,13 @@ static bool has_begun(const struct sim *sim)
     bool has_begun = true;
     for (unsigned i = 0; i < genesis->config.member_count; i++) {
         const uint32_t host_index = genesis->hosts[i];
-        struct store_txn *txn;
         uint64_t incarnations[MEMBER_COUNT_MAX];
         if (agent_of_host(sim, host_index) == PROCESS_NONE || sequence_has_forgotten(sim, 0, i))
             continue;
         const struct config_shadow *shadow = &sim->hosts[host_index].configs[0];
         if (shadow->link == LINK_FINALIZED || shadow->slot == 0)
             continue;
-        CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
+        struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
         CHECK(store_incarnations_get(txn, shadow->slot, incarnations) == AREG_OK);
         store_abort(txn);
         has_begun = has_begun && incarnations[i] != 0;
@@ -484,16 +483,6 @@ static void strike_disk(struct sim *sim)
                                                                .is_committed_anyway = random_below(&sim->random, 2)});
 }
 
-static uint64_t used_bytes(struct sim *sim, uint32_t host_index)
-{
-    struct store_txn *txn;
-    struct store_stats stats;
-    CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
-    CHECK(store_stats_get(txn, &stats) == AREG_OK);
-    store_abort(txn);
-    return stats.used_bytes;
-}
-
 static void strike_full(struct sim *sim)
 {
     const uint32_t whom = (uint32_t)random_below(&sim->random, sim->host_count);
@@ -501,7 +490,8 @@ static void strike_full(struct sim *sim)
     if (random_below(&sim->random, 4) == 0 && host_is_up(sim, whom))
         store_memory_fail_commit(sim->hosts[whom].store, (struct store_fault){.error = AREG_EFULL});
     else
-        store_set_quota(sim->hosts[whom].store, used_bytes(sim, whom) + draw_scale(sim, 1, 64 << 10), 0);
+        store_set_quota(sim->hosts[whom].store, host_stats(&sim->hosts[whom]).used_bytes + draw_scale(sim, 1, 64 << 10),
+                        0);
     repair_after(sim, FAULT_FULL, whom, 0, draw_duration(sim, FAULT_FULL));
 }
 

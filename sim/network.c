@@ -150,7 +150,7 @@ static uint64_t bytes_of(const struct transit *transit)
 /* Reserve a serial resource for `for_ns`. Returns the start of the reservation. */
 static uint64_t occupy(uint64_t *until_ns, uint64_t now_ns, uint64_t for_ns)
 {
-    const uint64_t begin_ns = *until_ns > now_ns ? *until_ns : now_ns;
+    const uint64_t begin_ns = u64_max(*until_ns, now_ns);
     *until_ns = begin_ns + for_ns;
     return begin_ns;
 }
@@ -194,7 +194,7 @@ static uint64_t arrive(struct sim *sim, const struct transit *transit)
     if (to_bytes_per_s == 0)
         return sent_ns;
     occupy(&nic->receives_until_ns, sim->now_ns, transfer_ns(bytes, to_bytes_per_s));
-    return nic->receives_until_ns > sent_ns ? nic->receives_until_ns : sent_ns;
+    return u64_max(nic->receives_until_ns, sent_ns);
 }
 
 /* Returns when the host will have processed all messages of the packet. */
@@ -254,8 +254,7 @@ static void launch(struct sim *sim, struct transit *transit)
         else
             due_ns = *last_due_ns + 1;
     }
-    if (due_ns + duration_ns > *last_due_ns)
-        *last_due_ns = due_ns + duration_ns;
+    *last_due_ns = u64_max(*last_due_ns, due_ns + duration_ns);
     sim_push(sim, due_ns, (struct event){.kind = EVENT_PACKET, .packet = transit});
 }
 
@@ -362,7 +361,6 @@ void network_heal(struct sim *sim)
         sim->links[i].cut[0] = sim->links[i].cut[1] = 0;
         sim->links[i].slowness = 16;
         for (int to_host = 0; to_host <= 1; to_host++)
-            if (sim->links[i].last_due_ns[to_host] > latest_ns)
-                sim->links[i].last_due_ns[to_host] = latest_ns;
+            sim->links[i].last_due_ns[to_host] = u64_min(sim->links[i].last_due_ns[to_host], latest_ns);
     }
 }

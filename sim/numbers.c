@@ -20,11 +20,6 @@ uint32_t numbers_calm_faults(uint32_t faults)
     return faults & ~FAULTS_SLOW;
 }
 
-static const char *host_name(const struct sim *sim, uint32_t host_index)
-{
-    return sim->hosts[host_index].id.text;
-}
-
 /* ---------------------------------------------------------------- the disks */
 
 uint64_t numbers_own_count(struct store_txn *txn)
@@ -39,8 +34,7 @@ static struct heard stored_of(struct sim *sim, uint32_t host_index, uint32_t of_
 {
     static struct hearsay hearsay;
     const struct registration of = {sim->hosts[of_index].id, sim->hosts[of_index].incarnation};
-    struct store_txn *txn;
-    CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
+    struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     CHECK(hearsay_load(&hearsay, txn) == AREG_OK);
     store_abort(txn);
     const struct heard *heard = hearsay_find(&hearsay, &of);
@@ -69,7 +63,7 @@ void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn 
     struct sim_heartbeat *state = &sim->hosts[host_index].heartbeat;
     struct slice descriptor;
     struct link link;
-    state->started_ns = clock_local(&sim->hosts[host_index].clock, sim->now_ns);
+    state->started_ns = host_now(sim, host_index);
     state->answered = UINT64_C(1) << host_index;
     memset(state->unjudged, 0, sizeof state->unjudged);
     for (uint32_t slot = 1; !is_new && store_config_next(txn, &slot, &descriptor) == AREG_OK; slot++) {
@@ -86,7 +80,7 @@ static bool is_judged(const struct sim *sim, uint32_t host_index, const struct s
     for (unsigned i = 0; i < config->config.member_count; i++)
         if (host->heartbeat.answered >> config->hosts[i] & 1)
             voters_add(&answered, i);
-    const bool has_waited = clock_local(&host->clock, sim->now_ns) >= host->heartbeat.started_ns + 2 * SECOND;
+    const bool has_waited = host_now(sim, host_index) >= host->heartbeat.started_ns + 2 * SECOND;
     return voters_count(answered) == config->config.member_count ||
            (has_waited && code_is_quorum(config->config.code, QUORUM_READ, answered));
 }
@@ -171,8 +165,7 @@ void numbers_watch_telling(struct sim *sim, uint32_t host_index, bool has_commit
 {
     struct sim_heartbeat *state = &sim->hosts[host_index].heartbeat;
     if (state->probe_count == 0 && has_committed && telling_ns(sim) != 0) {
-        struct store_txn *txn;
-        CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
+        struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
         state->probe_count = numbers_own_count(txn);
         store_abort(txn);
         state->probe_ns = sim->now_ns;

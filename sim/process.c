@@ -103,8 +103,8 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
     uint64_t local_ns = client_wake_ns(client->engine);
-    if (process_role(sim, client_index) == ROLE_AGENT && agent_wake_ns(sim, client_index) < local_ns)
-        local_ns = agent_wake_ns(sim, client_index);
+    if (process_role(sim, client_index) == ROLE_AGENT)
+        local_ns = u64_min(local_ns, agent_wake_ns(sim, client_index));
     for (unsigned i = 0; i < client->peers_told; i++) {
         const struct peer_link *link = link_to(sim, client_index, i);
         if (link && link_wake_ns(link) < local_ns)
@@ -117,7 +117,7 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
         return;
     client->wake_ns = wake_ns;
     sim_push(
-        sim, wake_ns > sim->now_ns ? wake_ns : sim->now_ns,
+        sim, wake_ns,
         (struct event){.kind = EVENT_CLIENT_WAKE, .a = client_index, .b = client->life, .c = ++client->timer_count});
 }
 

@@ -306,17 +306,6 @@ uint32_t reconfigurer_change(struct sim *sim)
     return sim->changes.count - 1;
 }
 
-uint32_t reconfigurer_want(struct sim *sim, uint32_t client_index, struct code code, const uint32_t *hosts)
-{
-    const uint32_t expected = last_number(sim);
-    struct wish wish = {.code = code, .delta = sim->sequence.configs[expected]->config.delta, .count = code.n};
-    wish.is_decided = decisions_apply(sim, expected);
-    memcpy(wish.hosts, hosts, code.n * sizeof hosts[0]);
-    const struct change_request request = {
-        .goal = RECONFIGURE_CHANGE, .wish = &wish, .expected = expected, .timeout_ns = UINT64_MAX};
-    return reconfigurer_submit(sim, client_index, &request);
-}
-
 /* ---------------------------------------------------------------- ending */
 
 static void check_error(struct sim *sim, const struct sim_change *change)
@@ -421,6 +410,14 @@ void reconfigurer_died(struct sim *sim, uint32_t client_index)
     }
 }
 
+void reconfigurer_cancel(struct sim *sim, struct sim_change *change)
+{
+    change->is_limited = true;
+    const uint64_t now_ns = process_now(sim, change->client_index);
+    CHECK(client_cancel(sim->clients[change->client_index].engine, now_ns, change->engine_id) == AREG_OK);
+    process_drain(sim, change->client_index);
+}
+
 void reconfigurer_heal(struct sim *sim)
 {
     uint64_t down = 0;
@@ -428,13 +425,8 @@ void reconfigurer_heal(struct sim *sim)
         down |= (uint64_t)!is_well(sim, i) << i;
     for (uint32_t i = 0; i < sim->changes.count; i++) {
         struct sim_change *change = sim->changes.items[i];
-        if (change->has_ended || change->is_lost || !(change->wanted_hosts & down))
-            continue;
-        change->is_limited = true;
-        const uint32_t client_index = change->client_index;
-        CHECK(client_cancel(sim->clients[client_index].engine, process_now(sim, client_index), change->engine_id) ==
-              AREG_OK);
-        process_drain(sim, client_index);
+        if (!change->has_ended && !change->is_lost && (change->wanted_hosts & down))
+            reconfigurer_cancel(sim, change);
     }
 }
 

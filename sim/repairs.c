@@ -25,9 +25,8 @@ static bool has_fragment(struct sim *sim, uint32_t host_index, uint32_t number, 
     const struct slice name = slice_borrow(key->text, key->text_bytes);
     const uint32_t slot = sim->hosts[host_index].configs[number].slot;
     const struct code code = sim->sequence.configs[number]->config.code;
-    struct store_txn *txn;
     bool has = false;
-    CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
+    struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     const enum areg_error error = store_register_get(txn, slot, name, &found);
     for (uint32_t i = 0; error == AREG_OK && i < found.entry_count && !has; i++) {
         const int order = tag_compare(found.entries[i].entry.tag, tag);

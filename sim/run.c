@@ -33,12 +33,6 @@ static void run_under_faults(struct sim *sim)
     }
 }
 
-static void run_until_quiet(struct sim *sim, uint64_t until_ns)
-{
-    while (!sim->is_broken && sim->open_op_count + sim->changes.open_count > 0 && sim_step(sim, until_ns))
-        ;
-}
-
 /* Report the first reconfiguration that is still running. */
 static void check_changes(struct sim *sim, const char *what)
 {
@@ -51,8 +45,12 @@ static void check_changes(struct sim *sim, const char *what)
     }
 }
 
-static void check_liveness(struct sim *sim, const char *what)
+/* Run until all operations and changes have ended, and check that they do so in time. */
+static void await_ends(struct sim *sim, const char *what)
 {
+    const uint64_t until_ns = sim->now_ns + LIVENESS_NS;
+    while (!sim->is_broken && sim->open_op_count + sim->changes.open_count > 0 && sim_step(sim, until_ns))
+        ;
     check_changes(sim, what);
     if (sim->open_op_count == 0 || sim->is_broken)
         return;
@@ -73,16 +71,14 @@ static void check_liveness(struct sim *sim, const char *what)
 static void read_all(struct sim *sim)
 {
     logs_read_all(sim);
-    run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-    check_liveness(sim, "final reads");
+    await_ends(sim, "final reads");
     for (uint32_t i = 0; i < sim->options.client_count; i++) {
         for (uint32_t j = 0; j < sim->options.key_count && !sim->is_broken; j++) {
             if (!access_allows(sim, i, CLIENT_GET, j))
                 continue;
             const struct op_request request = {.kind = CLIENT_GET, .key_index = j, .timeout_ns = UINT64_MAX};
             const uint32_t op_index = workload_submit(sim, i, &request);
-            run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-            check_liveness(sim, "final reads");
+            await_ends(sim, "final reads");
             const enum areg_error error = sim->ops[op_index].error;
             if (!sim->is_broken && error != AREG_OK && error != AREG_ENOTFOUND)
                 broken(sim, "liveness", "%s cannot be read after the faults ended: %s", sim->keys[j].text,
@@ -99,8 +95,7 @@ static void write_all(struct sim *sim)
             .kind = CLIENT_PUT, .key_index = i, .value_bytes = 8, .timeout_ns = UINT64_MAX};
         const uint32_t whom = i % sim->options.client_count;
         const uint32_t op_index = workload_submit(sim, access_allows(sim, whom, CLIENT_PUT, i) ? whom : 0, &request);
-        run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-        check_liveness(sim, "final writes");
+        await_ends(sim, "final writes");
         if (!sim->is_broken && sim->ops[op_index].error != AREG_OK)
             broken(sim, "liveness", "%s cannot be written after the faults ended: %s", sim->keys[i].text,
                    error_name(sim->ops[op_index].error));
@@ -115,15 +110,13 @@ static void finish_configurations(struct sim *sim)
     if (sim->options.reconfigurer_count == 0 || sim->is_broken)
         return;
     reconfigurer_finish(sim);
-    run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-    check_liveness(sim, "finishing a pending change");
+    await_ends(sim, "finishing a pending change");
     if (!sim->is_broken && sim->sequence.base + 1 < sim->sequence.count)
         broken(sim, "liveness", "c%u is still pending after a reconfigurer finished it", sim->sequence.count - 1);
     if (sim->is_broken || random_below(&sim->random, 2))
         return;
     const uint32_t change_index = reconfigurer_change(sim);
-    run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-    check_liveness(sim, "final change");
+    await_ends(sim, "final change");
     /* AREG_ESTALE is valid: an earlier change may have been decided but never installed. */
     const enum areg_error error = sim->changes.items[change_index]->error;
     if (!sim->is_broken && error != AREG_OK && error != AREG_ESTALE)
@@ -206,8 +199,7 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     run_under_faults(sim);
     sim->is_submitting = false;
     nemesis_heal(sim);
-    run_until_quiet(sim, sim->now_ns + LIVENESS_NS);
-    check_liveness(sim, "started during the faults");
+    await_ends(sim, "started during the faults");
     finish_configurations(sim);
     repairs_await(sim);
     if (!sim->is_broken)

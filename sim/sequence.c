@@ -164,11 +164,6 @@ bool sequence_is_live(const struct sim *sim, uint32_t number)
 
 /* ---------------------------------------------------------------- names for messages */
 
-static const char *host_name(const struct sim *sim, uint32_t host_index)
-{
-    return sim->hosts[host_index].id.text;
-}
-
 /* "c2 (r1.1: change 3)", for messages. */
 struct config_text {
     char text[96];
@@ -354,15 +349,6 @@ static void watch_final(struct sim *sim, uint32_t host_index, uint32_t number, u
         finalize(sim, host_index, number);
 }
 
-static void note_link(struct sim *sim, uint32_t host_index, uint32_t number, enum link_status status)
-{
-    struct sim_config *config = sim->sequence.configs[number];
-    const int member_index = sequence_member(config, host_index);
-    if (member_index < 0 || status == LINK_NONE)
-        return;
-    voters_add(&config->linked, (unsigned)member_index);
-}
-
 static void watch_link(struct sim *sim, uint32_t host_index, uint32_t number, struct store_txn *txn)
 {
     struct config_shadow *shadow = &sim->hosts[host_index].configs[number];
@@ -390,7 +376,9 @@ static void watch_link(struct sim *sim, uint32_t host_index, uint32_t number, st
     }
     shadow->link = link.status;
     shadow->next = next;
-    note_link(sim, host_index, number, link.status);
+    const int member_index = sequence_member(sim->sequence.configs[number], host_index);
+    if (member_index >= 0 && link.status != LINK_NONE)
+        voters_add(&sim->sequence.configs[number]->linked, (unsigned)member_index);
     if (link.status == LINK_FINALIZED)
         watch_final(sim, host_index, next, index_min);
 }
@@ -578,8 +566,7 @@ static void watch_configs(struct sim *sim, uint32_t host_index, struct store_txn
 
 static void look(struct sim *sim, uint32_t host_index, bool is_full)
 {
-    struct store_txn *txn;
-    CHECK(store_begin(sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
+    struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     watch_memberships(sim, host_index, txn, is_full);
     watch_configs(sim, host_index, txn, is_full);
     memset(sim->hosts[host_index].touched, 0, sizeof sim->hosts[host_index].touched);

@@ -368,11 +368,7 @@ static void note_reply(uint32_t client_index, const struct reply *reply, void *a
 
 static void note_stored(struct study *study, uint32_t host_index)
 {
-    struct store_txn *txn;
-    struct store_stats stats;
-    CHECK(store_begin(study->sim->hosts[host_index].store, STORE_READ, &txn) == AREG_OK);
-    CHECK(store_stats_get(txn, &stats) == AREG_OK);
-    store_abort(txn);
+    const struct store_stats stats = host_stats(&study->sim->hosts[host_index]);
     study->stored_sum_bytes += stats.fragment_bytes - study->stored_bytes[host_index];
     study->stored_bytes[host_index] = stats.fragment_bytes;
 }

@@ -42,11 +42,6 @@ static void print_op(const struct sim *sim, uint64_t client, uint64_t op_index)
             op->kind == CLIENT_LIST ? "" : sim->keys[op->key_index].text);
 }
 
-static void print_fault(const struct sim *sim, const char *what, uint64_t fault, uint64_t whom)
-{
-    fprintf(sim->options.log, "%-8s %s %" PRIu64 "\n", what, fault_name((enum fault)fault), whom);
-}
-
 static void print_log_op(FILE *log, enum trace_kind kind, uint64_t client, uint64_t op, uint64_t position,
                          uint64_t error)
 {
@@ -83,10 +78,8 @@ static void print(const struct sim *sim, enum trace_kind kind, uint64_t a, uint6
         fprintf(log, "commit   %s  %s\n", sim->hosts[a].id.text, error_name((enum areg_error)b));
         break;
     case TRACE_FAULT:
-        print_fault(sim, "fault", a, b);
-        break;
     case TRACE_REPAIR:
-        print_fault(sim, "repair", a, b);
+        fprintf(log, "%-8s %s %" PRIu64 "\n", kind == TRACE_FAULT ? "fault" : "repair", fault_name((enum fault)a), b);
         break;
     case TRACE_HOST_UP:
         fprintf(log, "up       %s, life %" PRIu64 "\n", sim->hosts[a].id.text, b);

@@ -14,7 +14,7 @@
 
 /* Generate a value that is unique for its register. A value below 8 bytes is a counter; when all values of that size
  * are used, it gets 8 bytes. */
-static struct slice make_value(struct sim *sim, struct sim_key *key, size_t value_bytes)
+static struct slice make_value(struct sim_key *key, size_t value_bytes)
 {
     uint64_t id;
     if (value_bytes < 8 && key->sized_count[value_bytes] < UINT64_C(1) << 8 * value_bytes) {
@@ -34,16 +34,10 @@ static struct slice make_value(struct sim *sim, struct sim_key *key, size_t valu
         const uint64_t word = random_next(&fill);
         memcpy(at + i, &word, value_bytes - i < sizeof word ? value_bytes - i : sizeof word);
     }
-    (void)sim;
     return slice_of(buffer, 0, value_bytes);
 }
 
 /* ---------------------------------------------------------------- beginning */
-
-static bool is_write(enum client_op_kind kind)
-{
-    return kind == CLIENT_PUT || kind == CLIENT_DEL;
-}
 
 /* Encode the value before submitting it, as an application's thread does with a large value. */
 static void cut_ahead(const struct client *engine, struct slice key, struct slice value, struct client_cut *cut)
@@ -67,7 +61,7 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
     struct sim_op *op = &sim->ops[op_index];
     struct slice value = {0};
     if (request->kind == CLIENT_PUT)
-        value = request->value.bytes ? slice_copy(request->value) : make_value(sim, key, request->value_bytes);
+        value = request->value.bytes ? slice_copy(request->value) : make_value(key, request->value_bytes);
     *op = (struct sim_op){.client_index = client_index,
                           .client_life = client->life,
                           .kind = request->kind,
@@ -78,7 +72,7 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
                           .base = request->base,
                           .floor = key->completed,
                           .base_index = sim->sequence.base,
-                          .value_digest = is_write(request->kind) ? checksum_value(value) : 0,
+                          .value_digest = op_is_write(request->kind) ? checksum_value(value) : 0,
                           .value_bytes = (uint32_t)value.bytes,
                           .start_ns = sim->now_ns};
     const bool has_deadline = request->timeout_ns != UINT64_MAX;
@@ -165,7 +159,7 @@ void workload_next(struct sim *sim, uint32_t client_index)
     access_shape(sim, client_index, &request);
     if (request.kind == CLIENT_PUT)
         request.value_bytes = draw_value_bytes(sim);
-    if (is_write(request.kind) && random_below(&sim->random, 6) < (sim->options.pool == SIM_POOL_PLAIN ? 1 : 4)) {
+    if (op_is_write(request.kind) && random_below(&sim->random, 6) < (sim->options.pool == SIM_POOL_PLAIN ? 1 : 4)) {
         request.has_base = true;
         request.base = draw_base(sim, request.key_index);
     }
@@ -202,7 +196,7 @@ static void count_costs(struct sim *sim, const struct sim_op *op, const struct c
 {
     struct sim_report *report = sim->report;
     const uint64_t latency_ns = op->end_ns - op->start_ns;
-    if (is_write(op->kind)) {
+    if (op_is_write(op->kind)) {
         report->write_rounds += done->rounds;
         report->write_bytes += op->value_bytes;
     } else {
@@ -210,10 +204,8 @@ static void count_costs(struct sim *sim, const struct sim_op *op, const struct c
         report->read_bytes += op->kind == CLIENT_GET ? op->value_bytes : 0;
     }
     report->write_back_count += done->wrote_back;
-    if (latency_ns > report->latency_max_ns)
-        report->latency_max_ns = latency_ns;
-    if (latency_ns < report->latency_min_ns)
-        report->latency_min_ns = latency_ns;
+    report->latency_max_ns = u64_max(report->latency_max_ns, latency_ns);
+    report->latency_min_ns = u64_min(report->latency_min_ns, latency_ns);
 }
 
 /* A listing must contain every key that was written before it began and was never deleted. */
@@ -282,7 +274,7 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
         if (done->error == AREG_OK)
             check_listing(sim, op, done);
     } else {
-        workload_count(is_write(op->kind) ? &sim->report->writes : &sim->report->reads, done->error);
+        workload_count(op_is_write(op->kind) ? &sim->report->writes : &sim->report->reads, done->error);
         if (done->error == AREG_OK || done->error == AREG_ENOTFOUND) {
             if (op->kind == CLIENT_PUT && sim->keys[op->key_index].written_ns == UINT64_MAX)
                 sim->keys[op->key_index].written_ns = sim->now_ns;
@@ -311,7 +303,7 @@ void workload_client_died(struct sim *sim, uint32_t client_index)
         sim->open_op_count--;
         if (op->kind == CLIENT_LIST)
             continue;
-        struct sim_outcomes *outcomes = is_write(op->kind) ? &sim->report->writes : &sim->report->reads;
+        struct sim_outcomes *outcomes = op_is_write(op->kind) ? &sim->report->writes : &sim->report->reads;
         outcomes->unknown++;
     }
 }
@@ -338,7 +330,8 @@ static void add_decided(const struct sim_op *op, struct history_op *out)
 struct history_op workload_history_op(const struct sim_op *op, bool *is_wanted)
 {
     const bool is_lost = op->is_lost || !op->has_ended;
-    const bool has_result = !is_lost && (op->error == AREG_OK || (!is_write(op->kind) && op->error == AREG_ENOTFOUND));
+    const bool has_result =
+        !is_lost && (op->error == AREG_OK || (!op_is_write(op->kind) && op->error == AREG_ENOTFOUND));
     struct history_op out = {
         .client = op->client_index + (uint64_t)op->client_life * SIM_CLIENT_MAX,
         .kind = op->kind == CLIENT_PUT   ? HISTORY_WRITE
@@ -347,16 +340,16 @@ struct history_op workload_history_op(const struct sim_op *op, bool *is_wanted)
         .status = has_result ? HISTORY_OK : HISTORY_FAIL,
         .has_value = op->kind == CLIENT_PUT || (op->kind == CLIENT_GET && op->error == AREG_OK && !is_lost),
         .version = op->tag,
-        .has_version = has_result || (is_write(op->kind) && !is_lost && op->error == AREG_EMAYBE),
+        .has_version = has_result || (op_is_write(op->kind) && !is_lost && op->error == AREG_EMAYBE),
         .start_ns = op->start_ns,
         .end_ns = op->end_ns,
     };
     out.value_hash = out.has_value ? op->value_digest : 0;
-    if (is_write(op->kind) && (is_lost || op->error == AREG_EMAYBE)) {
+    if (op_is_write(op->kind) && (is_lost || op->error == AREG_EMAYBE)) {
         out.status = HISTORY_INFO;
         out.end_ns = UINT64_MAX;
     }
-    if (is_write(op->kind) && !is_lost && op->error == AREG_ESTALE)
+    if (op_is_write(op->kind) && !is_lost && op->error == AREG_ESTALE)
         out.has_version = false;
     add_decided(op, &out);
     /* The history omits listings, stats and reads that never ended, because they have no value to check. */

@@ -56,7 +56,7 @@ uint64_t clock_global(const struct sim_clock *clock, uint64_t local_ns)
 
 void sim_push(struct sim *sim, uint64_t due_ns, struct event event)
 {
-    event.due_ns = due_ns > sim->now_ns ? due_ns : sim->now_ns;
+    event.due_ns = u64_max(due_ns, sim->now_ns);
     event.tie = random_next(&sim->random);
     events_push(&sim->events, event);
 }

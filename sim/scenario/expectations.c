@@ -5,11 +5,6 @@
 
 #include <string.h>
 
-static const char *host_name(const struct stage *stage, unsigned host)
-{
-    return stage->sim->hosts[host].id.text;
-}
-
 /* ---------------------------------------------------------------- values */
 
 /* Describe an entry as the scenario would: by its quoted value, or by the name of its delete. */
@@ -21,8 +16,8 @@ static const char *describe_value(const struct stage *stage, unsigned key, const
         const struct script_op *op = &script->ops[i];
         const struct entry entry = stage_entry(stage, i);
         struct tag tag;
-        if (op->key != key || (op->kind != CLIENT_PUT && op->kind != CLIENT_DEL) ||
-            entry.value_digest != found->value_digest || entry.flags != (found->flags & ENTRY_TOMBSTONE))
+        if (op->key != key || !op_is_write(op->kind) || entry.value_digest != found->value_digest ||
+            entry.flags != (found->flags & ENTRY_TOMBSTONE))
             continue;
         if (op->kind == CLIENT_DEL && stage_tag(stage, i, &tag) && !tag_equal(tag, found->tag))
             continue;
@@ -41,8 +36,7 @@ static const char *describe_tag(const struct stage *stage, unsigned key, struct 
     for (unsigned i = 0; i < stage->script->op_count; i++) {
         const struct script_op *op = &stage->script->ops[i];
         struct tag known;
-        if (op->key != key || (op->kind != CLIENT_PUT && op->kind != CLIENT_DEL) || !stage_tag(stage, i, &known) ||
-            !tag_equal(known, tag))
+        if (op->key != key || !op_is_write(op->kind) || !stage_tag(stage, i, &known) || !tag_equal(known, tag))
             continue;
         if (op->kind == CLIENT_PUT)
             snprintf(text, text_bytes, "\"%s\"", op->value);
@@ -202,7 +196,7 @@ static bool expect_list(struct stage *stage, const struct step *step, unsigned h
         used += (size_t)snprintf(text + used, sizeof text - used, " %s",
                                  describe_value(stage, step->key, &found.entries[i].entry, value, sizeof value));
     }
-    return stage_fail(stage, "%s lists%s", host_name(stage, host), text);
+    return stage_fail(stage, "%s lists%s", host_name(stage->sim, host), text);
 }
 
 static bool expect_tag(struct stage *stage, const struct step *step, unsigned host)
@@ -219,18 +213,11 @@ static bool expect_tag(struct stage *stage, const struct step *step, unsigned ho
     const bool is_known = step->op_count == 0 || stage_tag(stage, step->ops[0], &wanted);
     if (is_known && tag_equal(tag, wanted))
         return true;
-    return stage_fail(stage, "%s has %s %s", host_name(stage, host), is_trimmed ? "trimmed" : "confirmed",
+    return stage_fail(stage, "%s has %s %s", host_name(stage->sim, host), is_trimmed ? "trimmed" : "confirmed",
                       describe_tag(stage, step->key, tag, text, sizeof text));
 }
 
 /* ---------------------------------------------------------------- configurations on hosts */
-
-static struct store_txn *begin_read(const struct stage *stage, unsigned host)
-{
-    struct store_txn *txn;
-    CHECK(store_begin(stage->sim->hosts[host].store, STORE_READ, &txn) == AREG_OK);
-    return txn;
-}
 
 /* The configuration number for a stored descriptor; CONFIG_NONE if the descriptor is empty. */
 static uint32_t number_of(const struct stage *stage, struct slice descriptor)
@@ -249,7 +236,7 @@ static bool expect_next(struct stage *stage, const struct step *step, unsigned h
     uint32_t slot;
     if (!find_config(stage, step->config, &number))
         return false;
-    struct store_txn *txn = begin_read(stage, host);
+    struct store_txn *txn = host_begin(&stage->sim->hosts[host], STORE_READ);
     const struct sequence *sequence = &stage->sim->sequence;
     const enum areg_error error = store_config_find(txn, sequence->configs[number]->config.id, &slot);
     if (error == AREG_OK) {
@@ -259,13 +246,14 @@ static bool expect_next(struct stage *stage, const struct step *step, unsigned h
     const uint32_t found = number_of(stage, is_link ? link.descriptor : acceptor.descriptor);
     store_abort(txn);
     if (error != AREG_OK)
-        return stage_fail(stage, "%s is not a member of %s", host_name(stage, host), config_name(stage, number));
+        return stage_fail(stage, "%s is not a member of %s", host_name(stage->sim, host), config_name(stage, number));
     const uint32_t wanted = step->next == CONFIG_UNSAID ? CONFIG_NONE : stage_config(stage, step->next);
     const bool is_known = step->next == CONFIG_UNSAID || wanted != CONFIG_NONE;
     if (is_known && found == wanted && (!is_link || link.status == step->link))
         return true;
-    return stage_fail(stage, "%s %s %s after %s", host_name(stage, host), is_link ? states[link.status] : "accepted",
-                      config_name(stage, found), config_name(stage, number));
+    return stage_fail(stage, "%s %s %s after %s", host_name(stage->sim, host),
+                      is_link ? states[link.status] : "accepted", config_name(stage, found),
+                      config_name(stage, number));
 }
 
 static bool expect_final(struct stage *stage, const struct step *step, unsigned host)
@@ -273,7 +261,7 @@ static bool expect_final(struct stage *stage, const struct step *step, unsigned 
     const uint32_t known = stage->sim->hosts[host].final;
     const uint32_t wanted = stage_config(stage, step->config);
     return (known == wanted && known != CONFIG_NONE) ||
-           stage_fail(stage, "the last finalized configuration on %s is %s", host_name(stage, host),
+           stage_fail(stage, "the last finalized configuration on %s is %s", host_name(stage->sim, host),
                       config_name(stage, known));
 }
 
@@ -281,7 +269,7 @@ static bool expect_up(struct stage *stage, const struct step *step, unsigned hos
 {
     const bool is_up = host_is_up(stage->sim, host);
     return is_up == (step->kind == STEP_EXPECT_UP) ||
-           stage_fail(stage, "%s is %s", host_name(stage, host), is_up ? "up" : "down");
+           stage_fail(stage, "%s is %s", host_name(stage->sim, host), is_up ? "up" : "down");
 }
 
 static bool expect_fence(struct stage *stage, const struct step *step, unsigned host)
@@ -290,12 +278,12 @@ static bool expect_fence(struct stage *stage, const struct step *step, unsigned 
         [FENCE_NONE] = "serving", [FENCE_WAITING] = "waiting", [FENCE_WENT_BACK] = "fenced"};
     const struct fence *fence = stage->sim->hosts[host].heartbeat.fence;
     if (!fence)
-        return stage_fail(stage, "%s is down, or the scenario copies no disk", host_name(stage, host));
+        return stage_fail(stage, "%s is down, or the scenario copies no disk", host_name(stage->sim, host));
     const enum fence_state expected = step->kind == STEP_EXPECT_SERVING   ? FENCE_NONE
                                       : step->kind == STEP_EXPECT_WAITING ? FENCE_WAITING
                                                                           : FENCE_WENT_BACK;
     return fence_state(fence) == expected ||
-           stage_fail(stage, "%s is %s", host_name(stage, host), names[fence_state(fence)]);
+           stage_fail(stage, "%s is %s", host_name(stage->sim, host), names[fence_state(fence)]);
 }
 
 static bool expect_of_hosts(struct stage *stage, const struct step *step,

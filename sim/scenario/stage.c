@@ -38,11 +38,6 @@ bool stage_is_well(const struct stage *stage)
     return !stage->has_failed && !stage->sim->is_broken;
 }
 
-static const char *host_name(const struct stage *stage, unsigned host)
-{
-    return stage->sim->hosts[host].id.text;
-}
-
 /* ---------------------------------------------------------------- operations */
 
 const struct sim_op *stage_op(const struct stage *stage, unsigned op)
@@ -133,7 +128,8 @@ uint32_t stage_config(const struct stage *stage, int config)
 const char *stage_process_name(const struct stage *stage, uint32_t process)
 {
     const unsigned named_count = script_named_count(stage->script);
-    return process < named_count ? stage->script->processes[process].name : host_name(stage, process - named_count);
+    return process < named_count ? stage->script->processes[process].name
+                                 : host_name(stage->sim, process - named_count);
 }
 
 /* ---------------------------------------------------------------- messages in flight */
@@ -215,7 +211,7 @@ void stage_describe_held(struct stage *stage)
         }
         used += (size_t)snprintf(stage->why + used, room - used, "%s %s %s %s %s", i ? "," : "", op_name(stage, i),
                                  trace_message_name(transit->kind), transit->to_host ? "to" : "reply from",
-                                 host_name(stage, transit->host_index));
+                                 host_name(stage->sim, transit->host_index));
     }
 }
 
@@ -468,10 +464,11 @@ static bool deliver_one(struct stage *stage, size_t held_index)
     const struct transit *transit = stage->sim->held[held_index];
     uint64_t paused_ns;
     if (transit->to_host && !host_is_up(stage->sim, transit->host_index))
-        return stage_fail(stage, "%s is down: nothing can be delivered to it", host_name(stage, transit->host_index));
+        return stage_fail(stage, "%s is down: nothing can be delivered to it",
+                          host_name(stage->sim, transit->host_index));
     if (is_paused(stage->sim, transit, &paused_ns))
         return stage_fail(stage, "%s is paused: nothing can be delivered to it",
-                          transit->to_host ? host_name(stage, transit->host_index)
+                          transit->to_host ? host_name(stage->sim, transit->host_index)
                                            : stage_process_name(stage, transit->client_index));
     return arrive(stage, held_index);
 }
@@ -491,7 +488,7 @@ static bool deliver_reply(struct stage *stage, const struct message_name *reques
             return deliver_one(stage, i);
     }
     return stage_fail(stage, "%s did not reply to the %s; write \"requests to\" to deliver only the request",
-                      host_name(stage, request->host), trace_message_name(request->kind));
+                      host_name(stage->sim, request->host), trace_message_name(request->kind));
 }
 
 static bool play_on_host(struct stage *stage, const struct step *step, unsigned host)
@@ -500,7 +497,7 @@ static bool play_on_host(struct stage *stage, const struct step *step, unsigned 
     const bool is_reply = pattern->leg == LEG_REPLIES;
     const ptrdiff_t found = find_held(stage, pattern, is_reply, host);
     if (found == HELD_NONE)
-        return no_such_message(stage, pattern, is_reply, host_name(stage, host));
+        return no_such_message(stage, pattern, is_reply, host_name(stage->sim, host));
     const size_t held_index = (size_t)found;
     if (step->kind == STEP_DROP) {
         transit_free(stage_take_held(stage, held_index));

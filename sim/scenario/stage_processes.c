@@ -6,11 +6,6 @@
 /* The duration of a held commit: longer than any scenario. */
 #define NEVER_NS (UINT64_C(1000000) * SECOND)
 
-static const char *host_name(const struct stage *stage, unsigned host)
-{
-    return stage->sim->hosts[host].id.text;
-}
-
 /* ---------------------------------------------------------------- operations */
 
 static uint32_t submit_access(struct stage *stage, const struct script_op *op)
@@ -58,14 +53,6 @@ static bool play_submit(struct stage *stage, const struct step *step)
     return stage_is_well(stage);
 }
 
-static void cancel_change(struct sim *sim, struct sim_change *change)
-{
-    change->is_limited = true;
-    const uint64_t now_ns = process_now(sim, change->client_index);
-    CHECK(client_cancel(sim->clients[change->client_index].engine, now_ns, change->engine_id) == AREG_OK);
-    process_drain(sim, change->client_index);
-}
-
 static bool play_cancel(struct stage *stage, const struct step *step)
 {
     const struct op_state state = stage_state(stage, (unsigned)step->op);
@@ -74,7 +61,7 @@ static bool play_cancel(struct stage *stage, const struct step *step)
     if (!state.has_begun || state.has_ended || state.is_lost)
         return stage_fail(stage, "%s is not running", op->name);
     if (op->kind == CLIENT_RECONFIGURE)
-        cancel_change(stage->sim, stage->sim->changes.items[index]);
+        reconfigurer_cancel(stage->sim, stage->sim->changes.items[index]);
     else
         workload_cancel(stage->sim, op->process, index);
     return stage_is_well(stage);
@@ -119,7 +106,7 @@ static bool play_crash(struct stage *stage, const struct step *step)
 {
     for (unsigned i = 0; i < step->hosts.count; i++) {
         if (!host_is_up(stage->sim, step->hosts.hosts[i]))
-            return stage_fail(stage, "%s is already down", host_name(stage, step->hosts.hosts[i]));
+            return stage_fail(stage, "%s is already down", host_name(stage->sim, step->hosts.hosts[i]));
         crash_host(stage, step->hosts.hosts[i]);
     }
     for (uint32_t i = 0; i < script_named_count(stage->script); i++)
@@ -152,7 +139,7 @@ static bool play_lose_disk(struct stage *stage, const struct step *step)
     for (unsigned i = 0; i < step->hosts.count; i++) {
         const uint32_t host_index = step->hosts.hosts[i];
         if (stage->sim->hosts[host_index].is_lost)
-            return stage_fail(stage, "the disk of %s is already lost", host_name(stage, host_index));
+            return stage_fail(stage, "the disk of %s is already lost", host_name(stage->sim, host_index));
         if (host_is_up(stage->sim, host_index))
             crash_host(stage, host_index);
         stage->sim->hosts[host_index].is_lost = true;
@@ -168,7 +155,7 @@ static bool play_copy(struct stage *stage, const struct step *step)
         if (step->kind == STEP_COPY_DISK)
             heartbeats_copy_disk(stage->sim, host_index);
         else if (host_is_up(stage->sim, host_index) || !stage->sim->hosts[host_index].heartbeat.copy)
-            return stage_fail(stage, "%s must be down, and its disk copied", host_name(stage, host_index));
+            return stage_fail(stage, "%s must be down, and its disk copied", host_name(stage->sim, host_index));
         else
             heartbeats_start_copy(stage->sim, host_index);
     }
@@ -202,7 +189,7 @@ static bool play_admin(struct stage *stage, const struct step *step)
     for (unsigned i = 0; i < step->hosts.count; i++) {
         const uint32_t host_index = step->hosts.hosts[i];
         if (!host_is_up(stage->sim, host_index))
-            return stage_fail(stage, "%s is down", host_name(stage, host_index));
+            return stage_fail(stage, "%s is down", host_name(stage->sim, host_index));
         if (step->kind == STEP_REMOVE_ADMIN)
             allow_lists_remove(stage->sim, host_index);
         else
@@ -226,12 +213,12 @@ static bool play_disk(struct stage *stage, const struct step *step, uint32_t hos
         return true;
     case STEP_COMMIT:
         if (!is_held || !host->txn)
-            return stage_fail(stage, "%s has nothing to commit", host_name(stage, host_index));
+            return stage_fail(stage, "%s has nothing to commit", host_name(stage->sim, host_index));
         host_commit(stage->sim, host_index);
         break;
     default:
         if (!is_held)
-            return stage_fail(stage, "the commits of %s are not held", host_name(stage, host_index));
+            return stage_fail(stage, "the commits of %s are not held", host_name(stage->sim, host_index));
         host->disk_min_ns = host->disk_max_ns = 0;
         if (host->txn)
             host_commit(stage->sim, host_index);

@@ -110,6 +110,18 @@ uint32_t calm_begin_over(struct calm *calm, uint32_t client_index, uint32_t key_
     return workload_submit(calm->sim, client_index, &request);
 }
 
+uint32_t calm_begin_change(struct calm *calm, uint32_t client_index, struct code code, const uint32_t *hosts)
+{
+    const struct sequence *sequence = &calm->sim->sequence;
+    const uint32_t expected = sequence->numbers[sequence->count - 1];
+    const struct config *last = &sequence->configs[expected]->config;
+    struct wish wish = {.is_decided = last->is_decided, .code = code, .delta = last->delta, .count = code.n};
+    memcpy(wish.hosts, hosts, code.n * sizeof hosts[0]);
+    const struct change_request request = {
+        .goal = RECONFIGURE_CHANGE, .wish = &wish, .expected = expected, .timeout_ns = UINT64_MAX};
+    return reconfigurer_submit(calm->sim, client_index, &request);
+}
+
 bool calm_cancel(struct calm *calm, uint32_t op_index)
 {
     struct sim_op *op = &calm->sim->ops[op_index];

@@ -67,6 +67,8 @@ uint32_t calm_begin_within(struct calm *calm, uint32_t client_index, enum client
 /** A conditional put, with the tag `base`. */
 uint32_t calm_begin_over(struct calm *calm, uint32_t client_index, uint32_t key_index, size_t value_bytes,
                          struct tag base);
+/** Start a change to this code and these hosts, without a rate limit. Returns the index of the change. */
+uint32_t calm_begin_change(struct calm *calm, uint32_t client_index, struct code code, const uint32_t *hosts);
 /** Cancel an operation. Returns false if it had already ended. */
 bool calm_cancel(struct calm *calm, uint32_t op_index);
 /** More results of the operation, which must be the last one that ended. */

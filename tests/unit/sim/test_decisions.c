@@ -49,7 +49,7 @@ static void after_a_move_a_conditional_write_takes_three_rounds(void **state)
     calm_init(&calm, &(struct calm_options){
                          .code = "repl:3", .pool = SIM_POOL_DECIDED, .key_count = 2, .reconfigurer_count = 1});
     const struct tag tag = put_over(&calm, 0, TAG_ZERO)->tag;
-    reconfigurer_want(calm.sim, 1, code_plain(3, 2), (const uint32_t[]){0, 1, 2});
+    calm_begin_change(&calm, 1, code_plain(3, 2), (const uint32_t[]){0, 1, 2});
     calm_idle(&calm, SECOND);
     calm_do(&calm, 0, CLIENT_GET, 1, 0); /* The handle learns the configuration, but not the moved value's tag. */
     assert_rounds(&calm, put_over(&calm, 0, tag), AREG_OK, 3);

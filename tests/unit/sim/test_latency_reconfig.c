@@ -161,7 +161,7 @@ static uint32_t change(struct run *run, uint32_t reconfigurer_index)
         hosts[i] = hosts[place];
         hosts[place] = i;
     }
-    return reconfigurer_want(run->calm.sim, CLIENT_COUNT + reconfigurer_index, code, hosts);
+    return calm_begin_change(&run->calm, CLIENT_COUNT + reconfigurer_index, code, hosts);
 }
 
 static uint32_t begin_op(struct run *run, uint32_t client_index)
@@ -335,7 +335,7 @@ static uint64_t time_of_a_late_successor(enum client_op_kind kind)
     calm_pass(&calm);
     calm_idle(&calm, SECOND);
     /* The change is decided after five rounds, and installed in the sixth. */
-    reconfigurer_want(calm.sim, RECONFIGURER, calm.sim->options.code, hosts);
+    calm_begin_change(&calm, RECONFIGURER, calm.sim->options.code, hosts);
     calm_idle(&calm, 9 * delay_ns);
     const struct sim_op *op = calm_do(&calm, READER, kind, 0, 0);
     assert_int_equal(op->error, AREG_OK);

@@ -30,7 +30,7 @@ static void change_on_one_member(struct calm *calm)
     assert_int_equal(code_parse("repl:1", &code), AREG_OK);
     for (uint32_t i = 1; i < 3; i++)
         link_of(calm->sim, RECONFIGURER, i)->cut[1] = 1;
-    reconfigurer_want(calm->sim, RECONFIGURER, code, hosts);
+    calm_begin_change(calm, RECONFIGURER, code, hosts);
 }
 
 /* Start a write whose value reaches only the first of three members. */
