@@ -7,7 +7,15 @@
 
 /* ---------------------------------------------------------------- values */
 
-/* Describe an entry as the scenario would: by its quoted value, or by the name of its delete. */
+/* Describe a write as the scenario would: by its quoted value, or by the name of its delete. */
+static const char *describe_write(const struct script_op *op, char *text, size_t text_bytes)
+{
+    if (op->kind != CLIENT_PUT)
+        return op->name;
+    snprintf(text, text_bytes, "\"%s\"", op->value);
+    return text;
+}
+
 static const char *describe_value(const struct stage *stage, unsigned key, const struct entry *found, char *text,
                                   size_t text_bytes)
 {
@@ -21,14 +29,9 @@ static const char *describe_value(const struct stage *stage, unsigned key, const
             continue;
         if (op->kind == CLIENT_DEL && stage_tag(stage, i, &tag) && !tag_equal(tag, found->tag))
             continue;
-        if (op->kind == CLIENT_PUT)
-            snprintf(text, text_bytes, "\"%s\"", op->value);
-        else
-            snprintf(text, text_bytes, "%s", op->name);
-        return text;
+        return describe_write(op, text, text_bytes);
     }
-    snprintf(text, text_bytes, "an unknown value");
-    return text;
+    return "an unknown value";
 }
 
 static const char *describe_tag(const struct stage *stage, unsigned key, struct tag tag, char *text, size_t text_bytes)
@@ -38,14 +41,9 @@ static const char *describe_tag(const struct stage *stage, unsigned key, struct 
         struct tag known;
         if (op->key != key || !op_is_write(op->kind) || !stage_tag(stage, i, &known) || !tag_equal(known, tag))
             continue;
-        if (op->kind == CLIENT_PUT)
-            snprintf(text, text_bytes, "\"%s\"", op->value);
-        else
-            snprintf(text, text_bytes, "%s", op->name);
-        return text;
+        return describe_write(op, text, text_bytes);
     }
-    snprintf(text, text_bytes, tag_is_zero(tag) ? "nothing" : "an unknown tag");
-    return text;
+    return tag_is_zero(tag) ? "nothing" : "an unknown tag";
 }
 
 static const char *describe_read(const struct stage *stage, unsigned op, char *text, size_t text_bytes)
@@ -102,8 +100,7 @@ static bool has_ended(struct stage *stage, unsigned op)
         return stage_fail(stage, "%s was lost when its process crashed", name);
     if (!state.has_ended) {
         stage_fail(stage, "%s is pending", name);
-        stage_describe_held(stage);
-        return false;
+        return stage_describe_held(stage);
     }
     return true;
 }
@@ -286,15 +283,6 @@ static bool expect_fence(struct stage *stage, const struct step *step, unsigned 
            stage_fail(stage, "%s is %s", host_name(stage->sim, host), names[fence_state(fence)]);
 }
 
-static bool expect_of_hosts(struct stage *stage, const struct step *step,
-                            bool (*expect)(struct stage *stage, const struct step *step, unsigned host))
-{
-    for (unsigned i = 0; i < step->hosts.count; i++)
-        if (!expect(stage, step, step->hosts.hosts[i]))
-            return false;
-    return true;
-}
-
 /* ---------------------------------------------------------------- messages */
 
 static bool expect_messages(struct stage *stage, const struct step *step)
@@ -312,8 +300,7 @@ static bool expect_messages(struct stage *stage, const struct step *step)
     if (found == wanted)
         return true;
     stage_fail(stage, "the messages do not match");
-    stage_describe_held(stage);
-    return false;
+    return stage_describe_held(stage);
 }
 
 /* ---------------------------------------------------------------- dispatch */
@@ -330,22 +317,22 @@ bool stage_expect(struct stage *stage, const struct step *step)
     case STEP_EXPECT_ROUNDS:
         return expect_rounds(stage, step);
     case STEP_EXPECT_LIST:
-        return expect_of_hosts(stage, step, expect_list);
+        return stage_each_host(stage, step, expect_list);
     case STEP_EXPECT_TRIMMED:
     case STEP_EXPECT_CONFIRMED:
-        return expect_of_hosts(stage, step, expect_tag);
+        return stage_each_host(stage, step, expect_tag);
     case STEP_EXPECT_LINK:
     case STEP_EXPECT_ACCEPTED:
-        return expect_of_hosts(stage, step, expect_next);
+        return stage_each_host(stage, step, expect_next);
     case STEP_EXPECT_FINAL:
-        return expect_of_hosts(stage, step, expect_final);
+        return stage_each_host(stage, step, expect_final);
     case STEP_EXPECT_UP:
     case STEP_EXPECT_DOWN:
-        return expect_of_hosts(stage, step, expect_up);
+        return stage_each_host(stage, step, expect_up);
     case STEP_EXPECT_SERVING:
     case STEP_EXPECT_WAITING:
     case STEP_EXPECT_FENCED:
-        return expect_of_hosts(stage, step, expect_fence);
+        return stage_each_host(stage, step, expect_fence);
     case STEP_EXPECT_MESSAGES:
     case STEP_EXPECT_SILENCE:
         return expect_messages(stage, step);

@@ -134,13 +134,20 @@ const char *stage_process_name(const struct stage *stage, uint32_t process)
 
 /* ---------------------------------------------------------------- messages in flight */
 
-struct message_name stage_message(const struct stage *stage, size_t held_index)
+/* The fields by which steps identify a message in flight. */
+struct message_name {
+    unsigned process;
+    unsigned host;
+    enum message_kind kind;
+    uint64_t op_id; /* assigned by the process's engine */
+    uint32_t phase;
+    struct config_id config; /* requests only */
+};
+
+static struct message_name stage_message(const struct stage *stage, size_t held_index)
 {
     const struct transit *transit = stage->sim->held[held_index];
-    struct message_name name = {.process = transit->client_index,
-                                .host = transit->host_index,
-                                .to_host = transit->to_host,
-                                .kind = transit->kind};
+    struct message_name name = {.process = transit->client_index, .host = transit->host_index, .kind = transit->kind};
     struct packet packet = {.header = transit->header, .payload_count = transit->payload_count};
     memcpy(packet.payloads, transit->payloads, transit->payload_count * sizeof packet.payloads[0]);
     struct packet_reader reader;
@@ -197,7 +204,7 @@ static const char *op_name(const struct stage *stage, size_t held_index)
     return stage_process_name(stage, transit->client_index);
 }
 
-void stage_describe_held(struct stage *stage)
+bool stage_describe_held(struct stage *stage)
 {
     size_t used = strlen(stage->why);
     const size_t room = sizeof stage->why;
@@ -207,12 +214,13 @@ void stage_describe_held(struct stage *stage)
         const struct transit *transit = stage->sim->held[i];
         if (i == DESCRIBED_MAX) {
             snprintf(stage->why + used, room - used, ", and %zu more", stage->sim->held_count - i);
-            return;
+            break;
         }
         used += (size_t)snprintf(stage->why + used, room - used, "%s %s %s %s %s", i ? "," : "", op_name(stage, i),
                                  trace_message_name(transit->kind), transit->to_host ? "to" : "reply from",
                                  host_name(stage->sim, transit->host_index));
     }
+    return false;
 }
 
 struct transit *stage_take_held(struct stage *stage, size_t held_index)
@@ -369,8 +377,7 @@ static bool flow_until_at(struct stage *stage, const struct stage_flow *flow, un
         if (!has_passed) {
             stage_fail(stage, "%s has not %s after %llu s", name, progress ? "reached this stage" : "ended",
                        (unsigned long long)(RUN_NS_MAX / SECOND));
-            stage_describe_held(stage);
-            return false;
+            return stage_describe_held(stage);
         }
         if (!flow_once(stage, flow, until_ns, &has_passed))
             return false;
@@ -389,8 +396,7 @@ static bool flow_until_sent(struct stage *stage, const struct stage_flow *flow, 
             return false;
     }
     stage_fail(stage, "no such request was sent within %llu s", (unsigned long long)(RUN_NS_MAX / SECOND));
-    stage_describe_held(stage);
-    return false;
+    return stage_describe_held(stage);
 }
 
 static bool play_run(struct stage *stage, const struct step *step)
@@ -454,8 +460,7 @@ static bool no_such_message(struct stage *stage, const struct message_pattern *p
         pattern->op >= 0 ? stage->script->ops[pattern->op].name : stage_process_name(stage, pattern->process);
     stage_fail(stage, "found no %s %s %s %s", whose, trace_message_name(pattern->kind),
                is_reply ? "reply from" : "request to", host);
-    stage_describe_held(stage);
-    return false;
+    return stage_describe_held(stage);
 }
 
 /* Fails the step if the receiver is down or paused, since that is a mistake in the scenario. */
@@ -532,6 +537,15 @@ static bool play_messages(struct stage *stage, const struct step *step)
 }
 
 /* ---------------------------------------------------------------- steps */
+
+bool stage_each_host(struct stage *stage, const struct step *step,
+                     bool (*act)(struct stage *stage, const struct step *step, unsigned host))
+{
+    for (unsigned i = 0; i < step->hosts.count; i++)
+        if (!act(stage, step, step->hosts.hosts[i]))
+            return false;
+    return true;
+}
 
 static bool play(struct stage *stage, const struct step *step)
 {

@@ -62,21 +62,10 @@ uint32_t stage_config(const struct stage *stage, int config);
 /** The name of a process in the script. A worker has its host's name. */
 const char *stage_process_name(const struct stage *stage, uint32_t process);
 
-/** The fields by which steps identify a message in flight. */
-struct message_name {
-    unsigned process;
-    unsigned host;
-    bool to_host;
-    enum message_kind kind;
-    uint64_t op_id; /* assigned by the process's engine */
-    uint32_t phase;
-    struct config_id config; /* requests only */
-};
-struct message_name stage_message(const struct stage *stage, size_t held_index);
 /** Whether a held message matches the pattern, ignoring its hosts. `is_reply` selects the direction. */
 bool stage_matches(const struct stage *stage, size_t held_index, const struct message_pattern *pattern, bool is_reply);
-/** Append the messages in flight to the failure message. */
-void stage_describe_held(struct stage *stage);
+/** Append the messages in flight to the failure message. Always returns false. */
+bool stage_describe_held(struct stage *stage);
 /** Remove a held message from the network. The caller owns it. */
 struct transit *stage_take_held(struct stage *stage, size_t held_index);
 
@@ -87,6 +76,9 @@ void stage_settle_connections(struct stage *stage);
 /** Deliver hello messages until the processes in the bitmap have the cluster's description. */
 void stage_greet(struct stage *stage, uint64_t processes);
 
+/** Call `act` for each host of the step, until one fails. */
+bool stage_each_host(struct stage *stage, const struct step *step,
+                     bool (*act)(struct stage *stage, const struct step *step, unsigned host));
 /** Run a step that acts on processes or disks. */
 bool stage_play_process(struct stage *stage, const struct step *step);
 

@@ -148,17 +148,14 @@ static bool play_lose_disk(struct stage *stage, const struct step *step)
     return stage_is_well(stage);
 }
 
-static bool play_copy(struct stage *stage, const struct step *step)
+static bool play_copy(struct stage *stage, const struct step *step, uint32_t host_index)
 {
-    for (unsigned i = 0; i < step->hosts.count; i++) {
-        const uint32_t host_index = step->hosts.hosts[i];
-        if (step->kind == STEP_COPY_DISK)
-            heartbeats_copy_disk(stage->sim, host_index);
-        else if (host_is_up(stage->sim, host_index) || !stage->sim->hosts[host_index].heartbeat.copy)
-            return stage_fail(stage, "%s must be down, and its disk copied", host_name(stage->sim, host_index));
-        else
-            heartbeats_start_copy(stage->sim, host_index);
-    }
+    if (step->kind == STEP_COPY_DISK)
+        heartbeats_copy_disk(stage->sim, host_index);
+    else if (host_is_up(stage->sim, host_index) || !stage->sim->hosts[host_index].heartbeat.copy)
+        return stage_fail(stage, "%s must be down, and its disk copied", host_name(stage->sim, host_index));
+    else
+        heartbeats_start_copy(stage->sim, host_index);
     return stage_is_well(stage);
 }
 
@@ -173,28 +170,23 @@ static bool play_pause(struct stage *stage, const struct step *step)
     return true;
 }
 
-static bool play_attack(struct stage *stage, const struct step *step)
+static bool play_attack(struct stage *stage, const struct step *step, uint32_t host_index)
 {
-    for (unsigned i = 0; i < step->hosts.count; i++) {
-        if (step->kind == STEP_FORGE)
-            access_forge(stage->sim, step->messages.process, step->hosts.hosts[i], MESSAGE_WRITE_CONFIG);
-        else
-            access_mislead(stage->sim, step->messages.process, step->hosts.hosts[i], step->messages.hosts.hosts[0]);
-    }
+    if (step->kind == STEP_FORGE)
+        access_forge(stage->sim, step->messages.process, host_index, MESSAGE_WRITE_CONFIG);
+    else
+        access_mislead(stage->sim, step->messages.process, host_index, step->messages.hosts.hosts[0]);
     return stage_is_well(stage);
 }
 
-static bool play_admin(struct stage *stage, const struct step *step)
+static bool play_admin(struct stage *stage, const struct step *step, uint32_t host_index)
 {
-    for (unsigned i = 0; i < step->hosts.count; i++) {
-        const uint32_t host_index = step->hosts.hosts[i];
-        if (!host_is_up(stage->sim, host_index))
-            return stage_fail(stage, "%s is down", host_name(stage->sim, host_index));
-        if (step->kind == STEP_REMOVE_ADMIN)
-            allow_lists_remove(stage->sim, host_index);
-        else
-            allow_lists_come_back(stage->sim, host_index);
-    }
+    if (!host_is_up(stage->sim, host_index))
+        return stage_fail(stage, "%s is down", host_name(stage->sim, host_index));
+    if (step->kind == STEP_REMOVE_ADMIN)
+        allow_lists_remove(stage->sim, host_index);
+    else
+        allow_lists_come_back(stage->sim, host_index);
     return stage_is_well(stage);
 }
 
@@ -228,14 +220,6 @@ static bool play_disk(struct stage *stage, const struct step *step, uint32_t hos
     return stage_is_well(stage) && stage_pass_until(stage, stage->sim->now_ns);
 }
 
-static bool play_disks(struct stage *stage, const struct step *step)
-{
-    for (unsigned i = 0; i < step->hosts.count; i++)
-        if (!play_disk(stage, step, step->hosts.hosts[i]))
-            return false;
-    return true;
-}
-
 /* ---------------------------------------------------------------- dispatch */
 
 bool stage_play_process(struct stage *stage, const struct step *step)
@@ -253,16 +237,16 @@ bool stage_play_process(struct stage *stage, const struct step *step)
         return play_lose_disk(stage, step);
     case STEP_COPY_DISK:
     case STEP_START_COPY:
-        return play_copy(stage, step);
+        return stage_each_host(stage, step, play_copy);
     case STEP_PAUSE:
         return play_pause(stage, step);
     case STEP_REMOVE_ADMIN:
     case STEP_RETURN_ADMIN:
-        return play_admin(stage, step);
+        return stage_each_host(stage, step, play_admin);
     case STEP_FORGE:
     case STEP_MISLEAD:
-        return play_attack(stage, step);
+        return stage_each_host(stage, step, play_attack);
     default:
-        return play_disks(stage, step);
+        return stage_each_host(stage, step, play_disk);
     }
 }
