@@ -113,6 +113,7 @@ struct sim_options {
 
 enum { SIM_NAME_BYTES = 40, SIM_WHY_BYTES = 400 };
 
+/* A campaign adds up the next five structs field by field, so they may contain only uint64_t counters. */
 struct sim_outcomes {
     uint64_t ok;
     uint64_t not_found;

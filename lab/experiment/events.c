@@ -9,23 +9,23 @@
 #include <string.h>
 
 static const char *const kind_names[] = {
-    [TRIAL_KILL] = "kill",
-    [TRIAL_START] = "start",
-    [TRIAL_PAUSE] = "pause",
-    [TRIAL_RESUME] = "resume",
-    [TRIAL_RECONFIGURE] = "reconfigure",
+    [STUDY_KILL] = "kill",
+    [STUDY_START] = "start",
+    [STUDY_PAUSE] = "pause",
+    [STUDY_RESUME] = "resume",
+    [STUDY_RECONFIGURE] = "reconfigure",
     NULL,
 };
 enum { WORD_COUNT_MAX = 4 * MEMBER_COUNT_MAX };
 
-const char *event_kind_name(enum trial_event_kind kind)
+const char *event_kind_name(enum study_event_kind kind)
 {
     return kind_names[kind];
 }
 
 const char *event_print(const struct trial_event *event, char text[TRIAL_NOTE_BYTES])
 {
-    const bool is_change = event->kind == TRIAL_RECONFIGURE;
+    const bool is_change = event->kind == STUDY_RECONFIGURE;
     snprintf(text, TRIAL_NOTE_BYTES, "%s %.*s", event_kind_name(event->kind), TRIAL_NOTE_BYTES - 16,
              is_change ? event->words : event->host);
     return text;
@@ -60,7 +60,7 @@ unsigned events_host_max(const struct trial *trial)
     for (unsigned i = 0; i < trial->event_count; i++) {
         struct change change;
         char why[CHANGE_WHY_BYTES];
-        if (trial->events[i].kind != TRIAL_RECONFIGURE || parse_change(trial->events[i].words, &change, why) != AREG_OK)
+        if (trial->events[i].kind != STUDY_RECONFIGURE || parse_change(trial->events[i].words, &change, why) != AREG_OK)
             continue;
         for (unsigned j = 0; j < change.host_count; j++) {
             const unsigned number = event_host_number(change.hosts[j].in.text);
@@ -75,7 +75,7 @@ void event_change_code(const struct trial_event *event, struct code *code, unsig
 {
     struct change change;
     char why[CHANGE_WHY_BYTES];
-    if (event->kind != TRIAL_RECONFIGURE || parse_change(event->words, &change, why) != AREG_OK)
+    if (event->kind != STUDY_RECONFIGURE || parse_change(event->words, &change, why) != AREG_OK)
         return;
     for (unsigned i = 0; !change.has_code && i < change.host_count; i++) {
         code->n = (uint8_t)(code->n + (change.hosts[i].kind == HOST_ADD));
@@ -90,7 +90,7 @@ void event_change_code(const struct trial_event *event, struct code *code, unsig
 int events_find_stranger(const struct trial *trial)
 {
     for (unsigned i = 0; i < trial->event_count; i++)
-        if (trial->events[i].kind != TRIAL_RECONFIGURE && event_host_number(trial->events[i].host) > trial->host_count)
+        if (trial->events[i].kind != STUDY_RECONFIGURE && event_host_number(trial->events[i].host) > trial->host_count)
             return (int)i;
     return -1;
 }
@@ -123,7 +123,7 @@ static enum areg_error load_kind(const config_setting_t *group, struct trial_eve
     if (kind < 0)
         return conf_blame(config_setting_get_member(group, "do"), why, "unknown event \"%s\"%s; available events: %s",
                           name, text_hint(name, kind_names).text, text_list(kind_names).text);
-    event->kind = (enum trial_event_kind)kind;
+    event->kind = (enum study_event_kind)kind;
     return AREG_OK;
 }
 
@@ -135,7 +135,7 @@ static enum areg_error load_event(const config_setting_t *group, struct trial_ev
     if (config_setting_type(group) != CONFIG_TYPE_GROUP)
         return conf_blame(group, why, "an event must be a group { at = \"2s\"; do = \"kill\"; host = \"s3\"; }");
     enum areg_error error = load_kind(group, event, why);
-    const bool is_change = !error && event->kind == TRIAL_RECONFIGURE;
+    const bool is_change = !error && event->kind == STUDY_RECONFIGURE;
     if (!error)
         error = conf_check_names(group, is_change ? words_names : host_names, why);
     if (!error)

@@ -19,7 +19,7 @@ int events_find_stranger(const struct trial *trial);
 void event_change_code(const struct trial_event *event, struct code *code, unsigned *delta);
 
 /** "kill", "reconfigure". */
-const char *event_kind_name(enum trial_event_kind kind);
+const char *event_kind_name(enum study_event_kind kind);
 /** "kill s2", "reconfigure recode rs:5,3". */
 const char *event_print(const struct trial_event *event, char text[TRIAL_NOTE_BYTES]);
 

@@ -9,6 +9,7 @@
 #include "lab/load/histogram.h"
 #include "lab/load/load.h"
 #include "lab/scale/scale.h"
+#include "sim/study.h"
 
 enum {
     TRIAL_EVENT_MAX = 32,
@@ -21,17 +22,9 @@ enum {
 
 enum trial_backend { TRIAL_LOCAL, TRIAL_SIM };
 
-enum trial_event_kind {
-    TRIAL_KILL,        /* kill -9 */
-    TRIAL_START,       /* restart a killed host */
-    TRIAL_PAUSE,       /* SIGSTOP */
-    TRIAL_RESUME,      /* SIGCONT */
-    TRIAL_RECONFIGURE, /* `words` are those of areg-reconfig apply: "recode rs:5,3" */
-};
-
 struct trial_event {
     uint64_t at_ns; /* since the load began */
-    enum trial_event_kind kind;
+    enum study_event_kind kind;
     char host[HOST_ID_BYTES_MAX + 1];
     char words[TRIAL_WORDS_BYTES];
 };

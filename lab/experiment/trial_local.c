@@ -288,7 +288,7 @@ static void note_undone(struct local_trial *run)
 
 static enum areg_error do_event(struct local_trial *run, const struct trial_event *event)
 {
-    if (event->kind == TRIAL_RECONFIGURE)
+    if (event->kind == STUDY_RECONFIGURE)
         return begin_change(run, event);
     const int index = local_cluster_find(&run->cluster, event->host);
     if (index < 0)
@@ -300,21 +300,21 @@ static enum areg_error do_event(struct local_trial *run, const struct trial_even
     bool wanted[HOST_COUNT_MAX] = {false};
     unsigned failed_index;
     switch (event->kind) {
-    case TRIAL_KILL:
+    case STUDY_KILL:
         run->hosts_cpu_lost_ns += process_cpu_ns(process);
         error = process_signal(process, SIGKILL);
         if (!error && !process_await_end(process, END_WAIT_MS))
             error = AREG_EIO;
         break;
-    case TRIAL_START:
+    case STUDY_START:
         wanted[index] = true;
         error = local_hosts_start(&run->cluster, wanted, START_WAIT_MS, run->interrupt_fd, &failed_index, why);
         break;
     default:
-        error = process_signal(process, event->kind == TRIAL_PAUSE ? SIGSTOP : SIGCONT);
+        error = process_signal(process, event->kind == STUDY_PAUSE ? SIGSTOP : SIGCONT);
     }
     note->end_ns = since_begin_ns(run);
-    if (!error && (event->kind == TRIAL_KILL || event->kind == TRIAL_PAUSE))
+    if (!error && (event->kind == STUDY_KILL || event->kind == STUDY_PAUSE))
         run->silent_hosts |= UINT64_C(1) << index;
     else if (!error)
         run->silent_hosts &= ~(UINT64_C(1) << index);
@@ -331,7 +331,7 @@ static const struct trial_event *next_event(const struct local_trial *run)
     if (run->next_event == run->trial->event_count)
         return NULL;
     const struct trial_event *event = &run->trial->events[run->next_event];
-    return event->kind == TRIAL_RECONFIGURE && run->change_fd >= 0 ? NULL : event;
+    return event->kind == STUDY_RECONFIGURE && run->change_fd >= 0 ? NULL : event;
 }
 
 static int wait_ms_until(uint64_t at_ns, uint64_t now_ns)

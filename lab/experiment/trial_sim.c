@@ -4,6 +4,7 @@
  */
 #include "core/check.h"
 #include "core/cli/file.h"
+#include "core/minmax.h"
 #include "lab/experiment/events.h"
 #include "lab/experiment/trial.h"
 #include "sim/study.h"
@@ -12,8 +13,6 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define SECOND UINT64_C(1000000000)
 
 struct sums {
     uint64_t op_count; /* successful operations */
@@ -48,15 +47,10 @@ static uint64_t choose_key(uint64_t turn, struct random_source *random, void *ar
 
 static void spell_event(const struct trial_event *event, struct study_event *to)
 {
-    static const enum study_event_kind kinds[] = {[TRIAL_KILL] = STUDY_KILL,
-                                                  [TRIAL_START] = STUDY_START,
-                                                  [TRIAL_PAUSE] = STUDY_PAUSE,
-                                                  [TRIAL_RESUME] = STUDY_RESUME,
-                                                  [TRIAL_RECONFIGURE] = STUDY_RECONFIGURE};
     _Static_assert((int)STUDY_WORDS_BYTES >= (int)TRIAL_WORDS_BYTES, "all words fit");
-    *to = (struct study_event){.at_ns = event->at_ns, .kind = kinds[event->kind]};
+    *to = (struct study_event){.at_ns = event->at_ns, .kind = event->kind};
     snprintf(to->words, sizeof to->words, "%s", event->words);
-    if (event->kind != TRIAL_RECONFIGURE && (sscanf(event->host, "s%u", &to->host) != 1 || to->host-- == 0))
+    if (event->kind != STUDY_RECONFIGURE && (sscanf(event->host, "s%u", &to->host) != 1 || to->host-- == 0))
         to->host = UINT32_MAX - 1; /* invalid, so that study_check() reports it */
 }
 
@@ -111,9 +105,7 @@ static void close_window(struct sim_trial *run)
 static struct trial_window *window_at(struct sim_trial *run, uint64_t at_ns)
 {
     struct measurement *result = run->result;
-    uint64_t index = at_ns / result->window_ns;
-    if (index >= TRIAL_WINDOW_MAX)
-        index = TRIAL_WINDOW_MAX - 1;
+    const uint64_t index = u64_min(at_ns / result->window_ns, TRIAL_WINDOW_MAX - 1);
     while (result->window_count <= index) {
         close_window(run);
         result->windows[result->window_count++] = (struct trial_window){0};
@@ -162,7 +154,7 @@ static void sum_up(const struct sim_trial *run, const struct study_report *repor
         const uint64_t received_bytes = sums->bytes_received + report->late_payload_bytes[i == LOAD_WRITE];
         result->received_values[i] = ratio(received_bytes, count * value_bytes);
     }
-    result->seconds = (double)report->load_ns / (double)SECOND;
+    result->seconds = (double)report->load_ns / 1e9;
     result->stored_values_max = ratio(report->stored_bytes_max, all_bytes);
     result->stored_values_rest = ratio(report->stored_bytes_rest, all_bytes);
     result->moved_values = ratio(report->moved_bytes, all_bytes);
@@ -182,7 +174,7 @@ static void tell_events(const struct trial *trial, const struct study_report *re
         note->end_ns = outcome->end_ns;
         note->has_failed = outcome->error != AREG_OK;
         snprintf(note->text, sizeof note->text, "%s %s%s%s", event_kind_name(event->kind),
-                 event->kind == TRIAL_RECONFIGURE ? event->words : event->host, outcome->error ? ": " : "",
+                 event->kind == STUDY_RECONFIGURE ? event->words : event->host, outcome->error ? ": " : "",
                  outcome->why[0]  ? outcome->why
                  : outcome->error ? areg_strerror(outcome->error)
                                   : "");

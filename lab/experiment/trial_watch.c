@@ -45,8 +45,7 @@ static void take_window(struct trial_watch *watch)
     if (result->window_count < TRIAL_WINDOW_MAX)
         result->window_count++;
     struct trial_window *to = &result->windows[result->window_count - 1];
-    if (window->configuration > watch->configuration)
-        watch->configuration = window->configuration;
+    watch->configuration = u64_max(watch->configuration, window->configuration);
     for (enum load_kind kind = LOAD_READ; kind <= LOAD_WRITE; kind++) {
         const struct load_tally *tally = &window->kinds[kind];
         const uint64_t ok_count = tally->errors[AREG_OK] + tally->errors[AREG_ENOTFOUND];
@@ -98,8 +97,7 @@ struct trial_store trial_watch_look(struct trial_watch *watch, uint32_t wait_ms)
     const struct areg_op_options options = {.timeout_ms = wait_ms};
     if (areg_ping(watch->handle, &options, add_host, &now) != AREG_OK)
         now.answer_count = 0;
-    if (now.bytes > now.bytes_max)
-        now.bytes_max = now.bytes;
+    now.bytes_max = u64_max(now.bytes_max, now.bytes);
     watch->store = now;
     return now;
 }

@@ -20,7 +20,6 @@
 /* The result of one seed. A worker sends it in a single write(), so it arrives whole. */
 struct news {
     uint64_t seed;
-    bool has_ended;
     struct sim_report report;
 };
 
@@ -107,7 +106,6 @@ _Noreturn static void work(const struct sim_options *with, int order_fd, int new
         options.seed = seed;
         news.seed = seed;
         sim_run(&options, &news.report);
-        news.has_ended = true;
         if (write(news_fd, &news, sizeof news) != (ssize_t)sizeof news)
             break;
     }
@@ -196,50 +194,13 @@ static bool give_order(struct campaign *campaign, struct campaign_worker *worker
 
 /* ---------------------------------------------------------------- results */
 
-static void add_outcomes(struct sim_outcomes *to, const struct sim_outcomes *from)
+/* Add a struct or an array that consists only of uint64_t counters to another. */
+static void add_counters(void *to, const void *from, size_t bytes)
 {
-    to->ok += from->ok;
-    to->not_found += from->not_found;
-    to->stale += from->stale;
-    to->failed += from->failed;
-    to->unknown += from->unknown;
-}
-
-static void add_reconfigurations(struct sim_reconfigurations *to, const struct sim_reconfigurations *from)
-{
-    to->begun += from->begun;
-    to->ok += from->ok;
-    to->stale += from->stale;
-    to->failed += from->failed;
-    to->unknown += from->unknown;
-    to->decided += from->decided;
-    to->finalized += from->finalized;
-    to->taken_over += from->taken_over;
-    to->registers_moved += from->registers_moved;
-    to->bytes_moved += from->bytes_moved;
-}
-
-static void add_decided(struct sim_decided *to, const struct sim_decided *from)
-{
-    to->runs += from->runs;
-    to->switches += from->switches;
-    to->op_count += from->op_count;
-    add_outcomes(&to->conditional, &from->conditional);
-    add_outcomes(&to->appends, &from->appends);
-    to->records_appended += from->records_appended;
-    to->records_read += from->records_read;
-    to->trims += from->trims;
-}
-
-static void add_roles(struct sim_role_counts *to, const struct sim_role_counts *from)
-{
-    to->runs += from->runs;
-    for (unsigned i = 0; i <= SETTLED_ABSENT; i++)
-        to->settled[i] += from->settled[i];
-    to->forged += from->forged;
-    to->denied += from->denied;
-    to->misled += from->misled;
-    to->refused += from->refused;
+    uint64_t *sums = to;
+    const uint64_t *counts = from;
+    for (size_t i = 0; i < bytes / sizeof *sums; i++)
+        sums[i] += counts[i];
 }
 
 static void keep_broken(struct campaign_result *result, uint64_t seed, const char *name, const char *why)
@@ -263,16 +224,14 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     result->sum.event_count += report->event_count;
     result->sum.op_count += report->op_count;
     result->sum.virtual_ns += report->virtual_ns;
-    add_outcomes(&result->sum.reads, &report->reads);
-    add_outcomes(&result->sum.writes, &report->writes);
-    add_reconfigurations(&result->sum.reconfigurations, &report->reconfigurations);
-    add_decided(&result->sum.decided, &report->decided);
-    add_roles(&result->sum.roles, &report->roles);
-    result->sum.copies.fenced += report->copies.fenced;
-    result->sum.copies.unnoticed += report->copies.unnoticed;
     result->sum.rebuilt_count += report->rebuilt_count;
-    for (unsigned i = 0; i < FAULT_COUNT; i++)
-        result->sum.fault_counts[i] += report->fault_counts[i];
+    add_counters(&result->sum.reads, &report->reads, sizeof report->reads);
+    add_counters(&result->sum.writes, &report->writes, sizeof report->writes);
+    add_counters(&result->sum.reconfigurations, &report->reconfigurations, sizeof report->reconfigurations);
+    add_counters(&result->sum.decided, &report->decided, sizeof report->decided);
+    add_counters(&result->sum.roles, &report->roles, sizeof report->roles);
+    add_counters(&result->sum.copies, &report->copies, sizeof report->copies);
+    add_counters(&result->sum.fault_counts, &report->fault_counts, sizeof report->fault_counts);
     if (report->broken[0])
         keep_broken(result, news->seed, report->broken, report->why);
 }

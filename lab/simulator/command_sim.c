@@ -165,11 +165,6 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
 
 /* ---------------------------------------------------------------- one run */
 
-static double seconds_now(void)
-{
-    return (double)clock_now_ns() / 1e9;
-}
-
 /* Print the first line in which two logs differ. Returns the exit code. */
 static int compare_logs(FILE *ours, const char *path)
 {
@@ -223,9 +218,9 @@ static int run_one(const struct sim_flags *flags, struct sim_options *options)
     if (flags->logs && !flags->diff)
         options->log = stdout;
     options->timeline = flags->common.json ? NULL : talk;
-    const double begin = seconds_now();
+    const uint64_t begin_ns = clock_now_ns();
     sim_run(options, &report);
-    int exit_code = report_one(flags, &report, seconds_now() - begin, talk);
+    int exit_code = report_one(flags, &report, (double)(clock_now_ns() - begin_ns) / 1e9, talk);
     if (flags->diff) {
         exit_code = compare_logs(options->log, flags->diff);
         fclose(options->log);

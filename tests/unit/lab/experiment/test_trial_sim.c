@@ -67,8 +67,8 @@ static void events_are_noted_and_the_history_is_written(void **state)
     trial.host_count = 6;
     trial.history_path = path;
     trial.event_count = 2;
-    trial.events[0] = (struct trial_event){.at_ns = 20 * MS, .kind = TRIAL_KILL, .host = "s2"};
-    trial.events[1] = (struct trial_event){.at_ns = 30 * MS, .kind = TRIAL_RECONFIGURE, .words = "replace s2 s6"};
+    trial.events[0] = (struct trial_event){.at_ns = 20 * MS, .kind = STUDY_KILL, .host = "s2"};
+    trial.events[1] = (struct trial_event){.at_ns = 30 * MS, .kind = STUDY_RECONFIGURE, .words = "replace s2 s6"};
     struct measurement result;
     char why[WHY_TEXT_BYTES];
     assert_int_equal(trial_run_sim(&trial, -1, &result, why), AREG_OK);
@@ -92,11 +92,11 @@ static void what_can_not_be_is_refused_with_a_reason(void **state)
     struct measurement result;
     char why[WHY_TEXT_BYTES];
     trial.event_count = 1;
-    trial.events[0] = (struct trial_event){.kind = TRIAL_KILL, .host = "s9"};
+    trial.events[0] = (struct trial_event){.kind = STUDY_KILL, .host = "s9"};
     assert_int_equal(trial_run_sim(&trial, -1, &result, why), AREG_EINVAL);
     assert_string_equal(why, "there is no host s9");
     measurement_fini(&result);
-    trial.events[0] = (struct trial_event){.kind = TRIAL_RECONFIGURE, .words = "replase s1 s2"};
+    trial.events[0] = (struct trial_event){.kind = STUDY_RECONFIGURE, .words = "replase s1 s2"};
     assert_int_equal(trial_run_sim(&trial, -1, &result, why), AREG_EINVAL);
     assert_true(strlen(why) > 0);
     measurement_fini(&result);
