@@ -10,10 +10,6 @@
 #include "codec/checksum.h"
 #include "server/dap/list.h"
 
-/* ---------------------------------------------------------------- locations */
-
-/* ---------------------------------------------------------------- directories and replicas */
-
 static bool is_directory(const struct seat *seat)
 {
     return voters_has(code_deciders(seat->config->code), seat->member_index);

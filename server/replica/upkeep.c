@@ -3,6 +3,7 @@
  * does a bounded amount, so that it never delays requests for long.
  */
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 #include "server/replica/engine.h"
 
@@ -217,6 +218,5 @@ uint64_t replica_wake_ns(const struct replica *replica)
     const uint64_t sweep_ns = sweep_wake_ns(&replica->sweep);
     const uint64_t recovery_ns = replica->recovery.is_done ? UINT64_MAX : replica->recovery.due_ns;
     const uint64_t delete_ns = has_to_delete(replica) ? replica->delete_ns : UINT64_MAX;
-    const uint64_t next_ns = sweep_ns < recovery_ns ? sweep_ns : recovery_ns;
-    return next_ns < delete_ns ? next_ns : delete_ns;
+    return u64_min(u64_min(sweep_ns, recovery_ns), delete_ns);
 }

@@ -6,6 +6,7 @@
 
 #include "core/bytes.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "server/store/backend.h"
 #include "server/store/record.h"
 
@@ -46,20 +47,20 @@ static uint32_t slot_of_host_key(const uint8_t *key)
     return (uint32_t)key[1] << 24 | (uint32_t)key[2] << 16 | (uint32_t)key[3] << 8 | key[4];
 }
 
-static enum areg_error host_get(struct store_txn *txn, const struct host_key *key, struct slice *body)
+static enum areg_error host_get(struct store_txn *txn, struct host_key key, struct slice *body)
 {
     struct slice record;
-    const enum areg_error error = txn->store->backend->get(txn, TABLE_HOST, slice_borrow(key->at, key->bytes), &record);
+    const enum areg_error error = txn->store->backend->get(txn, TABLE_HOST, slice_borrow(key.at, key.bytes), &record);
     return error ? error : record_unseal(record, body);
 }
 
-static enum areg_error host_put(struct store_txn *txn, const struct host_key *key, struct slice body)
+static enum areg_error host_put(struct store_txn *txn, struct host_key key, struct slice body)
 {
     uint8_t *room;
     CHECK(txn->mode == STORE_WRITE);
     if (txn->failed)
         return txn->failed;
-    txn->failed = txn->store->backend->put(txn, TABLE_HOST, slice_borrow(key->at, key->bytes),
+    txn->failed = txn->store->backend->put(txn, TABLE_HOST, slice_borrow(key.at, key.bytes),
                                            RECORD_SEAL_BYTES + body.bytes, &room);
     if (txn->failed)
         return txn->failed;
@@ -70,12 +71,12 @@ static enum areg_error host_put(struct store_txn *txn, const struct host_key *ke
 }
 
 /** Delete a record; AREG_OK also if there is none. */
-static enum areg_error host_del(struct store_txn *txn, const struct host_key *key)
+static enum areg_error host_del(struct store_txn *txn, struct host_key key)
 {
     CHECK(txn->mode == STORE_WRITE);
     if (txn->failed)
         return txn->failed;
-    const enum areg_error error = txn->store->backend->del(txn, TABLE_HOST, slice_borrow(key->at, key->bytes));
+    const enum areg_error error = txn->store->backend->del(txn, TABLE_HOST, slice_borrow(key.at, key.bytes));
     if (error != AREG_ENOTFOUND)
         txn->failed = error;
     return txn->failed;
@@ -119,9 +120,8 @@ enum areg_error state_decode(struct slice body, struct state *state)
 
 static enum areg_error state_get(struct store_txn *txn, struct state *state)
 {
-    const struct host_key key = host_key(HOST_KEY_STATE, NULL, 0);
     struct slice body;
-    const enum areg_error error = host_get(txn, &key, &body);
+    const enum areg_error error = host_get(txn, host_key(HOST_KEY_STATE, NULL, 0), &body);
     return error ? error : state_decode(body, state);
 }
 
@@ -136,8 +136,7 @@ static enum areg_error state_put(struct store_txn *txn)
     bytes_put_u64(&writer, txn->state.entry_count);
     bytes_put_u64(&writer, txn->state.fragment_bytes);
     CHECK(!writer.failed);
-    const struct host_key key = host_key(HOST_KEY_STATE, NULL, 0);
-    return host_put(txn, &key, slice_borrow(body, writer.used_bytes));
+    return host_put(txn, host_key(HOST_KEY_STATE, NULL, 0), slice_borrow(body, writer.used_bytes));
 }
 
 enum areg_error store_state_settle(struct store *store)
@@ -214,9 +213,7 @@ void store_abort(struct store_txn *txn)
  */
 static uint64_t usage_free_bytes(const struct store *store, const struct usage *usage, enum store_limit *limit)
 {
-    const uint64_t reserve_setting_bytes = atomic_load(&store->reserve_bytes);
-    const uint64_t reserve_bytes =
-        reserve_setting_bytes > RESERVE_BYTES_MIN ? reserve_setting_bytes : RESERVE_BYTES_MIN;
+    const uint64_t reserve_bytes = u64_max(atomic_load(&store->reserve_bytes), RESERVE_BYTES_MIN);
     const uint64_t disk_bytes = usage->disk_free_bytes > reserve_bytes ? usage->disk_free_bytes - reserve_bytes : 0;
     *limit = usage->growth_bytes < disk_bytes ? STORE_LIMIT_FILE_SIZE : STORE_LIMIT_DISK;
     const uint64_t free_bytes = usage->reusable_bytes + (*limit == STORE_LIMIT_DISK ? disk_bytes : usage->growth_bytes);
@@ -259,7 +256,7 @@ enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats
         .used_bytes = usage.used_bytes,
         .file_bytes = usage.file_bytes,
         .quota_bytes = atomic_load(&txn->store->quota_bytes),
-        .disk_free_bytes = usage.disk_free_bytes < usage.growth_bytes ? usage.disk_free_bytes : usage.growth_bytes,
+        .disk_free_bytes = u64_min(usage.disk_free_bytes, usage.growth_bytes),
         .is_full = !usage_has_room(txn->store, &usage, 1),
     };
     stats->free_bytes = usage_free_bytes(txn->store, &usage, &stats->limit);
@@ -270,24 +267,21 @@ enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats
 
 enum areg_error store_meta_get(struct store_txn *txn, const char *name, struct slice *value)
 {
-    const struct host_key key = host_key(HOST_KEY_META, name, strlen(name));
-    return host_get(txn, &key, value);
+    return host_get(txn, host_key(HOST_KEY_META, name, strlen(name)), value);
 }
 
 enum areg_error store_meta_put(struct store_txn *txn, const char *name, struct slice value)
 {
     CHECK(value.bytes <= CLUSTER_ENCODED_BYTES_MAX);
-    const struct host_key key = host_key(HOST_KEY_META, name, strlen(name));
-    return host_put(txn, &key, value);
+    return host_put(txn, host_key(HOST_KEY_META, name, strlen(name)), value);
 }
 
 /* ---------------------------------------------------------------- configurations */
 
 enum areg_error store_config_find(struct store_txn *txn, struct config_id id, uint32_t *slot)
 {
-    const struct host_key key = host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes);
     struct slice body;
-    const enum areg_error error = host_get(txn, &key, &body);
+    const enum areg_error error = host_get(txn, host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes), &body);
     if (error)
         return error;
     struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
@@ -311,10 +305,10 @@ enum areg_error store_config_put(struct store_txn *txn, struct config_id id, str
     uint8_t body[4];
     struct bytes_writer writer = bytes_writer_on(body, sizeof body);
     bytes_put_u32(&writer, *slot);
-    const struct host_key by_id = host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes);
-    const struct host_key by_slot = host_key_of_slot(HOST_KEY_DESCRIPTOR, *slot);
-    const enum areg_error id_error = host_put(txn, &by_id, slice_borrow(body, writer.used_bytes));
-    return id_error ? id_error : host_put(txn, &by_slot, slice_borrow(copy, descriptor.bytes));
+    const enum areg_error id_error =
+        host_put(txn, host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes), slice_borrow(body, writer.used_bytes));
+    return id_error ? id_error
+                    : host_put(txn, host_key_of_slot(HOST_KEY_DESCRIPTOR, *slot), slice_borrow(copy, descriptor.bytes));
 }
 
 enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct slice *descriptor)
@@ -326,21 +320,17 @@ enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, 
 {
     static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR, HOST_KEY_LINK, HOST_KEY_ACCEPTOR, HOST_KEY_TRANSFER,
                                                HOST_KEY_INCARNATIONS};
-    const struct host_key by_id = host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes);
-    enum areg_error error = host_del(txn, &by_id);
-    for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0] && error == AREG_OK; i++) {
-        const struct host_key by_slot = host_key_of_slot(kinds[i], slot);
-        error = host_del(txn, &by_slot);
-    }
+    enum areg_error error = host_del(txn, host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes));
+    for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0] && error == AREG_OK; i++)
+        error = host_del(txn, host_key_of_slot(kinds[i], slot));
     return error;
 }
 
 enum areg_error store_link_get(struct store_txn *txn, uint32_t slot, struct link *link)
 {
-    const struct host_key key = host_key_of_slot(HOST_KEY_LINK, slot);
     *link = (struct link){.status = LINK_NONE};
     struct slice body;
-    const enum areg_error error = host_get(txn, &key, &body);
+    const enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_LINK, slot), &body);
     if (error)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
@@ -360,16 +350,14 @@ enum areg_error store_link_put(struct store_txn *txn, uint32_t slot, const struc
     bytes_put_u8(&writer, (uint8_t)link->status);
     bytes_put_raw(&writer, link->descriptor.at, link->descriptor.bytes);
     CHECK(!writer.failed);
-    const struct host_key key = host_key_of_slot(HOST_KEY_LINK, slot);
-    return host_put(txn, &key, slice_borrow(body, writer.used_bytes));
+    return host_put(txn, host_key_of_slot(HOST_KEY_LINK, slot), slice_borrow(body, writer.used_bytes));
 }
 
 enum areg_error store_acceptor_get(struct store_txn *txn, uint32_t slot, struct acceptor *acceptor)
 {
-    const struct host_key key = host_key_of_slot(HOST_KEY_ACCEPTOR, slot);
     *acceptor = (struct acceptor){0};
     struct slice body;
-    const enum areg_error error = host_get(txn, &key, &body);
+    const enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_ACCEPTOR, slot), &body);
     if (error)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
@@ -391,8 +379,7 @@ enum areg_error store_acceptor_put(struct store_txn *txn, uint32_t slot, const s
     bytes_put_u64(&writer, acceptor->accepted.proposer);
     bytes_put_raw(&writer, acceptor->descriptor.at, acceptor->descriptor.bytes);
     CHECK(!writer.failed);
-    const struct host_key key = host_key_of_slot(HOST_KEY_ACCEPTOR, slot);
-    return host_put(txn, &key, slice_borrow(body, writer.used_bytes));
+    return host_put(txn, host_key_of_slot(HOST_KEY_ACCEPTOR, slot), slice_borrow(body, writer.used_bytes));
 }
 
 /* ---------------------------------------------------------------- transfers */
@@ -415,10 +402,9 @@ static enum areg_error transfer_decode(struct slice body, struct stored_transfer
 
 enum areg_error store_transfer_get(struct store_txn *txn, uint32_t slot, struct stored_transfer *transfer)
 {
-    const struct host_key key = host_key_of_slot(HOST_KEY_TRANSFER, slot);
     *transfer = (struct stored_transfer){0};
     struct slice body;
-    const enum areg_error error = host_get(txn, &key, &body);
+    const enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_TRANSFER, slot), &body);
     if (error)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     return transfer_decode(body, transfer);
@@ -440,8 +426,7 @@ enum areg_error store_transfer_put(struct store_txn *txn, uint32_t slot, const s
     bytes_put_text(&writer, transfer->after.at, transfer->after.bytes);
     bytes_put_raw(&writer, transfer->source.at, transfer->source.bytes);
     CHECK(!writer.failed);
-    const struct host_key key = host_key_of_slot(HOST_KEY_TRANSFER, slot);
-    return host_put(txn, &key, slice_borrow(body, writer.used_bytes));
+    return host_put(txn, host_key_of_slot(HOST_KEY_TRANSFER, slot), slice_borrow(body, writer.used_bytes));
 }
 
 enum areg_error store_transfer_next(struct store_txn *txn, uint32_t *slot, struct stored_transfer *transfer)
@@ -455,10 +440,9 @@ enum areg_error store_transfer_next(struct store_txn *txn, uint32_t *slot, struc
 
 enum areg_error store_incarnations_get(struct store_txn *txn, uint32_t slot, uint64_t incarnations[MEMBER_COUNT_MAX])
 {
-    const struct host_key key = host_key_of_slot(HOST_KEY_INCARNATIONS, slot);
     memset(incarnations, 0, MEMBER_COUNT_MAX * sizeof incarnations[0]);
     struct slice body;
-    const enum areg_error error = host_get(txn, &key, &body);
+    const enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_INCARNATIONS, slot), &body);
     if (error)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
@@ -475,6 +459,5 @@ enum areg_error store_incarnations_put(struct store_txn *txn, uint32_t slot,
     for (unsigned i = 0; i < MEMBER_COUNT_MAX; i++)
         bytes_put_u64(&writer, incarnations[i]);
     CHECK(!writer.failed);
-    const struct host_key key = host_key_of_slot(HOST_KEY_INCARNATIONS, slot);
-    return host_put(txn, &key, slice_borrow(body, writer.used_bytes));
+    return host_put(txn, host_key_of_slot(HOST_KEY_INCARNATIONS, slot), slice_borrow(body, writer.used_bytes));
 }
