@@ -81,7 +81,7 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
     if ((finished->bounds & BOUND_STORAGE) && lambda == 0 && stored_max > 0)
         bounds.stored_values = stored_max;
     /* The bound holds only where nothing else takes time: not on real machines, nor with a limited bandwidth. */
-    const bool is_ideal = finished->backend == EXPERIMENT_SIM && !trial->syncs && trial->processing_ns == 0 &&
+    const bool is_ideal = trial->backend == EXPERIMENT_SIM && !trial->syncs && trial->processing_ns == 0 &&
                           trial->bandwidth_bytes_per_s == 0;
     if ((finished->bounds & BOUND_LATENCY) && is_ideal)
         bounds.latency_us = delays * (double)trial->delay_max_ns / 1e3;
@@ -123,7 +123,7 @@ static void print_trial(const struct finished_trial *finished, FILE *to)
     const struct trial *trial = finished->trial;
     char code[CODE_TEXT_BYTES];
     fprintf(to, "%u,%u,%s,\"%s\",%u,%u,%u,%u,%u,%u,%u,%u,%" PRIu64 ",%zu,%s,%" PRIu64, finished->point,
-            finished->repeat, experiment_backend_name(finished->backend), code_print(trial->code, code), trial->code.n,
+            finished->repeat, experiment_backend_name(trial->backend), code_print(trial->code, code), trial->code.n,
             trial->code.k, trial->delta, trial->host_count, trial->reader_count, trial->writer_count,
             trial->mixed_count, trial->depth, trial->key_count, trial->value_bytes, trial->distribution,
             trial->rate_hz);

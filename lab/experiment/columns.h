@@ -13,7 +13,6 @@
 struct finished_trial {
     unsigned point;
     unsigned repeat;
-    enum experiment_backend backend;
     unsigned bounds; /* bits of enum experiment_bound */
     const struct trial *trial;
     const struct measurement *measurement; /* NULL with the backend "scale" */

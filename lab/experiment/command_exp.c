@@ -102,9 +102,9 @@ static int tell_outcome(const struct experiment_outcome *outcome)
 static int run_order(const struct exp_flags *exp, struct experiment_order order, const char *dir,
                      struct experiment_outcome *outcome)
 {
-    order.options = &exp->options;
-    order.seed = exp->seed;
-    order.command = exp->command;
+    order.request.options = &exp->options;
+    order.request.seed = exp->seed;
+    order.request.command = exp->command;
     order.is_quiet = exp->common.quiet;
     order.signal_fd = exp->signal_fd;
     const enum areg_error error = experiment_run(&order, outcome);
@@ -142,7 +142,8 @@ static int run_one(const struct exp_flags *exp, const char *name)
     if (exit_code)
         return exit_code;
     choose_dir(exp, experiment.name, dir);
-    const struct experiment_order order = {.experiment = &experiment, .dir = dir, .position = "", .has_report = true};
+    const struct experiment_order order = {
+        .request.experiment = &experiment, .dir = dir, .position = "", .has_report = true};
     struct experiment_outcome outcome;
     exit_code = run_order(exp, order, dir, &outcome);
     if (exit_code)
@@ -163,7 +164,7 @@ static int run_of_paper(const struct exp_flags *exp, struct experiment *experime
     snprintf(run_dir, sizeof run_dir, "%s/%s", dir, experiment->name);
     snprintf(position, sizeof position, "%u of %zu", index + 1, sizeof paper / sizeof paper[0] - 1);
     const struct experiment_order order = {
-        .experiment = experiment, .dir = run_dir, .position = position, .has_report = has_report};
+        .request.experiment = experiment, .dir = run_dir, .position = position, .has_report = has_report};
     return run_order(exp, order, dir, outcome);
 }
 

@@ -87,14 +87,6 @@ void event_change_code(const struct trial_event *event, struct code *code, unsig
         *delta = change.delta;
 }
 
-int events_find_stranger(const struct trial *trial)
-{
-    for (unsigned i = 0; i < trial->event_count; i++)
-        if (trial->events[i].kind != STUDY_RECONFIGURE && event_host_number(trial->events[i].host) > trial->host_count)
-            return (int)i;
-    return -1;
-}
-
 /* ---------------------------------------------------------------- files */
 
 static enum areg_error validate_change(const config_setting_t *group, const struct trial_event *event,

@@ -12,8 +12,6 @@ enum areg_error events_load(const config_setting_t *root, struct trial *trial, c
 unsigned event_host_number(const char *id);
 /** The highest number of a host that any reconfiguration adds; 0 if none adds a host. */
 unsigned events_host_max(const struct trial *trial);
-/** The index of the first event that names a host beyond `trial->host_count`; -1 if there is none. */
-int events_find_stranger(const struct trial *trial);
 
 /** If the event is a reconfiguration, update `code` and `delta` as if it had succeeded. */
 void event_change_code(const struct trial_event *event, struct code *code, unsigned *delta);

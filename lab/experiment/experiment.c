@@ -235,7 +235,7 @@ static void apply_sweeps(const struct experiment *experiment, unsigned point, st
     char setting_why[WHY_TEXT_BYTES];
     CHECK(point < experiment->point_count);
     *trial = experiment->defaults;
-    trial->backend = experiment->backend == EXPERIMENT_LOCAL ? TRIAL_LOCAL : TRIAL_SIM;
+    trial->backend = experiment->backend;
     for (unsigned i = experiment->sweep_count; i-- > 0;) {
         const struct sweep *sweep = &experiment->sweeps[i];
         CHECK(setting_apply(trial, sweep->setting, sweep->values[point % sweep->value_count], setting_why) == AREG_OK);

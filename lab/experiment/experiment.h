@@ -23,8 +23,6 @@ enum {
     EXPERIMENT_SET_MAX = 32,
 };
 
-/** The backends of enum trial_backend, and the model of large clusters (lab/scale/scale.h). */
-enum experiment_backend { EXPERIMENT_LOCAL, EXPERIMENT_SIM, EXPERIMENT_SCALE };
 const char *experiment_backend_name(enum experiment_backend backend);
 
 /** The checks that each trial must pass, as bits of `checks`. */

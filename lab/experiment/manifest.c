@@ -66,6 +66,20 @@ static void print_machine(FILE *to)
             (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE));
 }
 
+/* The kind of network, for the manifest: "relay" if any point needs one. */
+static const char *name_network(const struct experiment *experiment)
+{
+    if (experiment->backend != EXPERIMENT_LOCAL)
+        return "simulated";
+    for (unsigned point = 0; point < experiment->point_count; point++) {
+        struct trial trial;
+        experiment_trial(experiment, point, &trial);
+        if (trial.delay_max_ns > 0 || trial.bandwidth_bytes_per_s > 0)
+            return "relay";
+    }
+    return "none";
+}
+
 static void print_manifest(const struct run_dir *dir, bool is_complete, double seconds, FILE *to)
 {
     const struct run_request *request = dir->request;
@@ -85,7 +99,7 @@ static void print_manifest(const struct run_dir *dir, bool is_complete, double s
     fprintf(to, "]");
     print_string("set", sets, to);
     print_string("backend", experiment_backend_name(experiment->backend), to);
-    print_string("network", request->network, to);
+    print_string("network", name_network(experiment), to);
     fprintf(to, ",\n\"quick\":%s,\n\"points\":%u,\n\"repeats\":%u", request->options->is_full ? "false" : "true",
             experiment->point_count, experiment->repeats);
     fprintf(to, ",\n\"versions\":{\"areg\":\"%s\",\"compiler\":\"gcc %s\",\"libc\":\"glibc %s\"}", areg_version(),

@@ -68,9 +68,9 @@ static void show_bar(const struct running *running, unsigned point)
         bar[i] = (uint64_t)i * running->trial_count < (uint64_t)done * BAR_CELLS ? '#' : '.';
     bar[BAR_CELLS] = 0;
     print_left(running, left);
-    experiment_label(running->order->experiment, point, label);
+    experiment_label(running->order->request.experiment, point, label);
     fprintf(stderr, "\r\033[K%s[%s] %s %u of %u%s  %.60s", position_of(running, position), bar,
-            running->order->experiment->name, done, running->trial_count, left, label);
+            running->order->request.experiment->name, done, running->trial_count, left, label);
 }
 
 /* Print a one-line summary of a finished trial. */
@@ -81,9 +81,10 @@ static void tell_trial(const struct running *running, const struct finished_tria
     char left[UNITS_TEXT_BYTES + 16];
     if (running->order->is_quiet || running->has_bar)
         return;
-    experiment_label(running->order->experiment, finished->point, label);
-    fprintf(stderr, "areg-lab: %s%s %u of %u%s%s", position_of(running, position), running->order->experiment->name,
-            running->dir.done_count, running->trial_count, label[0] ? ": " : "", label);
+    experiment_label(running->order->request.experiment, finished->point, label);
+    fprintf(stderr, "areg-lab: %s%s %u of %u%s%s", position_of(running, position),
+            running->order->request.experiment->name, running->dir.done_count, running->trial_count,
+            label[0] ? ": " : "", label);
     for (enum load_kind kind = LOAD_READ; finished->measurement && kind <= LOAD_WRITE; kind++) {
         const struct histogram *latency_ns = &finished->measurement->kinds[kind].latency_ns;
         char p50[UNITS_TEXT_BYTES];
@@ -144,10 +145,9 @@ static enum areg_error run_scale_trial(struct running *running, unsigned point, 
     const struct experiment_order *order = running->order;
     struct scale_result *result = calloc(1, sizeof *result);
     struct trial trial;
-    experiment_trial(order->experiment, point, &trial);
-    trial.scale.seed = order->seed + repeat;
-    const struct finished_trial finished = {
-        .point = point, .repeat = repeat, .backend = order->experiment->backend, .trial = &trial, .scale = result};
+    experiment_trial(order->request.experiment, point, &trial);
+    trial.scale.seed = order->request.seed + repeat;
+    const struct finished_trial finished = {.point = point, .repeat = repeat, .trial = &trial, .scale = result};
     char why[WHY_TEXT_BYTES] = "the model cannot be run";
     enum areg_error error = result ? scale_run(&trial.scale, result) : AREG_ENOMEM;
     hide_bar(running);
@@ -170,29 +170,28 @@ static enum areg_error run_trial(struct running *running, unsigned point, unsign
     char history[LOCAL_PATH_BYTES];
     char why[WHY_TEXT_BYTES] = "";
     struct trial trial;
-    experiment_trial(order->experiment, point, &trial);
+    experiment_trial(order->request.experiment, point, &trial);
     snprintf(hosts_dir, sizeof hosts_dir, "%s/hosts", running->dir.path);
     snprintf(history, sizeof history, "%s/history-%u-%u.jsonl", running->dir.path, point, repeat);
-    trial.seed = order->seed + repeat;
+    trial.seed = order->request.seed + repeat;
     trial.dir = hosts_dir;
-    trial.history_path = order->experiment->checks & CHECK_LINEARIZABLE ? history : NULL;
+    trial.history_path = order->request.experiment->checks & CHECK_LINEARIZABLE ? history : NULL;
     clear_hosts(hosts_dir);
-    enum areg_error error = trial.backend == TRIAL_LOCAL ? trial_run_local(&trial, order->signal_fd, measured, why)
-                                                         : trial_run_sim(&trial, order->signal_fd, measured, why);
+    enum areg_error error = trial.backend == EXPERIMENT_LOCAL ? trial_run_local(&trial, order->signal_fd, measured, why)
+                                                              : trial_run_sim(&trial, order->signal_fd, measured, why);
     clear_hosts(hosts_dir);
     if (error) {
         char label[EXPERIMENT_LABEL_BYTES];
         hide_bar(running);
         if (error != AREG_ECANCELED)
-            program_fail(error, "%s, repeat %u%s%s: %s", order->experiment->name, repeat,
-                         order->experiment->sweep_count ? ", " : "", experiment_label(order->experiment, point, label),
-                         why);
+            program_fail(error, "%s, repeat %u%s%s: %s", order->request.experiment->name, repeat,
+                         order->request.experiment->sweep_count ? ", " : "",
+                         experiment_label(order->request.experiment, point, label), why);
         return error;
     }
     const struct finished_trial finished = {.point = point,
                                             .repeat = repeat,
-                                            .backend = order->experiment->backend,
-                                            .bounds = order->experiment->bounds,
+                                            .bounds = order->request.experiment->bounds,
                                             .trial = &trial,
                                             .measurement = measured};
     char dir_why[WHY_TEXT_BYTES] = "out of memory";
@@ -208,7 +207,7 @@ static enum areg_error run_trial(struct running *running, unsigned point, unsign
 /* Repeats are the outer loop, so that a busy minute on the machine does not distort all repeats of one point. */
 static enum areg_error run_trials(struct running *running)
 {
-    const struct experiment *experiment = running->order->experiment;
+    const struct experiment *experiment = running->order->request.experiment;
     struct measurement *measured = malloc(sizeof *measured);
     enum areg_error error = measured ? AREG_OK : AREG_ENOMEM;
     for (unsigned repeat = 0; !error && repeat < experiment->repeats; repeat++)
@@ -274,38 +273,17 @@ static enum areg_error run_and_report(struct running *running, struct experiment
     return running->order->has_report ? write_report(running, &outcome->has_report) : AREG_OK;
 }
 
-/* The kind of network, for the manifest: "relay" if any point needs one. */
-static const char *name_network(const struct experiment *experiment)
-{
-    if (experiment->backend != EXPERIMENT_LOCAL)
-        return "simulated";
-    for (unsigned point = 0; point < experiment->point_count; point++) {
-        struct trial trial;
-        experiment_trial(experiment, point, &trial);
-        if (trial.delay_max_ns > 0 || trial.bandwidth_bytes_per_s > 0)
-            return "relay";
-    }
-    return "none";
-}
-
 enum areg_error experiment_run(const struct experiment_order *order, struct experiment_outcome *outcome)
 {
-    const struct experiment *experiment = order->experiment;
+    const struct experiment *experiment = order->request.experiment;
     struct running running = {
         .order = order,
         .has_bar = !order->is_quiet && isatty(STDERR_FILENO),
         .trial_count = experiment->point_count * experiment->repeats,
     };
-    const struct run_request request = {
-        .experiment = experiment,
-        .options = order->options,
-        .seed = order->seed,
-        .network = name_network(experiment),
-        .command = order->command,
-    };
     char why[WHY_TEXT_BYTES];
     *outcome = (struct experiment_outcome){.trial_count = running.trial_count};
-    enum areg_error error = run_dir_open(&running.dir, order->dir, &request, why);
+    enum areg_error error = run_dir_open(&running.dir, order->dir, &order->request, why);
     if (error) {
         program_fail(error, "%s", why);
         return error;

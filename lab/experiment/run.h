@@ -5,11 +5,8 @@
 #include "lab/experiment/run_dir.h"
 
 struct experiment_order {
-    const struct experiment *experiment;
-    const struct experiment_options *options;
-    uint64_t seed;
-    const char *dir; /* the run directory */
-    const char *const *command;
+    struct run_request request;
+    const char *dir;      /* the run directory */
     const char *position; /* "3 of 12" in a series of experiments; otherwise "" */
     bool is_quiet;
     bool has_report; /* whether to draw the report */

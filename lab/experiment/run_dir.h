@@ -26,7 +26,6 @@ struct run_request {
     const struct experiment *experiment;
     const struct experiment_options *options;
     uint64_t seed;
-    const char *network;        /* "none", "relay", "simulated" */
     const char *const *command; /* the command line, ends with a NULL */
 };
 

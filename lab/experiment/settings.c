@@ -256,10 +256,10 @@ static enum areg_error validate_load(const struct trial *trial, char why[WHY_TEX
 
 static enum areg_error validate_events(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
-    const int stranger = events_find_stranger(trial);
-    if (stranger >= 0)
-        return why_fail(why, AREG_EINVAL, "event %d names host %s, but there are only %u hosts", stranger + 1,
-                        trial->events[stranger].host, trial->host_count);
+    for (unsigned i = 0; i < trial->event_count; i++)
+        if (trial->events[i].kind != STUDY_RECONFIGURE && event_host_number(trial->events[i].host) > trial->host_count)
+            return why_fail(why, AREG_EINVAL, "event %u names host %s, but there are only %u hosts", i + 1,
+                            trial->events[i].host, trial->host_count);
     for (unsigned i = 0; i < trial->event_count; i++) {
         const struct trial_event *event = &trial->events[i];
         if (i > 0 && event->at_ns < event[-1].at_ns)
@@ -285,7 +285,7 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
         trial->host_count = named_max;
     if (trial->delay_max_ns == UINT64_MAX)
         trial->delay_max_ns = trial->delay_min_ns;
-    if (trial->backend == TRIAL_SIM && trial->delay_max_ns == 0) {
+    if (trial->backend == EXPERIMENT_SIM && trial->delay_max_ns == 0) {
         trial->delay_min_ns = STUDY_DELAY_MIN_NS; /* a simulator without delays would be of no use */
         trial->delay_max_ns = STUDY_DELAY_MAX_NS;
     }

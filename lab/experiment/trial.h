@@ -20,7 +20,8 @@ enum {
     TRIAL_HOST_MAX = 64,
 };
 
-enum trial_backend { TRIAL_LOCAL, TRIAL_SIM };
+/** Real processes, the simulator, or the model of large clusters (lab/scale/scale.h). */
+enum experiment_backend { EXPERIMENT_LOCAL, EXPERIMENT_SIM, EXPERIMENT_SCALE };
 
 struct trial_event {
     uint64_t at_ns; /* since the load began */
@@ -30,7 +31,7 @@ struct trial_event {
 };
 
 struct trial {
-    enum trial_backend backend;
+    enum experiment_backend backend;
     uint64_t seed;
 
     struct code code;

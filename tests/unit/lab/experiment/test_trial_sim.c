@@ -15,7 +15,7 @@
 
 static struct trial make_trial(const char *code)
 {
-    struct trial trial = {.backend = TRIAL_SIM,
+    struct trial trial = {.backend = EXPERIMENT_SIM,
                           .seed = 3,
                           .delta = 8,
                           .reader_count = 2,
