@@ -88,20 +88,15 @@ uint32_t host_key_index(const struct sim *sim, struct slice key)
 
 /* ---------------------------------------------------------------- jobs */
 
-static void job_free(struct host_job *job)
-{
-    slice_unref(&job->header);
-    slice_unref(&job->replies);
-    for (unsigned i = 0; i < job->item_count; i++)
-        slice_unref(&job->items[i].request.payload);
-    free(job);
-}
-
 static void jobs_free(struct host_job *job)
 {
     while (job) {
         struct host_job *next = job->next;
-        job_free(job);
+        slice_unref(&job->header);
+        slice_unref(&job->replies);
+        for (unsigned i = 0; i < job->item_count; i++)
+            slice_unref(&job->items[i].request.payload);
+        free(job);
         job = next;
     }
 }
@@ -126,16 +121,6 @@ static void append(struct sim_host *host, struct host_job *job)
         host->first_job = job;
     host->last_job = job;
     host->waiting_count += job->item_count;
-}
-
-static void enqueue(struct sim *sim, const struct caller *from, struct slice header, const struct request *requests,
-                    unsigned count)
-{
-    struct host_job *job = job_create(requests, count);
-    job->caller = *from;
-    job->turn = connection_begin_work(sim, from, count);
-    job->header = slice_ref(header);
-    append(&sim->hosts[from->host_index], job);
 }
 
 static void queue_note(struct sim *sim, uint32_t host_index, const struct request *note)
@@ -195,12 +180,7 @@ static void answer_read(struct sim *sim, const struct request *request, const st
         queue_note(sim, host_index, &note);
 }
 
-/* A job's replies are kept until its commit. */
-static void keep_reply(struct sim *sim, const struct reply *reply)
-{
-    CHECK(packet_add_reply(sim->reply_writer, reply) == AREG_OK);
-}
-
+/* Keep the replies in `reply_writer` until the job's commit. */
 static void keep_replies(struct sim *sim, struct host_job *job)
 {
     slice_unref(&job->replies);
@@ -298,7 +278,7 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
             host->finalizer_life = job->caller.client_life;
         }
         if (has_reply && job->caller.client_index != PROCESS_NONE)
-            keep_reply(sim, &reply);
+            CHECK(packet_add_reply(sim->reply_writer, &reply) == AREG_OK);
     }
     keep_replies(sim, job);
     return AREG_OK;
@@ -351,7 +331,7 @@ static void refuse_batch(struct sim *sim, struct host_job *jobs)
             job->items[i].told = CONFIG_NONE;
             const struct reply refusal = reply_for(&job->items[i].request, REPLY_FULL);
             if (refusal.kind != MESSAGE_CONFIRM)
-                keep_reply(sim, &refusal);
+                CHECK(packet_add_reply(sim->reply_writer, &refusal) == AREG_OK);
         }
         keep_replies(sim, job);
     }
@@ -473,8 +453,13 @@ void host_receive(struct sim *sim, const struct caller *from, struct packet *pac
         else if (request.kind != MESSAGE_CONFIRM)
             connection_answer(sim, from, &busy);
     }
-    if (write_count > 0)
-        enqueue(sim, from, packet->header, writes, write_count);
+    if (write_count > 0) {
+        struct host_job *job = job_create(writes, write_count);
+        job->caller = *from;
+        job->turn = connection_begin_work(sim, from, write_count);
+        job->header = slice_ref(packet->header);
+        append(host, job);
+    }
     connection_send_replies(sim, from);
     host_wake(sim, from->host_index);
 }
