@@ -132,11 +132,10 @@ static bool may_answer(const struct membership *membership, enum message_kind ki
 
 static enum areg_error answer_hello(const struct replica *replica, const struct request *request, struct reply *reply)
 {
-    reply->hello.host = replica->host;
-    reply->hello.incarnation = replica->incarnation;
-    reply->hello.version_min = PROTOCOL_VERSION;
-    reply->hello.version_max = PROTOCOL_VERSION;
-    reply->hello.numbers = (struct slice){0};
+    reply->hello = (struct hello_reply){.host = replica->host,
+                                        .incarnation = replica->incarnation,
+                                        .version_min = PROTOCOL_VERSION,
+                                        .version_max = PROTOCOL_VERSION};
     if (request->hello.wants_cluster)
         reply->payload = slice_ref(replica->cluster_map);
     return AREG_OK;
