@@ -264,13 +264,12 @@ enum reply_status {
 };
 enum { REPLY_STATUS_MAX = REPLY_UNSUPPORTED };
 
-/** Whether a host may vote (server/replica/fence.h). The numbers are those on the wire. */
+/** Whether a host may vote (server/replica/fence.h). The numbers are those on the wire, where 4 is taken. */
 enum fence_state {
     FENCE_NONE = 0,
     FENCE_WAITING = 1,   /* it starts, and waits for the other members */
     FENCE_WENT_BACK = 2, /* its data directory lacks commits that other members know of */
     FENCE_DAMAGED = 3,   /* the index of its store is damaged */
-    FENCE_OUTVOTED = 4,  /* only beside the cluster map in a HELLO: most of its peers have another one */
 };
 
 struct hello_reply {
@@ -279,6 +278,7 @@ struct hello_reply {
     uint32_t version_min;
     uint32_t version_max;
     struct slice numbers; /* the same as in the request, if that has some; empty from older releases */
+    bool is_outvoted;     /* most of the host's peers have another cluster map; sent only with FENCE_NONE */
     /* The payload is the cluster map (core/cluster.h), if it was wanted. */
 };
 

@@ -293,7 +293,8 @@ static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_
     if (reply->status == REPLY_OK)
         peer_note_hello(&client->peers[peer_index], reply);
     /* A seed with a wrong cluster file would mislead the client for good. Give the others until the next HELLO. */
-    if (reply->fence == FENCE_OUTVOTED && client->seed_count > 1 && !client->peers[peer_index].was_passed_over) {
+    if (reply->status == REPLY_OK && reply->hello.is_outvoted && client->seed_count > 1 &&
+        !client->peers[peer_index].was_passed_over) {
         client->peers[peer_index].was_passed_over = true;
         return;
     }
@@ -330,7 +331,7 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
     CHECK(peer_index < client->peer_count);
     client->counters.bytes_received += reply->payload.bytes;
     if (reply->kind != MESSAGE_HINT) /* which a waiting host answers, too */
-        client->peers[peer_index].fence = reply->fence == FENCE_OUTVOTED ? FENCE_NONE : reply->fence;
+        client->peers[peer_index].fence = reply->fence;
     if (reply->status == REPLY_UNKNOWN_CONFIG)
         client->peers[peer_index].is_doubted = client->has_doubts = true;
     if (reply->op == 0) {

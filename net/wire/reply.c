@@ -216,11 +216,20 @@ static bool may_show_fence(const struct reply *reply)
                                      : reply->status == REPLY_BUSY || reply->status == REPLY_UNKNOWN_CONFIG;
 }
 
+/* In the place of FENCE_NONE, this number stands for `hello.is_outvoted`. */
+enum { OUTVOTED_NUMBER = 4 };
+
+static unsigned fence_number(const struct reply *reply)
+{
+    const bool is_outvoted = reply->fence == FENCE_NONE && reply->status == REPLY_OK && reply->hello.is_outvoted;
+    return is_outvoted ? OUTVOTED_NUMBER : reply->fence;
+}
+
 static unsigned fence_field_count(const struct reply *reply)
 {
     if (!may_show_fence(reply))
         return 0;
-    return reply->status == REPLY_OK && reply->hello.numbers.bytes > 0 ? 2 : reply->fence != FENCE_NONE;
+    return reply->status == REPLY_OK && reply->hello.numbers.bytes > 0 ? 2 : fence_number(reply) != FENCE_NONE;
 }
 
 static void get_fence(struct field_reader *reader, struct reply *reply)
@@ -229,7 +238,10 @@ static void get_fence(struct field_reader *reader, struct reply *reply)
         return;
     /* A state of a later release is one in which the host does not vote. */
     const uint64_t state = field_get_number(reader, UINT64_MAX, "the state of the fence is not a number");
-    reply->fence = state <= FENCE_OUTVOTED ? (enum fence_state)state : FENCE_WAITING;
+    if (state != OUTVOTED_NUMBER)
+        reply->fence = state <= FENCE_DAMAGED ? (enum fence_state)state : FENCE_WAITING;
+    else if (reply->status == REPLY_OK)
+        reply->hello.is_outvoted = true;
     if (reply->status == REPLY_OK && field_has_more(reader))
         reply->hello.numbers =
             field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");
@@ -259,7 +271,7 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
     if (fence_count > 0)
-        field_put_number(writer, reply->fence);
+        field_put_number(writer, fence_number(reply));
     if (fence_count > 1)
         field_put_bin(writer, reply->hello.numbers);
 }

@@ -328,8 +328,7 @@ static void answer_hello(struct service *service, const struct sender *from, con
     const bool has_numbers = reply.hello.numbers.bytes > 0;
     reply.hello.numbers = slice_copy(reply.hello.numbers);
     heartbeat_unlock(service->heartbeat);
-    if (reply.fence == FENCE_NONE && request->hello.wants_cluster && atomic_load(&service->host->is_outvoted))
-        reply.fence = FENCE_OUTVOTED;
+    reply.hello.is_outvoted = request->hello.wants_cluster && atomic_load(&service->host->is_outvoted);
     if (!has_numbers || reply.hello.numbers.owner)
         add_reply(service, from->peer, &reply);
     service->figures.read_count += request->hello.numbers.bytes == 0;

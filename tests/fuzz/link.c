@@ -61,7 +61,7 @@ static void answer(struct world *world, const struct request *request)
     struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_BUSY};
     if (request->kind == MESSAGE_HELLO) {
         reply.status = REPLY_OK;
-        reply.hello = (struct hello_reply){{"s1"}, 1, PROTOCOL_VERSION, PROTOCOL_VERSION_LINES, {0}};
+        reply.hello = (struct hello_reply){{"s1"}, 1, PROTOCOL_VERSION, PROTOCOL_VERSION_LINES, {0}, false};
     }
     const enum areg_error error = link_post_reply(world->link, world->now_ns, &reply);
     CHECK(error == AREG_OK || error == AREG_EBUSY);

@@ -115,6 +115,23 @@ static void numbers_of_one_body_are_told_apart_by_their_places(void **state)
     assert_int_equal(reply.transfer.stuck_count, 6);
 }
 
+static void an_outvoted_host_sends_4_as_the_state_of_its_fence(void **state)
+{
+    struct message_fixture *fixture = *state;
+    struct reply reply = {.kind = MESSAGE_HELLO, .hello = {.host = {"s1"}, .is_outvoted = true}};
+    struct payload_seal seal;
+    for (enum fence_state fence = FENCE_NONE; fence <= FENCE_WAITING; fence++) {
+        struct bytes_writer writer = bytes_writer_on(fixture->room, MESSAGE_ROOM_BYTES);
+        reply.fence = fence;
+        reply_put(&writer, &reply);
+        assert_int_equal(writer.at[writer.used_bytes - 1], fence == FENCE_NONE ? 4 : fence);
+        struct field_reader reader = field_reader_on(slice_borrow(writer.at, writer.used_bytes));
+        reply_get(&reader, &reply, &seal);
+        assert_int_equal(reply.fence, fence);
+        assert_int_equal(reply.hello.is_outvoted, fence == FENCE_NONE);
+    }
+}
+
 static void read_reply(struct field_reader *reader)
 {
     struct reply reply;
@@ -321,6 +338,7 @@ int main(void)
         cmocka_unit_test(every_kind_arrives_as_it_was_sent),
         cmocka_unit_test(the_layout_is_as_documented),
         cmocka_unit_test(numbers_of_one_body_are_told_apart_by_their_places),
+        cmocka_unit_test(an_outvoted_host_sends_4_as_the_state_of_its_fence),
         cmocka_unit_test(what_is_right_is_accepted_also_with_unknown_trailing_fields),
         cmocka_unit_test(a_head_that_is_not_right_is_refused),
         cmocka_unit_test(a_body_that_is_not_right_is_refused),
