@@ -219,17 +219,13 @@ static bool may_show_fence(const struct reply *reply)
 /* In the place of FENCE_NONE, this number stands for `hello.is_outvoted`. */
 enum { OUTVOTED_NUMBER = 4 };
 
-static unsigned fence_number(const struct reply *reply)
-{
-    const bool is_outvoted = reply->fence == FENCE_NONE && reply->status == REPLY_OK && reply->hello.is_outvoted;
-    return is_outvoted ? OUTVOTED_NUMBER : reply->fence;
-}
-
 static unsigned fence_field_count(const struct reply *reply)
 {
     if (!may_show_fence(reply))
         return 0;
-    return reply->status == REPLY_OK && reply->hello.numbers.bytes > 0 ? 2 : fence_number(reply) != FENCE_NONE;
+    if (reply->status != REPLY_OK)
+        return reply->fence != FENCE_NONE;
+    return reply->hello.numbers.bytes > 0 ? 2 : reply->fence != FENCE_NONE || reply->hello.is_outvoted;
 }
 
 static void get_fence(struct field_reader *reader, struct reply *reply)
@@ -271,7 +267,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
     if (fence_count > 0)
-        field_put_number(writer, fence_number(reply));
+        field_put_number(writer,
+                         reply->fence == FENCE_NONE && reply->hello.is_outvoted ? OUTVOTED_NUMBER : reply->fence);
     if (fence_count > 1)
         field_put_bin(writer, reply->hello.numbers);
 }

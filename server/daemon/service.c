@@ -9,7 +9,6 @@
 #include "server/daemon/status.h"
 #include "server/replica/guard.h"
 
-#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>

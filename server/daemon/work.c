@@ -7,7 +7,6 @@
 
 #include <pthread.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* ---------------------------------------------------------------- jobs */
 
@@ -27,17 +26,6 @@ struct job *job_create(struct peer *from, const struct packet *packet, const str
         job->bytes += requests[i].payload.bytes;
         job->awaited_count += message_has_reply(requests[i].kind) || message_is_note(requests[i].kind);
     }
-    return job;
-}
-
-struct job *job_of_note(const struct request *note)
-{
-    struct request kept;
-    struct packet packet;
-    if (note_copy(&kept, &packet.header, note) != AREG_OK)
-        return NULL;
-    struct job *job = job_create(NULL, &packet, &kept, 1, clock_now_ns());
-    slice_unref(&packet.header);
     return job;
 }
 
@@ -204,7 +192,12 @@ static struct job *cut_batch(struct work_queue *queue)
 
 bool work_queue_offer_note(struct work_queue *queue, const struct request *note)
 {
-    struct job *job = job_of_note(note);
+    struct request kept;
+    struct packet packet;
+    if (note_copy(&kept, &packet.header, note) != AREG_OK)
+        return false;
+    struct job *job = job_create(NULL, &packet, &kept, 1, clock_now_ns());
+    slice_unref(&packet.header);
     if (!job || work_queue_offer(queue, job))
         return job != NULL;
     job_destroy(job);

@@ -39,8 +39,6 @@ struct job {
 /** Takes one more reference of the header, and of each payload. NULL if out of memory. */
 struct job *job_create(struct peer *from, const struct packet *packet, const struct request *requests,
                        unsigned request_count, uint64_t now_ns);
-/** A job of the host itself, with a copy of the note (server/replica/note.h). NULL if out of memory. */
-struct job *job_of_note(const struct request *note);
 void job_destroy(struct job *job);
 /** Whether the job needs no reply, so that it may wait to be batched with others. */
 static inline bool job_is_patient(const struct job *job)
@@ -63,7 +61,7 @@ void work_queue_set_limit(struct work_queue *queue, unsigned message_count_max);
 
 /** False if the queue is full, or closed: the job stays the caller's. */
 bool work_queue_offer(struct work_queue *queue, struct job *job) MUST_USE;
-/** Offer a copy of a note. False also if out of memory. */
+/** Offer a copy of a note (server/replica/note.h), as a job of the host itself. False also if out of memory. */
 bool work_queue_offer_note(struct work_queue *queue, const struct request *note);
 /**
  * Wait for a batch: a list of the oldest jobs, up to BATCH_*_MAX, which the caller then owns. Returns when a job needs

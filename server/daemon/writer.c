@@ -4,7 +4,6 @@
 #include "core/os/clock.h"
 #include "server/daemon/cores.h"
 
-#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <time.h>

@@ -288,8 +288,6 @@ enum areg_error allow_sync_record(struct allow_sync *sync, uint64_t now_ns, stru
 
 void allow_sync_end_txn(struct allow_sync *sync, uint64_t now_ns, bool is_committed)
 {
-    if (!sync->recorded)
-        return;
     allow_unref(is_committed ? sync->stored : sync->recorded);
     if (is_committed)
         sync->stored = sync->recorded;

@@ -84,6 +84,7 @@ void allow_sync_tick(struct allow_sync *sync, uint64_t now_ns);
 uint64_t allow_sync_commit_ns(const struct allow_sync *sync);
 /** Write the list, if it is due. Errors of the store. */
 enum areg_error allow_sync_record(struct allow_sync *sync, uint64_t now_ns, struct store_txn *txn) MUST_USE;
+/** Only after a transaction that has recorded the list. */
 void allow_sync_end_txn(struct allow_sync *sync, uint64_t now_ns, bool is_committed);
 
 #endif
