@@ -3,7 +3,7 @@
  * transaction [ARES, update-config]. The host's task (server/tasks/transfer.c) moves the registers; this file stores
  * its job and progress.
  *
- * Errors come from the store, and produce no reply. The rules of config_answer.h apply.
+ * Errors come from the store, and produce no reply. The rules of config.h apply.
  */
 #ifndef SERVER_DAP_TRANSFER_H
 #define SERVER_DAP_TRANSFER_H
