@@ -251,7 +251,11 @@ static bool put_name(struct syntax *syntax)
     /* A word on a later line is the next name, unless it is a number or a switch. */
     const char *value = skip_blanks(syntax->at);
     const bool is_later = memchr(syntax->at, '\n', (size_t)(value - syntax->at));
-    if (strchr(";,)]}", *value) || (is_later && strchr(LETTERS, *value) && !is_switch(value, strspn(value, LETTERS))))
+    const bool is_missing =
+        strchr(";,)]}", *value) || (is_later && strchr(LETTERS, *value) && !is_switch(value, strspn(value, LETTERS)));
+    if (is_missing && strncmp(syntax->at - 1, "://", 3) == 0) /* an address stands in the place of a name */
+        return refuse(syntax, "syntax error: several values need brackets, like name = [ a, b ];");
+    if (is_missing)
         return refuse(syntax, "syntax error: the value is missing; write name = \"value\"; or group: { ... };");
     return true;
 }

@@ -123,6 +123,7 @@ static void what_is_ambiguous_is_refused_with_its_line_and_the_right_form(void *
         {"a = /x// c", "put this value in double quotes"},
         {"a = x/*", "put this value in double quotes"},
         {"a = $HOME/x", "put this value in double quotes"},
+        {"a = tcp://x:1,tcp://y:1;", "several values need brackets"},
         {"a =\nb: c", ":1: syntax error: the value is missing"},
         {"a = \"x”;\nb = \"y\";", ":1: syntax error: the closing quote is missing"},
         {"a = 'x\nb = 'y'", ":1: syntax error: the closing quote is missing"},
