@@ -75,6 +75,11 @@ static void send_beats(struct sim *sim, uint32_t host_index)
     while (heartbeat_next_beat(heartbeat, local_now(sim, host_index), &beat)) {
         if (beat.request_count == 0)
             connect_to(sim, beat.contact, true);
+        if (beat.request_count > 0 && beat.contact->fence.is_member) {
+            struct store_txn *txn = begin(sim, host_index, STORE_READ);
+            numbers_watch_greeting(sim, host_index, txn, beat.requests[0].hello.numbers);
+            store_abort(txn);
+        }
         for (unsigned i = 0; i < beat.request_count; i++)
             CHECK(packet_add_request(sim->fence_writer, &beat.requests[i]) == AREG_OK);
         send_packet(sim, host_index, host_of_contact(sim, beat.contact), true);

@@ -82,6 +82,8 @@ bool numbers_expose(struct sim *sim, uint32_t from_index, uint32_t to_index);
 void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn *txn, bool is_new);
 /** After each event of a fence: it is right about being fenced, and admits votes only as the rules allow. */
 void numbers_watch_fence(struct sim *sim, uint32_t host_index);
+/** A host sends these numbers; `txn` reads its disk. It tells only those of commits that are done. */
+void numbers_watch_greeting(struct sim *sim, uint32_t host_index, struct store_txn *txn, struct slice numbers);
 /** Before a granted PREPARE or ACCEPT is committed and answered: others have stored its number. */
 void numbers_watch_vote(struct sim *sim, uint32_t host_index, const struct request *request);
 /** After each commit, and from time to time: without faults, the other members store a number within a second. */

@@ -114,6 +114,17 @@ void numbers_watch_fence(struct sim *sim, uint32_t host_index)
 
 /* ---------------------------------------------------------------- telling */
 
+void numbers_watch_greeting(struct sim *sim, uint32_t host_index, struct store_txn *txn, struct slice numbers)
+{
+    struct report report;
+    struct report_item item;
+    CHECK(report_open(&report, numbers));
+    while (report_next(&report, &item))
+        if (host_id_equal(&item.of.host, &sim->hosts[host_index].id) && item.number.count > numbers_own_count(txn))
+            broken(sim, "fence", "host %s tells the number of a commit that is not on its disk",
+                   sim->hosts[host_index].id.text);
+}
+
 static bool has_ballot(struct ballot stored, struct ballot ballot)
 {
     return stored.round == ballot.round && stored.proposer == ballot.proposer;

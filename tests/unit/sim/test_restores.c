@@ -13,7 +13,7 @@ static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_NUMBERS_AT_START] = 2,
     [PLANT_SERVES_UNJUDGED] = 2,
     [PLANT_VOTES_UNTOLD] = 3,
-    [PLANT_NUMBER_BEFORE_COMMIT] = 10,
+    [PLANT_NUMBER_BEFORE_COMMIT] = 3,
 };
 
 static void every_planted_bug_is_found(void **state)
