@@ -337,7 +337,7 @@ static void an_accepted_copy_at_another_address_does_not_fence_its_original(void
     fence_answer(s2->fence, now_ns, ROLE_HOST, &request, &answer);
     greet(s2, s1);
     assert_int_equal(fence_state(s1->fence), FENCE_NONE);
-    fence_destroy(trial.fence);
+    heartbeat_destroy(trial.heartbeat);
     store_close(trial.host.store);
 }
 
