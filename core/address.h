@@ -14,7 +14,7 @@ enum address_scope {
 };
 
 /**
- * What is wrong with an address that somebody typed, as a static sentence; NULL if nothing is. This is stricter than
+ * The problem with a typed address, as a static sentence; NULL if the address is valid. This is stricter than
  * address_is_valid(), the rule for addresses that are already stored.
  */
 const char *address_problem(const char *text);

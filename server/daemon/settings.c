@@ -294,7 +294,7 @@ static bool seeds_have_key(const char *text)
     return false;
 }
 
-/* Each of these three returns NULL, or what is wrong with the text. */
+/* Each of these three returns an error message, or NULL if the text is valid. */
 
 static const char *parse_string(const struct setting *row, const char *text, const char **string)
 {

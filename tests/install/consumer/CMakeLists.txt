@@ -1,4 +1,4 @@
-# A project of somebody else, as small as it can be. It was written for release 0.1.0.
+# The smallest project that uses areg. It was written for release 0.1.0.
 cmake_minimum_required(VERSION 3.13)
 project(consumer LANGUAGES C CXX)
 

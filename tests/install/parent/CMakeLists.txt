@@ -1,4 +1,4 @@
-# A project of somebody else that builds areg as a part of itself: from the git repository AREG_URL, or else from the
+# Another project that builds areg as a part of itself: from the git repository AREG_URL, or else from the
 # folder AREG_FOLDER. It checks that areg leaves its settings alone, and adds only the library.
 cmake_minimum_required(VERSION 3.25)
 project(parent LANGUAGES C)
