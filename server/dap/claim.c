@@ -31,7 +31,8 @@ enum areg_error claim_promise(const struct seat *seat, const struct request *req
     if (is_closed(reply) || tag_compare(claim->ballot, claim_promised(&held)) <= 0 ||
         tag_compare(newest_listed(&held), claim->newest_max) > 0)
         return AREG_OK;
-    if (claim->needed_bytes > 0 && !store_has_room(seat->txn, claim->needed_bytes)) {
+    /* Clients add one byte to the size of the fragment, so that an empty value is checked, too. */
+    if (claim->needed_bytes > 0 && store_room_for(seat->txn, &held, claim->needed_bytes - 1) < STORE_ROOM_TO_REPLACE) {
         reply->status = REPLY_FULL;
         return AREG_OK;
     }

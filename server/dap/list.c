@@ -119,7 +119,17 @@ bool list_fragment_fits(const struct seat *seat, const struct entry *entry, stru
            checksum_fragment(fragment) == entry->fragment_checksum;
 }
 
-bool list_has_room(const struct seat *seat, const struct entry *entry, struct slice fragment)
+enum store_room list_room_for(const struct seat *seat, const struct stored_register *held, const struct entry *entry,
+                              struct slice fragment)
 {
-    return (entry->flags & ENTRY_TOMBSTONE) || store_has_room(seat->txn, fragment.bytes);
+    return entry->flags & ENTRY_TOMBSTONE ? STORE_ROOM_FREE : store_room_for(seat->txn, held, fragment.bytes);
+}
+
+bool list_is_full(const struct seat *seat, struct slice key, uint64_t fragment_bytes)
+{
+    struct stored_register held;
+    if (store_has_room(seat->txn, fragment_bytes))
+        return false;
+    return store_register_get(seat->txn, seat->slot, key, &held) != AREG_OK ||
+           store_room_for(seat->txn, &held, fragment_bytes) < STORE_ROOM_TO_REPLACE;
 }

@@ -118,7 +118,8 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
         effect->is_stale = true;
         return AREG_OK;
     }
-    if (!list_has_room(seat, entry, fragment)) {
+    const enum store_room room = list_room_for(seat, &list, entry, fragment);
+    if (room == STORE_ROOM_NONE) {
         effect->is_refused = true;
         return AREG_OK;
     }
@@ -127,6 +128,9 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
     insert(&list, position, entry, fragment, effect);
     if (PLANTED(PLANT_FIFO_TRIM) && list.entry_count > seat->config->delta + 1u && position + 1 < list.entry_count)
         list.entry_count--;
+    /* A full host has no room for the grace time. */
+    while (room != STORE_ROOM_FREE && list.entry_count > 1 && smallest_is_superseded(&list))
+        drop_smallest(&list, effect);
     trim(seat, &list, effect);
     /*
      * An old tag that arrived late may have been trimmed at once. Otherwise report it to the sweep, which already

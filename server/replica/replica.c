@@ -5,6 +5,7 @@
 #include "server/dap/claim.h"
 #include "server/dap/config.h"
 #include "server/dap/history.h"
+#include "server/dap/list.h"
 #include "server/dap/transfer.h"
 #include "server/replica/engine.h"
 
@@ -215,7 +216,7 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
         return error;
     switch (request->kind) {
     case MESSAGE_GET_TAG:
-        reply->tag.is_full = !store_has_room(txn, request->get_tag.fragment_bytes);
+        reply->tag.is_full = list_is_full(&seat, request->key, request->get_tag.fragment_bytes);
         /* Count it here, since a put that finds too many hosts full sends no value. Deletes are always accepted. */
         count(COMMITTED(replica, full), reply->tag.is_full && request->get_tag.fragment_bytes > 0);
         return membership->answer->get_tag(&seat, request->key, &reply->tag.newest);

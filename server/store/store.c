@@ -17,6 +17,9 @@ enum {
     HOST_RECORD_BYTES_MAX = CONFIG_ENCODED_BYTES_MAX + AREG_KEY_BYTES_MAX + 64, /* all but meta values */
     /* Kept free even if the settings reserve less: deleting needs some pages before it gives others back. */
     RESERVE_BYTES_MIN = 4 << 20,
+    /* The margin beyond quota and reserve for writes that have begun: this share of the space in use, up to a limit. */
+    MARGIN_SHARE = 8,
+    MARGIN_BYTES_MAX = RESERVE_BYTES_MIN / 2,
 };
 
 /* ---------------------------------------------------------------- records of TABLE_HOST */
@@ -238,6 +241,27 @@ bool store_has_room(struct store_txn *txn, uint64_t more_bytes)
 {
     struct usage usage;
     return txn->store->backend->usage(txn, &usage) == AREG_OK && usage_has_room(txn->store, &usage, more_bytes);
+}
+
+enum store_room store_room_for(struct store_txn *txn, const struct stored_register *held, uint64_t fragment_bytes)
+{
+    struct usage usage;
+    if (txn->store->backend->usage(txn, &usage) != AREG_OK)
+        return STORE_ROOM_NONE;
+    if (usage_has_room(txn->store, &usage, fragment_bytes))
+        return STORE_ROOM_FREE;
+    if (held->entry_count == 0)
+        return STORE_ROOM_NONE;
+    /* Any entry may be the current value, since the newer ones may belong to abandoned writes. */
+    uint64_t held_bytes = 0;
+    for (unsigned i = 0; i < held->entry_count; i++)
+        held_bytes = u64_max(held_bytes, held->entries[i].fragment_bytes);
+    if (fragment_bytes <= held_bytes)
+        return STORE_ROOM_TO_REPLACE;
+    const uint64_t margin_bytes = u64_min(usage.used_bytes / MARGIN_SHARE, MARGIN_BYTES_MAX);
+    usage.used_bytes -= margin_bytes;
+    usage.disk_free_bytes += margin_bytes;
+    return usage_has_room(txn->store, &usage, fragment_bytes - held_bytes) ? STORE_ROOM_TO_FINISH : STORE_ROOM_NONE;
 }
 
 enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats)

@@ -171,6 +171,17 @@ struct stored_register {
  * Their lineages are lent like a meta value. */
 enum areg_error store_register_get(struct store_txn *txn, uint32_t slot, struct slice key,
                                    struct stored_register *found) MUST_USE;
+
+/** Ascending. Only STORE_ROOM_FREE is within quota and reserve (docs/internals/store.md, "Free space"). */
+enum store_room {
+    STORE_ROOM_NONE,
+    STORE_ROOM_TO_FINISH,  /* the register would grow a little: no write may begin, but one that has begun may end */
+    STORE_ROOM_TO_REPLACE, /* the register has a fragment that is at least as large */
+    STORE_ROOM_FREE,
+};
+/** The room for a new fragment of a register that store_register_get() gave. */
+enum store_room store_room_for(struct store_txn *txn, const struct stored_register *held, uint64_t fragment_bytes);
+
 /**
  * Replace the register. Entries from store_register_get() in this transaction keep their fragments, entries with place
  * 0 are stored with their payload, and the fragments of removed entries are deleted.

@@ -146,11 +146,11 @@ static void unmark_other(struct repair *repair, const struct stored_register *he
     go_on(repair, REPAIR_STORE);
 }
 
-static bool has_room(const struct repair *repair, struct store_txn *txn)
+static bool has_room(const struct repair *repair, struct store_txn *txn, const struct stored_register *held)
 {
     const struct entry *entry = &repair->mend.entry;
     const size_t bytes = repair->post->is_holder ? codec_fragment_bytes(entry->value_bytes, repair->post->code.k) : 0;
-    return (entry->flags & ENTRY_TOMBSTONE) || store_has_room(txn, bytes);
+    return (entry->flags & ENTRY_TOMBSTONE) || store_room_for(txn, held, bytes) >= STORE_ROOM_TO_REPLACE;
 }
 
 static void choose_step(struct repair *repair, struct store_txn *txn, const struct stored_register *held)
@@ -159,7 +159,7 @@ static void choose_step(struct repair *repair, struct store_txn *txn, const stru
     const bool must_complete = is_missing && repair->post->is_decided && !repair->mend.is_complete;
     if (repair->lack == LACK_NOTHING)
         unmark_other(repair, held);
-    else if ((is_missing && !has_room(repair, txn)) || (must_complete && repair->has_completed))
+    else if ((is_missing && !has_room(repair, txn, held)) || (must_complete && repair->has_completed))
         end(repair, LACK_MISSING);
     else if (must_complete)
         go_on(repair, REPAIR_COMPLETE);

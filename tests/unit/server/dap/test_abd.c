@@ -94,7 +94,7 @@ static void without_room_only_what_would_be_stored_is_refused(void **state)
     member_open("repl:3", 0);
     member_put("k", tag_of(4), 30);
     store_set_quota(member_host()->store, 1, 0);
-    assert_true(member_put("k", tag_of(5), 30).is_refused);
+    assert_true(member_put("k", tag_of(5), 31).is_refused);
     assert_true(tag_equal(member_get_tag("k"), tag_of(4)));
     assert_false(member_put("k", tag_of(4), 30).is_refused);
     assert_false(member_put("k", tag_of(3), 30).is_refused);

@@ -435,7 +435,7 @@ static void without_room_only_what_would_be_stored_is_refused(void **state)
     member_put("k", tag_of(9), 30);
     member_confirm("k", tag_of(9));
     store_set_quota(member_host()->store, 1, 0);
-    assert_true(member_put("k", tag_of(10), 30).is_refused);
+    assert_true(member_put("k", tag_of(10), 60).is_refused);
     assert_true(member_put("other", tag_of(1), 30).is_refused);
     /* Held already, or dropped already: acknowledged, there is nothing to store. */
     const struct answer_effect held = member_put("k", tag_of(9), 30);
@@ -450,6 +450,42 @@ static void without_room_only_what_would_be_stored_is_refused(void **state)
     member_get_data("k", TAGS, &reply);
     assert_int_equal(reply.entry_count, 1);
     assert_int_equal(reply.entries[0].flags, ENTRY_TOMBSTONE);
+    world_close();
+}
+
+static void without_room_a_value_replaces_a_larger_one_and_no_older_one_is_kept(void **state)
+{
+    (void)state;
+    member_open("rs:5,3", 8);
+    member_put("k", tag_of(1), 30000);
+    store_set_quota(member_host()->store, 1, 0);
+    for (uint64_t z = 2; z < 10; z++) {
+        member_options.known = tag_of(z - 1);
+        assert_false(member_put("k", tag_of(z), 30000).is_refused);
+        assert_int_equal(test_host_stats(member_host()).entry_count, 2);
+    }
+    /* The smaller value may belong to an abandoned write, so the size of the confirmed one still counts. */
+    assert_false(member_put("k", tag_of(10), 30).is_refused);
+    assert_false(member_put("k", tag_of(11), 30000).is_refused);
+    assert_true(member_put("k", tag_of(12), 30300).is_refused);
+    world_close();
+}
+
+static void a_write_that_has_begun_may_end_within_a_margin_above_the_quota(void **state)
+{
+    (void)state;
+    member_open("rs:5,3", 0);
+    member_put("k", tag_of(1), 240000);
+    const uint64_t quota_bytes = test_host_stats(member_host()).used_bytes;
+    store_set_quota(member_host()->store, quota_bytes, 0);
+    assert_true(member_put("new", tag_of(1), 30).is_refused);
+    uint32_t z = 2;
+    for (; !member_put("k", tag_of(z), 240000 + 3000 * z).is_refused; z++) {
+        member_confirm("k", tag_of(z));
+        member_sweep("k", tag_of(z));
+        assert_true(test_host_stats(member_host()).used_bytes < quota_bytes + quota_bytes / 6);
+    }
+    assert_true(z > 2);
     world_close();
 }
 
@@ -568,6 +604,8 @@ int main(void)
         cmocka_unit_test(a_late_put_that_leaves_a_superseded_entry_says_below_what),
         cmocka_unit_test(puts_trim_by_what_is_known_to_be_confirmed),
         cmocka_unit_test(without_room_only_what_would_be_stored_is_refused),
+        cmocka_unit_test(without_room_a_value_replaces_a_larger_one_and_no_older_one_is_kept),
+        cmocka_unit_test(a_write_that_has_begun_may_end_within_a_margin_above_the_quota),
         cmocka_unit_test(a_rotten_fragment_is_listed_as_damaged_and_never_sent),
         cmocka_unit_test(a_fetch_of_a_tag_that_is_not_there_brings_the_list_alone),
         cmocka_unit_test(each_kind_of_misfit_is_refused),

@@ -137,7 +137,7 @@ static void damage_is_counted_when_it_is_met(void **state)
     test_host_close(&host);
 }
 
-static void a_full_host_refuses_values_and_takes_deletes_and_confirmations(void **state)
+static void a_full_host_refuses_larger_values_and_takes_deletes_and_confirmations(void **state)
 {
     (void)state;
     struct test_host host;
@@ -148,15 +148,18 @@ static void a_full_host_refuses_values_and_takes_deletes_and_confirmations(void 
     read_one(&host, get_tag);
     assert_false(reply.tag.is_full);
     store_set_quota(host.store, 1, 0);
+    read_one(&host, request_to(MESSAGE_GET_TAG, 0, "new"));
+    assert_true(reply.tag.is_full);
+    assert_int_equal(test_host_counters(&host).full, 0); /* it might be a delete */
+    get_tag.get_tag.fragment_bytes = (uint32_t)put_to(0, "k", tag_of(4), 1000).payload.bytes;
+    read_one(&host, get_tag);
+    assert_false(reply.tag.is_full);
+    get_tag.get_tag.fragment_bytes++;
     read_one(&host, get_tag);
     assert_true(reply.tag.is_full);
     assert_true(tag_equal(reply.tag.newest, tag_of(3)));
-    assert_int_equal(test_host_counters(&host).full, 0); /* it might be a delete */
-    get_tag.get_tag.fragment_bytes = 1000;
-    read_one(&host, get_tag);
-    assert_true(reply.tag.is_full);
     assert_int_equal(test_host_counters(&host).full, 1);
-    assert_int_equal(write_one(&host, put_to(0, "k", tag_of(4), 1000)), REPLY_FULL);
+    assert_int_equal(write_one(&host, put_to(0, "k", tag_of(4), 2000)), REPLY_FULL);
     assert_int_equal(test_host_counters(&host).full, 2);
     assert_int_equal(write_one(&host, put_to(0, "k", tag_of(3), 1000)), REPLY_OK); /* it has that one */
     struct request del = put_to(0, "k", tag_of(5), 0);
@@ -361,7 +364,7 @@ int main(void)
         cmocka_unit_test(what_does_not_belong_is_invalid),
         cmocka_unit_test(shards_and_pools_are_kept_apart),
         cmocka_unit_test(damage_is_counted_when_it_is_met),
-        cmocka_unit_test(a_full_host_refuses_values_and_takes_deletes_and_confirmations),
+        cmocka_unit_test(a_full_host_refuses_larger_values_and_takes_deletes_and_confirmations),
         cmocka_unit_test(pages_hold_the_keys_after_a_place_in_order),
         cmocka_unit_test(a_page_ends_at_its_limit_of_bytes),
         cmocka_unit_test(what_was_aborted_and_repeated_is_as_if_done_once),
