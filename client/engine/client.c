@@ -149,7 +149,7 @@ static enum areg_error validate(const struct client *client, const struct client
         return AREG_EINVAL;
     if (op->value.bytes > AREG_VALUE_BYTES_MAX)
         return AREG_ETOOBIG;
-    if (op->kind != CLIENT_PUT && op->value.bytes > 0)
+    if ((op->kind != CLIENT_PUT && op->value.bytes > 0) || op->tag_floor.z >= TAG_Z_MAX / 2)
         return AREG_EINVAL;
     return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
 }
@@ -170,7 +170,7 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->denial = DENIAL_NONE;
     outcome->detail[0] = 0;
     outcome->page = outcome->more_after = outcome->current = outcome->pending = (struct slice){0};
-    outcome->has_more = false;
+    outcome->has_more = outcome->needs_force = outcome->is_forced = false;
     outcome->moved_count = outcome->moved_bytes = 0;
 }
 
@@ -194,7 +194,8 @@ static void submit_write(struct client *client, struct operation *operation, con
     }
     operation->write.is_conditional = op->is_conditional;
     operation->write.expected_tag = op->expected_tag;
-    operation->write.tag_floor = TAG_ZERO;
+    operation->write.tag_floor = op->tag_floor;
+    operation->write.newest = TAG_ZERO;
     operation->write.full = (struct voters){0};
     operation->write.is_stale = operation->write.may_have_effect = false;
     chain_join(client, operation);
@@ -204,6 +205,7 @@ static enum areg_error submit_list(struct operation *operation, const struct cli
 {
     operation->list.pages = NULL;
     operation->list.page_count = 0;
+    operation->list.shows_deleted = op->lists_deleted || op->source.bytes > 0;
     operation->list.keys = (struct list_keys){operation->key, slice_copy(op->after), op->key_count_max};
     return op->after.bytes == 0 || operation->list.keys.after.owner ? AREG_OK : AREG_ENOMEM;
 }

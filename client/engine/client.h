@@ -18,6 +18,7 @@
 #include "core/key_page.h"
 #include "core/message.h"
 #include "core/quorum.h"
+#include "core/rescue.h"
 
 struct client;
 struct throttle;
@@ -96,11 +97,13 @@ struct client_op {
     const struct client_cut *cut; /* PUT: the encoded value, or NULL; its fragments are referenced while needed */
     bool is_conditional;          /* PUT, DEL */
     struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
+    struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
     bool needs_decided;           /* GET, STAT, PUT, DEL: AREG_EINVAL unless the key's pool is decided */
     uint64_t deadline_ns;         /* UINT64_MAX: none */
     uint32_t shard;               /* LIST, RECONFIGURE */
     struct slice after;           /* LIST: copied */
     uint32_t key_count_max;       /* LIST: 1..KEY_PAGE_COUNT_MAX */
+    bool lists_deleted;           /* LIST: include tombstones */
     void *context;                /* the driver's own; comes back with the outcome */
     /*
      * Encoded configurations. MOVE: a configuration and its pending successor. LIST by a worker: the same, and the
@@ -109,6 +112,7 @@ struct client_op {
      */
     struct slice source;
     struct slice target;
+    const struct rescue_order *order; /* MOVE, LIST by a worker: copied; NULL: the transfer is no rescue */
     struct registration
         registration;    /* REGISTER, MOVE, REBUILD: this host; a MOVE does not count its bytes as traffic */
     bool wants_fragment; /* REBUILD: otherwise only the entry is found */
@@ -121,6 +125,13 @@ struct client_op {
     bool is_held;                /* CHANGE: when all members have joined, wait for client_reconfigure_propose() */
     uint64_t bytes_per_s;        /* CHANGE, FINISH: rate limit of each worker; 0: no limit */
     uint32_t config_index;       /* LINK */
+    /*
+     * CHANGE, FINISH: copied; NULL: none. Named members that do not serve are not waited for; all others must answer.
+     * If a pending configuration has lost its quorum, a forced FINISH leaves it pending and ends with AREG_OK, and a
+     * forced CHANGE that expects it replaces it. Errors: AREG_EINVAL with `needs_force`; AREG_ECORRUPT: the change is
+     * pending, and only lost registers are left to move.
+     */
+    const struct rescue *rescue;
 };
 
 /**
@@ -226,6 +237,8 @@ struct client_done {
     struct slice pending; /* its successor, if that is not finalized yet */
     uint64_t moved_count; /* registers that workers have moved for this change */
     uint64_t moved_bytes; /* network traffic of these moves */
+    bool needs_force;     /* a rescue has too few survivors */
+    bool is_forced;       /* a rescue has used force */
 };
 bool client_next_done(struct client *client, struct client_done *done);
 /** Concatenate the pieces of a value into a counted slice. A single piece is referenced, not copied. AREG_ENOMEM only.

@@ -421,6 +421,7 @@ static void init_decision(struct client *client, struct operation *operation)
     *decision = (struct decision){.newest = last_seen(client, operation).tag};
     if (!operation_is_write(operation))
         return;
+    decision->newest = tag_max(decision->newest, operation->write.tag_floor);
     if (operation->write.is_conditional && operation->write.expected_tag.z < BASE_Z_MAX)
         decision->newest = tag_max(decision->newest, operation->write.expected_tag);
     if (operation->write.may_have_effect)

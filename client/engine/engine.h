@@ -211,7 +211,8 @@ struct operation {
             struct client_cut cut; /* the value's digest, and its fragments if the caller encoded it */
             bool is_conditional;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
-            struct tag tag_floor;    /* the largest tag seen so far; the new tag will be larger */
+            struct tag tag_floor;    /* the caller's; the new tag will be larger, */
+            struct tag newest;       /* and larger than the largest tag seen so far */
             struct voters full;      /* members of the last configuration that have no room */
             bool is_stale;           /* the condition failed; the operation only writes back the value it found */
             bool may_have_effect;    /* a PUT_DATA with the new value has been sent */
@@ -223,7 +224,8 @@ struct operation {
         /* LIST. */
         struct {
             struct list_keys keys; /* its prefix is the operation's key; `after` is counted */
-            unsigned page_count;   /* pages collected from earlier configurations */
+            bool shows_deleted;
+            unsigned page_count; /* pages collected from earlier configurations */
             struct listing_page *pages;
         } list;
         /* MOVE, REBUILD. */

@@ -100,7 +100,7 @@ static void put_new_value(struct client *client, struct operation *operation, ui
 {
     struct view *view = operation->view;
     const unsigned n = view->config.member_count;
-    struct tag newest = operation->write.tag_floor;
+    struct tag newest = tag_max(operation->write.newest, operation->write.tag_floor);
     if (!PLANTED(PLANT_TAG_REUSE))
         newest = tag_max(newest, client->tag_floor);
     if (tag_source_is_spent(&client->tags))
@@ -236,7 +236,7 @@ static void after_get_tag(struct client *client, struct operation *operation, ui
         operation_end(client, operation, AREG_EFULL);
         return;
     }
-    if (!operation->write.is_conditional || tag_equal(operation->write.tag_floor, operation->write.expected_tag) ||
+    if (!operation->write.is_conditional || tag_equal(operation->write.newest, operation->write.expected_tag) ||
         PLANTED(PLANT_BASE_IGNORED)) {
         put_new_value(client, operation, now_ns);
         return;
@@ -250,8 +250,9 @@ static void after_get_tag(struct client *client, struct operation *operation, ui
 
 static void after_listing(struct client *client, struct operation *operation)
 {
-    const enum areg_error error = listing_merge(operation->list.pages, operation->list.page_count, false,
-                                                operation->list.keys.key_count_max, &operation->outcome);
+    const enum areg_error error =
+        listing_merge(operation->list.pages, operation->list.page_count, operation->list.shows_deleted,
+                      operation->list.keys.key_count_max, &operation->outcome);
     operation_end(client, operation, error);
 }
 
@@ -298,7 +299,7 @@ static enum areg_error keep(struct operation *operation)
     operation_note_slow(operation);
     switch (operation->state) {
     case OP_GETTING_TAG:
-        operation->write.tag_floor = tag_max(operation->write.tag_floor, ask->tag);
+        operation->write.newest = tag_max(operation->write.newest, ask->tag);
         operation->write.full = ask->full;
         return AREG_OK;
     case OP_GETTING_DATA:
