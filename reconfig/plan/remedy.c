@@ -1,0 +1,161 @@
+#include "reconfig/plan/remedy.h"
+
+/* ---------------------------------------------------------------- members */
+
+static struct voters members_that(const struct config_facts *facts, enum standing standing)
+{
+    struct voters members = {0};
+    for (unsigned i = 0; facts->config && i < facts->config->member_count; i++)
+        if (facts->standings[i] == standing)
+            voters_add(&members, i);
+    return members;
+}
+
+static bool has_any(const struct shard_facts *facts, enum standing standing)
+{
+    return members_that(&facts->current, standing).bits || members_that(&facts->pending, standing).bits;
+}
+
+struct voters remedy_survivors(const struct config_facts *facts)
+{
+    return voters_union(members_that(facts, STANDING_SERVES), members_that(facts, STANDING_STARTING));
+}
+
+static struct voters casualties(const struct config_facts *facts)
+{
+    return voters_minus(voters_all(facts->config ? facts->config->member_count : 0), remedy_survivors(facts));
+}
+
+static bool has_quorum(const struct config_facts *facts)
+{
+    return !facts->config || code_is_quorum(facts->config->code, QUORUM_WRITE, remedy_survivors(facts));
+}
+
+bool remedy_needs_force(const struct shard_facts *facts)
+{
+    const struct code code = facts->current.config->code;
+    const unsigned count = voters_count(remedy_survivors(&facts->current));
+    return facts->is_restored || count < quorum_majority(code.n) || count < code.k || !has_quorum(&facts->pending);
+}
+
+bool remedy_can_rescue(const struct shard_facts *facts)
+{
+    return code_counts(facts->current.config->code) &&
+           (!facts->pending.config || code_counts(facts->pending.config->code));
+}
+
+/* ---------------------------------------------------------------- the hosts of a step */
+
+/* A fenced directory stays in place while it may hold fragments that the survivors lack. */
+static enum successor successor_of(const struct shard_facts *facts, const struct host_id *id)
+{
+    const struct config_facts *last = facts->pending.config ? &facts->pending : &facts->current;
+    const int position = config_member_index(last->config, id);
+    if (position < 0)
+        return SUCCESSOR_NONE;
+    switch (last->standings[position]) {
+    case STANDING_DOWN:
+    case STANDING_GONE:
+        return SUCCESSOR_OTHER;
+    case STANDING_FENCED:
+        return has_quorum(last) && !last->corrupt.bits ? SUCCESSOR_EMPTIED : SUCCESSOR_OTHER;
+    case STANDING_DAMAGED:
+        return SUCCESSOR_EMPTIED;
+    case STANDING_SERVES:
+    case STANDING_STARTING:
+    case STANDING_EMPTY:
+        break;
+    }
+    return SUCCESSOR_ITSELF;
+}
+
+static void add_hosts(struct remedy *remedy, const struct shard_facts *facts, const struct config *config,
+                      struct voters members)
+{
+    for (unsigned i = 0; config && i < config->member_count; i++) {
+        const struct host_id *id = &config->members[i].id;
+        bool is_wanted = voters_has(members, i);
+        for (unsigned j = 0; j < remedy->host_count; j++)
+            is_wanted &= !host_id_equal(&remedy->hosts[j].id, id);
+        if (is_wanted)
+            remedy->hosts[remedy->host_count++] = (struct remedy_host){*id, successor_of(facts, id)};
+    }
+}
+
+static struct remedy step_for(enum remedy_step step, const struct shard_facts *facts, struct voters current,
+                              struct voters pending)
+{
+    struct remedy remedy = {.step = step};
+    add_hosts(&remedy, facts, facts->current.config, current);
+    add_hosts(&remedy, facts, facts->pending.config, pending);
+    return remedy;
+}
+
+static struct remedy step_for_all(enum remedy_step step, const struct shard_facts *facts, enum standing standing)
+{
+    return step_for(step, facts, members_that(&facts->current, standing), members_that(&facts->pending, standing));
+}
+
+/* ---------------------------------------------------------------- the choice */
+
+/* Accepting an old copy gives up guarantees, so it comes after a rescue that keeps them all. */
+static struct remedy choose_rescue(const struct shard_facts *facts)
+{
+    const bool is_stuck = facts->transfer == TRANSFER_FACT_STUCK;
+    const bool needs_force = remedy_needs_force(facts);
+    const bool is_possible =
+        remedy_can_rescue(facts) && (remedy_survivors(&facts->current).bits || remedy_survivors(&facts->pending).bits);
+    if (has_any(facts, STANDING_FENCED) && (needs_force || is_stuck || !is_possible))
+        return step_for_all(REMEDY_ACCEPT_DATA, facts, STANDING_FENCED);
+    if (!is_possible)
+        return (struct remedy){.step = REMEDY_START_OVER};
+    struct remedy remedy = step_for(is_stuck ? REMEDY_REPLACE_LOST : REMEDY_RESCUE, facts, casualties(&facts->current),
+                                    casualties(&facts->pending));
+    remedy.needs_rescue = true;
+    remedy.needs_force = needs_force;
+    return remedy;
+}
+
+static struct remedy choose_for_lost(const struct shard_facts *facts)
+{
+    if (has_any(facts, STANDING_FENCED))
+        return step_for_all(REMEDY_ACCEPT_DATA, facts, STANDING_FENCED);
+    return (struct remedy){.step = REMEDY_REPLACE_LOST};
+}
+
+static struct remedy choose_for_change(const struct shard_facts *facts)
+{
+    if (facts->transfer == TRANSFER_FACT_STUCK)
+        return choose_for_lost(facts);
+    return (struct remedy){.step = facts->transfer == TRANSFER_FACT_MOVING ? REMEDY_WAIT_FOR_TRANSFER : REMEDY_RESUME};
+}
+
+/* A change can still move some registers that reads cannot return, so it comes before they are given up. */
+static struct remedy choose_at_rest(const struct shard_facts *facts)
+{
+    const struct voters unfit = voters_union(casualties(&facts->current), facts->current.corrupt);
+    if (facts->has_lost && (!unfit.bits || has_any(facts, STANDING_FENCED)))
+        return choose_for_lost(facts);
+    return step_for(unfit.bits ? REMEDY_REPLACE_HOSTS : REMEDY_NONE, facts, unfit, (struct voters){0});
+}
+
+static bool lacks_room(const struct shard_facts *facts)
+{
+    const struct config_facts *pending = &facts->pending;
+    return facts->transfer == TRANSFER_FACT_STUCK && pending->config && has_quorum(pending) &&
+           !code_is_quorum(pending->config->code, QUORUM_WRITE, voters_minus(remedy_survivors(pending), pending->full));
+}
+
+struct remedy remedy_of(const struct shard_facts *facts)
+{
+    const bool has_quorums = has_quorum(&facts->current) && has_quorum(&facts->pending);
+    if (has_any(facts, STANDING_DOWN))
+        return step_for_all(REMEDY_START_HOSTS, facts, STANDING_DOWN);
+    if (has_quorums && has_any(facts, STANDING_STARTING))
+        return step_for_all(REMEDY_WAIT_FOR_HOSTS, facts, STANDING_STARTING);
+    if (lacks_room(facts))
+        return step_for(REMEDY_MAKE_ROOM, facts, (struct voters){0}, facts->pending.full);
+    if (!has_quorums || (facts->is_restored && remedy_can_rescue(facts)))
+        return choose_rescue(facts);
+    return facts->pending.config ? choose_for_change(facts) : choose_at_rest(facts);
+}
