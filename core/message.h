@@ -35,7 +35,7 @@ enum message_kind {
     MESSAGE_READ_CONFIG = 8,  /* `next`, and nothing else [read-config] */
     MESSAGE_WRITE_CONFIG = 9, /* record `descriptor` as the pending successor of `config` [put-config] */
     MESSAGE_PREPARE = 10,     /* Paxos for the successor of `config`: promise this ballot */
-    MESSAGE_ACCEPT = 11,      /* accept `descriptor` under this ballot */
+    MESSAGE_ACCEPT = 11,      /* accept `descriptor` under this ballot; that of `config` itself is the empty vote */
     MESSAGE_JOIN = 12,        /* become a member of `config`, encoded in `descriptor` */
     MESSAGE_FINALIZE = 13,    /* `config`, encoded in `descriptor`, is finalized */
     MESSAGE_HINT = 14,        /* the latest finalized configuration of the shard, in `next`; `config` is ignored */
@@ -306,8 +306,9 @@ struct keys_reply {
 struct consensus_reply {
     bool is_granted;
     struct ballot promised;
-    struct ballot accepted;  /* PREPARE */
-    struct slice descriptor; /* PREPARE: the configuration accepted under that ballot; empty: none */
+    struct ballot accepted;  /* PREPARE: of the member's last vote; zero: it has not voted */
+    struct slice descriptor; /* PREPARE: the configuration accepted under that ballot; empty: the empty vote */
+    bool can_vote_empty;     /* PREPARE: false from releases before 0.2.0 */
 };
 
 struct adopt_reply {

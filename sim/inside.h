@@ -371,7 +371,7 @@ enum { CONFIG_NONE = UINT32_MAX, CONFIG_COUNT_MAX = 128 };
 /** Members of a configuration that have accepted a successor under a ballot. */
 struct votes {
     struct ballot ballot;
-    uint32_t successor;
+    uint32_t successor; /* of an empty vote: the configuration itself */
     struct voters voters;
 };
 
@@ -386,6 +386,7 @@ struct sim_config {
     uint32_t parts_moved; /* bitmap of parts that workers reported as moved into this configuration */
     uint32_t chosen;      /* the successor that a deciding quorum accepted, or CONFIG_NONE */
     bool is_finalized;    /* at least one host has recorded it as finalized */
+    uint32_t quiet_count; /* changes begun up to the latest finish that has found no successor, that one included */
     struct votes *votes;
     uint32_t votes_count;
     size_t votes_room;
@@ -429,6 +430,8 @@ void watch_told(struct sim *sim, uint32_t host_index, uint32_t told);
 void watch_known(struct sim *sim, uint32_t client_index, uint32_t number, bool is_finalized);
 /** An operation completed only in the pending configuration `index`: check that later operations find it (I11). */
 void watch_propagated(struct sim *sim, uint32_t index);
+/** The finish with this index has found no successor of the configuration (I9). */
+void watch_finished(struct sim *sim, uint32_t number, uint32_t change_index);
 /** Check that a request about configurations has taken effect on disk before its reply is sent (I8, I9). */
 void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_job_item *item);
 
@@ -495,7 +498,8 @@ struct sim_change {
     uint32_t expected; /* CHANGE: number of the configuration that the plan is based on */
     bool is_limited;   /* it has a deadline, or was canceled */
     bool has_ended;
-    bool is_lost; /* its process died */
+    bool is_lost;         /* its process died */
+    uint32_t begun_count; /* changes that had begun when it ended or was lost */
     struct config wanted;
     uint64_t wanted_hosts; /* bitmap */
     uint32_t floor;        /* largest finalized index that any reconfiguration had returned when this one began */

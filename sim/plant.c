@@ -48,6 +48,8 @@ static const struct plant_info plants[] = {
                                     "a host serves a retired, deleted configuration as if it were empty", true},
     [PLANT_ACCEPT_BELOW_PROMISE] = {"accept-below-promise", "an acceptor accepts below its promise (I9)", true},
     [PLANT_FORGETS_PROMISE] = {"forgets-promise", "an acceptor does not store its promise (I9)", true},
+    [PLANT_RESUME_NO_VOTE] = {"resume-no-vote", "a finish that finds no proposal stores no empty vote (I9)", true,
+                              "scenario"},
     [PLANT_SPEAKS_UNREGISTERED] = {"speaks-unregistered",
                                    "a host that lost its disk replies as its old incarnation (S4)", true},
     [PLANT_UNSECURED] = {"unsecured", "a read returns a replica's value before the directories list it"},

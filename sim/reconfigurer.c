@@ -374,6 +374,8 @@ static void check_end(struct sim *sim, struct sim_change *change, const struct c
                change->floor);
     if (change->goal == RECONFIGURE_CHANGE && !sequence_has_reason(sim, change->wanted.reason))
         broken(sim, "outcome", "\"%s\" succeeded, but is not in the sequence", change->wanted.reason);
+    if (change->goal == RECONFIGURE_FINISH)
+        watch_finished(sim, current, (uint32_t)(uintptr_t)done->context);
     if (found->index > sim->changes.floor)
         sim->changes.floor = found->index;
 }
@@ -385,6 +387,7 @@ void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct clie
     if (change->has_ended)
         broken(sim, "I12", "change %u has ended twice", (unsigned)(uintptr_t)done->context);
     change->has_ended = true;
+    change->begun_count = sim->changes.count;
     change->error = done->error;
     change->end_ns = sim->now_ns;
     sim->changes.open_count--;
@@ -405,6 +408,7 @@ void reconfigurer_died(struct sim *sim, uint32_t client_index)
         if (change->client_index != client_index || change->has_ended || change->is_lost)
             continue;
         change->is_lost = true;
+        change->begun_count = sim->changes.count;
         sim->changes.open_count--;
         sim->report->reconfigurations.unknown++;
     }

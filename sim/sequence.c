@@ -198,6 +198,17 @@ static struct votes *votes_under(struct sim_config *config, struct ballot ballot
     return &config->votes[config->votes_count++];
 }
 
+/* Whether the proposer had ended or died before a finish began that then found no successor of `config`. */
+static bool is_canceled(const struct sim *sim, const struct sim_config *config, uint32_t successor)
+{
+    for (uint32_t i = 0; i < config->quiet_count; i++) {
+        const struct sim_change *change = sim->changes.items[i];
+        if (strcmp(change->wanted.reason, sim->sequence.configs[successor]->config.reason) == 0)
+            return (change->has_ended || change->is_lost) && change->begun_count < config->quiet_count;
+    }
+    return false;
+}
+
 static void choose(struct sim *sim, uint32_t number, uint32_t successor)
 {
     struct sim_config *config = sim->sequence.configs[number];
@@ -208,6 +219,8 @@ static void choose(struct sim *sim, uint32_t number, uint32_t successor)
                describe(sim, config->chosen).text, describe(sim, successor).text);
         return;
     }
+    if (is_canceled(sim, config, successor))
+        broken(sim, "I9", "%s is decided, although a later finish has found nothing", describe(sim, successor).text);
     config->chosen = successor;
     sim->report->reconfigurations.decided++;
     trace(sim, TRACE_DECIDED, index_of(sim, successor), successor, 0, 0);
@@ -227,8 +240,26 @@ static void vote(struct sim *sim, uint32_t host_index, uint32_t number, struct b
         broken(sim, "I9", "one ballot of c%u has two values: %s and %s", config->config.index,
                describe(sim, votes->successor).text, describe(sim, successor).text);
     voters_add(&votes->voters, (unsigned)member_index);
-    if (decide(config, votes->voters))
+    if (successor != number && decide(config, votes->voters))
         choose(sim, number, successor);
+}
+
+void watch_finished(struct sim *sim, uint32_t number, uint32_t change_index)
+{
+    struct sim_config *config = sim->sequence.configs[number];
+    if (change_index >= config->quiet_count)
+        config->quiet_count = change_index + 1;
+    /* A later prepare must not find such a proposal: every quorum needs a member with a larger vote. */
+    for (uint32_t i = 0; i < config->votes_count; i++) {
+        const struct votes *votes = &config->votes[i];
+        struct voters open = voters_all(config->config.member_count);
+        for (uint32_t j = 0; j < config->votes_count; j++)
+            if (ballot_order(config->votes[j].ballot, votes->ballot) > 0)
+                open = voters_minus(open, config->votes[j].voters);
+        if (votes->successor != number && is_canceled(sim, config, votes->successor) && decide(config, open))
+            broken(sim, "I9", "a finish has found nothing, but the next proposer may still find %s",
+                   describe(sim, votes->successor).text);
+    }
 }
 
 static void watch_acceptor(struct sim *sim, uint32_t host_index, uint32_t number, struct store_txn *txn)
@@ -236,6 +267,10 @@ static void watch_acceptor(struct sim *sim, uint32_t host_index, uint32_t number
     struct config_shadow *shadow = &sim->hosts[host_index].configs[number];
     struct acceptor now;
     CHECK(store_acceptor_get(txn, shadow->slot, &now) == AREG_OK);
+    struct link link;
+    CHECK(store_link_get(txn, shadow->slot, &link) == AREG_OK);
+    if (link.status != LINK_NONE && now.promised.round == 0)
+        return; /* A link replaces an acceptor whose vote was empty. */
     const char *what = NULL;
     if (ballot_order(now.promised, shadow->promised) < 0)
         what = "lowered its promised ballot";
@@ -250,7 +285,8 @@ static void watch_acceptor(struct sim *sim, uint32_t host_index, uint32_t number
                host_name(sim, host_index), what, describe(sim, number).text, (unsigned long long)now.accepted.round,
                (unsigned long long)shadow->promised.round);
     if (ballot_order(now.accepted, shadow->accepted) > 0)
-        vote(sim, host_index, number, now.accepted, sequence_number(sim, now.descriptor));
+        vote(sim, host_index, number, now.accepted,
+             now.descriptor.bytes ? sequence_number(sim, now.descriptor) : number);
     if (ballot_order(now.promised, shadow->promised) != 0 || ballot_order(now.accepted, shadow->accepted) != 0)
         shadow->vote_count = numbers_own_count(txn);
     shadow->promised = now.promised;
@@ -649,15 +685,15 @@ static bool is_kept(const struct sim *sim, const struct config_shadow *shadow, c
                     const struct host_job_item *item)
 {
     const struct request *request = &item->request;
-    const bool is_retired = shadow && shadow->link == LINK_FINALIZED;
+    const bool is_linked = shadow && shadow->link != LINK_NONE;
     switch (request->kind) {
     case MESSAGE_WRITE_CONFIG:
-        return shadow && shadow->link != LINK_NONE;
+        return is_linked;
     case MESSAGE_PREPARE:
-        return !item->is_granted || is_retired ||
+        return !item->is_granted || is_linked ||
                (shadow && ballot_order(shadow->promised, request->prepare.ballot) >= 0);
     case MESSAGE_ACCEPT:
-        return !item->is_granted || is_retired ||
+        return !item->is_granted || is_linked ||
                (shadow && ballot_order(shadow->accepted, request->accept.ballot) >= 0);
     case MESSAGE_JOIN:
         return shadow != NULL;

@@ -39,6 +39,8 @@ static struct voters voters_of(const struct ask *ask)
     case ASK_REGISTER:
         voters_remove(&voters, own_index(ask));
         return voters;
+    case ASK_ACCEPT:
+        return voters_minus(code_deciders(ask->config->code), ask->question->skipped);
     default:
         return code_deciders(ask->config->code);
     }
@@ -133,14 +135,19 @@ static void note_consensus(struct ask *ask, unsigned member_index, const struct 
             ask_fail(ask, AREG_EBUSY); /* Another proposer has a larger ballot. */
         return;
     }
-    if (ask->kind == ASK_PREPARE && consensus->descriptor.bytes > 0 &&
-        consensus->descriptor.bytes <= sizeof question->accepted_descriptor &&
+    voters_add(&ask->replied, member_index);
+    if (ask->kind != ASK_PREPARE)
+        return;
+    voters_add(&question->promisers, member_index);
+    if (!consensus->can_vote_empty)
+        voters_add(&question->older, member_index);
+    if (consensus->descriptor.bytes <= sizeof question->accepted_descriptor &&
         ballot_compare(consensus->accepted, question->accepted) > 0) {
         question->accepted = consensus->accepted;
         question->accepted_bytes = consensus->descriptor.bytes;
-        memcpy(question->accepted_descriptor, consensus->descriptor.at, consensus->descriptor.bytes);
+        if (consensus->descriptor.bytes > 0)
+            memcpy(question->accepted_descriptor, consensus->descriptor.at, consensus->descriptor.bytes);
     }
-    voters_add(&ask->replied, member_index);
 }
 
 static void note_progress(struct ask *ask, uint64_t now_ns, unsigned member_index,
@@ -292,8 +299,9 @@ static enum areg_error question_decide(struct ask *ask, uint64_t now_ns)
     default:
         break;
     }
-    if (ask->state == ASK_WAITING && question_is_quorum(ask, ask->replied))
-        ask_finish_patiently(ask, now_ns);
+    const struct voters awaited = ask->kind == ASK_PREPARE ? voters_of(ask) : voters_all(ask->config->member_count);
+    if (ask->state == ASK_WAITING && question_is_quorum(ask, ask->replied) && !ask_is_patient(ask, awaited, now_ns))
+        ask_finish(ask);
     return AREG_OK;
 }
 

@@ -19,7 +19,11 @@ struct config_question {
     struct ballot promised;                                /* the largest that some member has promised */
     struct ballot accepted;                                /* the largest under which a member has accepted */
     uint8_t accepted_descriptor[CONFIG_ENCODED_BYTES_MAX]; /* under that ballot */
-    size_t accepted_bytes;
+    size_t accepted_bytes;                                 /* 0: that was an empty vote, or nobody has voted */
+    struct voters promisers;                               /* PREPARE: the members that have granted the ballot */
+    struct voters older;                                   /* those of them that cannot store an empty vote */
+
+    struct voters skipped; /* ACCEPT: members that are not asked */
 
     struct config_id cluster;                /* GREET: the digest that each member's cluster map must have */
     uint64_t incarnations[MEMBER_COUNT_MAX]; /* GREET: as reported by each member */

@@ -8,6 +8,7 @@
  *   LOOK --> GREET --> JOIN --> PREPARE --> ACCEPT --> INSTALL --> TRANSFER --> FINALIZE --------+--> ended
  *    `------------- found something pending --------------^
  *
+ * A finish that finds no proposal ends after PREPARE, or after VOTE_EMPTY in the place of ACCEPT.
  * A worker that serves a SETTLE only looks and installs (RECONFIGURE_LINK).
  */
 #include "client/engine/engine.h"
@@ -27,6 +28,7 @@ enum step {
     STEP_JOIN,
     STEP_PREPARE,
     STEP_ACCEPT,
+    STEP_VOTE_EMPTY,
     STEP_INSTALL,
     STEP_TRANSFER,
     STEP_FINALIZE_CURRENT, /* first tell the current members, which redirect clients; */
@@ -34,7 +36,7 @@ enum step {
 };
 
 typedef void step_fn(struct client *client, struct operation *operation, uint64_t now_ns);
-static step_fn after_look, join, after_join, propose, install_accepted;
+static step_fn after_look, join, after_join, propose, install_accepted, after_empty_vote;
 static step_fn after_install, finalize_current, finalize_target, finish;
 
 /*
@@ -53,6 +55,7 @@ static const struct {
     [STEP_JOIN] = {ASK_JOIN, TARGET, after_join, RECONFIGURE_JOINING},
     [STEP_PREPARE] = {ASK_PREPARE, CURRENT, propose, RECONFIGURE_PROPOSING},
     [STEP_ACCEPT] = {ASK_ACCEPT, CURRENT, install_accepted, RECONFIGURE_PROPOSING},
+    [STEP_VOTE_EMPTY] = {ASK_ACCEPT, CURRENT, after_empty_vote, RECONFIGURE_PROPOSING},
     [STEP_INSTALL] = {ASK_WRITE_CONFIG, CURRENT, after_install, RECONFIGURE_INSTALLING},
     [STEP_TRANSFER] = {ASK_TRANSFER, TARGET, finalize_current, RECONFIGURE_TRANSFERRING},
     [STEP_FINALIZE_CURRENT] = {ASK_FINALIZE, CURRENT, finalize_target, RECONFIGURE_FINALIZING},
@@ -226,6 +229,9 @@ static void begin(struct client *client, struct operation *operation, enum step 
     /* The successor to be linked may be stored by a single member, which need not be among the first to answer. */
     if (reconfiguration->goal == RECONFIGURE_LINK && steps[step].question == ASK_READ_CONFIG)
         operation->ask.patience_ns = ASK_PATIENCE_NS;
+    /* If all members answer, a finish needs no empty vote, which would keep their hosts from being downgraded. */
+    if (reconfiguration->goal == RECONFIGURE_FINISH && step == STEP_PREPARE && !PLANTED(PLANT_RESUME_NO_VOTE))
+        operation->ask.patience_ns = u64_min(ASK_PATIENCE_NS, reconfiguration->patience_ns / 2);
     if (error == AREG_OK)
         operation_enter(client, operation, OP_RECONFIGURING, now_ns);
     else
@@ -340,6 +346,7 @@ static void prepare(struct client *client, struct operation *operation, uint64_t
     question->ballot = reconfiguration->ballot;
     question->accepted = (struct ballot){0};
     question->accepted_bytes = 0;
+    question->promisers = question->older = question->skipped = (struct voters){0};
     begin(client, operation, STEP_PREPARE, now_ns);
 }
 
@@ -352,16 +359,47 @@ static void after_join(struct client *client, struct operation *operation, uint6
 }
 
 /*
+ * A finish has found no proposal. But a member that has not answered may have one, which the next proposer would find
+ * and complete. An empty vote under our larger ballot hides it (docs/internals/protocol.md, "The empty vote").
+ */
+static void vote_empty(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    struct config_question *question = &reconfiguration->question;
+    const struct config *current = &reconfiguration->current->config;
+    const struct voters silent = voters_minus(code_deciders(current->code), question->promisers);
+    const bool has_nobody_voted = silent.bits == 0 && question->accepted.round == 0;
+    if (has_nobody_voted || PLANTED(PLANT_RESUME_NO_VOTE)) {
+        end(client, operation, AREG_OK);
+    } else if (code_is_quorum(current->code, QUORUM_DECIDE, voters_minus(question->promisers, question->older))) {
+        question->descriptor = reconfiguration->current->descriptor;
+        question->skipped = question->older;
+        begin(client, operation, STEP_VOTE_EMPTY, now_ns);
+    } else {
+        const unsigned member_index = (unsigned)__builtin_ctz(silent.bits ? silent.bits : question->older.bits);
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "%s may store an interrupted proposal, and hosts before 0.2.0 cannot cancel it",
+                 current->members[member_index].id.text);
+        end(client, operation, AREG_EMAYBE);
+    }
+}
+
+static void after_empty_vote(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    (void)now_ns;
+    end(client, operation, AREG_OK);
+}
+
+/*
  * A majority has promised to refuse smaller ballots. Propose the configuration that was accepted under the largest
- * ballot, or else our own. RECONFIGURE_FINISH has no configuration of its own, so it is done if nothing was accepted:
- * earlier proposals have smaller ballots and can no longer take effect.
+ * ballot. If there is none, or that vote is empty, propose our own; RECONFIGURE_FINISH has none.
  */
 static void propose(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     struct config_question *question = &reconfiguration->question;
     if (question->accepted_bytes == 0 && !reconfiguration->own) {
-        end(client, operation, AREG_OK);
+        vote_empty(client, operation, now_ns);
         return;
     }
     question->descriptor = reconfiguration->own ? reconfiguration->own->descriptor : (struct slice){0};

@@ -64,15 +64,60 @@ static void get_data(struct field_reader *reader, struct reply *reply)
         data->promised = field_get_tag(reader, "the promised tag is malformed");
 }
 
+static bool is_empty_vote(const struct consensus_reply *consensus)
+{
+    return consensus->can_vote_empty && consensus->descriptor.bytes == 0;
+}
+
 /* Of PREPARE and ACCEPT. */
 static const char *consensus_problem(const struct reply *reply)
 {
     const struct consensus_reply *consensus = &reply->consensus;
     if (consensus->descriptor.bytes > CONFIG_ENCODED_BYTES_MAX)
         return "the accepted descriptor is too long";
-    return ballot_is_none(consensus->accepted) != (consensus->descriptor.bytes == 0)
+    return ballot_is_none(consensus->accepted) != (consensus->descriptor.bytes == 0) && !is_empty_vote(consensus)
                ? "an accepted descriptor without a ballot, or an accepted ballot without a descriptor"
                : NULL;
+}
+
+/*
+ * Releases before 0.2.0 drop a reply with an accepted ballot and no descriptor. So the ballot of an empty vote travels
+ * in a last field, which they skip. It is zero if the last vote is not empty.
+ */
+static const struct body_field empty_vote_body[] = {
+    {BODY_BALLOT, 0, 0, "the ballot of the empty vote is malformed"},
+    {0},
+};
+
+static bool has_empty_vote_field(const struct reply *reply)
+{
+    return reply->kind == MESSAGE_PREPARE && reply->status == REPLY_OK && reply->consensus.can_vote_empty;
+}
+
+static void put_promise(struct bytes_writer *writer, const struct body_field *body, const struct reply *reply)
+{
+    struct reply shown = {.consensus = reply->consensus};
+    struct ballot empty_vote = {0};
+    if (is_empty_vote(&reply->consensus)) {
+        empty_vote = reply->consensus.accepted;
+        shown.consensus.accepted = (struct ballot){0};
+    }
+    body_put(writer, body, &shown);
+    body_put(writer, empty_vote_body, &empty_vote);
+}
+
+static void get_empty_vote(struct field_reader *reader, struct reply *reply)
+{
+    struct ballot empty_vote = {0};
+    if (reply->kind != MESSAGE_PREPARE || reply->status != REPLY_OK || !field_has_more(reader))
+        return;
+    body_get(reader, empty_vote_body, &empty_vote);
+    const char *problem = consensus_problem(reply);
+    if (problem)
+        field_fail(reader, problem);
+    reply->consensus.can_vote_empty = true;
+    if (reply->consensus.descriptor.bytes == 0)
+        reply->consensus.accepted = empty_vote;
 }
 
 static const char *settle_problem(const struct reply *reply)
@@ -251,7 +296,7 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     const bool is_denied = reply->status == REPLY_DENIED;
     const unsigned fence_count = fence_field_count(reply);
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
-                                kind->has_payload_seal + fence_count);
+                                kind->has_payload_seal + fence_count + has_empty_vote_field(reply));
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
@@ -259,7 +304,10 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     field_put_number(writer, reply->next.status);
     field_put_bin_or_nil(writer, reply->next.descriptor);
     field_put_size_or_nil(writer, reply->payload.bytes);
-    body_put(writer, kind->body, reply);
+    if (has_empty_vote_field(reply))
+        put_promise(writer, kind->body, reply);
+    else
+        body_put(writer, kind->body, reply);
     if (kind->has_data)
         put_data(writer, reply);
     if (is_denied)
@@ -302,6 +350,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
     get_fence(reader, reply);
+    get_empty_vote(reader, reply);
     field_close_array(reader);
     const char *problem = reader->why ? NULL : reply_problem(reply);
     if (problem)

@@ -173,7 +173,7 @@ static bool watch_turn(struct runs *runs, void *arg)
 
 /* ---------------------------------------------------------------- results */
 
-static void say_failure(const struct admin *admin, const struct run *run)
+void watch_say_failure(const struct admin *admin, const struct run *run)
 {
     const struct run_verdict verdict = verdict_of(run);
     const bool has_both = verdict.reason[0] && run->detail[0];
@@ -275,7 +275,7 @@ enum exit_code watch_runs(struct shards *shards, struct runs *runs, const struct
         const enum exit_code run_code = verdict_of(&runs->at[i]).code;
         code = worst_code(code, run_code);
         if (run_code)
-            say_failure(admin, &runs->at[i]);
+            watch_say_failure(admin, &runs->at[i]);
     }
     print_results(shards, runs, proposal);
     kept_configs_add(admin, shards);

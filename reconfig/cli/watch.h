@@ -17,5 +17,7 @@ enum exit_code watch_runs(struct shards *shards, struct runs *runs, const struct
 
 /** "finalized: pool default, shard 0: c1 rs:5,3 on ..." */
 void watch_tell_event(const struct shard *shard, const char *event, const struct config *config);
+/** Print why a run has failed, and what to do next. */
+void watch_say_failure(const struct admin *admin, const struct run *run);
 
 #endif

@@ -88,18 +88,26 @@ enum areg_error config_answer_prepare(const struct seat *seat, const struct requ
         error = store_acceptor_put(seat->txn, seat->slot, &acceptor);
     if (error == AREG_OK)
         error = store_acceptor_get(seat->txn, seat->slot, &acceptor);
-    reply->consensus = (struct consensus_reply){
-        .is_granted = true, .promised = ballot, .accepted = acceptor.accepted, .descriptor = acceptor.descriptor};
+    reply->consensus = (struct consensus_reply){.is_granted = true,
+                                                .promised = ballot,
+                                                .accepted = acceptor.accepted,
+                                                .descriptor = acceptor.descriptor,
+                                                .can_vote_empty = true};
     return error;
 }
 
-/* A ballot has only one proposal, so a different proposal under the same ballot is invalid. */
-static bool is_acceptable(const struct seat *seat, const struct acceptor *acceptor, const struct request *request)
+/* The empty vote names the configuration itself. Releases before 0.2.0 answer INVALID to that, and store nothing. */
+static bool is_empty_vote(const struct seat *seat, const struct request *request)
 {
-    if (is_none(request->accept.ballot) || !is_successor(seat->config, request->descriptor))
-        return false;
-    return ballot_compare(request->accept.ballot, acceptor->accepted) != 0 ||
-           slice_equal(acceptor->descriptor, request->descriptor);
+    struct config named;
+    return config_decode(request->descriptor, &named) == AREG_OK && config_id_equal(named.id, seat->config->id);
+}
+
+/* A ballot has only one proposal, so a different proposal under the same ballot is invalid. */
+static bool is_acceptable(const struct acceptor *acceptor, const struct acceptor *accepting)
+{
+    return !is_none(accepting->accepted) && (ballot_compare(accepting->accepted, acceptor->accepted) != 0 ||
+                                             slice_equal(acceptor->descriptor, accepting->descriptor));
 }
 
 enum areg_error config_answer_accept(const struct seat *seat, const struct request *request, struct reply *reply)
@@ -112,7 +120,10 @@ enum areg_error config_answer_accept(const struct seat *seat, const struct reque
         error = store_acceptor_get(seat->txn, seat->slot, &acceptor);
     if (error != AREG_OK)
         return error;
-    if (!is_acceptable(seat, &acceptor, request)) {
+    const bool is_empty = is_empty_vote(seat, request);
+    const struct acceptor accepting = {
+        .promised = ballot, .accepted = ballot, .descriptor = is_empty ? (struct slice){0} : request->descriptor};
+    if (!(is_empty || is_successor(seat->config, request->descriptor)) || !is_acceptable(&acceptor, &accepting)) {
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
@@ -120,7 +131,6 @@ enum areg_error config_answer_accept(const struct seat *seat, const struct reque
     const bool is_below = ballot_compare(ballot, acceptor.promised) < 0 && !PLANTED(PLANT_ACCEPT_BELOW_PROMISE);
     if (reply->next.status != LINK_NONE || is_below)
         return AREG_OK;
-    const struct acceptor accepting = {.promised = ballot, .accepted = ballot, .descriptor = request->descriptor};
     reply->consensus = (struct consensus_reply){.is_granted = true, .promised = ballot};
     return store_acceptor_put(seat->txn, seat->slot, &accepting);
 }

@@ -28,6 +28,7 @@ enum host_key_kind {
     HOST_KEY_TRANSFER = 7,
     HOST_KEY_INCARNATIONS = 8,
     HOST_KEY_SUMS = 9, /* private to the backend (store_lmdb_index.h) */
+    HOST_KEY_EMPTY_VOTE = 10,
 };
 
 /* LMDB's limit. */
@@ -81,6 +82,7 @@ struct store {
 
 /** The store's counters, kept so that no scan is needed. One small record, written by every commit that changes it. */
 struct state {
+    uint32_t format;
     uint64_t fragment_next; /* fragments are numbered from 1, and a number is never used again */
     uint32_t slot_next;
     uint64_t register_count;

@@ -57,6 +57,41 @@ static enum areg_error host_get(struct store_txn *txn, struct host_key key, stru
     return error ? error : record_unseal(record, body);
 }
 
+/*
+ * The kinds of record that a release before 0.2.0 would overlook, with harm, and the format that keeps it out. The
+ * latest format comes first.
+ */
+static const struct {
+    enum host_key_kind kind;
+    uint32_t format;
+} later_kinds[] = {
+    {HOST_KEY_EMPTY_VOTE, 2},
+};
+
+/** After a put or a deletion: give the store the format that its records need. */
+static enum areg_error format_update(struct store_txn *txn, uint8_t changed_kind)
+{
+    const size_t kind_count = sizeof later_kinds / sizeof later_kinds[0];
+    bool matters = false;
+    for (size_t i = 0; i < kind_count; i++)
+        matters = matters || later_kinds[i].kind == changed_kind;
+    if (!matters)
+        return AREG_OK;
+    txn->state.format = 1;
+    txn->state_changed = true;
+    for (size_t i = 0; i < kind_count && txn->state.format == 1; i++) {
+        const uint8_t kind = (uint8_t)later_kinds[i].kind;
+        struct slice key;
+        struct slice record;
+        const enum areg_error error = txn->store->backend->seek(txn, TABLE_HOST, slice_borrow(&kind, 1), &key, &record);
+        if (error == AREG_OK && key.at[0] == kind)
+            txn->state.format = later_kinds[i].format;
+        else if (error != AREG_OK && error != AREG_ENOTFOUND)
+            return error;
+    }
+    return AREG_OK;
+}
+
 static enum areg_error host_put(struct store_txn *txn, struct host_key key, struct slice body)
 {
     uint8_t *room;
@@ -70,7 +105,8 @@ static enum areg_error host_put(struct store_txn *txn, struct host_key key, stru
     if (body.bytes)
         memcpy(room + RECORD_SEAL_BYTES, body.at, body.bytes);
     record_seal(room, body.bytes);
-    return AREG_OK;
+    txn->failed = format_update(txn, key.at[0]);
+    return txn->failed;
 }
 
 /** Delete a record; AREG_OK also if there is none. */
@@ -81,7 +117,7 @@ static enum areg_error host_del(struct store_txn *txn, struct host_key key)
         return txn->failed;
     const enum areg_error error = txn->store->backend->del(txn, TABLE_HOST, slice_borrow(key.at, key.bytes));
     if (error != AREG_ENOTFOUND)
-        txn->failed = error;
+        txn->failed = error ? error : format_update(txn, key.at[0]);
     return txn->failed;
 }
 
@@ -108,10 +144,10 @@ static enum areg_error host_next(struct store_txn *txn, enum host_key_kind kind,
 enum areg_error state_decode(struct slice body, struct state *state)
 {
     struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
-    const uint32_t format = bytes_get_u32(&reader);
+    state->format = bytes_get_u32(&reader);
     if (reader.failed)
         return AREG_ECORRUPT;
-    if (format != STORE_FORMAT)
+    if (state->format < 1 || state->format > STORE_FORMAT)
         return AREG_EVERSION;
     state->fragment_next = bytes_get_u64(&reader);
     state->slot_next = bytes_get_u32(&reader);
@@ -132,7 +168,7 @@ static enum areg_error state_put(struct store_txn *txn)
 {
     uint8_t body[64];
     struct bytes_writer writer = bytes_writer_on(body, sizeof body);
-    bytes_put_u32(&writer, STORE_FORMAT);
+    bytes_put_u32(&writer, txn->state.format);
     bytes_put_u64(&writer, txn->state.fragment_next);
     bytes_put_u32(&writer, txn->state.slot_next);
     bytes_put_u64(&writer, txn->state.register_count);
@@ -153,7 +189,7 @@ enum areg_error store_state_settle(struct store *store)
         store_abort(txn);
         return error;
     }
-    txn->state = (struct state){.fragment_next = 1, .slot_next = 1};
+    txn->state = (struct state){.format = 1, .fragment_next = 1, .slot_next = 1};
     txn->state_changed = true;
     return store_commit(txn);
 }
@@ -342,8 +378,8 @@ enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct 
 
 enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, uint32_t slot)
 {
-    static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR, HOST_KEY_LINK, HOST_KEY_ACCEPTOR, HOST_KEY_TRANSFER,
-                                               HOST_KEY_INCARNATIONS};
+    static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR, HOST_KEY_LINK,         HOST_KEY_ACCEPTOR,
+                                               HOST_KEY_TRANSFER,   HOST_KEY_INCARNATIONS, HOST_KEY_EMPTY_VOTE};
     enum areg_error error = host_del(txn, host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes));
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0] && error == AREG_OK; i++)
         error = host_del(txn, host_key_of_slot(kinds[i], slot));
@@ -374,14 +410,25 @@ enum areg_error store_link_put(struct store_txn *txn, uint32_t slot, const struc
     bytes_put_u8(&writer, (uint8_t)link->status);
     bytes_put_raw(&writer, link->descriptor.at, link->descriptor.bytes);
     CHECK(!writer.failed);
-    return host_put(txn, host_key_of_slot(HOST_KEY_LINK, slot), slice_borrow(body, writer.used_bytes));
+    const enum areg_error error =
+        host_put(txn, host_key_of_slot(HOST_KEY_LINK, slot), slice_borrow(body, writer.used_bytes));
+    return error ? error : host_del(txn, host_key_of_slot(HOST_KEY_EMPTY_VOTE, slot));
+}
+
+/* An acceptor whose last vote is empty has the same record under another kind, so that it raises the format. */
+static enum host_key_kind acceptor_kind(const struct acceptor *acceptor)
+{
+    const bool has_voted = acceptor->accepted.round != 0 || acceptor->accepted.proposer != 0;
+    return has_voted && acceptor->descriptor.bytes == 0 ? HOST_KEY_EMPTY_VOTE : HOST_KEY_ACCEPTOR;
 }
 
 enum areg_error store_acceptor_get(struct store_txn *txn, uint32_t slot, struct acceptor *acceptor)
 {
     *acceptor = (struct acceptor){0};
     struct slice body;
-    const enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_ACCEPTOR, slot), &body);
+    enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_ACCEPTOR, slot), &body);
+    if (error == AREG_ENOTFOUND)
+        error = host_get(txn, host_key_of_slot(HOST_KEY_EMPTY_VOTE, slot), &body);
     if (error)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
@@ -403,7 +450,10 @@ enum areg_error store_acceptor_put(struct store_txn *txn, uint32_t slot, const s
     bytes_put_u64(&writer, acceptor->accepted.proposer);
     bytes_put_raw(&writer, acceptor->descriptor.at, acceptor->descriptor.bytes);
     CHECK(!writer.failed);
-    return host_put(txn, host_key_of_slot(HOST_KEY_ACCEPTOR, slot), slice_borrow(body, writer.used_bytes));
+    const enum host_key_kind kind = acceptor_kind(acceptor);
+    const enum host_key_kind other = kind == HOST_KEY_ACCEPTOR ? HOST_KEY_EMPTY_VOTE : HOST_KEY_ACCEPTOR;
+    const enum areg_error error = host_put(txn, host_key_of_slot(kind, slot), slice_borrow(body, writer.used_bytes));
+    return error ? error : host_del(txn, host_key_of_slot(other, slot));
 }
 
 /* ---------------------------------------------------------------- transfers */

@@ -22,7 +22,8 @@
 struct store;
 struct store_txn;
 
-enum { STORE_FORMAT = 1 };
+/* The latest format. A directory has the earliest one that can express its records (docs/internals/store.md). */
+enum { STORE_FORMAT = 2 };
 
 /* ---------------------------------------------------------------- open, close */
 
@@ -114,13 +115,14 @@ enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct 
 
 /** The configuration's `next`; LINK_NONE if there is none. The descriptor is lent like a meta value. */
 enum areg_error store_link_get(struct store_txn *txn, uint32_t slot, struct link *link) MUST_USE;
+/** A link ends the consensus, so this also deletes an empty vote. */
 enum areg_error store_link_put(struct store_txn *txn, uint32_t slot, const struct link *link) MUST_USE;
 
 /** Paxos acceptor of one configuration; all zero before the first promise. */
 struct acceptor {
     struct ballot promised;
     struct ballot accepted;
-    struct slice descriptor; /* accepted one; lent like a meta value */
+    struct slice descriptor; /* accepted one; lent like a meta value. Empty beside a ballot: the empty vote */
 };
 enum areg_error store_acceptor_get(struct store_txn *txn, uint32_t slot, struct acceptor *acceptor) MUST_USE;
 enum areg_error store_acceptor_put(struct store_txn *txn, uint32_t slot, const struct acceptor *acceptor) MUST_USE;

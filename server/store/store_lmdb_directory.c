@@ -80,8 +80,9 @@ static enum areg_error file_check(int file, bool is_expected, const struct guard
     if (error == AREG_ECORRUPT)
         guard_explain(guard, pages.problem, why);
     else if (error == AREG_EVERSION)
-        snprintf(why, STORE_WHY_BYTES, "%.200s: not in the format %d that this program reads", guard->path,
-                 STORE_FORMAT);
+        snprintf(why, STORE_WHY_BYTES,
+                 "%.150s: has a newer format than %d; start the release that wrote it (nothing was changed)",
+                 guard->path, STORE_FORMAT);
     else if (error)
         snprintf(why, STORE_WHY_BYTES, "%.200s: cannot check the database: out of memory", guard->path);
     return error;

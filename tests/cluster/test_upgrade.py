@@ -146,6 +146,39 @@ class Upgrade(Upgrades, unittest.TestCase):
                 cluster.start_hosts("s2")
                 self.assertEqual(cluster.own_status("s2")["fence"]["state"], "went_back")
 
+    def test_resume_without_a_member_needs_a_quorum_of_new_hosts_and_only_then_raises_their_format(self) -> None:
+        self.install(self.old)
+        with harness.Cluster(3, "repl:3", "upgrade-vote", self.installed.dir) as cluster:
+            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
+
+            def restart(bin_dir: pathlib.Path, *hosts: str) -> None:
+                self.install(bin_dir)
+                cluster.stop(*hosts)
+                cluster.start_hosts(*hosts)
+
+            harness.must(new.areg("put", "k", "value"))
+            restart(harness.BIN_DIR, "s1")
+            harness.must(new.reconfig("resume"))
+            cluster.stop("s3")
+            unknown = new.reconfig("resume")
+            self.assertEqual((unknown.returncode, unknown.stdout), (6, b""), unknown)
+            self.assertIn(b"s3 may store an interrupted proposal", unknown.stderr)
+
+            restart(harness.BIN_DIR, "s2")
+            harness.must(new.reconfig("resume"))
+            cluster.stop("s2")
+            flags = ["--genesis", f"{cluster.dir}/genesis.conf", "--id", "s2", "--data", f"{cluster.dir}/s2"]
+            refused = harness.run([old.program("aregd"), *flags])
+            self.assertNotEqual(refused.returncode, 0, refused)
+            self.assertIn(b"not in the format 1", refused.stderr)
+
+            # An old proposer still gets its votes, and its change ends the empty vote.
+            cluster.start_hosts("s2", "s3")
+            harness.must(old.reconfig("apply", "delta", 4))
+            harness.must(new.reconfig("resume"))
+            restart(self.old, *cluster.ids)
+            self.assertEqual(harness.must(old.areg("get", "k")).stdout, b"value")
+
 
 def main(release):
     found = git("cat-file", "-e", f"{release}^{{commit}}")

@@ -3,6 +3,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/verdict.h"
 #include "reconfig/cli/watch.h"
 #include "reconfig/cli/workers.h"
 
@@ -287,35 +288,41 @@ static enum exit_code finish(struct admin *admin, struct shards *shards)
 }
 
 /* A shard without a pending change may still have a proposal from an admin that crashed, known only to the acceptors.
- * Complete that proposal, or make sure that it can never be decided. Returns the number of shards that changed. */
-static unsigned settle(struct admin *admin, struct shards *shards)
+ * Complete that proposal, or make sure that it can never be decided. */
+static enum exit_code settle(struct admin *admin, struct shards *shards, unsigned *changed_count)
 {
     struct runs runs;
-    unsigned changed_count = 0;
-    if (runs_init(&runs, admin, shards->count) != EXIT_CODE_OK)
-        return 0;
+    enum exit_code code = runs_init(&runs, admin, shards->count);
+    if (code)
+        return code;
     for (unsigned i = 0; i < shards->count; i++)
         if (shards->at[i].is_selected && shards->at[i].has_current && !shards->at[i].has_pending)
             runs_add(&runs, &shards->at[i], NULL);
     runs_run(&runs);
     for (unsigned i = 0; i < runs.count; i++) {
         const struct shard *shard = runs.at[i].shard;
+        if (runs.at[i].error && !shard->has_pending) {
+            watch_say_failure(admin, &runs.at[i]);
+            code = code ? code : verdict_of(&runs.at[i]).code;
+        }
         if (shard->current.index == runs.at[i].before.index)
             continue;
-        changed_count++;
+        ++*changed_count;
         if (!admin->call->flags.json)
             watch_tell_event(shard, "finalized", &shard->current);
     }
     kept_configs_add(admin, shards);
     runs_fini(&runs);
-    return changed_count;
+    return code;
 }
 
 static enum exit_code resume(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
-    const enum exit_code code = check_unknown(admin, shards);
+    enum exit_code code = check_unknown(admin, shards);
+    unsigned settled_count = 0;
     kept_configs_add(admin, shards);
-    const unsigned settled_count = settle(admin, shards);
+    const enum exit_code settle_code = settle(admin, shards, &settled_count);
+    code = code ? code : settle_code;
     if (count_pending(shards) > 0) {
         (void)set_pace(admin, shards, pace); /* hosts that are down are reported, and others do their work */
         const enum exit_code finish_code = finish(admin, shards);
@@ -346,8 +353,10 @@ const struct command command_resume = {
     .name = "resume",
     .synopsis = "resume [FLAG...]",
     .summary = "complete pending changes",
-    .text = "Complete all pending changes, including those of other admins. Paused transfers continue.\n\n"
-            "Exit code: 0 finalized, or nothing was pending; 6 interrupted (the change is still pending).",
+    .text = "Complete all pending changes, including those of other admins. Paused transfers continue. An "
+            "interrupted proposal is completed or canceled.\n\n"
+            "Exit code: 0 finalized, or nothing was pending; 6 interrupted (the change is still pending), or the "
+            "outcome is unknown.",
     .examples = "  areg-reconfig resume\n"
                 "  areg-reconfig resume --pool default --rate none\n",
     .timeout_ms = TIMEOUT_MS_LONG,

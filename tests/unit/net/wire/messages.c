@@ -347,6 +347,11 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->payload = random_payload(source, STATUS_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_PREPARE:
+        random_consensus(source, &reply->consensus);
+        reply->consensus.can_vote_empty = random_bool(source);
+        if (reply->consensus.can_vote_empty && random_bool(source))
+            reply->consensus.descriptor = (struct slice){0};
+        break;
     case MESSAGE_ACCEPT:
         random_consensus(source, &reply->consensus);
         break;
@@ -541,6 +546,7 @@ static void assert_hello_equal(const struct hello_reply *actual, const struct he
 static void assert_consensus_equal(const struct consensus_reply *actual, const struct consensus_reply *expected)
 {
     assert_int_equal(actual->is_granted, expected->is_granted);
+    assert_int_equal(actual->can_vote_empty, expected->can_vote_empty);
     assert_ballot_equal(actual->promised, expected->promised);
     assert_ballot_equal(actual->accepted, expected->accepted);
     assert_slice_equal(actual->descriptor, expected->descriptor);

@@ -248,7 +248,7 @@ static void the_largest_message_fits_a_packet(void **state)
     struct reply *reply = &fixture->replies[0];
     *reply = (struct reply){.kind = MESSAGE_PREPARE, .op = UINT64_MAX, .phase = UINT32_MAX};
     reply->next = (struct link){LINK_PENDING, request.descriptor};
-    reply->consensus = (struct consensus_reply){false, ballot, ballot, request.descriptor};
+    reply->consensus = (struct consensus_reply){false, ballot, ballot, request.descriptor, false};
     assert_int_equal(packet_add_reply(fixture->writer, reply), AREG_OK);
     packet_take(fixture->writer, &fixture->packet);
     assert_true(fixture->packet.header.bytes > 2 * CONFIG_ENCODED_BYTES_MAX);

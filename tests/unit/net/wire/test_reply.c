@@ -166,7 +166,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[20 1 2 0 0 - 262144 t 0]",
         "[9 1 2 0 1 #1 -]",
         "[10 1 2 0 0 - - t [0 0] [0 0] -]",
-        "[10 1 2 0 1 #1 - f [0 1] [1 0] #8192 7]",
+        "[10 1 2 0 1 #1 - f [0 1] [1 0] #8192 [0 0] 7]",
         "[11 1 2 0 0 - - t [0xffffffffffffffff 0xffffffffffffffff] [0 0] -]",
         "[11 1 2 0 0 - - f [0 0 1] [0 1 2] #1]",
         "[12 1 2 0 0 - -]",

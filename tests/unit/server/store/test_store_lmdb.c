@@ -145,9 +145,9 @@ static void edit(const char *path, const char *table, const void *key, size_t ke
     mdb_env_close(env);
 }
 
-static void make_version_2(uint8_t *record, size_t record_bytes)
+static void make_later_format(uint8_t *record, size_t record_bytes)
 {
-    record[RECORD_SEAL_BYTES] = 2;
+    record[RECORD_SEAL_BYTES] = STORE_FORMAT + 1;
     record_seal(record, record_bytes - RECORD_SEAL_BYTES);
 }
 
@@ -160,7 +160,7 @@ static void another_format_is_refused(void **state)
 {
     const char *const path = *state;
     store_close(open_at(path, true));
-    edit(path, NULL, "\1", 1, make_version_2);
+    edit(path, NULL, "\1", 1, make_later_format);
     expect_refusal(path, AREG_EVERSION, "format");
 }
 
