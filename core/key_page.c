@@ -3,24 +3,27 @@
 #include "core/check.h"
 #include "core/key.h"
 
-enum { FLAG_TOMBSTONE = 1, FLAG_STORED_TAG = 2 };
+enum { FLAG_TOMBSTONE = 1, FLAG_STORED_TAG = 2, FLAG_SIZE = 4 };
 
 bool key_page_put(struct bytes_writer *writer, const struct listed_key *listed)
 {
     CHECK(key_is_valid(listed->key));
     const bool has_stored_tag = !tag_is_zero(listed->stored_tag);
-    const size_t needed_bytes = 2 + listed->key.bytes + 8 + 8 + 1 + (has_stored_tag ? 8 + 8 : 0);
+    const size_t needed_bytes =
+        2 + listed->key.bytes + 8 + 8 + 1 + (has_stored_tag ? 8 + 8 : 0) + (listed->has_size ? 4 : 0);
     if (writer->failed || needed_bytes > writer->room_bytes - writer->used_bytes)
         return false;
     bytes_put_text(writer, listed->key.at, listed->key.bytes);
     bytes_put_u64(writer, listed->tag.z);
     bytes_put_u64(writer, listed->tag.w);
-    bytes_put_u8(writer,
-                 (uint8_t)((listed->is_tombstone ? FLAG_TOMBSTONE : 0) | (has_stored_tag ? FLAG_STORED_TAG : 0)));
+    bytes_put_u8(writer, (uint8_t)((listed->is_tombstone ? FLAG_TOMBSTONE : 0) |
+                                   (has_stored_tag ? FLAG_STORED_TAG : 0) | (listed->has_size ? FLAG_SIZE : 0)));
     if (has_stored_tag) {
         bytes_put_u64(writer, listed->stored_tag.z);
         bytes_put_u64(writer, listed->stored_tag.w);
     }
+    if (listed->has_size)
+        bytes_put_u32(writer, listed->value_bytes);
     return true;
 }
 
@@ -37,6 +40,9 @@ enum areg_error key_page_get(struct bytes_reader *reader, struct listed_key *lis
     listed->is_tombstone = flags & FLAG_TOMBSTONE;
     listed->stored_tag.z = flags & FLAG_STORED_TAG ? bytes_get_u64(reader) : 0;
     listed->stored_tag.w = flags & FLAG_STORED_TAG ? bytes_get_u64(reader) : 0;
-    const bool is_canonical = (flags & ~FLAG_TOMBSTONE) == (tag_is_zero(listed->stored_tag) ? 0 : FLAG_STORED_TAG);
+    listed->has_size = flags & FLAG_SIZE;
+    listed->value_bytes = listed->has_size ? bytes_get_u32(reader) : 0;
+    const bool is_canonical =
+        (flags & ~(FLAG_TOMBSTONE | FLAG_SIZE)) == (tag_is_zero(listed->stored_tag) ? 0 : FLAG_STORED_TAG);
     return !reader->failed && is_canonical && key_is_valid(listed->key) ? AREG_OK : AREG_EINVAL;
 }

@@ -14,6 +14,8 @@ struct listed_key {
     struct tag tag;
     bool is_tombstone;
     struct tag stored_tag; /* decided registers: the entry's tag, while `tag` is its version; else zero */
+    bool has_size;         /* only if the request asks for sizes, and never from hosts before release 0.2.0 */
+    uint32_t value_bytes;
 };
 
 /** False if there is no room, and then nothing was written. */

@@ -1,11 +1,4 @@
-/*
- * areg_list(): fetches pages of keys from every shard that may hold the prefix, and merges them in the order of
- * core/key.h.
- *
- * The keys of a shard form a sorted stream that arrives page by page. The smallest head of all streams goes first, so
- * no key can be delivered while any stream waits for its next page.
- */
-#include "client/lib/handle.h"
+#include "client/lib/list.h"
 
 #include "core/check.h"
 #include "core/key.h"
@@ -22,8 +15,6 @@ enum { LIST_KEY_COUNT_MAX = 32 * KEY_PAGE_COUNT_MAX, LIST_PAGE_KEY_COUNT_MIN = 6
 /* Pages on their way at once: each is one more packet of up to KEY_PAGE_BYTES_MAX from each host. */
 enum { LIST_ASKED_COUNT_MAX = 32 };
 
-struct listing;
-
 /* The keys of one shard. */
 struct key_stream {
     struct listing *listing;
@@ -39,9 +30,7 @@ struct key_stream {
 
 struct listing {
     struct areg_client *client;
-    bool is_over;
-    struct slice prefix;
-    uint32_t timeout_ms;
+    struct listing_options options;
     uint32_t page_key_count;
     unsigned asked_count;
     enum areg_error error; /* the first one */
@@ -49,7 +38,7 @@ struct listing {
     unsigned stream_count;
     struct key_stream *streams;
     unsigned heap_count;
-    struct key_stream **heap; /* streams that have a head, the smallest first */
+    struct key_stream **heap; /* streams that have a head, the smallest first; empty before the first key */
 };
 
 static void listing_fail(struct listing *listing, enum areg_error error, const char *detail)
@@ -87,6 +76,13 @@ static void page_came(struct areg_client *client, struct client_done *done, void
     stream->after = done->more_after;
     stream->has_more = done->has_more;
     done->page = done->more_after = (struct slice){0};
+    /* A page occupies KEY_PAGE_BYTES_MAX, however short it is. */
+    const struct slice copy =
+        listing->stream_count > LIST_ASKED_COUNT_MAX ? slice_copy(stream->page) : (struct slice){0};
+    if (copy.owner) {
+        slice_unref(&stream->page);
+        stream->page = copy;
+    }
     stream->reader = bytes_reader_on(stream->page.at, stream->page.bytes);
     stream_advance(stream);
 }
@@ -96,11 +92,12 @@ static enum areg_error stream_ask(struct key_stream *stream)
     struct listing *listing = stream->listing;
     const struct client_op op = {
         .kind = CLIENT_LIST,
-        .key = listing->prefix,
+        .key = listing->options.prefix,
         .shard = stream->shard,
         .after = stream->after,
         .key_count_max = listing->page_key_count,
-        .deadline_ns = handle_deadline_ns(listing->client, listing->timeout_ms),
+        .lists_deleted = listing->options.lists_deleted,
+        .deadline_ns = handle_deadline_ns(listing->client, listing->options.timeout_ms),
     };
     const struct ticket how = {.outcome = page_came, .arg = stream};
     const enum areg_error error = ticket_begin(listing->client, &op, &how, &stream->asked_id);
@@ -168,54 +165,89 @@ static void heap_build(struct listing *listing)
         heap_sink(listing, i - 1);
 }
 
-/* Call `each` for the keys in order, until a stream needs its next page. False: all are listed, or `each` says stop. */
-static bool tell_keys(struct listing *listing, areg_key_fn *each, void *arg)
+/* Drop the key that was delivered last. False: its stream needs the next page. */
+static bool pop_key(struct listing *listing)
 {
-    heap_build(listing);
-    while (listing->heap_count > 0) {
-        struct key_stream *first = listing->heap[0];
-        const struct listed_key *head = &first->head;
-        if (!each(head->key.at, head->key.bytes, (struct areg_tag){head->tag.z, head->tag.w}, arg))
-            return false;
-        stream_advance(first);
-        if (!first->has_head && first->has_more)
-            return true;
-        if (!first->has_head)
-            listing->heap[0] = listing->heap[--listing->heap_count];
-        heap_sink(listing, 0);
-    }
-    return false;
+    struct key_stream *first = listing->heap[0];
+    stream_advance(first);
+    if (!first->has_head && first->has_more)
+        return false;
+    if (!first->has_head)
+        listing->heap[0] = listing->heap[--listing->heap_count];
+    heap_sink(listing, 0);
+    return true;
 }
 
-/* ---------------------------------------------------------------- the call */
-
-static enum areg_error listing_init(struct listing *listing, const struct cluster *cluster)
+enum areg_error listing_next(struct listing *listing, struct listed_key *listed)
 {
+    if (!listing->error && (listing->heap_count == 0 || !pop_key(listing))) {
+        while (fetch_pages(listing))
+            continue; /* A page of deleted keys is empty, so one page may not give a stream its head. */
+        heap_build(listing);
+    }
+    if (listing->error)
+        return handle_detail(listing->client, listing->error, listing->detail);
+    if (listing->heap_count == 0)
+        return AREG_ENOTFOUND;
+    *listed = listing->heap[0]->head;
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- beginning and end */
+
+static enum areg_error add_streams(struct listing *listing, const struct cluster *cluster)
+{
+    const struct listing_options *options = &listing->options;
+    struct slice after = slice_copy(options->after);
     listing->streams = calloc(cluster->shard_count, sizeof *listing->streams);
     listing->heap = calloc(cluster->shard_count, sizeof(struct key_stream *));
-    if (!listing->streams || !listing->heap)
+    if (!listing->streams || !listing->heap || after.bytes != options->after.bytes) {
+        slice_unref(&after);
         return AREG_ENOMEM;
+    }
     for (unsigned i = 0; i < cluster->pool_count; i++) {
         const struct pool *pool = &cluster->pools[i];
-        if (!cluster_pool_may_hold(pool, listing->prefix))
+        if (!cluster_pool_may_hold(pool, options->prefix))
             continue;
         for (uint32_t shard = 0; shard < pool->shard_count; shard++)
-            listing->streams[listing->stream_count++] =
-                (struct key_stream){.listing = listing, .shard = pool->shard_first + shard, .has_more = true};
+            listing->streams[listing->stream_count++] = (struct key_stream){
+                .listing = listing, .shard = pool->shard_first + shard, .has_more = true, .after = slice_ref(after)};
     }
+    slice_unref(&after);
     CHECK(listing->stream_count <= cluster->shard_count);
-    const unsigned share = LIST_KEY_COUNT_MAX / (listing->stream_count ? listing->stream_count : 1);
+    const unsigned key_count_max = options->key_count_max ? options->key_count_max : LIST_KEY_COUNT_MAX;
+    const unsigned share = key_count_max / (listing->stream_count ? listing->stream_count : 1);
     listing->page_key_count = (uint32_t)u64_min(u64_max(share, LIST_PAGE_KEY_COUNT_MIN), KEY_PAGE_COUNT_MAX);
     return AREG_OK;
 }
 
-/* Runs once in any case, also when `each` throws an exception or ends its thread. */
-static void listing_fini(struct listing *listing)
+enum areg_error listing_create(struct listing **listing, struct areg_client *client,
+                               const struct listing_options *options)
 {
-    if (listing->is_over)
+    *listing = NULL;
+    const struct cluster *cluster = handle_await_cluster(client, handle_deadline_ns(client, options->timeout_ms));
+    if (!cluster) {
+        handle_rest(client);
+        return hub_take_interrupt(client) ? handle_interrupted(client) : handle_no_cluster(client);
+    }
+    *listing = calloc(1, sizeof **listing);
+    if (*listing) {
+        client->call_depth++;
+        (*listing)->client = client;
+        (*listing)->options = *options;
+    }
+    if (*listing && add_streams(*listing, cluster) == AREG_OK)
+        return AREG_OK;
+    listing_destroy(listing);
+    return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+}
+
+void listing_destroy(struct listing **place)
+{
+    struct listing *listing = *place;
+    if (!listing)
         return;
-    listing->is_over = true;
-    listing->client->call_depth--;
+    *place = NULL;
     for (unsigned i = 0; i < listing->stream_count; i++)
         if (listing->streams[i].asked_id)
             ticket_cancel(listing->client, listing->streams[i].asked_id);
@@ -225,40 +257,35 @@ static void listing_fini(struct listing *listing)
         slice_unref(&listing->streams[i].page);
         slice_unref(&listing->streams[i].after);
     }
+    listing->client->call_depth--;
     free(listing->streams);
     free(listing->heap);
+    free(listing);
 }
+
+/* ---------------------------------------------------------------- the call */
 
 enum areg_error areg_list(struct areg_client *client, const void *prefix, size_t prefix_bytes,
                           const struct areg_op_options *options, areg_key_fn *each, void *arg)
 {
-    const enum areg_error error = handle_may_block(client);
+    enum areg_error error = handle_may_block(client);
     if (error)
         return error;
     handle_detail(client, AREG_OK, "");
     if (prefix_bytes > AREG_KEY_BYTES_MAX || (!prefix && prefix_bytes > 0))
         return handle_detail(client, AREG_EINVAL, "a prefix must have 0..1024 bytes");
-    const uint32_t timeout_ms = options ? options->timeout_ms : 0;
-    const struct cluster *cluster = handle_await_cluster(client, handle_deadline_ns(client, timeout_ms));
-    if (!cluster) {
-        handle_rest(client);
-        return hub_take_interrupt(client) ? handle_interrupted(client) : handle_no_cluster(client);
-    }
-    client->call_depth++;
-    __attribute__((cleanup(listing_fini))) struct listing listing = {
-        .client = client,
-        .prefix = slice_borrow(prefix, prefix_bytes),
-        .timeout_ms = timeout_ms,
-    };
-    if (listing_init(&listing, cluster) != AREG_OK)
-        listing_fail(&listing, AREG_ENOMEM, "");
-    bool goes_on = true;
-    while (goes_on && !listing.error) {
-        while (fetch_pages(&listing))
-            continue; /* A page of deleted keys is empty, so one page may not give a stream its head. */
-        goes_on = !listing.error && tell_keys(&listing, each, arg);
-    }
-    listing_fini(&listing);
+    const struct listing_options chosen = {.prefix = slice_borrow(prefix, prefix_bytes),
+                                           .timeout_ms = options ? options->timeout_ms : 0};
+    /* The cleanup runs also when `each` throws an exception or ends its thread. */
+    __attribute__((cleanup(listing_destroy))) struct listing *listing = NULL;
+    error = listing_create(&listing, client, &chosen);
+    if (error)
+        return error;
+    struct listed_key listed = {0};
+    while ((error = listing_next(listing, &listed)) == AREG_OK &&
+           each(listed.key.at, listed.key.bytes, (struct areg_tag){listed.tag.z, listed.tag.w}, arg))
+        continue;
+    listing_destroy(&listing);
     handle_rest(client);
-    return handle_detail(client, listing.error, listing.detail);
+    return error && error != AREG_ENOTFOUND ? error : handle_detail(client, AREG_OK, "");
 }

@@ -23,7 +23,9 @@ static void draw(struct random_source *random, struct drawn *drawn)
     random_fill(random, drawn->key, bytes);
     drawn->listed = (struct listed_key){.key = slice_borrow(drawn->key, bytes),
                                         .tag = {random_next(random), random_next(random)},
-                                        .is_tombstone = random_below(random, 2) == 0};
+                                        .is_tombstone = random_below(random, 2) == 0,
+                                        .has_size = random_below(random, 2) == 0};
+    drawn->listed.value_bytes = drawn->listed.has_size ? (uint32_t)random_next(random) : 0;
 }
 
 /* As many of the keys as fit; their number. */
@@ -40,6 +42,8 @@ static void assert_same(const struct listed_key *a, const struct listed_key *b)
     assert_true(slice_equal(a->key, b->key));
     assert_true(tag_equal(a->tag, b->tag));
     assert_int_equal(a->is_tombstone, b->is_tombstone);
+    assert_int_equal(a->has_size, b->has_size);
+    assert_int_equal(a->value_bytes, b->value_bytes);
 }
 
 static void a_page_lists_what_was_put_into_it_in_that_order(void **state)
