@@ -130,7 +130,6 @@ static enum areg_error recover_some(struct replica *replica, struct store_txn *t
         memcpy(scan->last, visit.last, visit.last_bytes);
         scan->after = slice_borrow(scan->last, visit.last_bytes);
     } else {
-        /* The scan reached the end of the configuration, or a record whose key is unreadable. */
         scan->after = (struct slice){0};
         scan->membership_index++;
     }
@@ -151,14 +150,13 @@ struct deletion {
 
 static bool delete_one(struct slice key, const struct stored_register *found, void *arg)
 {
+    (void)found;
     struct deletion *deletion = arg;
     if (deletion->visit_count == DELETE_PER_TICK) {
         deletion->has_stopped = true;
         return false;
     }
     deletion->visit_count++;
-    if (!found)
-        return true; /* Keep a corrupt record: its fragments cannot be located. */
     deletion->error = store_register_delete(deletion->txn, deletion->slot, key);
     deletion->deleted_count += deletion->error == AREG_OK;
     return deletion->error == AREG_OK;
@@ -190,11 +188,12 @@ static enum areg_error delete_some(struct replica *replica, struct store_txn *tx
     error = store_register_scan(txn, membership->slot, (struct slice){0}, (struct slice){0}, delete_one, &deletion);
     if (deletion.error != AREG_OK)
         error = deletion.error;
+    if (error == AREG_OK && !deletion.has_stopped)
+        error = store_register_delete_hidden(txn, membership->slot);
     if (error != AREG_OK && error != AREG_ECORRUPT)
         return error;
     replica->counters->uncommitted.registers_deleted += deletion.deleted_count;
-    /* All records are deleted, except corrupt ones. Those are tried again after the next start. */
-    if (!deletion.has_stopped || deletion.deleted_count == 0)
+    if (!deletion.has_stopped)
         memberships_empty(&replica->memberships, membership);
     replica->delete_ns = now_ns + replica->grace_ns / 16;
     return AREG_OK;

@@ -11,6 +11,7 @@
 #include "server/store/backend.h"
 #include "server/store/record.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { SLOT_BYTES = 4 };
@@ -336,6 +337,119 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
     return AREG_OK;
 }
 
+/* ---------------------------------------------------------------- delete */
+
+/** What the intact records of all slots refer to. */
+struct inventory {
+    uint64_t entry_count;
+    uint64_t fragment_bytes;
+    uint64_t *places; /* of the fragments that are not inline */
+    size_t place_count;
+    size_t place_room;
+};
+
+static enum areg_error inventory_add(struct inventory *inventory, const struct stored_register *found)
+{
+    if (inventory->place_room - inventory->place_count < found->entry_count) {
+        const size_t room = 2 * inventory->place_room + ENTRY_COUNT_MAX;
+        uint64_t *const places = realloc(inventory->places, room * sizeof *places);
+        if (!places)
+            return AREG_ENOMEM;
+        inventory->places = places;
+        inventory->place_room = room;
+    }
+    inventory->entry_count += found->entry_count;
+    inventory->fragment_bytes += fragment_bytes_of(found);
+    for (uint32_t i = 0; i < found->entry_count; i++) {
+        if (found->entries[i].place != PLACE_INLINE)
+            inventory->places[inventory->place_count++] = found->entries[i].place;
+    }
+    return AREG_OK;
+}
+
+/** Add the records from `from` on that sort before `end` (empty: all). AREG_ECORRUPT at the first corrupt one. */
+static enum areg_error inventory_take(struct inventory *inventory, struct store_txn *txn, struct register_key from,
+                                      struct slice end)
+{
+    for (;;) {
+        struct slice table_key;
+        struct slice record;
+        struct slice key_kept;
+        struct stored_register found;
+        enum areg_error error =
+            txn->store->backend->seek(txn, TABLE_REGISTERS, register_key_slice(&from), &table_key, &record);
+        if (error)
+            return error == AREG_ENOTFOUND ? AREG_OK : error;
+        if (end.bytes > 0 && slice_compare(table_key, end) >= 0)
+            return AREG_OK;
+        error = table_key.bytes < sizeof from.at ? register_decode(record, &key_kept, &found) : AREG_ECORRUPT;
+        if (error == AREG_OK)
+            error = inventory_add(inventory, &found);
+        if (error)
+            return error;
+        register_key_advance(&from, table_key);
+    }
+}
+
+static int place_compare(const void *left, const void *right)
+{
+    const uint64_t a = *(const uint64_t *)left;
+    const uint64_t b = *(const uint64_t *)right;
+    return (a > b) - (a < b);
+}
+
+/** Delete the fragments that no record refers to. */
+static enum areg_error orphans_delete(struct store_txn *txn, struct inventory *inventory)
+{
+    if (inventory->place_count > 0)
+        qsort(inventory->places, inventory->place_count, sizeof *inventory->places, place_compare);
+    size_t next = 0;
+    for (uint64_t number = 1;; number++) {
+        uint8_t at[FRAGMENT_KEY_BYTES];
+        struct slice key;
+        struct slice value;
+        enum areg_error error = txn->store->backend->seek(txn, TABLE_FRAGMENTS, fragment_key(number, at), &key, &value);
+        if (error)
+            return error == AREG_ENOTFOUND ? AREG_OK : error;
+        number = 0;
+        for (size_t i = 0; i < key.bytes; i++)
+            number = number << 8 | key.at[i];
+        while (next < inventory->place_count && inventory->places[next] < number)
+            next++;
+        if (next == inventory->place_count || inventory->places[next] != number)
+            error = txn->store->backend->fragment_del(txn, number);
+        if (error)
+            return error;
+    }
+}
+
+/*
+ * The entries and fragments of a corrupt record are unknown. So when the store's last such record goes, all others
+ * are counted, and the fragments without a record are deleted. The count begins at the deleted key and stops at the
+ * next corrupt record, so deleting many of them reads each intact record only a few times.
+ */
+static enum areg_error corrupt_record_delete(struct store_txn *txn, const struct register_key *table_key)
+{
+    struct inventory inventory = {0};
+    txn->failed = txn->store->backend->del(txn, TABLE_REGISTERS, register_key_slice(table_key));
+    if (txn->failed)
+        return txn->failed;
+    txn->state_changed = true;
+    txn->state.register_count--;
+    enum areg_error error = inventory_take(&inventory, txn, *table_key, (struct slice){0});
+    if (error == AREG_OK)
+        error = inventory_take(&inventory, txn, (struct register_key){.bytes = 1}, register_key_slice(table_key));
+    if (error == AREG_OK) {
+        txn->state.entry_count = inventory.entry_count;
+        txn->state.fragment_bytes = inventory.fragment_bytes;
+        txn->failed = orphans_delete(txn, &inventory);
+    } else if (error != AREG_ECORRUPT) {
+        txn->failed = error;
+    }
+    free(inventory.places);
+    return txn->failed;
+}
+
 enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, struct slice key)
 {
     CHECK(txn->mode == STORE_WRITE);
@@ -344,6 +458,8 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
     const struct register_key table_key = register_key(slot, key);
     struct stored_register before;
     const enum areg_error found = register_find(txn, &table_key, &before);
+    if (found == AREG_ECORRUPT)
+        return corrupt_record_delete(txn, &table_key);
     if (found)
         return found == AREG_ENOTFOUND ? AREG_OK : found;
 
@@ -360,6 +476,26 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
     txn->state.entry_count -= before.entry_count;
     txn->state.fragment_bytes -= fragment_bytes_of(&before);
     return AREG_OK;
+}
+
+enum areg_error store_register_delete_hidden(struct store_txn *txn, uint32_t slot)
+{
+    const struct register_key bound = register_key(slot, (struct slice){0});
+    while (txn->failed == AREG_OK) {
+        struct slice table_key;
+        struct slice record;
+        struct register_key hidden;
+        const enum areg_error error =
+            txn->store->backend->seek(txn, TABLE_REGISTERS, register_key_slice(&bound), &table_key, &record);
+        if (error || !key_has_prefix(table_key, register_key_slice(&bound)))
+            return error == AREG_ENOTFOUND ? AREG_OK : error;
+        if (table_key.bytes > sizeof hidden.at)
+            return AREG_ECORRUPT;
+        memcpy(hidden.at, table_key.at, table_key.bytes);
+        hidden.bytes = table_key.bytes;
+        txn->failed = corrupt_record_delete(txn, &hidden);
+    }
+    return txn->failed;
 }
 
 /* ---------------------------------------------------------------- scan */
@@ -402,9 +538,11 @@ enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct
         struct stored_register found;
         struct slice key;
         const bool is_damaged = register_validate(table_key, record, &key, &found) != AREG_OK;
-        if (table_key.bytes >= sizeof from.at || (is_damaged && !key_of_damaged(table_key, record, &key)))
+        if (table_key.bytes >= sizeof from.at)
             return AREG_ECORRUPT;
         register_key_advance(&from, table_key);
+        if (is_damaged && !key_of_damaged(table_key, record, &key))
+            continue;
         if (key_has_prefix(key, prefix) && !each(key, is_damaged ? NULL : &found, arg))
             return AREG_OK;
     }
@@ -439,6 +577,9 @@ enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice 
     const enum areg_error error = register_find(txn, &table_key, &found);
     if (error)
         return error;
+    if (tag_is_zero(tag))
+        return bit_flip(txn, TABLE_REGISTERS, register_key_slice(&table_key),
+                        bit_index % (register_head_bytes(key, &found) * 8));
     const struct stored_entry *const entry = entry_in(&found, tag);
     if (!entry || entry->fragment_bytes == 0)
         return AREG_ENOTFOUND;

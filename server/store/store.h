@@ -193,8 +193,13 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
 /**
  * Delete a register and its fragments; AREG_OK also if there is none. To delete all of a slot, scan it in transactions
  * of bounded size and delete what is found.
+ *
+ * A corrupt record is deleted, too, which may read all other records. Its fragments stay, and count in store_stats,
+ * until the store's last corrupt record is deleted.
  */
 enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, struct slice key) MUST_USE;
+/** In a slot in which a scan finds no register: delete the records that scans skip. */
+enum areg_error store_register_delete_hidden(struct store_txn *txn, uint32_t slot) MUST_USE;
 /**
  * The fragment of an entry that store_register_get() gave in this transaction, as a counted copy that outlives it (one
  * reference, for the caller to drop; empty for a fragment of no bytes). AREG_ECORRUPT: its checksum does not match.
@@ -225,8 +230,8 @@ void store_fragments_probe(struct store_txn *txn, struct fragment_probe *probes,
  * so, or returns.
  */
 typedef bool store_scan_fn(struct slice key, const struct stored_register *found, void *arg);
-/** Visit the registers of a slot whose key has `prefix` and sorts after `after` (empty: from the start). AREG_ECORRUPT:
- * a record does not decode, and its key is a long one that is damaged, too. */
+/** Visit the registers of a slot whose key has `prefix` and sorts after `after` (empty: from the start). It skips a
+ * corrupt record if its key is a long one that is damaged, too. */
 enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct slice prefix, struct slice after,
                                     store_scan_fn *each, void *arg) MUST_USE;
 

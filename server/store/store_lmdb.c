@@ -40,6 +40,7 @@ struct lmdb_txn {
     uint64_t disk_bytes;     /* free space of the file system plus the fragment file's size; 0: not read yet */
     uint64_t file_bytes_max; /* RLIMIT_FSIZE, read at the same time */
     bool is_changed;
+    uint64_t void_commit;   /* as in struct lmdb_store */
     struct index_sums sums; /* without the last record that was put */
     struct slice last_put;  /* which the caller may still be filling; empty: none */
     uint64_t last_put_key_hash;
@@ -60,6 +61,8 @@ struct lmdb_store {
     struct fragment_file fragments;
     uint64_t allocated_bytes; /* of LMDB's file */
     struct index_sums sums;   /* of the last commit */
+    /* The last commit that deleted a corrupt register, whose seal the sums may still contain; 0: they are right. */
+    uint64_t void_commit;
 
     pthread_mutex_t readers_lock;
     struct lmdb_txn *open_readers;
@@ -190,9 +193,20 @@ static enum areg_error lmdb_put(struct store_txn *txn, enum table table, struct 
     return AREG_OK;
 }
 
+static bool register_is_corrupt(struct store_txn *txn, struct slice key)
+{
+    struct slice record;
+    struct slice key_kept;
+    struct stored_register found;
+    return lmdb_get(txn, TABLE_REGISTERS, key, &record) == AREG_OK &&
+           register_decode(record, &key_kept, &found) != AREG_OK;
+}
+
 static enum areg_error lmdb_del(struct store_txn *txn, enum table table, struct slice key)
 {
     MDB_val at = value_of(key);
+    if (table == TABLE_REGISTERS && register_is_corrupt(txn, key))
+        lmdb_txn_of(txn)->void_commit = mdb_txn_id(lmdb_txn_of(txn)->handle);
     const enum areg_error error = sums_remove(txn, table, key);
     if (error)
         return error;
@@ -438,6 +452,7 @@ static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **
     fragment_file_begin(&store->fragments, commit_seen(store));
     store->writer = (struct lmdb_txn){.base = {.store = &store->base, .mode = STORE_WRITE}, .handle = handle};
     store->writer.sums = store->sums;
+    store->writer.void_commit = store->void_commit;
     *txn = &store->writer.base;
     return AREG_OK;
 }
@@ -523,7 +538,7 @@ static enum areg_error sums_put(struct lmdb_txn *txn)
     const enum areg_error error =
         table_put(&txn->base, TABLE_HOST, slice_borrow(&key, sizeof key), INDEX_SUMS_RECORD_BYTES, &room);
     if (error == AREG_OK)
-        index_sums_encode(&txn->sums, mdb_txn_id(txn->handle), room);
+        index_sums_encode(&txn->sums, txn->void_commit ? 0 : mdb_txn_id(txn->handle), room);
     return error;
 }
 
@@ -542,15 +557,30 @@ static enum areg_error lmdb_commit(struct store_txn *txn)
     guard_enter(&store->guard);
     const int code = mdb_txn_commit(store->writer.handle);
     error = guarded_error_of(txn, code);
-    if (error)
+    if (error) {
         env_withdraw_commit(store->env, commit);
-    else
+    } else {
         store->sums = store->writer.sums;
+        store->void_commit = store->writer.void_commit;
+    }
     if (code == EIO && env_disk_is_full(store->env, store->writer.put_bytes + COMMIT_OVERHEAD_BYTES))
         error = AREG_EFULL;
     fragment_file_end(&store->fragments, error == AREG_OK);
     pthread_mutex_unlock(&store->writer_lock);
     return error;
+}
+
+/** Correct void sums: at `commit` they were `assumed`, and a check of that commit has found `found`. */
+static void sums_correct(struct lmdb_store *store, uint64_t commit, const struct index_sums *assumed,
+                         const struct index_sums *found)
+{
+    pthread_mutex_lock(&store->writer_lock);
+    if (store->void_commit != 0 && store->void_commit <= commit) {
+        for (unsigned i = 0; i < INDEX_SEAL_SUM_COUNT; i++)
+            store->sums.seals[i] += found->seals[i] - assumed->seals[i];
+        store->void_commit = 0;
+    }
+    pthread_mutex_unlock(&store->writer_lock);
 }
 
 static enum areg_error lmdb_index_verify(struct store *store)
@@ -570,12 +600,15 @@ static enum areg_error lmdb_index_verify(struct store *store)
         return error;
     }
     error = pages_init(&pages, data_file);
+    const struct index_sums assumed = lmdb->sums;
     pthread_mutex_unlock(&lmdb->writer_lock);
     if (error == AREG_OK && pages.newer.commit != mdb_txn_id(lmdb_txn_of(txn)->handle))
         error = pages_refuse(&pages, "the meta page of the last commit is missing");
     if (error == AREG_OK)
         error = index_check(&pages, &summary);
     lmdb_abort(txn);
+    if (error == AREG_OK)
+        sums_correct(lmdb, pages.newer.commit, &assumed, &summary.sums);
     pages_fini(&pages);
     if (error == AREG_ECORRUPT)
         guard_report(&lmdb->guard, pages.problem);

@@ -311,3 +311,8 @@ enum areg_error store_memory_rot(struct store *store, uint32_t slot, struct slic
     memory_abort(txn);
     return error;
 }
+
+enum areg_error store_memory_rot_record(struct store *store, uint32_t slot, struct slice key, uint64_t bit_index)
+{
+    return store_memory_rot(store, slot, key, TAG_ZERO, bit_index);
+}

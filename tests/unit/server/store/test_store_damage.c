@@ -159,7 +159,7 @@ static enum areg_error put(struct store_txn *txn, struct slice key, uint64_t gen
     return error;
 }
 
-/** One commit. Corrupt registers refuse changes, and stay as they are. */
+/** One commit. Corrupt registers refuse puts, and stay as they are. */
 static void change(struct site *site, unsigned change_count, unsigned delete_percent)
 {
     struct content *const content = &site->content;

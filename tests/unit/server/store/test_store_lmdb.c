@@ -224,7 +224,8 @@ static void a_rotten_register_is_noticed_by_get_and_put_and_a_scan_steps_over_it
     assert_int_equal(store_register_scan(txn, 1, none, none, count_damaged, &count), AREG_OK);
     assert_int_equal(count, 102);
     assert_int_equal(store_register_put(txn, 1, KEY, &found), AREG_ECORRUPT);
-    assert_int_equal(store_register_delete(txn, 1, KEY), AREG_ECORRUPT);
+    assert_int_equal(store_register_delete(txn, 1, KEY), AREG_OK);
+    assert_int_equal(store_register_put(txn, 1, KEY, &found), AREG_OK);
     assert_int_equal(store_commit(txn), AREG_OK);
     store_close(store);
 }
@@ -258,12 +259,20 @@ static void the_long_key_of_a_rotten_register_is_known_unless_it_has_rotted_too(
         edit(path, "registers", table_key, sizeof table_key, is_key_rotten ? flip_a_bit : flip_a_bit_of_the_end);
         store = open_at(path, true);
         struct store_txn *const txn = begin(store, STORE_READ);
-        assert_int_equal(store_register_scan(txn, 1, none, none, note_key, &is_known),
-                         is_key_rotten ? AREG_ECORRUPT : AREG_OK);
+        assert_int_equal(store_register_scan(txn, 1, none, none, note_key, &is_known), AREG_OK);
         assert_int_equal(is_known, !is_key_rotten);
         store_abort(txn);
         store_close(store);
     }
+    struct stored_register found;
+    store = open_at(path, true);
+    struct store_txn *const txn = begin(store, STORE_WRITE);
+    assert_int_equal(store_register_get(txn, 1, key, &found), AREG_ECORRUPT);
+    assert_int_equal(store_register_delete_hidden(txn, 1), AREG_OK);
+    assert_int_equal(store_register_get(txn, 1, key, &found), AREG_ENOTFOUND);
+    assert_int_equal(store_commit(txn), AREG_OK);
+    assert_int_equal(store_index_verify(store), AREG_OK);
+    store_close(store);
 }
 
 static void a_rotten_or_missing_fragment_is_noticed_and_the_others_are_not_touched(void **state)

@@ -1,0 +1,127 @@
+/*
+ * What the store on disk does after single records have rotted.
+ */
+#include "bench.h"
+#include "model.h"
+
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+enum { LARGE_BYTES = 256 << 10 };
+
+static struct slice text(const char *string)
+{
+    return slice_borrow(string, strlen(string));
+}
+
+static int file_open(const struct bench *bench, const char *name)
+{
+    char path[128];
+    snprintf(path, sizeof path, "%s/%s", bench->path, name);
+    const int file = open(path, O_RDWR);
+    assert_true(file >= 0);
+    return file;
+}
+
+/** Flip a bit wherever the index has this key: `distance` 0 is in its record's seal, and -1 in the key. */
+static void rot(const struct bench *bench, const char *key, int distance)
+{
+    static uint8_t image[1 << 20];
+    const int file = file_open(bench, "data.mdb");
+    const uint8_t *const end = image + read(file, image, sizeof image);
+    for (uint8_t *at = image; (at = memmem(at, (size_t)(end - at), key, strlen(key))); at++) {
+        const uint8_t *const hit = at + strlen(key) + distance;
+        assert_int_equal(pwrite(file, &(uint8_t){*hit ^ 1}, 1, hit - image), 1);
+    }
+    close(file);
+}
+
+static void put(struct bench *bench, const char *key, uint32_t fragment_bytes)
+{
+    struct stored_entry entry = entry_make((struct tag){strlen(key), 1}, fragment_bytes);
+    const struct stored_register now = {.entry_count = 1, .entries = {entry}};
+    struct store_txn *const txn = bench_begin(bench, STORE_WRITE);
+    assert_int_equal(store_register_put(txn, 1, text(key), &now), AREG_OK);
+    bench_commit(txn);
+    slice_unref(&entry.payload);
+}
+
+static void delete_register(struct bench *bench, const char *key)
+{
+    struct store_txn *const txn = bench_begin(bench, STORE_WRITE);
+    assert_int_equal(store_register_delete(txn, 1, text(key)), AREG_OK);
+    bench_commit(txn);
+}
+
+static void expect_intact(struct bench *bench, const char *key)
+{
+    struct stored_register found;
+    struct store_txn *const txn = bench_begin(bench, STORE_READ);
+    assert_int_equal(store_register_get(txn, 1, text(key), &found), AREG_OK);
+    assert_int_equal(store_fragment_verify(txn, 1, text(key), &found.entries[0]), AREG_OK);
+    store_abort(txn);
+}
+
+static struct store_stats stats_of(struct bench *bench)
+{
+    struct store_stats stats;
+    struct store_txn *const txn = bench_begin(bench, STORE_READ);
+    assert_int_equal(store_stats_get(txn, &stats), AREG_OK);
+    store_abort(txn);
+    return stats;
+}
+
+static void deleting_corrupt_registers_frees_their_space_and_keeps_the_index_valid(void **state)
+{
+    struct bench *const bench = *state;
+    put(bench, "a neighbour", LARGE_BYTES);
+    put(bench, "the last neighbour", LARGE_BYTES);
+    const struct store_stats before = stats_of(bench);
+    put(bench, "first rotten", LARGE_BYTES);
+    put(bench, "second rotten", LARGE_BYTES);
+    rot(bench, "first rotten", 0);
+    rot(bench, "second rotten", 0);
+
+    delete_register(bench, "first rotten");
+    bench_reopen(bench);
+    delete_register(bench, "second rotten");
+    const struct store_stats after = stats_of(bench);
+    assert_int_equal(after.register_count, before.register_count);
+    assert_int_equal(after.entry_count, before.entry_count);
+    assert_int_equal(after.fragment_bytes, before.fragment_bytes);
+    assert_true(after.used_bytes < before.used_bytes + LARGE_BYTES / 2);
+    expect_intact(bench, "a neighbour");
+    expect_intact(bench, "the last neighbour");
+    assert_int_equal(store_index_verify(bench->store), AREG_OK);
+}
+
+static void after_such_a_deletion_a_check_puts_the_sums_into_use_again(void **state)
+{
+    struct bench *const bench = *state;
+    put(bench, "rotten", 10);
+    rot(bench, "rotten", 0);
+    delete_register(bench, "rotten");
+    assert_int_equal(store_index_verify(bench->store), AREG_OK);
+    put(bench, "renamed", 10);
+    assert_int_equal(store_index_verify(bench->store), AREG_OK);
+    rot(bench, "renamed", -1);
+    assert_int_equal(store_index_verify(bench->store), AREG_ECORRUPT);
+}
+
+#define ON_DISK(claim) cmocka_unit_test_setup_teardown(claim, bench_set_up_lmdb, bench_tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ON_DISK(deleting_corrupt_registers_frees_their_space_and_keeps_the_index_valid),
+        ON_DISK(after_such_a_deletion_a_check_puts_the_sums_into_use_again),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
