@@ -236,10 +236,6 @@ void census_print(FILE *to, const struct cluster_view *view, const struct census
     print_hosts(to, view, is_catching_up, "; still catching up: ", "");
     fputc('\n', to);
     print_keys(to, census, is_verbose);
-    if (is_lost && has_any(view, is_absent))
-        print_hosts(to, view, is_absent, "  first bring back ", ", which may have the fragments that are needed\n");
-    else if (is_lost)
-        fputs("  too few intact fragments are left: write these registers anew, or delete them\n", to);
     print_hosts(to, view, is_absent, "  not checked: ", " (not serving)\n");
     print_hosts(to, view, is_older, "  not checked: ", " (an older release, which finds damage only in a read)\n");
 }

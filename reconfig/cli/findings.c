@@ -162,18 +162,14 @@ const char *findings_state_text(enum member_state state, const struct host_asked
         [MEMBER_UP] = "up",
         [MEMBER_DOWN] = "down",
         [MEMBER_STRANGER] = "another host answers at its address",
+        [MEMBER_SILENT] = "not serving: its data is gone, or it is still starting",
         [MEMBER_WAITING] = "not serving: starting, and waiting for other members",
         [MEMBER_FENCED] = "not serving: fenced",
         [MEMBER_FOREIGN] = "not serving: started from another cluster file (genesis)",
     };
-    if (state == MEMBER_DENIED)
-        snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
-    else if (state == MEMBER_SILENT)
-        snprintf(text, STATE_TEXT_BYTES,
-                 "not serving: its data is gone (run: areg-reconfig apply replace %s %s), or it is still starting",
-                 host->id.text, host->id.text);
-    else
+    if (state != MEMBER_DENIED)
         return texts[state];
+    snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
     return text;
 }
 
@@ -266,25 +262,11 @@ static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack la
                 lack.damaged_count > 0 ? ". Check its disk" : "");
     }
     if (lack.bad_record_count > 0)
-        fprintf(to,
-                "warning: %s has corrupt records, and does not answer for %" PRIu64
-                " register%s; check its disk, and run: areg-reconfig apply replace %s %s\n",
-                id, lack.bad_record_count, lack.bad_record_count == 1 ? "" : "s", id, id);
+        fprintf(to, "warning: %s has corrupt records, and does not answer for %" PRIu64 " register%s; check its disk\n",
+                id, lack.bad_record_count, lack.bad_record_count == 1 ? "" : "s");
 }
 
-/* Whether the host's shards have a quorum without it, and need none of its fragments. */
-static bool can_be_rebuilt(const struct cluster_view *view, const struct host_asked *host)
-{
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
-        const bool is_member = !shard->has_current || shard_count_memberships(shard, &host->id) > 0;
-        if (is_member && (health.read_spare_count < 0 || health.has_lost_values))
-            return false;
-    }
-    return true;
-}
-
-static void warn_of_fence(FILE *to, const struct cluster_view *view, const struct host_asked *host)
+static void warn_of_fence(FILE *to, const struct host_asked *host)
 {
     const char *id = host->id.text;
     char why[FENCE_WHY_BYTES_MAX];
@@ -294,14 +276,6 @@ static void warn_of_fence(FILE *to, const struct cluster_view *view, const struc
     fprintf(to, "warning: %s is %s: ", id, host->facts.is_fenced ? "fenced" : "starting");
     escape_print_message(to, why);
     fputc('\n', to);
-    if (!host->facts.is_fenced)
-        return;
-    if (can_be_rebuilt(view, host)) {
-        fprintf(to, "  stop %s, move its data directory aside, start it, and run: areg-reconfig apply replace %s %s\n",
-                id, id, id);
-        return;
-    }
-    fputs("  keep its data directory: the members that serve cannot rebuild all of it; first start the others\n", to);
     if (host_says(host, FIGURE_FENCE, "went_back"))
         fputs("  if the whole cluster was restored on purpose: stop it, run aregd --accept-data DIR, and start it\n",
               to);
@@ -353,7 +327,7 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
             continue;
         }
         if (findings.state == MEMBER_FENCED || findings.state == MEMBER_WAITING) {
-            warn_of_fence(to, view, host);
+            warn_of_fence(to, host);
             continue;
         }
         if (findings.is_full)

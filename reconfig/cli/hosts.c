@@ -127,6 +127,9 @@ static enum direct_verdict hear_probe(const struct host_asked *host, struct host
         return DIRECT_RETRY;
     const bool is_serving = reply->status != REPLY_UNKNOWN_CONFIG && reply->status != REPLY_BUSY;
     probe->status = reply->status;
+    slice_unref(&probe->next.descriptor);
+    if (reply->next.descriptor.bytes > 0)
+        probe->next = (struct link){reply->next.status, slice_copy(reply->next.descriptor)};
     probe->has_answered = is_serving || !is_newly_heard(host) || host_says(host, FIGURE_HAS_LOST_DATA, "true") ||
                           host_is_foreign(host, probe->cluster);
     return probe->has_answered ? DIRECT_ACCEPT : DIRECT_RETRY;
@@ -169,6 +172,8 @@ enum areg_error hosts_ask(struct areg_client *client, struct host_asked *hosts, 
 void hosts_fini(struct host_asked *hosts, unsigned host_count)
 {
     for (unsigned i = 0; i < host_count; i++) {
+        for (unsigned j = 0; hosts[i].probes && j < hosts[i].probe_count; j++)
+            slice_unref(&hosts[i].probes[j].next.descriptor);
         free(hosts[i].text);
         free(hosts[i].probes);
         allow_unref(hosts[i].list);
@@ -272,6 +277,20 @@ bool host_key(const struct host_asked *host, struct public_key *key)
 {
     char text[PUBLIC_KEY_TEXT_BYTES];
     return host_text(host, FIGURE_SECURITY_KEY, text, sizeof text) && public_key_parse(text, key);
+}
+
+bool host_is_restored(const struct host_asked *host, const struct config *config)
+{
+    (void)host;
+    (void)config;
+    return false;
+}
+
+bool host_is_older(const struct host_asked *host)
+{
+    char version[32];
+    return host_text(host, "version", version, sizeof version) &&
+           (strncmp(version, "0.0.", 4) == 0 || strncmp(version, "0.1.", 4) == 0);
 }
 
 bool host_genesis(const struct host_asked *host, struct config_id *digest)

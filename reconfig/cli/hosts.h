@@ -13,6 +13,7 @@ struct host_probe {
     struct config_id cluster;
     bool has_answered;
     enum reply_status status; /* REPLY_BUSY: the host waits for other members of this configuration */
+    struct link next;         /* of the reply; its descriptor is released by hosts_fini() */
 };
 
 /**
@@ -22,6 +23,7 @@ struct host_probe {
 struct host_asked {
     struct host_id id;         /* used by the caller only */
     unsigned membership_count; /* used by the caller only: current and pending configurations with this host */
+    uint64_t address_ns;       /* used by the caller only: the time of the configuration that has `address` */
     char address[ADDRESS_BYTES_MAX + 1];
     struct request request;
     enum direct_wait wait;
@@ -75,6 +77,10 @@ bool host_is_there(const struct host_asked *host);
 bool host_is_proved(const struct host_asked *host);
 /** The key that the host reports as its present one; false if it reports none. */
 bool host_key(const struct host_asked *host, struct public_key *key) MUST_USE;
+/** Whether the host's directory was accepted after a restore, and this configuration is from before that. */
+bool host_is_restored(const struct host_asked *host, const struct config *config);
+/** Whether the host reports a release before 0.2.0. */
+bool host_is_older(const struct host_asked *host);
 /** The digest of the host's cluster file; false if it reports none. */
 bool host_genesis(const struct host_asked *host, struct config_id *digest) MUST_USE;
 /** Whether the host reports another cluster file than the one with this digest. */

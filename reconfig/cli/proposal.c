@@ -18,9 +18,10 @@ static enum exit_code begin(const struct admin *admin, const struct shards *shar
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         if (shard->is_selected && (shard->error || !shard->has_current))
             return call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
-                                   "pool %s, shard %u: cannot read its configuration: %s%s%s", shard->pool->name,
-                                   shard->shard, areg_strerror(shard->error), shard->detail[0] ? ": " : "",
-                                   shard->detail);
+                                   "pool %s, shard %u: cannot read its configuration: %s%s%s; for the next step, run: "
+                                   "areg-reconfig status",
+                                   shard->pool->name, shard->shard, areg_strerror(shard->error),
+                                   shard->detail[0] ? ": " : "", shard->detail);
         if (shard->is_selected && shard->has_pending)
             return call_fail(admin->call, EXIT_CODE_CONFLICT,
                              "pool %s, shard %u: the change to c%u is pending; complete it first: areg-reconfig resume",
@@ -330,7 +331,7 @@ static bool check_sources(const struct shards *shards, const struct config *base
         return true;
     problems_add(problems, EXIT_CODE_UNAVAILABLE,
                  "pool %s, shard %u: at most %u of %u members serve c%u, too few to move the registers; start %s or "
-                 "another one with its data",
+                 "another one with its data, or see areg-reconfig status",
                  shards->at[base->shard].pool->name, base->shard, voters_count(sources), base->member_count,
                  base->index, idle->id.text);
     return false;

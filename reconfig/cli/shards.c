@@ -1,5 +1,7 @@
 #include "reconfig/cli/shards.h"
 
+#include "core/os/clock.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,30 +21,51 @@ void shard_take(struct shard *shard, struct client_done *done)
     slice_unref(&done->pending);
 }
 
+/* Only a finalized configuration has a successor. */
+bool shard_follow(struct shard *shard, struct link link)
+{
+    struct config next;
+    if (!shard->has_current || config_decode(link.descriptor, &next) != AREG_OK ||
+        !config_same_shard(&next, &shard->current) || next.index <= shard->current.index)
+        return false;
+    if (link.status == LINK_FINALIZED) {
+        shard->current = next;
+        shard->has_pending &= config_id_equal(shard->pending.parent, next.id);
+        return true;
+    }
+    if (!config_id_equal(next.parent, shard->has_pending ? shard->pending.id : shard->current.id))
+        return false;
+    if (shard->has_pending)
+        shard->current = shard->pending;
+    shard->pending = next;
+    shard->has_pending = true;
+    return true;
+}
+
 static void end_look(struct areg_client *client, struct client_done *done, void *arg)
 {
     (void)client;
     shard_take(arg, done);
 }
 
-static enum areg_error begin_look(struct admin *admin, struct shard *shard)
+static enum areg_error begin_look(struct admin *admin, struct shard *shard, uint64_t patience_ns)
 {
     const struct client_op op = {
         .kind = CLIENT_RECONFIGURE,
         .goal = RECONFIGURE_LOOK,
         .shard = shard->shard,
-        .deadline_ns = admin_deadline_ns(admin),
+        .deadline_ns = clock_now_ns() + patience_ns,
     };
     const struct ticket how = {.outcome = end_look, .arg = shard};
     uint64_t id;
     return ticket_begin(admin->client, &op, &how, &id);
 }
 
-static enum areg_error look_at_all(struct admin *admin, struct shards *shards)
+static enum areg_error look_at_all(struct admin *admin, struct shards *shards, uint64_t patience_ns)
 {
     enum areg_error error = AREG_OK;
     for (unsigned i = 0; i < shards->count && !error; i++)
-        while ((error = begin_look(admin, &shards->at[i])) == AREG_EBUSY)
+        while ((error = begin_look(admin, &shards->at[i], patience_ns)) == AREG_EBUSY)
             handle_run(admin->client, UINT64_MAX);
     while (admin->client->ticket_count > 0)
         handle_run(admin->client, UINT64_MAX);
@@ -50,6 +73,11 @@ static enum areg_error look_at_all(struct admin *admin, struct shards *shards)
 }
 
 enum exit_code shards_look(struct admin *admin, struct shards *shards)
+{
+    return shards_look_for(admin, admin->call->flags.timeout_ms * UINT64_C(1000000), shards);
+}
+
+enum exit_code shards_look_for(struct admin *admin, uint64_t patience_ns, struct shards *shards)
 {
     *shards = (struct shards){0};
     const enum exit_code code = admin_open(admin);
@@ -65,7 +93,7 @@ enum exit_code shards_look(struct admin *admin, struct shards *shards)
         shard->pool = cluster_pool_of_shard(admin->cluster, i);
         shard->is_selected = !admin->pool || shard->pool == admin->pool;
     }
-    const enum areg_error error = look_at_all(admin, shards);
+    const enum areg_error error = look_at_all(admin, shards, patience_ns);
     for (unsigned i = 0; i < shards->count; i++)
         shards->unknown_count += shards->at[i].is_selected && shards->at[i].error;
     return admin_fail(admin, error);
@@ -79,7 +107,7 @@ void shards_fini(struct shards *shards)
 
 /* ---------------------------------------------------------------- hosts */
 
-/* Append the members that are not listed yet. A host that is a member under two addresses is asked at the first. */
+/* Append the members that are not listed yet. A host with two addresses is asked at the newer one. */
 static bool add_hosts(struct host_asked **hosts, unsigned *host_count, const struct config *config)
 {
     for (const struct member *member = config->members; member < config->members + config->member_count; member++) {
@@ -92,7 +120,12 @@ static bool add_hosts(struct host_asked **hosts, unsigned *host_count, const str
             more[(*host_count)++] = host_query(&member->id, member->address, DIRECT_AWAITED);
             *hosts = more;
         }
-        if (!host_probe_add(&(*hosts)[index], config))
+        struct host_asked *host = &(*hosts)[index];
+        if (config->time_ns > host->address_ns) {
+            host->address_ns = config->time_ns;
+            memcpy(host->address, member->address, sizeof host->address);
+        }
+        if (!host_probe_add(host, config))
             return false;
     }
     return true;

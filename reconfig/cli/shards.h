@@ -27,12 +27,16 @@ struct shards {
 
 /** Update the shard from a completed operation. Takes the descriptors out of `done`. */
 void shard_take(struct shard *shard, struct client_done *done);
+/** Take note of a link that one host has shown. Returns whether it leads beyond what was known. */
+bool shard_follow(struct shard *shard, struct link link);
 
 /**
  * Open the cluster, and read the configurations of all shards. A shard without a quorum only has its `error` set. Call
  * shards_fini() in any case.
  */
 enum exit_code shards_look(struct admin *admin, struct shards *shards) MUST_USE;
+/** The same, but wait for quorums for this long, instead of --timeout. */
+enum exit_code shards_look_for(struct admin *admin, uint64_t patience_ns, struct shards *shards) MUST_USE;
 void shards_fini(struct shards *shards);
 
 /** Check that the hosts have not denied access to a selected shard. */

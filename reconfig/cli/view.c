@@ -101,13 +101,41 @@ static bool needs_slow_members(const struct cluster_view *view)
            view_find_minority(view, has_sent_list, view);
 }
 
+/* Without a quorum, single members still show the successors that they store. */
+static bool follow_links(struct cluster_view *view)
+{
+    bool has_news = false;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        for (unsigned i = 0; i < host->probe_count; i++) {
+            struct shard *shard = &view->shards.at[host->probes[i].shard];
+            has_news |= shard->error && shard_follow(shard, host->probes[i].next);
+        }
+    return has_news;
+}
+
+static enum areg_error ask_and_follow(const struct admin *admin, enum view_kind kind, struct cluster_view *view)
+{
+    enum areg_error error = ask(admin, kind, view);
+    while (!error && follow_links(view)) {
+        hosts_free(view->hosts, view->host_count);
+        error = ask(admin, kind, view);
+    }
+    return error;
+}
+
 enum exit_code view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view)
 {
     *view = (struct cluster_view){0};
     const enum exit_code code = shards_look(admin, &view->shards);
-    if (code)
-        return code;
-    enum areg_error error = ask(admin, kind, view);
+    return code ? code : view_ask(admin, kind, view);
+}
+
+enum exit_code view_ask(const struct admin *admin, enum view_kind kind, struct cluster_view *view)
+{
+    hosts_free(view->hosts, view->host_count);
+    allow_unref(view->list);
+    view->list = NULL;
+    enum areg_error error = ask_and_follow(admin, kind, view);
     if (!error && kind == VIEW_ALL_QUICK && needs_slow_members(view)) {
         hosts_free(view->hosts, view->host_count);
         error = ask(admin, VIEW_ALL_LIST, view);

@@ -20,6 +20,8 @@ enum view_kind {
 
 /** Open the cluster, and take a view of it. Call view_drop() in any case. */
 enum exit_code view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view) MUST_USE;
+/** Query the hosts of `view->shards`, in place of earlier replies. A shard without a quorum may get further. */
+enum exit_code view_ask(const struct admin *admin, enum view_kind kind, struct cluster_view *view) MUST_USE;
 void view_drop(struct cluster_view *view);
 
 /** Prepare new status queries for the hosts that were up, for hosts_free(). NULL: out of memory. */

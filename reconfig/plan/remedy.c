@@ -31,6 +31,11 @@ static bool has_quorum(const struct config_facts *facts)
     return !facts->config || code_is_quorum(facts->config->code, QUORUM_WRITE, remedy_survivors(facts));
 }
 
+bool remedy_has_quorums(const struct shard_facts *facts)
+{
+    return has_quorum(&facts->current) && has_quorum(&facts->pending);
+}
+
 bool remedy_needs_force(const struct shard_facts *facts)
 {
     const struct code code = facts->current.config->code;
@@ -40,7 +45,8 @@ bool remedy_needs_force(const struct shard_facts *facts)
 
 bool remedy_can_rescue(const struct shard_facts *facts)
 {
-    return code_counts(facts->current.config->code) &&
+    const bool has_survivor = remedy_survivors(&facts->current).bits || remedy_survivors(&facts->pending).bits;
+    return has_survivor && code_counts(facts->current.config->code) &&
            (!facts->pending.config || code_counts(facts->pending.config->code));
 }
 
@@ -69,17 +75,31 @@ static enum successor successor_of(const struct shard_facts *facts, const struct
     return SUCCESSOR_ITSELF;
 }
 
+/* If shards differ, a host gets a successor, and keeps its directory. */
+static void add_host(struct remedy *remedy, struct remedy_host host)
+{
+    for (struct remedy_host *known = remedy->hosts; known < remedy->hosts + remedy->host_count; known++)
+        if (host_id_equal(&known->id, &host.id)) {
+            known->successor = host.successor > known->successor ? host.successor : known->successor;
+            return;
+        }
+    if (remedy->host_count < sizeof remedy->hosts / sizeof remedy->hosts[0])
+        remedy->hosts[remedy->host_count++] = host;
+}
+
+void remedy_add(struct remedy *remedy, const struct remedy *more)
+{
+    remedy->needs_force |= more->needs_force;
+    for (unsigned i = 0; i < more->host_count; i++)
+        add_host(remedy, more->hosts[i]);
+}
+
 static void add_hosts(struct remedy *remedy, const struct shard_facts *facts, const struct config *config,
                       struct voters members)
 {
-    for (unsigned i = 0; config && i < config->member_count; i++) {
-        const struct host_id *id = &config->members[i].id;
-        bool is_wanted = voters_has(members, i);
-        for (unsigned j = 0; j < remedy->host_count; j++)
-            is_wanted &= !host_id_equal(&remedy->hosts[j].id, id);
-        if (is_wanted)
-            remedy->hosts[remedy->host_count++] = (struct remedy_host){*id, successor_of(facts, id)};
-    }
+    for (unsigned i = 0; config && i < config->member_count; i++)
+        if (voters_has(members, i))
+            add_host(remedy, (struct remedy_host){config->members[i].id, successor_of(facts, &config->members[i].id)});
 }
 
 static struct remedy step_for(enum remedy_step step, const struct shard_facts *facts, struct voters current,
@@ -98,22 +118,24 @@ static struct remedy step_for_all(enum remedy_step step, const struct shard_fact
 
 /* ---------------------------------------------------------------- the choice */
 
+struct remedy remedy_rescue(const struct shard_facts *facts)
+{
+    struct remedy remedy = step_for(REMEDY_RESCUE, facts, casualties(&facts->current), casualties(&facts->pending));
+    remedy.needs_rescue = true;
+    remedy.needs_force = remedy_can_rescue(facts) && remedy_needs_force(facts);
+    return remedy;
+}
+
 /* Accepting an old copy gives up guarantees, so it comes after a rescue that keeps them all. */
 static struct remedy choose_rescue(const struct shard_facts *facts)
 {
-    const bool is_stuck = facts->transfer == TRANSFER_FACT_STUCK;
-    const bool needs_force = remedy_needs_force(facts);
-    const bool is_possible =
-        remedy_can_rescue(facts) && (remedy_survivors(&facts->current).bits || remedy_survivors(&facts->pending).bits);
-    if (has_any(facts, STANDING_FENCED) && (needs_force || is_stuck || !is_possible))
+    struct remedy remedy = remedy_rescue(facts);
+    if (facts->transfer == TRANSFER_FACT_STUCK)
+        remedy.step = REMEDY_REPLACE_LOST;
+    const bool keeps_all = remedy_can_rescue(facts) && remedy.step == REMEDY_RESCUE && !remedy.needs_force;
+    if (!keeps_all && has_any(facts, STANDING_FENCED))
         return step_for_all(REMEDY_ACCEPT_DATA, facts, STANDING_FENCED);
-    if (!is_possible)
-        return (struct remedy){.step = REMEDY_START_OVER};
-    struct remedy remedy = step_for(is_stuck ? REMEDY_REPLACE_LOST : REMEDY_RESCUE, facts, casualties(&facts->current),
-                                    casualties(&facts->pending));
-    remedy.needs_rescue = true;
-    remedy.needs_force = needs_force;
-    return remedy;
+    return remedy_can_rescue(facts) ? remedy : (struct remedy){.step = REMEDY_START_OVER};
 }
 
 static struct remedy choose_for_lost(const struct shard_facts *facts)
@@ -148,7 +170,7 @@ static bool lacks_room(const struct shard_facts *facts)
 
 struct remedy remedy_of(const struct shard_facts *facts)
 {
-    const bool has_quorums = has_quorum(&facts->current) && has_quorum(&facts->pending);
+    const bool has_quorums = remedy_has_quorums(facts);
     if (has_any(facts, STANDING_DOWN))
         return step_for_all(REMEDY_START_HOSTS, facts, STANDING_DOWN);
     if (has_quorums && has_any(facts, STANDING_STARTING))

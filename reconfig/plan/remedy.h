@@ -61,10 +61,10 @@ enum remedy_step {
 
 /** What takes the place of a host in a change or a rescue. */
 enum successor {
+    SUCCESSOR_NONE, /* the pending configuration is without it already */
     SUCCESSOR_ITSELF,
     SUCCESSOR_EMPTIED, /* itself, after its directory was moved aside */
     SUCCESSOR_OTHER,   /* a new host */
-    SUCCESSOR_NONE,    /* the pending configuration is without it already */
 };
 
 struct remedy_host {
@@ -81,12 +81,18 @@ struct remedy {
 };
 
 struct remedy remedy_of(const struct shard_facts *facts);
+/** The rescue that names all members without their data, whether or not the shard needs one. */
+struct remedy remedy_rescue(const struct shard_facts *facts);
+/** Extend a step to the hosts of another shard's step, as far as there is room. */
+void remedy_add(struct remedy *remedy, const struct remedy *more);
 
 /** The members that have their data: they serve, or are starting. */
 struct voters remedy_survivors(const struct config_facts *facts);
+/** Whether the survivors are a quorum of both configurations. */
+bool remedy_has_quorums(const struct shard_facts *facts);
 /** Whether a rescue may lose acknowledged writes. */
 bool remedy_needs_force(const struct shard_facts *facts);
-/** Whether the codes of the shard allow a rescue. */
+/** Whether the shard has a survivor, and codes that allow a rescue. */
 bool remedy_can_rescue(const struct shard_facts *facts);
 
 #endif

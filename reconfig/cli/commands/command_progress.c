@@ -38,8 +38,9 @@ static enum exit_code check_unknown(const struct admin *admin, const struct shar
         const struct shard *shard = &shards->at[i];
         if (!shard->is_selected || !shard->error)
             continue;
-        call_warn(admin->call, "pool %s, shard %" PRIu32 ": %s%s%s", shard->pool->name, shard->shard,
-                  areg_strerror(shard->error), shard->detail[0] ? ": " : "", shard->detail);
+        call_warn(admin->call, "pool %s, shard %" PRIu32 ": %s%s%s; for the next step, run: areg-reconfig status",
+                  shard->pool->name, shard->shard, areg_strerror(shard->error), shard->detail[0] ? ": " : "",
+                  shard->detail);
         return exit_code_of(shard->error);
     }
     return EXIT_CODE_OK;

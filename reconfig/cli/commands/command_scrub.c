@@ -6,6 +6,7 @@
 #include "reconfig/cli/census.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/findings.h"
+#include "reconfig/cli/next_step.h"
 #include "reconfig/cli/scrubs.h"
 #include "reconfig/cli/settle.h"
 #include "reconfig/cli/signals.h"
@@ -281,6 +282,9 @@ static enum exit_code report_end(const struct scrubbing *scrubbing, struct clust
         putchar('\n');
         findings_print_warnings(stdout, admin->cluster, view);
         census_print(stdout, view, &census, admin->call->flags.verbose);
+        struct next_step next;
+        next_step_take(view, admin->pool_name, &next);
+        next_step_print(stdout, &next);
     }
     const enum exit_code code = explain_runs(scrubbing, view);
     return is_whole ? code : health_exit_code(health > HEALTH_DEGRADED ? health : HEALTH_DEGRADED);

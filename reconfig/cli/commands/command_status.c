@@ -9,6 +9,7 @@
 #include "reconfig/cli/exposure.h"
 #include "reconfig/cli/findings.h"
 #include "reconfig/cli/health.h"
+#include "reconfig/cli/next_step.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/settle.h"
 
@@ -107,7 +108,19 @@ struct host_row {
     char state[STATE_TEXT_BYTES + 48];
 };
 
-static void fill_row(const struct cluster_view *view, const struct host_asked *host, struct host_row *row)
+static const char *state_text_of(enum member_state state, const struct host_asked *host, const struct next_step *next,
+                                 char text[STATE_TEXT_BYTES])
+{
+    if (state != MEMBER_SILENT || !next_step_rebuilds(next, &host->id))
+        return findings_state_text(state, host, text);
+    snprintf(text, STATE_TEXT_BYTES,
+             "not serving: its data is gone (run: areg-reconfig apply replace %s %s), or it is still starting",
+             host->id.text, host->id.text);
+    return text;
+}
+
+static void fill_row(const struct cluster_view *view, const struct next_step *next, const struct host_asked *host,
+                     struct host_row *row)
 {
     const struct host_findings findings = findings_of_host(view, host);
     const bool is_red = (findings.state != MEMBER_UP || findings.is_full) && stream_is_lively(stdout);
@@ -121,12 +134,12 @@ static void fill_row(const struct cluster_view *view, const struct host_asked *h
     if (host->facts.has_free_bytes)
         units_print_bytes(host->facts.free_bytes, row->free);
     snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s", is_red ? "\033[31m" : "",
-             findings_state_text(findings.state, host, state_text), findings.is_full ? ", full" : "",
+             state_text_of(findings.state, host, next, state_text), findings.is_full ? ", full" : "",
              findings_lack(view, host).is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "",
              host_says(host, FIGURE_SYNC, "none") ? ", sync none" : "");
 }
 
-static void print_hosts(const struct cluster_view *view)
+static void print_hosts(const struct cluster_view *view, const struct next_step *next)
 {
     struct column columns[] = {
         {"host", -4, offsetof(struct host_row, id)},     {"address", -7, offsetof(struct host_row, address)},
@@ -134,14 +147,14 @@ static void print_hosts(const struct cluster_view *view)
         {"state", -5, offsetof(struct host_row, state)}, {0}};
     struct host_row row;
     for (unsigned i = 0; i < view->host_count; i++) {
-        fill_row(view, &view->hosts[i], &row);
+        fill_row(view, next, &view->hosts[i], &row);
         table_fit(columns, &row);
     }
     table_print(columns, NULL, stdout);
     for (unsigned i = 0; i < view->host_count; i++) {
         if (!findings_of_host(view, &view->hosts[i]).is_member)
             continue;
-        fill_row(view, &view->hosts[i], &row);
+        fill_row(view, next, &view->hosts[i], &row);
         table_print(columns, &row, stdout);
     }
 }
@@ -185,7 +198,9 @@ static void print_shards(const struct cluster_view *view, unsigned first, unsign
 
 static void print_text_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
-    print_hosts(view);
+    struct next_step step;
+    next_step_take(view, admin->pool_name, &step);
+    print_hosts(view, &step);
     putchar('\n');
     unsigned next;
     for (unsigned i = 0; i < view->shards.count; i = next) {
@@ -203,6 +218,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
     census_print(stdout, view, &census, admin->call->flags.verbose);
     census_print_scrubs(stdout, view);
     print_security(view, drift);
+    next_step_print(stdout, &step);
     printf("%s %s: %s\n", admin->pool ? "pool" : "cluster", admin->pool ? admin->pool->name : admin->cluster->name,
            health_name(findings_worst_health(view)));
 }
@@ -291,6 +307,10 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
     census_print_json(stdout, view, &census);
     putchar(',');
     print_security_json(view, drift);
+    putchar(',');
+    struct next_step step;
+    next_step_take(view, admin->pool_name, &step);
+    next_step_print_json(stdout, &step);
     char digest[CONFIG_ID_TEXT_BYTES];
     printf(",\"genesis\":\"%s\"}\n", config_id_print(admin->cluster->digest, digest));
 }
@@ -333,7 +353,8 @@ const struct command command_status = {
         "Show every host and, for each shard, its current configuration, a pending change, which members are up, and\n"
         "how many more may fail, for reads and for writes. Full and fenced hosts count, hosts that cannot reach each\n"
         "other, and fragments that hosts have found to be damaged or missing. Also show lost values (with --verbose\n"
-        "also others that lack fragments), the last scrub, and whether the cluster is open to everybody.\n\n"
+        "also others that lack fragments), the last scrub, and whether the cluster is open to everybody. If\n"
+        "something needs an admin, the line \"next\" names the step that keeps the most data.\n\n"
         "Exit code: 0 healthy, 10 degraded (tolerates fewer failures than the code, or lacks fragments), 11 at risk\n"
         "(the next failure may stop reads or writes, or lose a value), 12 unavailable (something cannot be read or\n"
         "written now, lost values included). For all others see areg-reconfig --help.",

@@ -67,10 +67,8 @@ static void lost_values_are_named_once_and_escaped(void **state)
                  KEY("c", "damaged") "," KEY("a\\n}", "lost") "," KEY("b", "lost"), "");
     reported_set(&cluster, 1, "\"0\":{\"lost\":2}",
                  KEY("b", "lost") ",{\"shard\":0,\"key_base64\":\"/w==\",\"state\":\"lost\"}", "");
-    assert_string_equal(printed(FORM_TEXT),
-                        "data: 3 values are lost; 1 register lacks fragments\n"
-                        "  lost: \"a\\x0a}\"\n  lost: \"b\"\n  lost: \"/w==\" (base64)\n"
-                        "  too few intact fragments are left: write these registers anew, or delete them\n");
+    assert_string_equal(printed(FORM_TEXT), "data: 3 values are lost; 1 register lacks fragments\n"
+                                            "  lost: \"a\\x0a}\"\n  lost: \"b\"\n  lost: \"/w==\" (base64)\n");
     assert_non_null(strstr(printed(FORM_VERBOSE), "(base64)\n  damaged: \"c\"\n"));
     assert_non_null(
         strstr(printed(FORM_JSON), "\"lost\":3,\"lost_is_exact\":true,\"registers\":[" KEY("a\\n}", "lost")));
@@ -79,7 +77,7 @@ static void lost_values_are_named_once_and_escaped(void **state)
     assert_non_null(strstr(printed(FORM_TEXT), "and 5 more lost"));
 }
 
-static void nobody_is_told_to_delete_a_value_while_a_member_is_away(void **state)
+static void members_that_are_away_are_named_as_not_checked(void **state)
 {
     (void)state;
     reported_init(&cluster, "repl:3");
@@ -87,7 +85,6 @@ static void nobody_is_told_to_delete_a_value_while_a_member_is_away(void **state
     cluster.hosts[2].is_up = false;
     assert_string_equal(printed(FORM_TEXT), "data: 1 value is lost\n"
                                             "  hosts name the lost registers only to admins, and in their logs\n"
-                                            "  first bring back s2, which may have the fragments that are needed\n"
                                             "  not checked: s2 (not serving)\n");
 }
 
@@ -126,7 +123,7 @@ int main(void)
         cmocka_unit_test(a_count_is_exact_until_two_hosts_may_count_the_same_registers),
         cmocka_unit_test(only_selected_shards_count_and_a_host_that_catches_up_may_lack_more),
         cmocka_unit_test(lost_values_are_named_once_and_escaped),
-        cmocka_unit_test(nobody_is_told_to_delete_a_value_while_a_member_is_away),
+        cmocka_unit_test(members_that_are_away_are_named_as_not_checked),
         cmocka_unit_test(hosts_of_older_releases_are_named_as_not_checked),
         cmocka_unit_test(the_oldest_scrub_is_shown_once_every_host_has_finished_one),
     };

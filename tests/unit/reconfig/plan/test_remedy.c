@@ -40,7 +40,7 @@ static void describe(const struct remedy *remedy, FILE *to)
 {
     static const char *const steps[] = {"none",       "wait",   "lost",   "replace", "resume", "room",
                                         "start over", "rescue", "accept", "wait",    "start"};
-    static const char *const successors[] = {"=itself", "=emptied", "=other", ""};
+    static const char *const successors[] = {"", "=itself", "=emptied", "=other"};
     const bool has_successors = remedy->needs_rescue || remedy->step == REMEDY_REPLACE_HOSTS;
     fputs(steps[remedy->step], to);
     fputs(remedy->needs_rescue && remedy->step != REMEDY_RESCUE ? " by rescue" : "", to);

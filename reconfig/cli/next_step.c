@@ -1,0 +1,308 @@
+#include "reconfig/cli/next_step.h"
+
+#include "reconfig/cli/health.h"
+
+/* ---------------------------------------------------------------- the facts of a shard */
+
+static enum standing standing_of(enum member_state state, const struct host_asked *host, enum standing if_down)
+{
+    switch (state) {
+    case MEMBER_UP:
+        return STANDING_SERVES;
+    case MEMBER_WAITING:
+        return STANDING_STARTING;
+    case MEMBER_SILENT:
+        return STANDING_EMPTY;
+    case MEMBER_FENCED:
+        return host_says(host, FIGURE_FENCE, "went_back") ? STANDING_FENCED : STANDING_DAMAGED;
+    case MEMBER_DENIED:
+    case MEMBER_FOREIGN:
+        return STANDING_DOWN; /* It runs, so it is not gone: a key or a cluster file is wrong. */
+    case MEMBER_DOWN:
+    case MEMBER_STRANGER:
+        break;
+    }
+    return if_down;
+}
+
+/* The members of a new cluster serve only after they have recorded each other's incarnations. */
+static struct config_facts config_facts_of(const struct cluster_view *view, const struct config *config,
+                                           struct config_health health, enum standing if_down)
+{
+    struct config_facts facts = {.config = config, .corrupt = health.silent, .full = health.full};
+    bool is_new_cluster = config->index == 0;
+    for (unsigned i = 0; i < config->member_count; i++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &config->members[i].id);
+        facts.standings[i] = standing_of(member_state(config, i, host), host, if_down);
+        is_new_cluster &= facts.standings[i] == STANDING_EMPTY && !host_says(host, FIGURE_HAS_LOST_DATA, "true");
+    }
+    for (unsigned i = 0; is_new_cluster && i < config->member_count; i++)
+        facts.standings[i] = STANDING_STARTING;
+    return facts;
+}
+
+static bool has_restored_survivor(const struct cluster_view *view, const struct config_facts *facts)
+{
+    for (unsigned i = 0; facts->config && i < facts->config->member_count; i++)
+        if (voters_has(remedy_survivors(facts), i) &&
+            host_is_restored(hosts_find(view->hosts, view->host_count, &facts->config->members[i].id), facts->config))
+            return true;
+    return false;
+}
+
+struct shard_facts shard_facts_of(const struct cluster_view *view, const struct shard *shard, enum standing if_down)
+{
+    const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
+    struct shard_facts facts = {.current = config_facts_of(view, &shard->current, health.current, if_down),
+                                .has_lost = health.has_lost_values};
+    if (shard->has_pending)
+        facts.pending = config_facts_of(view, &shard->pending, health.pending, if_down);
+    if (health.change == CHANGE_MOVING)
+        facts.transfer = TRANSFER_FACT_MOVING;
+    else if (health.change == CHANGE_STUCK)
+        facts.transfer = TRANSFER_FACT_STUCK;
+    facts.is_restored = has_restored_survivor(view, &facts.current) || has_restored_survivor(view, &facts.pending);
+    return facts;
+}
+
+/* ---------------------------------------------------------------- one step for all shards */
+
+static bool is_judged(const struct shard *shard)
+{
+    return shard->is_selected && shard->has_current;
+}
+
+/* Commands act on all selected shards, so a step waits while its command would fail in another shard. */
+static unsigned rank_of(const struct remedy *remedy, bool is_pending)
+{
+    if (remedy->step == REMEDY_REPLACE_HOSTS && is_pending)
+        return 0;
+    if (remedy->step == REMEDY_REPLACE_LOST && remedy->needs_rescue)
+        return 2 * REMEDY_RESCUE - 1;
+    return 2 * remedy->step;
+}
+
+static struct remedy choose(const struct cluster_view *view, bool is_pending, enum standing if_down)
+{
+    const struct shard *const end = view->shards.at + view->shards.count;
+    struct remedy chosen = {.step = REMEDY_NONE};
+    for (const struct shard *shard = view->shards.at; shard < end; shard++) {
+        if (!is_judged(shard))
+            continue;
+        const struct shard_facts facts = shard_facts_of(view, shard, if_down);
+        const struct remedy remedy = remedy_of(&facts);
+        if (rank_of(&remedy, is_pending) > rank_of(&chosen, is_pending))
+            chosen = remedy;
+        else if (remedy.step == chosen.step && remedy.needs_rescue == chosen.needs_rescue)
+            remedy_add(&chosen, &remedy);
+    }
+    for (const struct shard *shard = view->shards.at; shard < end && chosen.needs_rescue; shard++) {
+        if (!is_judged(shard))
+            continue;
+        const struct shard_facts facts = shard_facts_of(view, shard, if_down);
+        const struct remedy rescue = remedy_rescue(&facts);
+        remedy_add(&chosen, &rescue);
+    }
+    return chosen;
+}
+
+void next_step_take(const struct cluster_view *view, const char *pool, struct next_step *next)
+{
+    *next = (struct next_step){.pool = pool};
+    for (unsigned i = 0; i < view->shards.count; i++)
+        next->is_pending |= is_judged(&view->shards.at[i]) && view->shards.at[i].has_pending;
+    next->remedy = choose(view, next->is_pending, STANDING_DOWN);
+    if (next->remedy.step == REMEDY_START_HOSTS)
+        next->if_gone = choose(view, next->is_pending, STANDING_GONE);
+    if (next->if_gone.step == REMEDY_START_HOSTS)
+        next->if_gone = (struct remedy){.step = REMEDY_NONE};
+}
+
+bool next_step_rebuilds(const struct next_step *next, const struct host_id *id)
+{
+    const struct remedy *remedy = &next->remedy;
+    return !next->pool && remedy->step == REMEDY_REPLACE_HOSTS && remedy->host_count == 1 &&
+           host_id_equal(&remedy->hosts[0].id, id);
+}
+
+/* ---------------------------------------------------------------- commands */
+
+static bool has_command(const struct next_step *next, const struct remedy *remedy)
+{
+    return remedy->needs_rescue || remedy->step == REMEDY_REPLACE_HOSTS || remedy->step == REMEDY_RESUME ||
+           (remedy->step == REMEDY_REPLACE_LOST && next->is_pending);
+}
+
+/* Ids of hosts and names of pools need no quotes, in a shell or in JSON. */
+static void print_command(FILE *to, const struct next_step *next, const struct remedy *remedy)
+{
+    const bool is_change = remedy->step == REMEDY_REPLACE_HOSTS;
+    fputs(remedy->needs_rescue ? "areg-reconfig rescue"
+          : is_change          ? "areg-reconfig apply"
+                               : "areg-reconfig resume",
+          to);
+    for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++) {
+        fprintf(to, is_change ? " replace %s" : " %s", host->id.text);
+        if (host->successor != SUCCESSOR_NONE)
+            fprintf(to, is_change ? " %s" : "=%s", host->successor == SUCCESSOR_OTHER ? "NEW@ADDRESS" : host->id.text);
+    }
+    if (next->pool)
+        fprintf(to, " --pool %s", next->pool);
+    if (remedy->needs_force)
+        fputs(" --force", to);
+}
+
+/* ---------------------------------------------------------------- text */
+
+static unsigned count_with(const struct remedy *remedy, enum successor successor)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < remedy->host_count; i++)
+        count += remedy->hosts[i].successor == successor;
+    return count;
+}
+
+static void print_hosts(FILE *to, const char *before, const struct remedy *remedy, const char *after)
+{
+    fputs(before, to);
+    for (unsigned i = 0; i < remedy->host_count; i++)
+        fprintf(to, " %s", remedy->hosts[i].id.text);
+    fputs(after, to);
+}
+
+/* The command, after what the admin must do on the hosts. */
+static void print_preparation_and_command(FILE *to, const struct next_step *next, const struct remedy *remedy)
+{
+    const unsigned new_count = count_with(remedy, SUCCESSOR_OTHER);
+    for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++)
+        if (host->successor == SUCCESSOR_EMPTIED)
+            fprintf(to, "stop %s, move its data directory aside, start it, ", host->id.text);
+    if (new_count == 1)
+        fputs("start a new host, ", to);
+    else if (new_count > 1)
+        fprintf(to, "start %u new hosts, ", new_count);
+    fputs(new_count + count_with(remedy, SUCCESSOR_EMPTIED) > 0 ? "and run: " : "run: ", to);
+    print_command(to, next, remedy);
+    fputc('\n', to);
+}
+
+static void print_lost_remedy(FILE *to, const struct next_step *next, const struct remedy *remedy)
+{
+    if (remedy->needs_rescue) {
+        fputs("to list the lost registers, ", to);
+        print_preparation_and_command(to, next, remedy);
+        fputs("  to give them up, add --on-lost older (their newest readable values), or --on-lost delete\n", to);
+        return;
+    }
+    fputs("write the lost registers anew (areg put, areg import --keep-existing), or delete them (areg del)", to);
+    if (next->is_pending) {
+        fputs(", then run: ", to);
+        print_command(to, next, remedy);
+    }
+    fputc('\n', to);
+}
+
+static void print_remedy(FILE *to, const struct next_step *next, const struct remedy *remedy)
+{
+    switch (remedy->step) {
+    case REMEDY_NONE:
+        break;
+    case REMEDY_WAIT_FOR_TRANSFER:
+        fputs("wait while the hosts move registers; to watch them: areg-reconfig progress\n", to);
+        break;
+    case REMEDY_REPLACE_LOST:
+        print_lost_remedy(to, next, remedy);
+        break;
+    case REMEDY_REPLACE_HOSTS:
+    case REMEDY_RESUME:
+    case REMEDY_RESCUE:
+        print_preparation_and_command(to, next, remedy);
+        if (remedy->needs_force)
+            fputs("  this keeps the newest values that are left; acknowledged writes may be missing\n", to);
+        break;
+    case REMEDY_MAKE_ROOM:
+        print_hosts(to, "make room on", remedy, ": delete values, free disk space, or raise storage.quota\n");
+        break;
+    case REMEDY_START_OVER:
+        fputs("some shards cannot be rescued: export the other pools, start a new cluster, and import your backups\n",
+              to);
+        break;
+    case REMEDY_ACCEPT_DATA:
+        print_hosts(to, "the old copies on", remedy,
+                    " may have the missing data: on each, stop aregd, run aregd --accept-data DIR, and start it\n"
+                    "  reads may then return older values; status shows the next step\n");
+        break;
+    case REMEDY_WAIT_FOR_HOSTS:
+        print_hosts(to, "wait for", remedy, " to start; if that takes long, check that the hosts reach each other\n");
+        break;
+    case REMEDY_START_HOSTS:
+        print_hosts(to, "bring back", remedy, "\n");
+        break;
+    }
+}
+
+void next_step_print(FILE *to, const struct next_step *next)
+{
+    if (next->remedy.step == REMEDY_NONE)
+        return;
+    fputs("next: ", to);
+    print_remedy(to, next, &next->remedy);
+    if (next->if_gone.step == REMEDY_NONE)
+        return;
+    fputs("  if that is impossible: ", to);
+    print_remedy(to, next, &next->if_gone);
+}
+
+/* ---------------------------------------------------------------- JSON */
+
+/* A NULL `successor` stands for any. */
+static void print_hosts_json(FILE *to, const char *name, const struct remedy *remedy, const enum successor *successor)
+{
+    fprintf(to, ",\"%s\":[", name);
+    for (unsigned i = 0, count = 0; i < remedy->host_count; i++)
+        if (!successor || remedy->hosts[i].successor == *successor)
+            fprintf(to, "%s\"%s\"", count++ ? "," : "", remedy->hosts[i].id.text);
+    fputc(']', to);
+}
+
+/* Without the closing brace. */
+static void begin_remedy_json(FILE *to, const struct next_step *next, const struct remedy *remedy)
+{
+    static const enum successor emptied = SUCCESSOR_EMPTIED;
+    static const char *const names[] = {
+        [REMEDY_WAIT_FOR_TRANSFER] = "wait",
+        [REMEDY_REPLACE_LOST] = "replace_lost",
+        [REMEDY_REPLACE_HOSTS] = "replace_hosts",
+        [REMEDY_RESUME] = "resume",
+        [REMEDY_MAKE_ROOM] = "make_room",
+        [REMEDY_START_OVER] = "start_over",
+        [REMEDY_RESCUE] = "rescue",
+        [REMEDY_ACCEPT_DATA] = "accept_data",
+        [REMEDY_WAIT_FOR_HOSTS] = "wait",
+        [REMEDY_START_HOSTS] = "start_hosts",
+    };
+    fprintf(to, "{\"step\":\"%s\"", names[remedy->step]);
+    print_hosts_json(to, "hosts", remedy, NULL);
+    if (!has_command(next, remedy))
+        return;
+    print_hosts_json(to, "empty_first", remedy, &emptied);
+    fputs(",\"command\":\"", to);
+    print_command(to, next, remedy);
+    fputc('"', to);
+}
+
+void next_step_print_json(FILE *to, const struct next_step *next)
+{
+    fputs("\"next\":", to);
+    if (next->remedy.step == REMEDY_NONE) {
+        fputs("null", to);
+        return;
+    }
+    begin_remedy_json(to, next, &next->remedy);
+    if (next->if_gone.step != REMEDY_NONE) {
+        fputs(",\"if_gone\":", to);
+        begin_remedy_json(to, next, &next->if_gone);
+        fputc('}', to);
+    }
+    fputc('}', to);
+}

@@ -1,0 +1,30 @@
+/* The one step that an admin should take next in the selected shards, as words and commands. */
+#ifndef RECONFIG_CLI_NEXT_STEP_H
+#define RECONFIG_CLI_NEXT_STEP_H
+
+#include "reconfig/cli/view.h"
+#include "reconfig/plan/remedy.h"
+
+#include <stdio.h>
+
+struct next_step {
+    struct remedy remedy;
+    struct remedy if_gone; /* after REMEDY_START_HOSTS: the step if those hosts cannot be started */
+    bool is_pending;       /* some change is pending */
+    const char *pool;      /* the commands are limited to this pool; NULL: to none */
+};
+
+/** What the members of a shard with a current configuration report. Members that do not answer get `if_down`. */
+struct shard_facts shard_facts_of(const struct cluster_view *view, const struct shard *shard, enum standing if_down);
+
+/** Call it after hosts_take_facts(). `pool` is borrowed. */
+void next_step_take(const struct cluster_view *view, const char *pool, struct next_step *next);
+/** Whether the step is "apply replace ID ID", and nothing more. */
+bool next_step_rebuilds(const struct next_step *next, const struct host_id *id);
+
+/** The line "next: ..." and its details; nothing if there is nothing to do. */
+void next_step_print(FILE *to, const struct next_step *next);
+/** `"next":{...}`, or `"next":null`. */
+void next_step_print_json(FILE *to, const struct next_step *next);
+
+#endif
