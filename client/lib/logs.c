@@ -5,6 +5,7 @@
 
 #include "client/log/log.h"
 
+#include <stdio.h>
 #include <string.h>
 
 struct log_call {
@@ -16,6 +17,7 @@ struct log_call {
     struct log_step done;
     /* Of the first failure since the last success: later ones, such as the deadline, only follow from it. */
     char detail[sizeof((struct areg_client *)NULL)->detail];
+    char cause[sizeof((struct areg_client *)NULL)->detail]; /* why the last lost register could not be read */
 };
 
 static void drop_op(struct log_op **op)
@@ -55,6 +57,8 @@ static void carry_out(struct call *call, struct log_call *log, const struct log_
     } else {
         outcome->error = access_register(call, step, outcome);
     }
+    if (outcome->error == AREG_ECORRUPT)
+        memcpy(log->cause, call->client->detail, sizeof log->cause);
     if (outcome->error && outcome->error != AREG_ENOTFOUND && outcome->error != AREG_ESTALE) {
         if (!log->detail[0])
             memcpy(log->detail, call->client->detail, sizeof log->detail);
@@ -82,6 +86,11 @@ static enum areg_error run_op(struct call *call, struct log_call *log)
     const enum areg_error error = log->done.error;
     if (error == AREG_EUNAVAIL && call->is_interrupted)
         return handle_interrupted(call->client);
+    if (error == AREG_ECORRUPT && log->done.detail && log->cause[0]) {
+        char detail[2 * sizeof log->cause];
+        snprintf(detail, sizeof detail, "%.*s (%s)", LOG_DETAIL_BYTES - 4, log->done.detail, log->cause);
+        return handle_detail(call->client, error, detail);
+    }
     return handle_detail(call->client, error, !error ? "" : log->done.detail ? log->done.detail : log->detail);
 }
 

@@ -131,13 +131,33 @@ static bool check_condition(struct log_op *op)
     return seek == LOG_SEEK_END;
 }
 
-static void after_seal(struct log_op *op, const struct log_outcome *outcome)
+/* Usually another writer has sealed the same head. If a trim has deleted the part since, the head has changed, too. */
+static void after_rival_seal(struct log_op *op, const struct log_outcome *outcome)
 {
-    /* After AREG_ESTALE another writer has stored the same bytes. If a trim has deleted them since, the head has
-     * changed too, and our put of the head fails. */
-    if (outcome->error == AREG_OK || outcome->error == AREG_ESTALE) {
+    const struct slice value = outcome->value;
+    if (outcome->error && !log_is_missing(outcome)) {
+        log_fail(op, outcome->error, NULL);
+    } else if (!outcome->error && value.bytes > LOG_HEADER_BYTES &&
+               slice_equal(slice_borrow(value.at + LOG_HEADER_BYTES, value.bytes - LOG_HEADER_BYTES),
+                           op->head.entries)) {
         op->append.sealed_count = op->head.header.number + 1;
         log_append_advance(op);
+    } else if (outcome->error == AREG_ENOTFOUND && tag_is_zero(outcome->tag)) {
+        log_retry(op);
+    } else {
+        op->append.taken_count = op->head.header.number + 1;
+        log_read_head(op);
+    }
+}
+
+static void after_seal(struct log_op *op, const struct log_outcome *outcome)
+{
+    if (outcome->error == AREG_OK) {
+        op->append.sealed_count = op->head.header.number + 1;
+        log_append_advance(op);
+    } else if (outcome->error == AREG_ESTALE || outcome->error == AREG_ECORRUPT) {
+        const struct slice key = log_part_key(op, op->head.header.number);
+        log_ask(op, (struct log_step){.kind = LOG_STEP_GET, .key = key}, after_rival_seal);
     } else if (outcome->error == AREG_EMAYBE) {
         log_retry(op);
     } else {
@@ -150,6 +170,12 @@ static bool seal_head(struct log_op *op)
     struct log_header header = op->head.header;
     if (!header.is_full || op->append.sealed_count > header.number)
         return true;
+    if (op->append.taken_count > header.number) {
+        log_fail(op, AREG_ECORRUPT,
+                 "the log's head is older than its other registers; nothing was appended. To keep its records, see "
+                 "\"Lost records\" in docs/use/log.md; to remove the log, run: areg log del LOG");
+        return false;
+    }
     if (header.number == LOG_PART_NUMBER_MAX) {
         log_fail(op, AREG_EFULL, "the log has used up its positions; nothing was appended, use another log");
         return false;

@@ -107,8 +107,26 @@ static void advance(struct log_op *op)
 
 /* ---------------------------------------------------------------- the head */
 
+static void fail_for_loss(struct log_op *op)
+{
+    const bool is_part = (op->missing & LOG_PLACE_END) == LOG_PLACE_END;
+    const uint64_t first = is_part ? log_position(log_part_of(op->missing), 1) : op->missing;
+    const uint64_t next = is_part ? log_position(log_part_of(op->missing) + 1, 1) : op->missing + 1;
+    snprintf(op->detail, sizeof op->detail,
+             "the records from position %" PRIu64 " to %" PRIu64 " are lost. Save the older ones, then run: "
+             "areg log trim LOG --before %" PRIu64,
+             first, next - 1, next);
+    log_fail(op, AREG_ECORRUPT, op->detail);
+}
+
 static void after_head(struct log_op *op, const struct log_outcome *outcome)
 {
+    if (outcome->error == AREG_ECORRUPT) {
+        log_fail(op, AREG_ECORRUPT,
+                 "the log's head is lost. To keep the older records, see \"Lost records\" in docs/use/log.md; "
+                 "to remove the log, run: areg log del LOG");
+        return;
+    }
     if (outcome->error && outcome->error != AREG_ENOTFOUND) {
         log_fail(op, outcome->error, NULL);
         return;
@@ -122,10 +140,8 @@ static void after_head(struct log_op *op, const struct log_outcome *outcome)
         log_fail(op, error, "the register holds something other than a log, and is unchanged; use another name");
     else if ((log_id != 0 && log_id != op->head.header.log_id) || log_part_last(&op->head) < last)
         log_fail(op, AREG_ECORRUPT, "the log's register was deleted or overwritten during this call");
-    else if (op->missing > op->head.header.trimmed)
-        log_fail(op, AREG_ECORRUPT,
-                 "a register of the log was deleted or overwritten, and its records are lost; "
-                 "a backward read shows the records after them");
+    else if (op->missing > op->head.header.trimmed && !log_trim_passes_missing(op))
+        fail_for_loss(op);
     else
         advance(op);
 }
@@ -158,7 +174,7 @@ void log_note_missing(struct log_op *op, uint64_t position)
 
 static void after_part(struct log_op *op, const struct log_outcome *outcome)
 {
-    if (outcome->error == AREG_ENOTFOUND) {
+    if (log_is_missing(outcome)) {
         log_note_missing(op, log_position(op->wanted_number, LOG_PLACE_END));
         return;
     }

@@ -18,6 +18,7 @@ enum {
     LOG_PART_BYTES = 32 << 10,
     /* A record with more data than this gets a register of its own. */
     LOG_INLINE_BYTES_MAX = 4 << 10,
+    LOG_DETAIL_BYTES = 256,
 };
 
 enum log_op_kind { LOG_APPEND, LOG_NEXT, LOG_PREV, LOG_TAIL, LOG_TRIM };
@@ -55,7 +56,7 @@ struct log_step {
     struct areg_record record; /* RECORD */
     /* DONE. */
     enum areg_error error;
-    const char *detail;  /* static; NULL: the detail of the step that failed applies */
+    const char *detail;  /* NULL: the detail of the step that failed applies */
     uint64_t position;   /* APPEND: of its last record; TAIL: last; NEXT: resume */
     uint64_t trimmed;    /* TAIL */
     struct tag head_tag; /* NEXT: there are no new records while the register `name` has this tag */

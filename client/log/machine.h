@@ -19,6 +19,7 @@ struct log_append {
     size_t stored_count;   /* the large ones among so many records have their registers */
     bool may_be_stored;    /* a put of the next large record had an unknown outcome */
     uint64_t sealed_count; /* so many parts are known to be sealed */
+    uint64_t taken_count;  /* one above the last part whose register turned out to lack the head's records */
     uint64_t put_position; /* of the first record, in the last put of the head */
     struct tag put_base;
     enum areg_error error; /* the outcome, while the large records of a failed append are deleted */
@@ -39,6 +40,7 @@ struct log_op {
     struct log_step step;
     log_then_fn *then;
     char key[AREG_KEY_BYTES_MAX]; /* of the step */
+    char detail[LOG_DETAIL_BYTES];
     unsigned conflict_count;
     bool may_have_effect; /* a failure must be reported as AREG_EMAYBE */
 
@@ -46,7 +48,7 @@ struct log_op {
     struct tag head_tag;
     struct log_part sealed; /* the last one that was read */
     uint64_t wanted_number; /* of the sealed part that is being read */
-    uint64_t missing;       /* the last position of the last register that turned out to be deleted */
+    uint64_t missing;       /* the last position of the last register that turned out to be deleted or lost */
     uint64_t cursor;        /* the next position to look at; it may be in a gap */
 
     struct log_append append;
@@ -69,7 +71,12 @@ void log_put(struct log_op *op, struct slice key, struct slice value, struct tag
 void log_read_head(struct log_op *op);
 /** Pause, then read the head. */
 void log_retry(struct log_op *op);
-/** The register that ends at `position` has no value. Read the head, which must show the position as trimmed. */
+/** Whether a get has found its register deleted or lost. */
+static inline bool log_is_missing(const struct log_outcome *outcome)
+{
+    return outcome->error == AREG_ENOTFOUND || outcome->error == AREG_ECORRUPT;
+}
+/** The register that ends at `position` is missing. Read the head, which tells a trim from a loss. */
 void log_note_missing(struct log_op *op, uint64_t position);
 /** The part that has this position. NULL: reading it is the next step. */
 const struct log_part *log_need_part(struct log_op *op, uint64_t position);
@@ -92,5 +99,7 @@ void log_append_advance(struct log_op *op);
 void log_append_undo(struct log_op *op, enum areg_error error, const char *detail);
 void log_read_advance(struct log_op *op);
 void log_trim_advance(struct log_op *op);
+/** Whether the operation is a trim that is about to remove all records of the missing register. */
+bool log_trim_passes_missing(const struct log_op *op);
 
 #endif

@@ -29,7 +29,7 @@ static inline uint64_t log_part_of(uint64_t position)
 struct log_header {
     uint64_t log_id; /* random, and not 0: a log that was deleted and begun again uses other keys */
     uint64_t number;
-    uint64_t trimmed; /* position of the last record that was trimmed */
+    uint64_t trimmed; /* position of the last record that was trimmed; place 0 if the part before it is lost */
     uint64_t swept;   /* the space is freed up to this position */
     bool is_full;     /* the entries never change again */
     uint16_t count;

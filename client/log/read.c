@@ -33,12 +33,10 @@ static void deliver(struct log_op *op, struct slice value)
 
 static void after_large(struct log_op *op, const struct log_outcome *outcome)
 {
-    if (outcome->error == AREG_ENOTFOUND) {
+    if (log_is_missing(outcome) || (!outcome->error && outcome->value.bytes != op->read.entry.data_bytes)) {
         log_note_missing(op, op->cursor);
     } else if (outcome->error) {
         log_fail(op, outcome->error, NULL);
-    } else if (outcome->value.bytes != op->read.entry.data_bytes) {
-        log_fail(op, AREG_ECORRUPT, "the register of a large record was overwritten, and the record is lost");
     } else {
         const struct slice value = outcome->value.owner ? slice_ref(outcome->value) : slice_copy(outcome->value);
         if (value.owner)

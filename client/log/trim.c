@@ -2,8 +2,9 @@
  * Trims a log: raise `trimmed` in the head, delete the registers from `swept` up to there, then raise `swept`. Any trim
  * completes the work of one that died, and several may run at once.
  *
- * `trimmed` is always the position of a record, and that record's part is kept. So a reader whose position is in a gap
- * can tell whether it has missed a record.
+ * `trimmed` is the position of a record, and that record's part is kept. So a reader whose position is in a gap can
+ * tell whether it has missed a record. The last position of a lost part is unknown: then `trimmed` is place 0 of the
+ * next.
  */
 #include "client/log/machine.h"
 
@@ -39,14 +40,15 @@ static void delete_register(struct log_op *op, struct slice key)
     log_ask(op, (struct log_step){.kind = LOG_STEP_DEL, .key = key}, after_delete);
 }
 
-/* A part is deleted after its large records, so a missing part needs no work. False: the next step is set. */
+/* A part is deleted after its large records, so only a lost part leaves some behind. False: the next step is set. */
 static bool sweep(struct log_op *op)
 {
     while (op->cursor <= op->trim.sweep_goal) {
         const uint64_t number = log_part_of(op->cursor);
         if (op->missing == log_position(number, LOG_PLACE_END)) {
             op->cursor = log_position(number + 1, 1);
-            continue;
+            delete_register(op, log_part_key(op, number));
+            return false;
         }
         const struct log_part *part = log_need_part(op, op->cursor);
         if (!part)
@@ -65,9 +67,19 @@ static bool sweep(struct log_op *op)
     return true;
 }
 
+bool log_trim_passes_missing(const struct log_op *op)
+{
+    return op->request.kind == LOG_TRIM && op->trim.sweep_goal == 0 && op->request.position > op->missing;
+}
+
 void log_trim_advance(struct log_op *op)
 {
     struct log_header header = op->head.header;
+    if (op->missing > header.trimmed) {
+        header.trimmed = op->missing + 1;
+        put_header(op, &header);
+        return;
+    }
     if (op->trim.sweep_goal == 0) {
         struct log_entry entry;
         const enum log_seek seek = log_seek_backward(op, &entry);

@@ -8,6 +8,8 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -18,6 +20,7 @@ static struct cell {
     struct slice key;
     struct slice value; /* empty: none */
     struct tag tag;
+    bool is_lost;
 } cells[1024]; /* the first one is the head */
 static unsigned cell_count;
 
@@ -36,6 +39,7 @@ static void set_cell(struct cell *cell, struct slice value)
     slice_unref(&cell->value);
     cell->value = slice_copy(value);
     cell->tag.z++;
+    cell->is_lost = false;
 }
 
 static unsigned count_values(void)
@@ -66,6 +70,7 @@ struct run {
     uint64_t tags[4];
     char letters[64]; /* that were read */
     struct log_step done;
+    char detail[LOG_DETAIL_BYTES];
 };
 
 #define AT(part, place) ((uint64_t)(part) << 16 | (place))
@@ -97,6 +102,8 @@ static struct log_outcome carry_out(struct run *run)
     if (step->kind == LOG_STEP_RECORD || step->kind == LOG_STEP_PAUSE)
         return (struct log_outcome){0};
     struct cell *cell = cell_of(step->key);
+    if (cell->is_lost && step->kind != LOG_STEP_DEL)
+        return (struct log_outcome){.error = AREG_ECORRUPT};
     if (step->kind == LOG_STEP_GET)
         return (struct log_outcome){cell->value.bytes ? AREG_OK : AREG_ENOTFOUND, cell->tag, cell->value, false};
     if (step->kind == LOG_STEP_PUT && !tag_equal(step->base, cell->tag))
@@ -126,6 +133,7 @@ static enum areg_error finish(struct run *run)
 {
     run_until(run, LOG_STEP_DONE);
     run->done = *run->step;
+    snprintf(run->detail, sizeof run->detail, "%s", run->done.detail ? run->done.detail : "");
     log_op_destroy(run->op);
     return run->done.error;
 }
@@ -327,6 +335,78 @@ static void a_lost_part_is_reported_and_can_be_trimmed(void **state)
     assert_string_equal(letters_of(LOG_NEXT, 0, 0), "d");
 }
 
+static void the_advice_after_any_lost_register_works_and_keeps_the_later_records(void **state)
+{
+    /* By cell: the record B, part 0, the record D, part 1. */
+    static const char *const later[] = {NULL, "cDe", "cDe", "e", "e"};
+    for (unsigned lost = 1; lost <= 4; lost++, clear(state)) {
+        append_each("aBcDe");
+        cells[lost].is_lost = true;
+        assert_int_equal(perform(LOG_NEXT, 0, 0, ""), AREG_ECORRUPT);
+        const char *advice = strstr(last.detail, "--before ");
+        assert_non_null(advice);
+        const uint64_t position = strtoull(advice + strlen("--before "), NULL, 10);
+        assert_string_equal(letters_of(LOG_NEXT, position, 0), later[lost]);
+        trim(position);
+        assert_false(cells[lost].is_lost);
+        assert_string_equal(letters_of(LOG_NEXT, 0, 0), later[lost]);
+        assert_int_equal(strlen(letters_of(LOG_PREV, AREG_LOG_END, 0)), strlen(later[lost]));
+        trim(AREG_LOG_END);
+        append_each("f");
+        assert_string_equal(letters_of(LOG_NEXT, 0, 0), "f");
+    }
+}
+
+static void a_trim_passes_lost_parts_but_does_not_end_inside_one(void **state)
+{
+    (void)state;
+    append_each("abcde");
+    cells[1].is_lost = cells[2].is_lost = true;
+    assert_int_equal(perform(LOG_TRIM, AT(1, 2), 0, ""), AREG_ECORRUPT);
+    trim(AREG_LOG_END);
+    assert_int_equal(count_values(), 1);
+}
+
+/* The head is saved after some records, and put back after more of them, which may have been trimmed. */
+static void after_an_old_head_is_put_back_every_acknowledged_record_is_read(void **state)
+{
+    for (unsigned round = 0; round < 8; round++, clear(state)) {
+        char expected[16] = "abcd";
+        const size_t old_count = 1 + round / 2;
+        expected[old_count] = 0;
+        append_each(expected);
+        struct slice old = slice_ref(cells[0].value);
+        append_each("ghijklmn");
+        if (round % 2)
+            trim(AREG_LOG_END);
+        set_cell(&cells[0], old);
+        slice_unref(&old);
+        size_t count = 0;
+        for (; count < 6; count++) {
+            expected[count] = (char)('u' + count);
+            begin(&last, append, (char[]){expected[count], 0});
+            if (finish(&last) != AREG_OK)
+                break;
+        }
+        expected[count] = 0;
+        assert_int_equal(last.done.error, AREG_ECORRUPT);
+        assert_non_null(strstr(last.detail, "areg log del"));
+        assert_string_equal(letters_of(LOG_NEXT, AT((old_count - 1) / 2, (old_count - 1) % 2 + 2), 0), expected);
+    }
+}
+
+static void the_last_sealed_part_can_replace_a_lost_head(void **state)
+{
+    (void)state;
+    append_each("abcde");
+    cells[0].is_lost = true;
+    assert_int_equal(perform(LOG_TAIL, 0, 0, ""), AREG_ECORRUPT);
+    assert_non_null(strstr(last.detail, "areg log del"));
+    set_cell(&cells[0], cells[2].value);
+    append_each("xyz");
+    assert_string_equal(letters_of(LOG_NEXT, 0, 0), "abcdxyz");
+}
+
 static void a_log_that_is_begun_again_does_not_use_the_old_parts(void **state)
 {
     (void)state;
@@ -396,6 +476,10 @@ int main(void)
         cmocka_unit_test_teardown(a_reader_is_stale_only_if_it_has_missed_a_record, clear),
         cmocka_unit_test_teardown(any_trim_completes_one_that_failed_at_any_step, clear),
         cmocka_unit_test_teardown(a_lost_part_is_reported_and_can_be_trimmed, clear),
+        cmocka_unit_test_teardown(the_advice_after_any_lost_register_works_and_keeps_the_later_records, clear),
+        cmocka_unit_test_teardown(a_trim_passes_lost_parts_but_does_not_end_inside_one, clear),
+        cmocka_unit_test_teardown(after_an_old_head_is_put_back_every_acknowledged_record_is_read, clear),
+        cmocka_unit_test_teardown(the_last_sealed_part_can_replace_a_lost_head, clear),
         cmocka_unit_test_teardown(a_log_that_is_begun_again_does_not_use_the_old_parts, clear),
         cmocka_unit_test_teardown(concurrent_appends_with_unknown_outcomes_count_once, clear),
         cmocka_unit_test_teardown(the_stored_form_of_version_1_is_read, clear),
