@@ -1,7 +1,10 @@
 /*
- * areg_ping(): asks every host for its status.
+ * areg_ping(): asks every member of the cluster for its status.
  */
 #include "client/lib/direct.h"
+
+#include "client/lib/members.h"
+#include "core/os/clock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,8 +15,7 @@ static void free_text(char **text)
 }
 
 /* A host that speaks another version of the protocol is up, too. Only its status is not known. */
-static void tell_host(const struct cluster_host *known, const struct direct_request *asked, areg_host_fn *each,
-                      void *arg)
+static void tell_host(const struct found_host *known, const struct direct_request *asked, areg_host_fn *each, void *arg)
 {
     const struct slice payload = asked->reply.payload;
     const bool has_status = asked->reply.status == REPLY_OK && payload.bytes > 0 && payload.bytes <= STATUS_BYTES_MAX;
@@ -32,20 +34,31 @@ static void tell_host(const struct cluster_host *known, const struct direct_requ
 static enum areg_error ping_hosts(struct areg_client *client, const struct cluster *cluster, uint64_t until_ns,
                                   areg_host_fn *each, void *arg)
 {
+    __attribute__((cleanup(found_hosts_fini))) struct found_hosts hosts = {0};
+    const uint64_t now_ns = clock_now_ns();
+    const uint64_t halfway_ns = until_ns > now_ns ? now_ns + (until_ns - now_ns) / 2 : now_ns;
+    enum areg_error error = members_find(client, cluster, halfway_ns, &hosts);
     __attribute__((cleanup(direct_fini))) struct direct direct = {.client = client};
-    for (unsigned i = 0; i < cluster->host_count; i++) {
-        direct_add_host(&direct, cluster->hosts[i].address, DIRECT_QUICK);
-        direct_add(&direct, i, &(struct request){.kind = MESSAGE_STATUS}, NULL);
+    for (unsigned i = 0; i < hosts.count && !error; i++) {
+        struct found_host *host = &hosts.at[i];
+        if (!host->is_member && !host->is_spare)
+            continue;
+        direct_add_host(&direct, host->address, DIRECT_QUICK);
+        direct_add(&direct, direct.host_count - 1, &(struct request){.kind = MESSAGE_STATUS}, host);
     }
-    const enum areg_error error = direct_run(&direct, until_ns);
+    if (!error)
+        error = direct_run(&direct, until_ns);
     if (error)
         return handle_detail(client, error, areg_strerror(error));
     if (hub_take_interrupt(client))
         return handle_interrupted(client);
     bool is_any_up = false;
-    for (unsigned i = 0; i < cluster->host_count; i++) {
-        is_any_up |= direct.requests[i].has_reply;
-        tell_host(&cluster->hosts[i], &direct.requests[i], each, arg);
+    for (unsigned i = 0; i < direct.request_count; i++) {
+        const struct direct_request *asked = &direct.requests[i];
+        const struct found_host *host = asked->context;
+        is_any_up |= asked->has_reply;
+        if (host->is_member || asked->has_reply)
+            tell_host(host, asked, each, arg);
     }
     return is_any_up ? AREG_OK : handle_no_cluster(client);
 }

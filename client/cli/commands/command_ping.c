@@ -104,8 +104,9 @@ const struct command command_ping = {
     .name = "ping",
     .synopsis = "ping [FLAG...]",
     .summary = "show the status of every host",
-    .text = "Ask every host of the cluster for its status. Exit code 0 if at least one answered, 4 if none did,\n"
-            "7 if the hosts refuse this client.\n"
+    .text = "Ask the present members of all shards for their status, including those of a pending change, and the\n"
+            "cluster file's spare hosts that are up. This needs no quorum. Exit code 0 if at least one answered,\n"
+            "4 if none did, 7 if the hosts refuse this client.\n"
             "With --json, the status and the counters of each host are printed, too.",
     .examples = "  areg ping\n"
                 "  areg ping --json | jq '.hosts[] | select(.up) | .status'\n",
