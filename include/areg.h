@@ -363,7 +363,8 @@ struct areg_host_status {
 };
 typedef void areg_host_fn(const struct areg_host_status *host, void *arg);
 /**
- * Ask every host of the cluster for its status.
+ * Ask the present members of all shards for their status, including those of a pending change. This needs no quorum.
+ * Hosts that the cluster file names in no pool are reported if they are up.
  *
  * Returns AREG_OK if at least one host answered, else AREG_EUNAVAIL, or AREG_EIO or AREG_ENOMEM if the reason is a
  * limit of this process, or AREG_EACCES if the hosts refuse this client; AREG_EINVAL, AREG_ECANCELED.

@@ -113,9 +113,9 @@ static void fail_for_loss(struct log_op *op)
     const uint64_t first = is_part ? log_position(log_part_of(op->missing), 1) : op->missing;
     const uint64_t next = is_part ? log_position(log_part_of(op->missing) + 1, 1) : op->missing + 1;
     snprintf(op->detail, sizeof op->detail,
-             "the records from position %" PRIu64 " to %" PRIu64 " are lost. Save the older ones, then run: "
-             "areg log trim LOG --before %" PRIu64,
-             first, next - 1, next);
+             "a register of the log was deleted or lost, at position %" PRIu64 ". Reads from %" PRIu64
+             " work; to remove all records before it, run: areg log trim LOG --before %" PRIu64,
+             first, next, next);
     log_fail(op, AREG_ECORRUPT, op->detail);
 }
 

@@ -259,7 +259,7 @@ class Usage(unittest.TestCase):
         self.assertIn("get, put, del, stat, ls, ping", self.refused("frobnicate"))
         self.assertIn("not supported by this version", self.refused("trace", "get", "k"))
         self.assertIn("missing argument", self.refused("get"))
-        self.assertIn("unexpected argument", self.refused("get", "a", "b"))
+        self.assertIn("unexpected argument", self.refused("stat", "a", "b"))
         self.assertIn("--timeout", self.refused("get", "a", "--timeout", "0"))
         self.assertIn("tcp://HOST:PORT", self.refused("get", "k", "--seeds", "h1:7600"))
         self.assertIn("1..1024", self.refused("get", "", "--seeds", "tcp://127.0.0.1:1"))
@@ -267,7 +267,7 @@ class Usage(unittest.TestCase):
 
     def test_every_command_has_a_page_with_examples(self):
         pages = [[], ["get"], ["put"], ["del"], ["stat"], ["ls"], ["ping"], ["log"]]
-        pages += [["log", command] for command in ("append", "read", "tail", "trim", "follow")]
+        pages += [["log", command] for command in ("append", "read", "tail", "trim", "follow", "del")]
         for page in pages:
             result = harness.must(harness.run([harness.program("areg"), *page, "--help"]))
             self.assertIn(b"examples:\n  ", result.stdout)

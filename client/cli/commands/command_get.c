@@ -3,11 +3,13 @@
  */
 #include "client/cli/commands/cli.h"
 
+#include "client/cli/commands/batch.h"
 #include "client/cli/commands/content.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <string.h>
 
 /* ---------------------------------------------------------------- get */
@@ -42,10 +44,17 @@ static enum exit_code deliver(const struct call *call, struct areg_value *value,
 static enum exit_code run_get(struct call *call)
 {
     const char *path = NULL;
-    const struct flag flags[] = {{"output", 'o', FLAG_TEXT, &path, "FILE", "write the value to FILE", 0, 0}, {0}};
+    struct batch_flags many = {0};
+    const struct flag flags[] = {{"output", 'o', FLAG_TEXT, &path, "FILE", "write the value to FILE", 0, 0},
+                                 BATCH_FLAGS(&many, "read keys from stdin, one a line"),
+                                 {0}};
     enum exit_code code;
     struct areg_client *client;
-    if (!call_parse(call, flags, &code) || !call_open(call, &client, &code))
+    if (!call_parse(call, flags, &code))
+        return code;
+    if (batch_is_wanted(call, AREG_GET, &many))
+        return path ? call_fail_usage(call, "--output takes a single KEY") : batch_run(call, AREG_GET, &many);
+    if (!call_open(call, &client, &code))
         return code;
     struct areg_value *value;
     struct areg_tag tag;
@@ -58,16 +67,19 @@ static enum exit_code run_get(struct call *call)
 
 const struct command command_get = {
     .name = "get",
-    .synopsis = "get [FLAG...] KEY",
+    .synopsis = "get [FLAG...] KEY...|--stdin",
     .summary = "print a register's value",
-    .text = "Print the value of the register KEY as it is, byte for byte. Exit code 3 if it has no value.\n"
-            "With --output, the file is replaced only after the whole value has been written; a symbolic link stays.\n"
-            "Devices, FIFOs and open descriptors like /dev/stdout are written to, and never replaced.",
+    .text =
+        "Print the value of the register KEY as it is, byte for byte. Exit code 3 if it has no value.\n"
+        "With --output, the file is replaced only after the whole value has been written; a symbolic link stays.\n"
+        "Devices, FIFOs and open descriptors like /dev/stdout are written to, and never replaced.\n\n"
+        "With many keys, --stdin or -0, print KEY, a tab and VALUE on a line for each key, in the order of the\n"
+        "keys. In a pipe, a key or value that contains its separator is an error; --json prints any bytes." BATCH_HELP,
     .examples = "  areg get greeting\n"
                 "  areg get backup -o copy.img\n"
-                "  areg get greeting --json | jq -r .tag\n",
-    .word_count_min = 1,
-    .word_count_max = 1,
+                "  areg get greeting --json | jq -r .tag\n"
+                "  areg ls users/ -0 | areg get --stdin -0 --json\n",
+    .word_count_max = UINT_MAX,
     .run = run_get,
 };
 

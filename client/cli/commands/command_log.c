@@ -1,7 +1,9 @@
 /*
- * areg log: finds its command, and has the two small ones, tail and trim.
+ * areg log: finds its command, and has the small ones: tail, trim and del.
  */
 #include "client/cli/commands/log.h"
+
+#include "client/cli/commands/batch.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -168,13 +170,69 @@ static const struct command command_log_trim = {
     .run = run_trim,
 };
 
+/* ---------------------------------------------------------------- del */
+
+/* The head goes last, so that no new log of this name begins while its registers would still be deleted. */
+static enum exit_code delete_log(const struct call *call, struct areg_client *client)
+{
+    const char *log = call->words[0];
+    enum areg_error error = areg_log_tail(client, log, strlen(log), NULL, NULL, NULL);
+    if (error && error != AREG_ECORRUPT)
+        return cli_log_fail(call, client, error);
+    uint64_t count;
+    /* The keys of all other registers begin with the name and a zero byte. */
+    const enum exit_code code = batch_delete_prefix(call, client, slice_borrow(log, strlen(log) + 1), &count);
+    if (code)
+        return call_fail(call, code, "the log may be partly deleted; repeat the command");
+    error = areg_del(client, log, strlen(log), NULL, NULL);
+    if (error) {
+        char why[CLI_LOG_WHY_BYTES];
+        return call_fail_error(call, error, "the log may be partly deleted; repeat the command: %s",
+                               cli_log_why(client, error, why));
+    }
+    if (call->flags.json) {
+        cli_log_begin_json(call);
+        puts("}");
+    }
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code run_del(struct call *call)
+{
+    enum exit_code code;
+    struct areg_client *client;
+    if (!call_parse(call, NULL, &code) || !call_open(call, &client, &code))
+        return code;
+    code = delete_log(call, client);
+    cli_close(call, client);
+    return code;
+}
+
+static const struct command command_log_del = {
+    .name = "del",
+    .synopsis = "del [FLAG...] LOG",
+    .summary = "remove a log with all its records",
+    .text = "Delete all registers of LOG, even if some are lost. Stop the log's clients first. The next append begins\n"
+            "a new log, at position 1.",
+    .examples = "  areg log del orders\n",
+    .is_write = true,
+    .word_count_min = 1,
+    .word_count_max = 1,
+    .run = run_del,
+};
+
 /* ---------------------------------------------------------------- log */
 
 /* The rest of the command line is that of a program with its own commands. */
 static enum exit_code run_log(struct call *call)
 {
-    static const struct command *const commands[] = {&command_log_append, &command_log_read,   &command_log_tail,
-                                                     &command_log_trim,   &command_log_follow, NULL};
+    static const struct command *const commands[] = {&command_log_append,
+                                                     &command_log_read,
+                                                     &command_log_tail,
+                                                     &command_log_trim,
+                                                     &command_log_follow,
+                                                     &command_log_del,
+                                                     NULL};
     static const char *const unsupported_commands[] = {NULL};
     struct program program = *call->program;
     program.name = "areg log";
@@ -196,6 +254,6 @@ static enum exit_code run_log(struct call *call)
 
 const struct command command_log = {
     .name = "log",
-    .summary = "append to an ordered log; read, follow or trim it",
+    .summary = "append to an ordered log; read, follow, trim or delete it",
     .run = run_log,
 };

@@ -3,9 +3,15 @@
  */
 #include "client/cli/commands/cli.h"
 
+#include "client/cli/commands/batch.h"
 #include "client/cli/commands/content.h"
+#include "core/text/escape.h"
 
+#include <inttypes.h>
+#include <limits.h>
 #include <string.h>
+#include <strings.h>
+#include <unistd.h>
 
 /* Write the value, or delete the register if it is NULL, and print the tag. */
 static enum exit_code write_register(const struct call *call, struct areg_value *value, const struct areg_tag *base)
@@ -32,60 +38,159 @@ static enum exit_code write_register(const struct call *call, struct areg_value 
     return code;
 }
 
-static enum exit_code run_write(struct call *call)
+#define BASE_FLAG(to)                                                                                                  \
+    {                                                                                                                  \
+        "base", 0, FLAG_TEXT, to, "TAG", "refuse the write (exit code 5) if the register has another tag", 0, 0        \
+    }
+
+static enum exit_code run_write(struct call *call, enum areg_op op, const char *base_text,
+                                const struct batch_flags *many)
 {
-    const char *base_text = NULL;
-    const struct flag flags[] = {{"base", 0, FLAG_TEXT, &base_text, "TAG",
-                                  "refuse the write (exit code 5) if the register has another tag", 0, 0},
-                                 {0}};
-    enum exit_code code;
+    if (batch_is_wanted(call, op, many))
+        return base_text ? call_fail_usage(call, "--base takes a single KEY") : batch_run(call, op, many);
     struct areg_tag base;
-    if (!call_parse(call, flags, &code))
-        return code;
     if (base_text && areg_tag_parse(base_text, &base) != AREG_OK)
         return call_fail_usage(call, "--base takes a tag as put, stat and get --json print it, not \"%s\"", base_text);
     char why[CONTENT_WHY_BYTES];
     struct areg_value *value = NULL;
-    const enum areg_error error = call->command == &command_put
-                                      ? content_read(call->word_count > 1 ? call->words[1] : "-", &value, why)
-                                      : AREG_OK;
+    const enum areg_error error =
+        op == AREG_PUT ? content_read(call->word_count > 1 ? call->words[1] : "-", &value, why) : AREG_OK;
     if (error)
         return call_fail_error(call, error, "%s", why);
-    code = write_register(call, value, base_text ? &base : NULL);
+    const enum exit_code code = write_register(call, value, base_text ? &base : NULL);
     areg_value_free(value);
     return code;
 }
 
+/* ---------------------------------------------------------------- put */
+
+static enum exit_code run_put(struct call *call)
+{
+    const char *base_text = NULL;
+    struct batch_flags many = {0};
+    const struct flag flags[] = {
+        BASE_FLAG(&base_text), BATCH_FLAGS(&many, "read lines of KEY, a tab and VALUE from stdin"), {0}};
+    enum exit_code code;
+    return call_parse(call, flags, &code) ? run_write(call, AREG_PUT, base_text, &many) : code;
+}
+
 const struct command command_put = {
     .name = "put",
-    .synopsis = "put [FLAG...] KEY [VALUE|@FILE|-]",
+    .synopsis = "put [FLAG...] KEY [VALUE|@FILE|-] [KEY VALUE|@FILE]...|--stdin",
     .summary = "write a register's value and print its tag",
     .text = "Write VALUE, the content of FILE, or stdin (with -, or without VALUE) to the register KEY, and print\n"
             "the new value's tag. A value has up to 16 MiB. Exit code 6 means that the outcome is unknown: the write\n"
             "may take effect now, later, or never. Put -- before a key or value that begins with -.\n\n"
             "In a decided pool, --base is a compare-and-set: at most one write on a tag takes effect, and\n"
             "--base 0.0 creates a register that was never written. In a plain pool, several concurrent writes\n"
-            "with the same --base may all succeed, and the last one stays.",
+            "with the same --base may all succeed, and the last one stays.\n\n"
+            "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each write." BATCH_HELP,
     .examples = "  areg put greeting hello\n"
                 "  areg put backup @disk.img\n"
                 "  date | areg put today\n"
-                "  areg put greeting bye --base 1.9f3a7c52e1000000\n",
+                "  areg put greeting bye --base 1.9f3a7c52e1000000\n"
+                "  areg put width 80 height 24\n"
+                "  areg put --stdin-json <values.jsonl\n",
     .is_write = true,
-    .word_count_min = 1,
-    .word_count_max = 2,
-    .run = run_write,
+    .word_count_max = UINT_MAX,
+    .run = run_put,
 };
+
+/* ---------------------------------------------------------------- del */
+
+static bool count_key(const void *key, size_t key_bytes, struct areg_tag tag, void *arg)
+{
+    (void)key;
+    (void)key_bytes;
+    (void)tag;
+    ++*(uint64_t *)arg;
+    return true;
+}
+
+/* EXIT_CODE_NOT_FOUND: there is nothing to ask about, and nothing was printed. */
+static enum exit_code confirm_prefix(const struct call *call, struct areg_client *client, struct slice prefix)
+{
+    char answer[8];
+    uint64_t count = 0;
+    const enum areg_error error = areg_list(client, prefix.at, prefix.bytes, NULL, count_key, &count);
+    if (error)
+        return cli_fail(call, client, error);
+    if (count == 0)
+        return EXIT_CODE_NOT_FOUND;
+    fprintf(stderr, "Delete %" PRIu64 " key%s with the prefix \"", count, count == 1 ? "" : "s");
+    escape_print_bytes(stderr, prefix.at, prefix.bytes);
+    fputs("\"? [y/N] ", stderr);
+    const bool has_answer = fgets(answer, sizeof answer, stdin);
+    if (!has_answer || !isatty(STDIN_FILENO))
+        fputc('\n', stderr);
+    if (has_answer)
+        answer[strcspn(answer, "\n")] = 0;
+    if (has_answer && (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0))
+        return EXIT_CODE_OK;
+    return call_fail(call, EXIT_CODE_REFUSED, "nothing was deleted; answer y, or use --yes");
+}
+
+static enum exit_code delete_prefix(const struct call *call, bool is_confirmed)
+{
+    const struct slice prefix = slice_borrow(call->words[0], strlen(call->words[0]));
+    enum exit_code code;
+    struct areg_client *client;
+    if (prefix.bytes == 0 && is_confirmed) /* probably a variable that is not set */
+        return call_fail_usage(call, "an empty prefix deletes all keys; to do that, leave out --yes, and answer y");
+    if (!call_open(call, &client, &code))
+        return code;
+    code = is_confirmed ? EXIT_CODE_OK : confirm_prefix(call, client, prefix);
+    if (code == EXIT_CODE_OK || code == EXIT_CODE_NOT_FOUND) {
+        uint64_t count = 0;
+        code = code ? EXIT_CODE_OK : batch_delete_prefix(call, client, prefix, &count);
+        if (call->flags.json) {
+            fputs("{\"v\":1,", stdout);
+            cli_print_escaped_member("prefix", prefix.at, prefix.bytes);
+            printf(",\"deleted\":%" PRIu64 ",\"complete\":%s}\n", count, code ? "false" : "true");
+        } else {
+            printf("%" PRIu64 "\n", count);
+        }
+    }
+    cli_close(call, client);
+    return code;
+}
+
+static enum exit_code run_del(struct call *call)
+{
+    const char *base_text = NULL;
+    struct batch_flags many = {0};
+    bool is_prefix = false;
+    bool is_confirmed = false;
+    const struct flag flags[] = {
+        BASE_FLAG(&base_text),
+        {"prefix", 0, FLAG_SWITCH, &is_prefix, NULL, "delete all keys that begin with KEY", 0, 0},
+        {"yes", 'y', FLAG_SWITCH, &is_confirmed, NULL, "with --prefix, do not ask", 0, 0},
+        BATCH_FLAGS(&many, "read keys from stdin, one a line"),
+        {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
+        return code;
+    if (!is_prefix)
+        return run_write(call, AREG_DEL, base_text, &many);
+    if (base_text || batch_is_wanted(call, AREG_DEL, &many))
+        return call_fail_usage(call, "--prefix takes one PREFIX, and none of --base, --stdin and -0");
+    return delete_prefix(call, is_confirmed);
+}
 
 const struct command command_del = {
     .name = "del",
-    .synopsis = "del [FLAG...] KEY",
+    .synopsis = "del [FLAG...] KEY...|--stdin|--prefix PREFIX",
     .summary = "delete a register's value and print the delete's tag",
     .text = "Delete the value of the register KEY. It is not an error if the register has no value. A delete is a\n"
-            "write, so it has a tag, and exit code 6 means that its outcome is unknown.",
+            "write, so it has a tag, and exit code 6 means that its outcome is unknown.\n\n"
+            "--prefix counts the keys and asks; any answer other than y gives exit code 9. It then deletes the keys\n"
+            "that it finds at that time, one by one, and prints their number. After a failure, repeat the command.\n\n"
+            "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each delete." BATCH_HELP,
     .examples = "  areg del greeting\n"
-                "  areg del greeting --base 2.9f3a7c52e1000000\n",
+                "  areg del greeting --base 2.9f3a7c52e1000000\n"
+                "  areg del --prefix tmp/ --yes\n"
+                "  areg ls -0 | grep -z '[.]bak$' | areg del --stdin -0\n",
     .is_write = true,
-    .word_count_min = 1,
-    .word_count_max = 1,
-    .run = run_write,
+    .word_count_max = UINT_MAX,
+    .run = run_del,
 };

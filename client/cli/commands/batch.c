@@ -1,0 +1,383 @@
+#include "client/cli/commands/batch.h"
+
+#include "client/cli/commands/batch_input.h"
+#include "client/cli/commands/content.h"
+#include "core/key.h"
+#include "core/minmax.h"
+#include "core/text/escape.h"
+#include "core/text/json.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    GROUP_COUNT_MAX = 256,
+    /* A group has one timeout, so it should carry no more than the largest value. */
+    GROUP_BYTES = AREG_VALUE_BYTES_MAX,
+    /* The size of a value is unknown before its get. So groups of gets grow slowly, and stay smaller. */
+    GET_COUNT_FIRST = 2,
+    GET_COUNT_MAX = 64,
+    DETAIL_BYTES = 256,
+};
+
+struct item {
+    char key[AREG_KEY_BYTES_MAX];
+    size_t key_bytes;
+    struct areg_value *value; /* to put, or from a get */
+    enum areg_error error;
+    struct areg_tag tag;
+    char detail[DETAIL_BYTES];
+};
+
+struct batch {
+    const struct call *call;
+    struct areg_client *client;
+    enum areg_op op;
+    bool prints_results;
+    bool has_zeros;
+    bool is_terminal;
+
+    struct item *items; /* the group; room for GROUP_COUNT_MAX */
+    unsigned count;
+    unsigned count_max;
+    size_t value_bytes;
+    size_t value_bytes_max; /* of the recent gets */
+
+    uint64_t tried_count;
+    uint64_t failed_count;
+    enum exit_code code;
+    bool is_stopped;
+};
+
+/* ---------------------------------------------------------------- results */
+
+static void note_failure(struct batch *batch, enum areg_error error)
+{
+    if (batch->code == EXIT_CODE_OK || batch->code == EXIT_CODE_NOT_FOUND || error == AREG_EMAYBE)
+        batch->code = exit_code_of(error);
+}
+
+static void fail_item(struct batch *batch, const struct item *item, enum areg_error error, const char *why)
+{
+    char key[KEY_TEXT_BYTES];
+    batch->failed_count++;
+    note_failure(batch, error);
+    call_warn(batch->call, "%s: %s", key_print(slice_borrow(item->key, item->key_bytes), key), why);
+    if (!batch->call->flags.json || !batch->prints_results)
+        return;
+    fputs("{\"v\":1,", stdout);
+    cli_print_escaped_member("key", item->key, item->key_bytes);
+    printf(",\"error\":\"%s\",", areg_error_name(error));
+    cli_print_escaped_member("message", why, strlen(why));
+    puts("}");
+}
+
+static void print_json(const struct batch *batch, const struct item *item, struct slice value)
+{
+    char tag[AREG_TAG_TEXT_BYTES];
+    fputs("{\"v\":1,", stdout);
+    cli_print_escaped_member("key", item->key, item->key_bytes);
+    printf(",\"tag\":\"%s\"", areg_tag_print(item->tag, tag));
+    if (batch->op == AREG_GET) {
+        printf(",\"bytes\":%zu,", value.bytes);
+        json_print_member(stdout, "value", value.at, value.bytes);
+    }
+    puts("}");
+}
+
+static void print_field(const struct batch *batch, struct slice field, char end)
+{
+    if (batch->is_terminal)
+        escape_print_bytes(stdout, field.at, field.bytes);
+    else
+        fwrite(field.at, 1, field.bytes, stdout);
+    putchar(batch->has_zeros ? 0 : end);
+}
+
+/* A script would take a part of such a key or value for another key. */
+static bool is_ambiguous(const struct batch *batch, struct slice key, struct slice value)
+{
+    if (batch->has_zeros)
+        return memchr(key.at, 0, key.bytes) || memchr(value.at, 0, value.bytes);
+    return memchr(key.at, '\t', key.bytes) || memchr(key.at, '\n', key.bytes) || memchr(value.at, '\n', value.bytes);
+}
+
+static void print_result(struct batch *batch, const struct item *item)
+{
+    char tag[AREG_TAG_TEXT_BYTES];
+    const struct slice key = slice_borrow(item->key, item->key_bytes);
+    areg_tag_print(item->tag, tag);
+    const struct slice result = batch->op == AREG_GET
+                                    ? slice_borrow(areg_value_data(item->value), areg_value_bytes(item->value))
+                                    : slice_borrow(tag, strlen(tag));
+    if (!result.at) {
+        fail_item(batch, item, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    } else if (batch->call->flags.json) {
+        print_json(batch, item, result);
+    } else if (batch->op == AREG_GET && !batch->is_terminal && is_ambiguous(batch, key, result)) {
+        fail_item(batch, item, AREG_EINVAL, "not printed: the key or the value contains a separator; use --json");
+    } else {
+        print_field(batch, key, '\t');
+        print_field(batch, result, '\n');
+    }
+}
+
+static void report(struct batch *batch, const struct item *item)
+{
+    char why[2 * DETAIL_BYTES];
+    if (item->error == AREG_ENOTFOUND) {
+        fail_item(batch, item, item->error, "not found");
+    } else if (item->error) {
+        snprintf(why, sizeof why, "%s%s%s", areg_strerror(item->error), item->detail[0] ? ": " : "", item->detail);
+        fail_item(batch, item, item->error, why);
+    } else if (batch->prints_results) {
+        print_result(batch, item);
+    }
+    /* Each further group would wait for a whole timeout, too. */
+    batch->is_stopped |= item->error == AREG_EUNAVAIL || item->error == AREG_EMAYBE;
+}
+
+/* ---------------------------------------------------------------- groups */
+
+static void take_outcome(const struct areg_result *result, void *arg)
+{
+    struct item *item = arg;
+    areg_value_free(item->value);
+    item->value = result->value;
+    item->error = result->error;
+    item->tag = result->tag;
+    snprintf(item->detail, sizeof item->detail, "%s", result->detail);
+}
+
+static void size_next_gets(struct batch *batch)
+{
+    batch->value_bytes_max -= batch->value_bytes_max / 8;
+    for (unsigned i = 0; i < batch->count; i++)
+        if (batch->items[i].value)
+            batch->value_bytes_max = u64_max(batch->value_bytes_max, areg_value_bytes(batch->items[i].value));
+    const uint64_t fitting_count = GROUP_BYTES / u64_max(batch->value_bytes_max, 1);
+    batch->count_max = (unsigned)u64_min(u64_min(2 * (uint64_t)batch->count_max, GET_COUNT_MAX), fitting_count);
+}
+
+static void run_group(struct batch *batch)
+{
+    size_t running_count = 0;
+    for (unsigned i = 0; i < batch->count; i++) {
+        struct item *item = &batch->items[i];
+        const struct areg_request request = {.op = batch->op,
+                                             .key = item->key,
+                                             .key_bytes = item->key_bytes,
+                                             .value = item->value,
+                                             .done = take_outcome,
+                                             .arg = item};
+        item->error = areg_submit(batch->client, &request, 1, NULL);
+        if (item->error)
+            snprintf(item->detail, sizeof item->detail, "%s", areg_detail(batch->client));
+        else
+            running_count++;
+    }
+    while (running_count > 0)
+        running_count -= areg_run(batch->client, AREG_FOREVER);
+    if (batch->op == AREG_GET)
+        size_next_gets(batch);
+    for (unsigned i = 0; i < batch->count; i++) {
+        report(batch, &batch->items[i]);
+        areg_value_free(batch->items[i].value);
+    }
+    batch->tried_count += batch->count;
+    batch->count = 0;
+    batch->value_bytes = 0;
+    batch->is_stopped |= fflush(stdout) != 0 || ferror(stdout);
+}
+
+/* Add a valid key to the group; takes `value`. False: the batch has stopped before this key. */
+static bool add(struct batch *batch, struct slice key, struct areg_value *value)
+{
+    const size_t value_bytes = value ? areg_value_bytes(value) : 0;
+    if (batch->count == batch->count_max || batch->value_bytes + value_bytes > GROUP_BYTES)
+        run_group(batch);
+    if (batch->is_stopped) {
+        areg_value_free(value);
+        call_warn(batch->call, "stopped after key number %" PRIu64 "; the later keys were not tried",
+                  batch->tried_count);
+        return false;
+    }
+    struct item *item = &batch->items[batch->count++];
+    memcpy(item->key, key.at, key.bytes);
+    item->key_bytes = key.bytes;
+    item->value = value;
+    batch->value_bytes += value_bytes;
+    return true;
+}
+
+static bool batch_init(struct batch *batch, const struct call *call, struct areg_client *client, enum areg_op op)
+{
+    *batch = (struct batch){
+        .call = call,
+        .client = client,
+        .op = op,
+        .items = malloc(GROUP_COUNT_MAX * sizeof *batch->items),
+        .count_max = op == AREG_GET ? GET_COUNT_FIRST : GROUP_COUNT_MAX,
+    };
+    if (!batch->items)
+        batch->code = call_fail_error(call, AREG_ENOMEM, "%s", areg_strerror(AREG_ENOMEM));
+    return batch->items;
+}
+
+static void batch_fini(struct batch *batch)
+{
+    run_group(batch);
+    if (batch->failed_count > 0)
+        call_warn(batch->call, "%" PRIu64 " of %" PRIu64 " keys failed", batch->failed_count, batch->tried_count);
+    free(batch->items);
+}
+
+/* ---------------------------------------------------------------- the input */
+
+static void fail_input(struct batch *batch, const char *unit, uint64_t number, enum areg_error error, const char *why)
+{
+    run_group(batch);
+    note_failure(batch, error);
+    call_fail_error(batch->call, error, "%s %" PRIu64 ": %s; the input from there on was not tried", unit, number, why);
+}
+
+static void add_words(struct batch *batch)
+{
+    const struct call *call = batch->call;
+    const unsigned step = batch->op == AREG_PUT ? 2 : 1;
+    for (unsigned i = 0; i < call->word_count; i += step) {
+        char why[CONTENT_WHY_BYTES];
+        struct areg_value *value = NULL;
+        const enum areg_error error = batch->op == AREG_PUT ? content_read(call->words[i + 1], &value, why) : AREG_OK;
+        if (error)
+            fail_input(batch, "pair", i / 2 + 1, error, why);
+        if (error || !add(batch, slice_borrow(call->words[i], strlen(call->words[i])), value))
+            return;
+    }
+}
+
+/* Take the next item, and copy its value. AREG_ENOTFOUND at the end of the input. */
+static enum areg_error read_item(struct batch *batch, struct batch_input *input, struct slice *key,
+                                 struct areg_value **value, const char **why)
+{
+    struct input_item item;
+    enum areg_error error;
+    while ((error = batch_input_take(input, &item, why)) == AREG_ENOTFOUND && !input->is_at_end) {
+        if (batch->count > 0 && !batch_input_is_ready(input))
+            run_group(batch);
+        error = batch->is_stopped ? AREG_ECANCELED : batch_input_read(input, why);
+        if (error) {
+            input->item_count++;
+            return error;
+        }
+    }
+    if (error)
+        return error;
+    *key = item.key;
+    *why = "a key must have 1..1024 bytes";
+    if (!key_is_valid(item.key))
+        return AREG_EINVAL;
+    if (batch->op != AREG_PUT)
+        return AREG_OK;
+    error = item.value.bytes > AREG_VALUE_BYTES_MAX ? AREG_ETOOBIG : AREG_ENOMEM;
+    *why = areg_strerror(error);
+    *value = areg_value_create(item.value.bytes);
+    if (*value && item.value.bytes > 0)
+        memcpy(areg_value_data_mutable(*value), item.value.at, item.value.bytes);
+    return *value ? AREG_OK : error;
+}
+
+static void add_stdin(struct batch *batch, const struct batch_flags *flags)
+{
+    const enum input_format plain = flags->has_zeros ? INPUT_ZEROS : INPUT_LINES;
+    struct batch_input input = {.descriptor = STDIN_FILENO,
+                                .format = flags->reads_json ? INPUT_JSON : plain,
+                                .has_values = batch->op == AREG_PUT};
+    for (;;) {
+        struct slice key;
+        struct areg_value *value = NULL;
+        const char *why = "stopped";
+        const enum areg_error error = read_item(batch, &input, &key, &value, &why);
+        if (error && error != AREG_ENOTFOUND)
+            fail_input(batch, input.format == INPUT_ZEROS ? "item" : "line", input.item_count, error, why);
+        if (error || !add(batch, key, value))
+            break;
+    }
+    batch_input_fini(&input);
+}
+
+/* ---------------------------------------------------------------- the commands */
+
+bool batch_is_wanted(const struct call *call, enum areg_op op, const struct batch_flags *flags)
+{
+    return flags->reads_stdin || flags->reads_json || flags->has_zeros || call->word_count == 0 ||
+           call->word_count > (op == AREG_PUT ? 2 : 1);
+}
+
+static enum exit_code check_words(const struct call *call, enum areg_op op, bool has_stdin)
+{
+    if (has_stdin && call->word_count > 0)
+        return call_fail_usage(call, "unexpected argument \"%s\": the keys come from stdin", call->words[0]);
+    if (!has_stdin && call->word_count == 0)
+        return call_fail_usage(call, "missing argument; usage: areg %s", call->command->synopsis);
+    if (op == AREG_PUT && call->word_count % 2 != 0)
+        return call_fail_usage(call, "unexpected argument \"%s\": with many keys, each KEY needs a VALUE",
+                               call->words[call->word_count - 1]);
+    for (unsigned i = 0; i < call->word_count; i++) {
+        const char *word = call->words[i];
+        const bool is_value = op == AREG_PUT && i % 2 == 1;
+        if (is_value && strcmp(word, "-") == 0)
+            return call_fail_usage(call, "with many keys, a value cannot be stdin; use @FILE, or --stdin");
+        if (!is_value && !key_is_valid(slice_borrow(word, strlen(word))))
+            return call_fail_usage(call, "argument %u: a key must have 1..1024 bytes", i + 1);
+    }
+    return EXIT_CODE_OK;
+}
+
+enum exit_code batch_run(struct call *call, enum areg_op op, const struct batch_flags *flags)
+{
+    const bool has_stdin = flags->reads_stdin || flags->reads_json;
+    enum exit_code code = check_words(call, op, has_stdin);
+    struct areg_client *client;
+    if (code || !call_open(call, &client, &code))
+        return code;
+    struct batch batch;
+    if (batch_init(&batch, call, client, op)) {
+        batch.prints_results = true;
+        batch.has_zeros = flags->has_zeros;
+        batch.is_terminal = isatty(STDOUT_FILENO);
+        if (has_stdin)
+            add_stdin(&batch, flags);
+        else
+            add_words(&batch);
+        batch_fini(&batch);
+    }
+    cli_close(call, client);
+    return batch.code;
+}
+
+static bool add_listed(const void *key, size_t key_bytes, struct areg_tag tag, void *arg)
+{
+    (void)tag;
+    return add(arg, slice_borrow(key, key_bytes), NULL);
+}
+
+enum exit_code batch_delete_prefix(const struct call *call, struct areg_client *client, struct slice prefix,
+                                   uint64_t *deleted_count)
+{
+    struct batch batch;
+    *deleted_count = 0;
+    if (!batch_init(&batch, call, client, AREG_DEL))
+        return batch.code;
+    const enum areg_error error = areg_list(client, prefix.at, prefix.bytes, NULL, add_listed, &batch);
+    if (error) {
+        call_warn(call, "the keys cannot be listed: %s: %s", areg_strerror(error), areg_detail(client));
+        note_failure(&batch, error);
+        batch.count = 0;
+    }
+    batch_fini(&batch);
+    *deleted_count = batch.tried_count - batch.failed_count;
+    return batch.code;
+}
