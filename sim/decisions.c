@@ -64,7 +64,9 @@ static void add_version(struct sim *sim, uint32_t client_index, uint32_t key_ind
             op->sent.first = facts->version;
         return;
     }
-    accuse(sim, "value", key_index, facts->version, "is sent, but no write has its value");
+    facts->is_decided = entry->lineage.bytes > 0;
+    if (sim->losses.lapse == LAPSE_NONE)
+        accuse(sim, "value", key_index, facts->version, "is sent, but no write has its value");
 }
 
 void decisions_sent(struct sim *sim, uint32_t client_index, const struct request *request)
@@ -109,6 +111,8 @@ static struct promise_state state_in(struct store_txn *txn, const struct request
         return (struct promise_state){0};
     CHECK(store_link_get(txn, slot, &link) == AREG_OK);
     const enum areg_error error = store_register_get(txn, slot, request->key, &found);
+    if (error == AREG_ECORRUPT)
+        return (struct promise_state){0};
     CHECK(error == AREG_OK || error == AREG_ENOTFOUND);
     bool lists_mended = false;
     for (uint32_t i = 0; i < found.entry_count && request->kind == MESSAGE_MEND; i++)
@@ -274,8 +278,18 @@ void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uin
         accuse(sim, "I7", key_index, facts->version, "has reached a quorum under a tag that a host dropped as dead");
     config->chosen_versions[key_index] = tag_max(config->chosen_versions[key_index], facts->version);
     struct tag_facts *version = facts_of(sim, key_index, facts->version);
-    while (!version->has_effect && !sim->is_broken)
+    while (!version->has_effect && !sim->is_broken && sim->losses.lapse == LAPSE_NONE)
         take_effect(sim, key_index, oldest_open(sim, key_index, version));
+}
+
+void decisions_begin_anew(struct sim *sim, struct sim_op *put)
+{
+    struct version_chain *chain = &sim->keys[put->key_index].chain;
+    chain->count = 0;
+    if (!put->is_decided)
+        return;
+    sim->sequence.configs[sim->sequence.numbers[sim->sequence.base]]->chosen_versions[put->key_index] = put->tag;
+    take_effect(sim, put->key_index, facts_of(sim, put->key_index, put->tag));
 }
 
 bool decisions_drop(struct sim *sim, uint32_t number, uint32_t key_index, const struct stored_register *found,

@@ -70,6 +70,8 @@ void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_j
 void decisions_promised(struct sim *sim, uint32_t host_index, const struct host_job_item *item);
 /** Record that a host has committed an entry. If this completes a quorum, its version takes effect (D2). */
 void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag);
+/** After a lapse (losses.h): the version of this put, which has completed, is the first of the register's chain. */
+void decisions_begin_anew(struct sim *sim, struct sim_op *put);
 /** Record that a host has dropped a tag as dead. Returns false if that is not allowed. It must never be chosen (I7). */
 bool decisions_drop(struct sim *sim, uint32_t number, uint32_t key_index, const struct stored_register *found,
                     struct tag tag);

@@ -239,6 +239,12 @@ bool heartbeats_serves(const struct sim *sim, uint32_t host_index)
     return !fence || fence_state(fence) == FENCE_NONE;
 }
 
+bool heartbeats_is_fenced(const struct sim *sim, uint32_t host_index)
+{
+    const struct fence *fence = sim->hosts[host_index].heartbeat.fence;
+    return fence && fence_state(fence) == FENCE_WENT_BACK;
+}
+
 bool heartbeats_intercept(struct sim *sim, const struct caller *from, const struct request *request)
 {
     const struct fence *fence = state_of(sim, from->host_index)->fence;
@@ -394,16 +400,31 @@ void heartbeats_end_copy(struct sim *sim, uint32_t host_index)
 {
     struct sim_heartbeat *state = state_of(sim, host_index);
     const bool has_forked = state->has_forked;
-    bool was_fenced;
     if (!state->copy_life)
         return;
     sim->report->copies.fenced += fence_state(state->fence) == FENCE_WENT_BACK;
     sim->report->copies.unnoticed += fence_state(state->fence) == FENCE_NONE;
     heartbeats_stop(sim, host_index);
     drop_copy(state);
-    if (!has_forked)
-        return;
+    if (has_forked)
+        CHECK(!heartbeats_accept_disk(sim, host_index));
+}
+
+void heartbeats_restore_disk(struct sim *sim, uint32_t host_index)
+{
+    struct sim_host *host = &sim->hosts[host_index];
+    struct store *disk = host->store;
+    CHECK(host->heartbeat.copy && !host->heartbeat.copy_life && !host_is_up(sim, host_index));
+    host->store = host->heartbeat.copy;
+    host->heartbeat.copy = disk;
+    drop_copy(&host->heartbeat);
+}
+
+bool heartbeats_accept_disk(struct sim *sim, uint32_t host_index)
+{
+    bool was_fenced;
     struct store_txn *txn = begin(sim, host_index, STORE_WRITE);
-    CHECK(fence_accept(txn, sim->now_ns / US, &was_fenced) == AREG_OK && !was_fenced);
+    CHECK(fence_accept(txn, sim->now_ns / US, &was_fenced) == AREG_OK);
     CHECK(store_commit(txn) == AREG_OK);
+    return was_fenced;
 }

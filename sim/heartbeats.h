@@ -57,6 +57,7 @@ void heartbeats_deliver(struct sim *sim, struct transit *transit);
 
 /** Whether the host may change its store. */
 bool heartbeats_serves(const struct sim *sim, uint32_t host_index);
+bool heartbeats_is_fenced(const struct sim *sim, uint32_t host_index);
 /** Refuse a request that the fence does not admit. Returns whether it was refused. */
 bool heartbeats_intercept(struct sim *sim, const struct caller *from, const struct request *request);
 bool heartbeats_admits_note(struct sim *sim, uint32_t host_index, const struct request *note);
@@ -70,6 +71,10 @@ void heartbeats_copy_disk(struct sim *sim, uint32_t host_index);
 /** Start the copy of a host that is down, or start it again. It runs until the host itself starts. */
 void heartbeats_start_copy(struct sim *sim, uint32_t host_index);
 void heartbeats_end_copy(struct sim *sim, uint32_t host_index);
+/** For a host that is down: the copy takes the place of its disk, for good. */
+void heartbeats_restore_disk(struct sim *sim, uint32_t host_index);
+/** For a host that is down: aregd --accept-data. Returns whether the disk was fenced. */
+bool heartbeats_accept_disk(struct sim *sim, uint32_t host_index);
 
 /* numbers.c: the checks. They read commit numbers from the disks. */
 

@@ -61,9 +61,25 @@ bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32
     enum areg_error error = store_config_find(txn, sim->sequence.configs[number]->config.id, &slot);
     if (error == AREG_OK)
         error = store_register_get(txn, slot, slice_borrow(key->text, key->text_bytes), found);
-    CHECK(error == AREG_OK || error == AREG_ENOTFOUND);
+    CHECK(error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ECORRUPT);
     store_abort(txn);
     return error == AREG_OK;
+}
+
+enum areg_error host_fragment(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag)
+{
+    static struct stored_register found;
+    const struct sim_host *host = &sim->hosts[host_index];
+    const struct slice key = slice_borrow(sim->keys[key_index].text, sim->keys[key_index].text_bytes);
+    enum areg_error error = AREG_ENOTFOUND;
+    if (!host_register(sim, host_index, number, key_index, &found))
+        return error;
+    struct store_txn *txn = host_begin(host, STORE_READ);
+    for (uint32_t i = 0; i < found.entry_count; i++)
+        if (tag_equal(found.entries[i].entry.tag, tag))
+            error = store_fragment_verify(txn, host->configs[number].slot, key, &found.entries[i]);
+    store_abort(txn);
+    return error;
 }
 
 static bool is_key(const struct sim *sim, uint32_t index, struct slice key)
@@ -272,6 +288,8 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
             return error;
         heartbeats_note_write(sim, host_index, &job->items[i].request, &reply);
         note_reply(sim, host_index, &job->items[i], &reply);
+        if (job->caller.client_index < sim->options.client_count)
+            losses_watch_request(sim, &job->items[i].request);
         decisions_handled(sim, host_index, &job->items[i], before);
         if (job->items[i].request.kind == MESSAGE_FINALIZE) {
             host->finalizer = job->caller.client_index;
@@ -548,9 +566,8 @@ static void open_disk(struct sim_host *host)
     CHECK(store_memory_open(&host->store, &options) == AREG_OK);
 }
 
-static void close_disk(struct sim_host *host)
+void host_forget(struct sim_host *host)
 {
-    store_close(host->store);
     for (uint32_t i = 0; i < host->config_room; i++)
         free(host->configs[i].registers);
     free(host->configs);
@@ -558,6 +575,12 @@ static void close_disk(struct sim_host *host)
     host->config_room = 0;
     host->slot_max = 0;
     host->final = CONFIG_NONE;
+}
+
+static void close_disk(struct sim_host *host)
+{
+    store_close(host->store);
+    host_forget(host);
 }
 
 void host_renew(struct sim *sim, uint32_t host_index)
@@ -569,6 +592,8 @@ void host_renew(struct sim *sim, uint32_t host_index)
     open_disk(host);
     host->is_lost = false;
     host->incarnation += SIM_HOST_MAX;
+    sim->disaster.off &= ~(UINT64_C(1) << host_index);
+    sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
     host_start(sim, host_index);
 }
 

@@ -16,6 +16,9 @@
  *   reconfigurer.c  changes of configuration and their outcomes
  *   workload.c      client operations and their outcomes
  *   nemesis.c       injection and repair of faults
+ *   disaster.c      faults beyond the fault model
+ *   admin.c         the admin who recovers from them
+ *   losses.c        what such faults may cost
  *   study.c         a measured run (study_words.c parses its changes)
  *   ablation.c      optimisations that a study can switch off
  *   invariants.c    invariants of registers and operations
@@ -47,9 +50,12 @@
 #include "sim/access.h"
 #include "sim/allow_lists.h"
 #include "sim/decisions.h"
+#include "sim/disaster.h"
 #include "sim/heartbeats.h"
 #include "sim/logs.h"
+#include "sim/losses.h"
 #include "sim/repairs.h"
+#include "sim/sequence.h"
 #include "sim/sim.h"
 #include "sim/trace.h"
 
@@ -275,6 +281,7 @@ struct shadow {
     struct tag trimmed;
     struct tag confirmed;
     struct tag promised;
+    bool was_corrupt; /* the host has forgotten what it had acknowledged */
     uint32_t entry_count;
     struct tag tags[ENTRY_COUNT_MAX];
 };
@@ -356,84 +363,14 @@ void host_commit(struct sim *sim, uint32_t host_index);
 void host_note(struct sim *sim, uint32_t host_index, const struct request *note);
 /** UINT32_MAX for a register of a log, and for a key with a flipped bit. */
 uint32_t host_key_index(const struct sim *sim, struct slice key);
-/** Read a register's committed state in one configuration. Returns false if the register does not exist. */
+/** Read a register's committed state in one configuration. False: it is missing, or its record is corrupt. */
 bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                    struct stored_register *found);
-
-/* ---------------------------------------------------------------- configurations */
-
-/*
- * Configurations get a `number` in the order in which they first appear on a disk; c0 is 0. This differs from their
- * `index` in the sequence, because hosts also join proposals that are never decided.
- */
-enum { CONFIG_NONE = UINT32_MAX, CONFIG_COUNT_MAX = 128 };
-
-/** Members of a configuration that have accepted a successor under a ballot. */
-struct votes {
-    struct ballot ballot;
-    uint32_t successor; /* of an empty vote: the configuration itself */
-    struct voters voters;
-};
-
-struct sim_config {
-    struct config config;
-    struct slice descriptor; /* holds a reference */
-    uint8_t hosts[MEMBER_COUNT_MAX];
-    uint64_t rotted; /* bitmap of hosts that may have corrupted fragments */
-    /* The remaining fields accumulate everything seen on disks, including disks that were lost later. */
-    struct voters joined;
-    struct voters linked; /* members that stored a successor, pending or finalized */
-    uint32_t parts_moved; /* bitmap of parts that workers reported as moved into this configuration */
-    uint32_t chosen;      /* the successor that a deciding quorum accepted, or CONFIG_NONE */
-    bool is_finalized;    /* at least one host has recorded it as finalized */
-    uint32_t quiet_count; /* changes begun up to the latest finish that has found no successor, that one included */
-    struct votes *votes;
-    uint32_t votes_count;
-    size_t votes_room;
-    struct tag chosen_versions[]; /* by key; see decisions_chosen() */
-};
-
-/** The shard's configurations, reconstructed from the disks. */
-struct sequence {
-    struct sim_config *configs[CONFIG_COUNT_MAX];
-    uint32_t config_count;
-    uint32_t numbers[CONFIG_COUNT_MAX]; /* maps an index in the sequence to a configuration number */
-    uint32_t count;
-    uint32_t base; /* index of the last finalized configuration */
-};
-
-void sequence_init(struct sim *sim);
-void sequence_fini(struct sequence *sequence);
-/** The number of the configuration with this descriptor; CONFIG_NONE: it does not decode. */
-uint32_t sequence_number(struct sim *sim, struct slice descriptor);
-/** Whether a configuration with this reason was decided. Every change has a unique reason. */
-bool sequence_has_reason(const struct sim *sim, const char *reason);
-uint32_t sequence_find(const struct sim *sim, struct config_id id);
-/** The position of a host among the members, or -1. */
-int sequence_member(const struct sim_config *config, uint32_t host_index);
-/** Whether a member has lost the disk that it had in this configuration, and so must not serve it. */
-bool sequence_has_forgotten(const struct sim *sim, uint32_t number, unsigned member_index);
-/** Whether operations may still need the configuration. This ends when a deciding quorum of its members has recorded it
- * as retired, and a deciding quorum of the successor has recorded the successor as finalized. */
-bool sequence_is_live(const struct sim *sim, uint32_t number);
-
-/** Check all committed data of a host (I1, I2, I4, I7, I9, I10). */
-void watch_disk(struct sim *sim, uint32_t host_index);
-/** Like watch_disk(), after a commit. Usually skips data that the commit should not have changed. */
-void watch_commit(struct sim *sim, uint32_t host_index);
-/** Check a reply against the state in `txn`. Returns the configuration that the reply's `next` names. */
-uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *txn, const struct request *request,
-                      const struct reply *reply);
-/** Check that a configuration in a host's reply is in the sequence (I3). */
-void watch_told(struct sim *sim, uint32_t host_index, uint32_t told);
-/** Check a configuration that a process returned as finalized or as pending (I3). */
-void watch_known(struct sim *sim, uint32_t client_index, uint32_t number, bool is_finalized);
-/** An operation completed only in the pending configuration `index`: check that later operations find it (I11). */
-void watch_propagated(struct sim *sim, uint32_t index);
-/** The finish with this index has found no successor of the configuration (I9). */
-void watch_finished(struct sim *sim, uint32_t number, uint32_t change_index);
-/** Check that a request about configurations has taken effect on disk before its reply is sent (I8, I9). */
-void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_job_item *item);
+/** Verify the fragment of one tag. AREG_ENOTFOUND: the host does not list the tag; AREG_ECORRUPT: it is damaged. */
+enum areg_error host_fragment(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
+                              struct tag tag);
+/** Forget what the checks have seen on the host's disk. */
+void host_forget(struct sim_host *host);
 
 /* ---------------------------------------------------------------- clients */
 
@@ -447,6 +384,7 @@ struct sim_client {
     uint64_t wake_ns;
     uint32_t timer_count;
     struct throttle throttle;
+    unsigned idle_count; /* operations that it did not begin because of `op_count_max` */
     unsigned peers_told;
     uint32_t peer_hosts[2 * SIM_HOST_MAX];
     uint32_t outstanding_count;
@@ -464,6 +402,8 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
 void process_start(struct sim *sim, uint32_t client_index);
 /** Crash the process and start a new one with the same index. */
 void process_crash(struct sim *sim, uint32_t client_index);
+/** The same for all clients and reconfigurers from this index on. */
+void process_crash_all(struct sim *sim, uint32_t first_index);
 void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet);
 void process_wake(struct sim *sim, uint32_t client_index);
 void process_connection(struct sim *sim, uint32_t client_index, uint32_t host_index, bool is_up);
@@ -506,6 +446,7 @@ struct sim_change {
     enum areg_error error;
     uint32_t current; /* result: the last finalized configuration, or CONFIG_NONE */
     uint32_t pending; /* result: its pending successor, or CONFIG_NONE */
+    bool is_forced;   /* result: a rescue has used force */
     uint64_t engine_id;
     uint64_t start_ns;
     uint64_t end_ns;
@@ -522,10 +463,11 @@ struct wish {
 
 struct change_request {
     enum reconfigure_goal goal;
-    const struct wish *wish; /* CHANGE */
-    const char *reason;      /* CHANGE; NULL: generated */
-    uint32_t expected;       /* CHANGE: number of the configuration that the plan is based on */
-    uint64_t timeout_ns;     /* UINT64_MAX: none */
+    const struct wish *wish;     /* CHANGE */
+    const char *reason;          /* CHANGE; NULL: generated */
+    uint32_t expected;           /* CHANGE: number of the configuration that the plan is based on */
+    uint64_t timeout_ns;         /* UINT64_MAX: none */
+    const struct rescue *rescue; /* NULL: none */
 };
 
 struct changes {
@@ -539,6 +481,10 @@ struct changes {
 /** The author recorded in configurations: "r1.3" is the first reconfigurer in its third life. */
 const char *reconfigurer_author(const struct sim *sim, uint32_t client_index, uint32_t life,
                                 char author[HOST_ID_BYTES_MAX + 1]);
+/** The wish for a configuration like this one. */
+struct wish reconfigurer_wish_of(const struct sim *sim, uint32_t number);
+/** Adapt the code to the number of members. */
+void reconfigurer_fit_code(struct wish *wish);
 /** Start a reconfiguration without a rate limit. Returns the index of the change. */
 uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struct change_request *request);
 /** Start a random reconfiguration: a change, a look or a finish. */
@@ -631,6 +577,8 @@ void workload_next(struct sim *sim, uint32_t client_index);
 void workload_done(struct sim *sim, uint32_t client_index, const struct client_done *done);
 /** Schedule the client's next operation. */
 void workload_think(struct sim *sim, uint32_t client_index);
+/** Let the clients begin this many more operations. */
+void workload_allow(struct sim *sim, uint32_t op_count);
 void workload_count(struct sim_outcomes *outcomes, enum areg_error error);
 uint64_t workload_draw_timeout(struct sim *sim);
 void workload_cancel(struct sim *sim, uint32_t client_index, uint32_t op_index);
@@ -712,6 +660,10 @@ void nemesis_strike(struct sim *sim, enum fault fault);
 void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t what);
 /** End all faults. Some hosts may stay down, within the code's tolerance. */
 void nemesis_heal(struct sim *sim);
+/** Whether all hosts of genesis have registered. Until then they need each other, so none may fail permanently. */
+bool nemesis_has_begun(const struct sim *sim);
+/** Whether a host may start with an empty disk, and is sure not to be taken for a founding member. */
+bool nemesis_may_renew(const struct sim *sim, uint32_t host_index);
 bool fault_is_on(const struct sim *sim, enum fault fault);
 
 /* ---------------------------------------------------------------- the world */
@@ -730,12 +682,15 @@ struct sim {
     size_t piece_bytes;     /* larger payloads travel in pieces */
     uint64_t room_bytes;    /* each host's memory for payloads that arrive in pieces */
     struct nemesis nemesis;
+    struct disaster disaster;
+    struct losses losses;
     struct cluster cluster;
     struct sequence sequence;
     uint32_t host_count;          /* hosts of genesis plus spare hosts */
     struct scrub_pace scrub_pace; /* of hosts that start; zero: drawn for each */
     unsigned queue_max;
-    bool is_submitting; /* clients begin new operations */
+    bool is_submitting;    /* clients begin new operations, */
+    uint64_t op_count_max; /* up to this total */
     struct sim_host hosts[SIM_HOST_MAX];
     uint32_t process_count;
     struct sim_client clients[PROCESS_MAX];
@@ -770,6 +725,8 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
 void sim_destroy(struct sim *sim);
 /** Handle the next event. Returns false if no event is due by `until_ns`. */
 bool sim_step(struct sim *sim, uint64_t until_ns);
+/** Handle the events of this much time, unless a check fails. */
+void sim_pass(struct sim *sim, uint64_t time_ns);
 /** Run both checkers on the history so far. */
 void sim_check_history(struct sim *sim);
 /** Write the history to `options.history`. */

@@ -12,7 +12,7 @@
 
 void broken(struct sim *sim, const char *name, const char *format, ...)
 {
-    if (sim->is_broken)
+    if (sim->is_broken || losses_excuse(sim, name))
         return;
     va_list arguments;
     sim->is_broken = true;
@@ -204,7 +204,7 @@ static void watch_gone(struct sim *sim, struct register_place place, struct shad
                shadow->tags[0]);
     if (!tag_is_zero(shadow->promised) && link != LINK_FINALIZED)
         accuse(sim, "D1", "was promised, but the register is gone", place, shadow->promised);
-    *shadow = (struct shadow){0};
+    *shadow = (struct shadow){.was_corrupt = shadow->was_corrupt};
 }
 
 static void watch_decided(struct sim *sim, struct register_place place, struct shadow *shadow,
@@ -286,8 +286,11 @@ struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index
     struct voters holders = {0};
     for (unsigned i = 0; i < config->config.member_count; i++) {
         const uint32_t host_index = config->hosts[i];
-        /* A host that lost its disk may have had the tag. */
-        if (sequence_has_forgotten(sim, number, i) ||
+        const struct sim_host *host = &sim->hosts[host_index];
+        const bool was_corrupt = number < host->config_room && host->configs[number].registers &&
+                                 host->configs[number].registers[key_index].was_corrupt;
+        /* A host that lost its disk or its record may have had the tag. */
+        if (sequence_has_forgotten(sim, number, i) || was_corrupt ||
             (host_register(sim, host_index, number, key_index, &found) && may_have_had(sim, number, &found, tag)))
             voters_add(&holders, i);
     }
@@ -423,6 +426,10 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
     case AREG_EUNAVAIL:
     case AREG_ECANCELED:
         is_possible = op->is_limited;
+        break;
+    case AREG_ECORRUPT:
+        is_possible = op->kind != CLIENT_LIST && (!op_is_write(op->kind) || op->has_base) &&
+                      losses_may_be_lost(sim, op->key_index);
         break;
     default:
         break;

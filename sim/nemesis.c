@@ -95,7 +95,7 @@ static void draw_links(struct sim *sim)
     const bool is_steady = !weather->reorders && weather->loss_permyriad + weather->corrupt_permyriad < 300;
     sim->piece_bytes = PIECE_BYTES_MAX;
     sim->room_bytes = 16 * (uint64_t)AREG_VALUE_BYTES_MAX;
-    if (has_faults && random_below(&sim->random, 4) == 0)
+    if (has_faults && !sim->options.has_disaster && random_below(&sim->random, 4) == 0)
         sim->old_permyriad = (unsigned)draw_between(sim, 1000, 9000);
     if (!has_faults || !is_steady || random_below(&sim->random, 2))
         return;
@@ -124,7 +124,7 @@ void nemesis_init(struct sim *sim)
             schedule(sim, (enum fault)fault);
     }
     if (fault_is_on(sim, FAULT_RECONFIG)) {
-        nemesis->keeps_retired = random_below(&sim->random, 2);
+        nemesis->keeps_retired = sim->options.has_disaster || random_below(&sim->random, 2);
         nemesis->pace_ns[FAULT_RECONFIG] = draw_scale(sim, 20 * MS, 500 * MS);
         schedule(sim, FAULT_RECONFIG);
     }
@@ -151,7 +151,7 @@ static struct voters members_up(const struct sim *sim, uint32_t number)
 static bool may_go_down(const struct sim *sim, uint32_t host_index)
 {
     const struct nemesis *nemesis = &sim->nemesis;
-    for (uint32_t i = 0; i < sim->sequence.config_count; i++) {
+    for (uint32_t i = 0; i < sim->sequence.config_count && !sim->losses.has_struck; i++) {
         const struct sim_config *config = config_of(sim, i);
         if (sequence_member(config, host_index) < 0 || !sequence_is_live(sim, i))
             continue;
@@ -176,7 +176,7 @@ static void strike_crash(struct sim *sim, enum fault fault)
 
 static void revive(struct sim *sim, uint32_t host_index)
 {
-    if (!host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost)
+    if (!host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost && !(sim->disaster.off >> host_index & 1))
         host_start(sim, host_index);
 }
 
@@ -191,8 +191,7 @@ static struct voters members_sound(const struct sim *sim, uint32_t number)
     return sound;
 }
 
-/* Whether all hosts of genesis have registered. Until then they need each other, so none may fail permanently. */
-static bool has_begun(const struct sim *sim)
+bool nemesis_has_begun(const struct sim *sim)
 {
     const struct sim_config *genesis = config_of(sim, 0);
     bool has_begun = true;
@@ -244,6 +243,17 @@ static bool may_be_forgotten(const struct sim *sim)
     return genesis->config.member_count > 1 && unaware_count < (tolerance > 1 ? tolerance : 1);
 }
 
+/* The hosts that are empty already must not be enough to record its incarnation. */
+bool nemesis_may_renew(const struct sim *sim, uint32_t host_index)
+{
+    const struct sim_config *genesis = config_of(sim, 0);
+    const unsigned tolerance = code_tolerance(genesis->config.code);
+    unsigned empty_count = 0;
+    for (unsigned i = 0; i < genesis->config.member_count; i++)
+        empty_count += sequence_has_forgotten(sim, 0, i) && !sim->hosts[genesis->hosts[i]].is_lost;
+    return sequence_member(genesis, host_index) < 0 || empty_count < (tolerance > 1 ? tolerance : 1);
+}
+
 /* Whether every configuration tolerates the loss of this host's disk. */
 static bool may_go_bad(const struct sim *sim, uint32_t host_index)
 {
@@ -280,8 +290,8 @@ static void strike_lost(struct sim *sim)
     const bool is_replaced = fault_is_on(sim, FAULT_RECONFIG);
     const uint32_t whom = is_replaced ? draw_victim(sim) : sim->nemesis.victim;
     struct sim_host *host = &sim->hosts[whom];
-    if (host->is_lost || !has_begun(sim) || !may_go_bad(sim, whom) ||
-        sim->report->op_count < sim->options.op_count / 4 * (is_replaced ? 1 : 3))
+    if (host->is_lost || !nemesis_has_begun(sim) || !may_go_bad(sim, whom) ||
+        sim->report->op_count < sim->op_count_max / 4 * (is_replaced ? 1 : 3))
         return;
     if (host_is_up(sim, whom) && !may_go_down(sim, whom))
         return;
@@ -537,7 +547,7 @@ static bool strike_rot(struct sim *sim)
 
 void nemesis_strike(struct sim *sim, enum fault fault)
 {
-    if (sim->nemesis.is_over)
+    if (sim->nemesis.is_over || !disaster_allows(sim, fault))
         return;
     switch (fault) {
     case FAULT_PARTITION:
@@ -610,7 +620,8 @@ void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t w
         store_set_quota(sim->hosts[whom].store, 0, 0);
         break;
     case FAULT_LOST:
-        host_renew(sim, whom);
+        if (!sim->disaster.has_begun)
+            host_renew(sim, whom);
         break;
     default:
         CHECK(!"this class of faults has no repair");
@@ -653,13 +664,6 @@ static bool may_stay_down(const struct sim *sim, uint32_t host_index, uint64_t o
     return is_wanted;
 }
 
-/* Restart all clients with current seed addresses, because all their old hosts may be gone. */
-static void renew_clients(struct sim *sim)
-{
-    for (uint32_t i = 0; i < client_count(sim); i++)
-        process_crash(sim, i);
-}
-
 void nemesis_heal(struct sim *sim)
 {
     struct nemesis *nemesis = &sim->nemesis;
@@ -668,7 +672,7 @@ void nemesis_heal(struct sim *sim)
     /* Events delayed by pauses and slow links happen soon, too. */
     sim_hasten(sim, sim->now_ns + sim->weather.delay_max_ns);
     unsigned spared_count = (unsigned)draw_between(sim, 0, tolerance(sim));
-    if (!has_begun(sim))
+    if (sim->options.has_disaster || !nemesis_has_begun(sim))
         spared_count = 0;
     uint64_t spared = 0;
     const bool discards = !nemesis->keeps_retired && random_below(&sim->random, 2);
@@ -691,11 +695,11 @@ void nemesis_heal(struct sim *sim)
             spared_count--;
             spared |= UINT64_C(1) << i;
         } else {
-            host_start(sim, i);
+            revive(sim, i);
         }
     }
-    if (!nemesis->keeps_retired)
-        renew_clients(sim);
+    if (!nemesis->keeps_retired) /* All their old hosts may be gone, so they need current seeds. */
+        process_crash_all(sim, 0);
     reconfigurer_heal(sim);
     for (uint32_t i = 0; i < sim->process_count; i++) {
         sim->clients[i].paused_until_ns = 0;

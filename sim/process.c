@@ -274,7 +274,7 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
     client->has_links = connection_draw_links(sim);
     client->peers_told = 0;
     client->wake_ns = UINT64_MAX;
-    client->outstanding_count = 0;
+    client->outstanding_count = client->idle_count = 0;
     memset(client->written, 0, sizeof client->written);
     memset(client->access.is_misled, 0, sizeof client->access.is_misled);
     connection_drop(sim, client_index);
@@ -304,11 +304,22 @@ static unsigned seeds_of_today(const struct sim *sim, const char *seeds[SIM_HOST
     return config->config.member_count;
 }
 
+/* A disaster may leave any host as the only one. */
+static unsigned draw_seeds(struct sim *sim, const char *seeds[SIM_HOST_MAX])
+{
+    if (sim->options.has_disaster || sim->losses.has_struck) {
+        for (uint32_t i = 0; i < sim->host_count; i++)
+            seeds[i] = sim->hosts[i].address;
+        return sim->host_count;
+    }
+    const bool is_of_today = sim->sequence.base > 0 && (!sim->nemesis.keeps_retired || random_below(&sim->random, 2));
+    return is_of_today ? seeds_of_today(sim, seeds) : seeds_of_genesis(sim, seeds);
+}
+
 void process_start(struct sim *sim, uint32_t client_index)
 {
     const char *seeds[SIM_HOST_MAX];
-    const bool is_of_today = sim->sequence.base > 0 && (!sim->nemesis.keeps_retired || random_below(&sim->random, 2));
-    const unsigned seed_count = is_of_today ? seeds_of_today(sim, seeds) : seeds_of_genesis(sim, seeds);
+    const unsigned seed_count = draw_seeds(sim, seeds);
     process_open(sim, client_index, seeds, seed_count);
     const unsigned depth = process_role(sim, client_index) == ROLE_CLIENT ? sim->options.depth : 0;
     for (unsigned i = 0; i < depth; i++)
@@ -326,4 +337,10 @@ void process_crash(struct sim *sim, uint32_t client_index)
     client_destroy(client->engine);
     client->paused_until_ns = 0;
     process_start(sim, client_index);
+}
+
+void process_crash_all(struct sim *sim, uint32_t first_index)
+{
+    for (uint32_t i = first_index; i < sim->options.client_count + sim->options.reconfigurer_count; i++)
+        process_crash(sim, i);
 }

@@ -112,8 +112,7 @@ static void draw_change(struct sim *sim, struct wish *wish)
     }
 }
 
-/* Adapt the code to the number of members. */
-static void fit_code(struct wish *wish)
+void reconfigurer_fit_code(struct wish *wish)
 {
     const struct code before = wish->code;
     wish->code.n = (uint8_t)wish->count;
@@ -123,18 +122,25 @@ static void fit_code(struct wish *wish)
         wish->code = code_plain(wish->count, 1);
 }
 
-static struct wish draw_wish(struct sim *sim, uint32_t number)
+struct wish reconfigurer_wish_of(const struct sim *sim, uint32_t number)
 {
     const struct sim_config *from = sim->sequence.configs[number];
     struct wish wish = {.code = from->config.code, .delta = from->config.delta, .count = from->config.member_count};
     for (unsigned i = 0; i < wish.count; i++)
         wish.hosts[i] = from->hosts[i];
-    wish.is_decided = from->config.is_decided || (sim->options.pool == SIM_POOL_SWITCHED &&
-                                                  (sim->nemesis.is_over || random_below(&sim->random, 2)));
+    wish.is_decided = from->config.is_decided;
+    return wish;
+}
+
+static struct wish draw_wish(struct sim *sim, uint32_t number)
+{
+    struct wish wish = reconfigurer_wish_of(sim, number);
+    if (!wish.is_decided && sim->options.pool == SIM_POOL_SWITCHED)
+        wish.is_decided = sim->nemesis.is_over || random_below(&sim->random, 2);
     do
         draw_change(sim, &wish);
     while (random_below(&sim->random, 4) == 0);
-    fit_code(&wish);
+    reconfigurer_fit_code(&wish);
     return wish;
 }
 
@@ -194,7 +200,7 @@ static uint64_t draw_pace(struct sim *sim)
 }
 
 static void submit(struct sim *sim, struct sim_change *change, uint32_t expected, uint64_t bytes_per_s,
-                   uint64_t timeout_ns)
+                   uint64_t timeout_ns, const struct rescue *rescue)
 {
     change->expected = expected;
     const uint32_t client_index = change->client_index;
@@ -206,6 +212,7 @@ static void submit(struct sim *sim, struct sim_change *change, uint32_t expected
         .wanted = change->goal == RECONFIGURE_CHANGE ? &change->wanted : NULL,
         .expected = sim->sequence.configs[expected]->config.id,
         .bytes_per_s = bytes_per_s,
+        .rescue = rescue,
         .deadline_ns = timeout_ns == UINT64_MAX ? UINT64_MAX : now_ns + timeout_ns,
         .context = (void *)(uintptr_t)change_index,
     };
@@ -227,7 +234,9 @@ uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struc
         if (request->reason)
             snprintf(wanted->reason, sizeof wanted->reason, "%s", request->reason);
     }
-    submit(sim, change, request->expected, 0, request->timeout_ns);
+    if (request->rescue)
+        losses_allow_rescue(sim, request->rescue);
+    submit(sim, change, request->expected, 0, request->timeout_ns, request->rescue);
     return change_index;
 }
 
@@ -269,7 +278,7 @@ void reconfigurer_strike(struct sim *sim)
         spell_out(sim, &wish, client_index, change);
     }
     const uint64_t timeout_ns = draw_timeout(sim);
-    submit(sim, change, expected, draw_pace(sim), timeout_ns);
+    submit(sim, change, expected, draw_pace(sim), timeout_ns, NULL);
 }
 
 uint32_t reconfigurer_finish(struct sim *sim)
@@ -277,7 +286,7 @@ uint32_t reconfigurer_finish(struct sim *sim)
     const uint32_t client_index = draw_reconfigurer(sim);
     process_crash(sim, client_index);
     struct sim_change *change = add_change(sim, client_index, RECONFIGURE_FINISH);
-    submit(sim, change, last_number(sim), draw_pace(sim), UINT64_MAX);
+    submit(sim, change, last_number(sim), draw_pace(sim), UINT64_MAX, NULL);
     return sim->changes.count - 1;
 }
 
@@ -299,10 +308,10 @@ uint32_t reconfigurer_change(struct sim *sim)
         wish = draw_wish(sim, expected);
         leave_out_the_gone(sim, &wish);
     } while (wish.count == 0);
-    fit_code(&wish);
+    reconfigurer_fit_code(&wish);
     struct sim_change *change = add_change(sim, client_index, RECONFIGURE_CHANGE);
     spell_out(sim, &wish, client_index, change);
-    submit(sim, change, expected, draw_pace(sim), UINT64_MAX);
+    submit(sim, change, expected, draw_pace(sim), UINT64_MAX, NULL);
     return sim->changes.count - 1;
 }
 
@@ -329,6 +338,10 @@ static void check_error(struct sim *sim, const struct sim_change *change)
     case AREG_EINVAL:
         /* A new member lost its disk after the greeting, and has a new incarnation. */
         is_possible = change->goal == RECONFIGURE_CHANGE && sim->report->fault_counts[FAULT_LOST] > 0;
+        is_possible |= sim->losses.has_struck; /* Or it is fenced, or a rescue needs force. */
+        break;
+    case AREG_ECORRUPT:
+        is_possible = sim->losses.has_struck;
         break;
     default:
         break;
@@ -389,6 +402,7 @@ void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct clie
     change->has_ended = true;
     change->begun_count = sim->changes.count;
     change->error = done->error;
+    change->is_forced = done->is_forced;
     change->end_ns = sim->now_ns;
     sim->changes.open_count--;
     sim->clients[client_index].outstanding_count--;
@@ -397,6 +411,8 @@ void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct clie
     counts->unknown += done->error == AREG_EMAYBE;
     counts->failed += done->error != AREG_OK && done->error != AREG_ESTALE && done->error != AREG_EMAYBE;
     trace(sim, TRACE_CHANGED, client_index, (uintptr_t)done->context, done->error, 0);
+    if (sim->losses.has_struck && done->detail[0])
+        trace_note(sim, "%s", done->detail);
     check_error(sim, change);
     check_end(sim, change, done);
 }

@@ -3,6 +3,7 @@
  */
 #include "sim/inside.h"
 
+#include "sim/admin.h"
 #include "sim/history/atomicity.h"
 #include "sim/history/timeline.h"
 
@@ -22,7 +23,7 @@ static void run_under_faults(struct sim *sim)
     uint32_t open_op_count = sim->open_op_count;
     uint64_t op_count = sim->report->op_count;
     uint64_t steps_left = FAULT_STEP_COUNT_MAX + (uint64_t)FAULT_STEP_COUNT_PER_OP * sim->options.op_count;
-    while (!sim->is_broken && sim->report->op_count < sim->options.op_count && steps_left-- > 0 &&
+    while (!sim->is_broken && sim->report->op_count < sim->op_count_max && steps_left-- > 0 &&
            sim_step(sim, UINT64_MAX)) {
         if (sim->open_op_count != open_op_count || sim->report->op_count != op_count)
             progress_ns = sim->now_ns;
@@ -83,6 +84,8 @@ static void read_all(struct sim *sim)
             if (!sim->is_broken && error != AREG_OK && error != AREG_ENOTFOUND)
                 broken(sim, "liveness", "%s cannot be read after the faults ended: %s", sim->keys[j].text,
                        error_name(error));
+            if (sim->losses.has_struck && i == 0)
+                losses_check_survival(sim, &sim->ops[op_index]);
         }
     }
 }
@@ -153,11 +156,46 @@ static void check_emptiness(struct sim *sim)
                (unsigned long long)(EMPTY_NS / SECOND));
 }
 
+/* ---------------------------------------------------------------- disasters */
+
+/* Returns false if the run ends here. */
+static bool recover(struct sim *sim)
+{
+    disaster_strike(sim);
+    if (sim->is_broken || !admin_recover(sim))
+        return false;
+    workload_allow(sim, 0);
+    await_ends(sim, "started during the disaster");
+    read_all(sim);
+    admin_bring_back(sim);
+    if (sim->losses.lapse != LAPSE_NONE && !sim->is_broken) {
+        write_all(sim);
+        process_crash_all(sim, 0); /* The checks of lineages take each handle to be new. */
+        workload_allow(sim, 0);
+    }
+    losses_end(sim);
+    sim->disaster.resting_keys = 0;
+    workload_allow(sim, sim->options.op_count / 4);
+    run_under_faults(sim);
+    return true;
+}
+
+/* ---------------------------------------------------------------- the history */
+
+/* After a lapse, the history begins anew. Only an abandoned write of a plain pool can still take effect then. */
+static struct history_op history_op_of(const struct sim *sim, uint32_t op_index, bool *is_wanted)
+{
+    const struct history_op op = workload_history_op(&sim->ops[op_index], is_wanted);
+    if (op_index < sim->losses.first_op)
+        *is_wanted = *is_wanted && op.status == HISTORY_INFO && !sim->ops[sim->losses.first_op].is_decided;
+    return op;
+}
+
 void sim_print_history(const struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->op_count; i++) {
         bool is_wanted;
-        const struct history_op op = workload_history_op(&sim->ops[i], &is_wanted);
+        const struct history_op op = history_op_of(sim, i, &is_wanted);
         const struct sim_key *key = &sim->keys[sim->ops[i].key_index];
         if (is_wanted)
             history_print(sim->options.history, &op, key->text, key->text_bytes);
@@ -166,11 +204,13 @@ void sim_print_history(const struct sim *sim)
 
 void sim_check_history(struct sim *sim)
 {
+    if (sim->losses.lapse != LAPSE_NONE)
+        return;
     struct atomicity *atomicity = atomicity_create();
     CHECK(atomicity != NULL);
     for (uint32_t i = 0; i < sim->op_count; i++) {
         bool is_wanted;
-        const struct history_op op = workload_history_op(&sim->ops[i], &is_wanted);
+        const struct history_op op = history_op_of(sim, i, &is_wanted);
         const struct sim_key *key = &sim->keys[sim->ops[i].key_index];
         if (is_wanted)
             CHECK(atomicity_add(atomicity, &op, slice_borrow(key->text, key->text_bytes)) == AREG_OK);
@@ -190,15 +230,13 @@ void sim_check_history(struct sim *sim)
     atomicity_destroy(atomicity);
 }
 
-void sim_run(const struct sim_options *options, struct sim_report *report)
+/* ---------------------------------------------------------------- a run */
+
+static void run_without_faults(struct sim *sim)
 {
-    struct sim *sim = sim_create(options, report);
-    sim->is_submitting = true;
-    for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++)
-        process_drain(sim, i);
-    run_under_faults(sim);
     sim->is_submitting = false;
-    nemesis_heal(sim);
+    if (!sim->nemesis.is_over)
+        nemesis_heal(sim);
     await_ends(sim, "started during the faults");
     finish_configurations(sim);
     repairs_await(sim);
@@ -210,6 +248,17 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     allow_lists_await(sim);
     if (!sim->is_broken)
         check_emptiness(sim);
+}
+
+void sim_run(const struct sim_options *options, struct sim_report *report)
+{
+    struct sim *sim = sim_create(options, report);
+    sim->is_submitting = true;
+    for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++)
+        process_drain(sim, i);
+    run_under_faults(sim);
+    if (!options->has_disaster || (!sim->is_broken && recover(sim)))
+        run_without_faults(sim);
     /* After a failed invariant, the timeline shows whether clients saw the effect. */
     if (!sim->is_broken || sim->options.timeline)
         sim_check_history(sim);

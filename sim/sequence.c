@@ -162,6 +162,32 @@ bool sequence_is_live(const struct sim *sim, uint32_t number)
     return config->config.index + 1 == sequence->base && !is_known(sim, base, false);
 }
 
+/* The pending successor that one of these hosts stores; CONFIG_NONE: there is none. */
+static uint32_t find_successor(const struct sim *sim, uint32_t number, uint64_t hosts)
+{
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        const struct config_shadow *shadow = hosts >> i & 1 ? shadow_of(sim, i, number) : NULL;
+        if (shadow && shadow->link == LINK_PENDING)
+            return shadow->next;
+    }
+    return CONFIG_NONE;
+}
+
+struct sim_view sequence_view_of(const struct sim *sim, uint64_t hosts)
+{
+    struct sim_view view = {0};
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        const uint32_t final = sim->hosts[i].final;
+        if (hosts >> i & 1 && final != CONFIG_NONE && index_of(sim, final) > index_of(sim, view.current))
+            view.current = final;
+    }
+    view.pending = find_successor(sim, view.current, hosts);
+    /* Only a finalized configuration has a successor. */
+    while (view.pending != CONFIG_NONE && find_successor(sim, view.pending, hosts) != CONFIG_NONE)
+        view = (struct sim_view){view.pending, find_successor(sim, view.pending, hosts)};
+    return view;
+}
+
 /* ---------------------------------------------------------------- names for messages */
 
 /* "c2 (r1.1: change 3)", for messages. */
@@ -339,7 +365,8 @@ static void finalize(struct sim *sim, uint32_t host_index, uint32_t number)
     config->is_finalized = true;
     if (config->config.is_decided && sim->report->decided.runs == 0)
         sim->report->decided.runs = sim->report->decided.switches = 1;
-    sim->sequence.base = config->config.index;
+    if (config->config.index > sim->sequence.base) /* After sequence_rewind(), disks are seen in any order. */
+        sim->sequence.base = config->config.index;
     sim->report->reconfigurations.finalized++;
     if (host->finalizer != PROCESS_NONE &&
         strcmp(reconfigurer_author(sim, host->finalizer, host->finalizer_life, author), config->config.author) != 0)
@@ -349,9 +376,26 @@ static void finalize(struct sim *sim, uint32_t host_index, uint32_t number)
 
 /* ---------------------------------------------------------------- I1, I2: links */
 
+/* In a lapse, a configuration needs neither a decision nor a link. It still must not rival a finalized one. */
+static void admit(struct sim *sim, uint32_t host_index, uint32_t number)
+{
+    struct sequence *sequence = &sim->sequence;
+    if (sim->losses.lapse != LAPSE_ALL || number == CONFIG_NONE || is_in_sequence(sim, number))
+        return;
+    sequence->count = index_of(sim, number) + 1;
+    for (uint32_t at = number; at != 0; at = sequence_find(sim, sequence->configs[at]->config.parent)) {
+        const uint32_t index = index_of(sim, at);
+        if (index <= sequence->base && sequence->numbers[index] != at)
+            broken(sim, "fork", "host %s stores %s, but %s is finalized", host_name(sim, host_index),
+                   describe(sim, number).text, describe(sim, sequence->numbers[sequence->base]).text);
+        sequence->numbers[index] = at;
+    }
+}
+
 static void watch_pending(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t next)
 {
     struct sequence *sequence = &sim->sequence;
+    admit(sim, host_index, next);
     const struct sim_config *config = sequence->configs[number];
     const struct config *successor = &sequence->configs[next]->config;
     const char *host = host_name(sim, host_index);
@@ -375,6 +419,7 @@ static void watch_pending(struct sim *sim, uint32_t host_index, uint32_t number,
 static void watch_final(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t index_min)
 {
     const char *host = host_name(sim, host_index);
+    admit(sim, host_index, number);
     if (number == CONFIG_NONE || !is_in_sequence(sim, number))
         broken(sim, "I1", "host %s records %s as finalized, but no host has stored it as a successor", host,
                number == CONFIG_NONE ? "an invalid configuration" : describe(sim, number).text);
@@ -548,9 +593,10 @@ static void watch_registers(struct sim *sim, uint32_t host_index, uint32_t numbe
             continue;
         const struct slice key = slice_borrow(sim->keys[i].text, sim->keys[i].text_bytes);
         const enum areg_error error = store_register_get(txn, shadow->slot, key, &found);
-        CHECK(error == AREG_OK || error == AREG_ENOTFOUND);
+        CHECK(error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ECORRUPT);
+        shadow->registers[i].was_corrupt |= error == AREG_ECORRUPT;
         watch_register(sim, host_index, number, i, error == AREG_OK ? &found : NULL);
-        is_empty = is_empty && error == AREG_ENOTFOUND;
+        is_empty = is_empty && error != AREG_OK;
     }
     shadow->is_empty = is_empty;
 }
@@ -602,6 +648,8 @@ static void watch_configs(struct sim *sim, uint32_t host_index, struct store_txn
 
 static void look(struct sim *sim, uint32_t host_index, bool is_full)
 {
+    if (losses_is_abandoned(sim, host_index))
+        return;
     struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     watch_memberships(sim, host_index, txn, is_full);
     watch_configs(sim, host_index, txn, is_full);
@@ -618,6 +666,28 @@ void watch_commit(struct sim *sim, uint32_t host_index)
 {
     const unsigned commits = sim->options.key_count > FULL_LOOK_COMMITS ? sim->options.key_count : FULL_LOOK_COMMITS;
     look(sim, host_index, sim->report->commit_count % commits == 0);
+}
+
+void sequence_rewind(struct sim *sim)
+{
+    struct sequence *sequence = &sim->sequence;
+    const struct sim_reconfigurations counts = sim->report->reconfigurations;
+    sequence->count = 1;
+    sequence->base = sim->changes.floor = 0;
+    for (uint32_t i = 0; i < sequence->config_count; i++) {
+        struct sim_config *config = sequence->configs[i];
+        config->linked = (struct voters){0};
+        config->parts_moved = config->votes_count = config->quiet_count = 0;
+        config->chosen = CONFIG_NONE;
+        config->is_finalized = i == 0;
+    }
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        if (sim->hosts[i].is_lost || losses_is_abandoned(sim, i))
+            continue;
+        host_forget(&sim->hosts[i]);
+        watch_disk(sim, i);
+    }
+    sim->report->reconfigurations = counts;
 }
 
 /* ---------------------------------------------------------------- replies */
@@ -655,7 +725,7 @@ uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *tx
 
 void watch_told(struct sim *sim, uint32_t host_index, uint32_t told)
 {
-    if (told != CONFIG_NONE && !is_in_sequence(sim, told))
+    if (told != CONFIG_NONE && !is_in_sequence(sim, told) && !losses_is_abandoned(sim, host_index))
         broken(sim, "I3", "host %s replied with %s, which is not in the sequence", host_name(sim, host_index),
                describe(sim, told).text);
 }
@@ -714,7 +784,7 @@ void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_
     const struct request *request = &item->request;
     const struct sim_host *host = &sim->hosts[host_index];
     watch_told(sim, host_index, item->told);
-    if (item->status != REPLY_OK || request->kind < MESSAGE_READ_CONFIG)
+    if (item->status != REPLY_OK || request->kind < MESSAGE_READ_CONFIG || losses_is_abandoned(sim, host_index))
         return;
     const uint32_t number = sequence_find(sim, request->config);
     const struct config_shadow *shadow = number == CONFIG_NONE ? NULL : shadow_of(sim, host_index, number);

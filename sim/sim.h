@@ -89,7 +89,8 @@ struct sim_options {
     enum sim_roles roles;
     enum sim_repairs repairs;
     enum sim_restores restores;
-    bool has_logs; /* clients also use logs, in some runs whose pool is not plain */
+    bool has_disaster; /* one fault beyond the fault model, and an admin who recovers from it */
+    bool has_logs;     /* clients also use logs, in some runs whose pool is not plain */
     struct code code;
     unsigned host_count;  /* hosts in genesis; at least code.n */
     unsigned spare_count; /* additional hosts that start outside all configurations */
@@ -113,7 +114,7 @@ struct sim_options {
 
 enum { SIM_NAME_BYTES = 40, SIM_WHY_BYTES = 400 };
 
-/* A campaign adds up the next five structs field by field, so they may contain only uint64_t counters. */
+/* A campaign adds up the next six structs field by field, so they may contain only uint64_t counters. */
 struct sim_outcomes {
     uint64_t ok;
     uint64_t not_found;
@@ -164,6 +165,22 @@ struct sim_copies {
     uint64_t unnoticed; /* no host that answered knew a later commit */
 };
 
+/** Counts of runs with a disaster. */
+struct sim_disasters {
+    uint64_t runs;
+    uint64_t with_lost_hosts;
+    uint64_t with_restore;
+    uint64_t with_damage;
+    uint64_t without_lapse; /* the cluster became healthy, and no guarantee was given up */
+    uint64_t started_over;  /* only a new cluster could help */
+    uint64_t rescues;       /* commands, also those that failed or were interrupted */
+    uint64_t forced;
+    uint64_t with_on_lost;
+    uint64_t registers_replaced; /* by the admin, because they were lost */
+    uint64_t values_kept;        /* that were at rest, and were read afterwards */
+    uint64_t hosts_fenced;       /* that returned after a forced rescue */
+};
+
 struct sim_report {
     /* The failed check as named in docs/research/simulator.md, such as "I5" or "liveness"; "" if all passed. */
     char broken[SIM_NAME_BYTES];
@@ -198,6 +215,7 @@ struct sim_report {
     struct sim_decided decided;
     struct sim_role_counts roles;
     struct sim_copies copies;
+    struct sim_disasters disasters;
     uint64_t trims_forced;   /* entries that hosts dropped though nothing newer was known to be complete */
     uint64_t latency_max_ns; /* over completed operations */
     uint64_t latency_min_ns;

@@ -4,6 +4,7 @@
 #include "sim/inside.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 
 static uint64_t mix(uint64_t digest, uint64_t with)
 {
@@ -128,4 +129,17 @@ void trace(struct sim *sim, enum trace_kind kind, uint64_t a, uint64_t b, uint64
     sim->digest = mix(digest, c ^ d << 8);
     if (sim->options.log)
         print(sim, kind, a, b, c, d);
+}
+
+void trace_note(struct sim *sim, const char *format, ...)
+{
+    FILE *log = sim->options.log;
+    va_list arguments;
+    if (!log)
+        return;
+    fprintf(log, "%14.6f ms  note     ", (double)sim->now_ns / 1e6);
+    va_start(arguments, format);
+    vfprintf(log, format, arguments);
+    va_end(arguments);
+    fputc('\n', log);
 }

@@ -32,6 +32,8 @@ enum trace_kind {
 
 /** Record an event. The meaning of a, b, c and d depends on `kind`. */
 void trace(struct sim *sim, enum trace_kind kind, uint64_t a, uint64_t b, uint64_t c, uint64_t d);
+/** Add a line to the log only. */
+void trace_note(struct sim *sim, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /** The name of a message kind in the log, such as "get-tag". */
 const char *trace_message_name(uint64_t kind);
 

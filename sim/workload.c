@@ -149,14 +149,20 @@ static struct tag draw_base(struct sim *sim, uint32_t key_index)
 
 void workload_next(struct sim *sim, uint32_t client_index)
 {
-    const struct sim_client *client = &sim->clients[client_index];
-    if (!sim->is_submitting || client->outstanding_count >= sim->options.depth ||
-        sim->report->op_count >= sim->options.op_count || logs_try_next(sim, client_index))
+    struct sim_client *client = &sim->clients[client_index];
+    if (!sim->is_submitting || client->outstanding_count >= sim->options.depth)
+        return;
+    if (sim->report->op_count >= sim->op_count_max) {
+        client->idle_count++;
+        return;
+    }
+    if (logs_try_next(sim, client_index))
         return;
     struct op_request request = {.kind = draw_kind(sim),
                                  .key_index = (uint32_t)random_below(&sim->random, sim->options.key_count),
                                  .timeout_ns = UINT64_MAX};
     access_shape(sim, client_index, &request);
+    disaster_shape(sim, &request);
     if (request.kind == CLIENT_PUT)
         request.value_bytes = draw_value_bytes(sim);
     if (op_is_write(request.kind) && random_below(&sim->random, 6) < (sim->options.pool == SIM_POOL_PLAIN ? 1 : 4)) {
@@ -169,6 +175,14 @@ void workload_next(struct sim *sim, uint32_t client_index)
     if (random_below(&sim->random, 20) == 0)
         sim_push(sim, sim->now_ns + workload_draw_timeout(sim),
                  (struct event){.kind = EVENT_CANCEL, .a = client_index, .b = client->life, .c = op_index});
+}
+
+void workload_allow(struct sim *sim, uint32_t op_count)
+{
+    sim->op_count_max = sim->report->op_count + op_count;
+    for (uint32_t i = 0; i < sim->options.client_count; i++)
+        for (; sim->clients[i].idle_count > 0; sim->clients[i].idle_count--)
+            workload_think(sim, i);
 }
 
 void workload_cancel(struct sim *sim, uint32_t client_index, uint32_t op_index)
@@ -261,6 +275,7 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
     trace(sim, TRACE_DONE, client_index, (uintptr_t)done->context, done->error, done->tag.z);
     access_watch_outcome(sim, op);
     watch_outcome(sim, op);
+    losses_watch_read(sim, op);
     watch_turn(sim, op);
     watch_base(sim, op);
     decisions_ended(sim, op);

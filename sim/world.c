@@ -189,15 +189,27 @@ bool sim_step(struct sim *sim, uint64_t until_ns)
     return true;
 }
 
+void sim_pass(struct sim *sim, uint64_t time_ns)
+{
+    const uint64_t until_ns = sim->now_ns + time_ns;
+    while (!sim->is_broken && sim_step(sim, until_ns))
+        ;
+    if (!sim->is_broken)
+        sim->now_ns = until_ns;
+}
+
 /* ---------------------------------------------------------------- creation */
 
+/* Runs with a disaster prefer the codes that can be rescued. */
 struct code draw_code(struct sim *sim)
 {
     struct code code;
     unsigned count = 0;
     while (code_sample(count))
         count++;
-    CHECK(code_parse(code_sample((unsigned)random_below(&sim->random, count)), &code) == AREG_OK);
+    do
+        CHECK(code_parse(code_sample((unsigned)random_below(&sim->random, count)), &code) == AREG_OK);
+    while (sim->options.has_disaster && !code_counts(code) && random_below(&sim->random, 8));
     return code;
 }
 
@@ -209,7 +221,8 @@ static enum sim_pool draw_pool(const struct sim_options *options)
     const bool can_switch = !options->has_faults || options->faults >> FAULT_RECONFIG & 1;
     if (options->pool != SIM_POOL_ANY && options->pool != SIM_POOL_NOT_PLAIN)
         return options->pool;
-    if ((random_below(&random, 4) > 0 && options->pool == SIM_POOL_ANY) || (!can_begin && !can_switch))
+    if ((random_below(&random, options->has_disaster ? 2 : 4) > 0 && options->pool == SIM_POOL_ANY) ||
+        (!can_begin && !can_switch))
         return SIM_POOL_PLAIN;
     return can_switch && (!can_begin || random_below(&random, 2)) ? SIM_POOL_SWITCHED : SIM_POOL_DECIDED;
 }
@@ -246,7 +259,7 @@ static void draw_options(struct sim *sim)
     struct sim_options *options = &sim->options;
     options->pool = draw_pool(options);
     options->roles = draw_roles(options);
-    options->repairs = draw_repairs(options);
+    options->repairs = options->has_disaster ? SIM_REPAIRS_ON : draw_repairs(options);
     while (options->code.n == 0 || (options->pool == SIM_POOL_DECIDED && !code_can_decide(options->code)))
         options->code = draw_code(sim);
     if (options->host_count == 0)
@@ -267,6 +280,8 @@ static void draw_options(struct sim *sim)
         options->faults =
             draw_restores(options, (uint32_t)random_next(&sim->random) & FAULTS_ALL) |
             (options->reconfigurer_count || options->pool == SIM_POOL_SWITCHED ? UINT32_C(1) << FAULT_RECONFIG : 0);
+    if (options->has_disaster)
+        options->faults |= UINT32_C(1) << FAULT_RECONFIG | UINT32_C(1) << FAULT_RESTORE;
     if (!(options->faults >> FAULT_RECONFIG & 1)) {
         options->reconfigurer_count = 0;
     } else {
@@ -323,6 +338,7 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     sim->now_ns = SECOND;
     draw_options(sim);
     report->drawn = sim->options;
+    sim->op_count_max = sim->options.has_disaster ? sim->options.op_count / 4 : sim->options.op_count;
     /* Small enough in some runs that hosts are busy now and then. */
     sim->queue_max = (unsigned)draw_scale(sim, 1, 1024);
     sim->host_count = sim->options.host_count + sim->options.spare_count;
@@ -352,8 +368,10 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     sequence_init(sim);
     nemesis_init(sim);
     access_init(sim);
-    allow_lists_init(sim);
-    if (options->has_logs && sim->options.pool != SIM_POOL_PLAIN && random_below(&sim->random, 3) == 0)
+    if (!options->has_disaster)
+        allow_lists_init(sim);
+    if (options->has_logs && !options->has_disaster && sim->options.pool != SIM_POOL_PLAIN &&
+        random_below(&sim->random, 3) == 0)
         sim->logs = logs_create(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)
         host_start(sim, i);

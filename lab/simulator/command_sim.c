@@ -43,6 +43,7 @@ struct sim_flags {
     bool has_roles;
     bool has_restores;
     bool has_repairs;
+    bool has_disaster;
     bool lists_plants;
     bool logs;
 };
@@ -125,10 +126,11 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
         return false;
     }
     options->pool = flags->is_decided ? SIM_POOL_NOT_PLAIN : flags->code ? SIM_POOL_PLAIN : SIM_POOL_ANY;
-    const bool is_narrowed = flags->is_decided || flags->code || flags->plant;
+    const bool is_narrowed = flags->is_decided || flags->code || flags->plant || flags->has_disaster;
     options->roles = flags->has_roles ? SIM_ROLES_ON : is_narrowed ? SIM_ROLES_OFF : SIM_ROLES_ANY;
     options->restores = flags->has_restores ? SIM_RESTORES_ON : is_narrowed ? SIM_RESTORES_OFF : SIM_RESTORES_ANY;
     options->repairs = flags->has_repairs ? SIM_REPAIRS_ON : is_narrowed ? SIM_REPAIRS_OFF : SIM_REPAIRS_ANY;
+    options->has_disaster = flags->has_disaster;
     options->has_logs = true;
     return true;
 }
@@ -159,8 +161,9 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             fprintf(to, " --%s %" PRIu64, counts[i].name, counts[i].value);
     if (flags->delta != UINT64_MAX)
         fprintf(to, " --delta %" PRIu64, flags->delta);
-    fprintf(to, "%s%s%s%s\n", flags->is_decided ? " --decided" : "", flags->has_roles ? " --roles" : "",
-            flags->has_repairs ? " --repairs" : "", flags->has_restores ? " --restores" : "");
+    fprintf(to, "%s%s%s%s%s\n", flags->is_decided ? " --decided" : "", flags->has_roles ? " --roles" : "",
+            flags->has_repairs ? " --repairs" : "", flags->has_restores ? " --restores" : "",
+            flags->has_disaster ? " --disaster" : "");
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -408,7 +411,7 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count || flags->depth ||
            flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
-           flags->is_decided || flags->has_restores || flags->has_roles || flags->has_repairs;
+           flags->is_decided || flags->has_restores || flags->has_roles || flags->has_repairs || flags->has_disaster;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -453,6 +456,8 @@ static enum exit_code run_sim(struct call *call)
          "add the class restore to the faults that the seed chooses", 0, 0},
         {"roles", 0, FLAG_SWITCH, &flags.has_roles, NULL, "give clients limited roles and prefixes", 0, 0},
         {"repairs", 0, FLAG_SWITCH, &flags.has_repairs, NULL, "let hosts scrub and repair their fragments", 0, 0},
+        {"disaster", 0, FLAG_SWITCH, &flags.has_disaster, NULL,
+         "add a fault beyond the fault model, and an admin who follows status", 0, 0},
         {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",
          "number of hosts; requires --code (default: as many as the code needs)", 1, SIM_HOST_MAX},
         {"delta", 0, FLAG_COUNT, &flags.delta, "N", "number of superseded values that a host keeps for each register",

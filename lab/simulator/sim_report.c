@@ -92,6 +92,22 @@ static void print_roles(const struct sim_role_counts *counts, FILE *to)
             counts->settled[SETTLED_NOTHING]);
 }
 
+static void print_disasters(const struct sim_disasters *counts, FILE *to)
+{
+    if (counts->runs == 0)
+        return;
+    fprintf(to,
+            "disasters runs %" PRIu64 " (lost hosts %" PRIu64 ", restore %" PRIu64 ", damage %" PRIu64
+            "); all guarantees kept %" PRIu64 ", started over %" PRIu64 "\n",
+            counts->runs, counts->with_lost_hosts, counts->with_restore, counts->with_damage, counts->without_lapse,
+            counts->started_over);
+    fprintf(to,
+            "rescues   commands %" PRIu64 " (--force %" PRIu64 ", --on-lost %" PRIu64 "); values at rest kept %" PRIu64
+            ", lost registers replaced %" PRIu64 ", hosts fenced %" PRIu64 "\n",
+            counts->rescues, counts->forced, counts->with_on_lost, counts->values_kept, counts->registers_replaced,
+            counts->hosts_fenced);
+}
+
 /* The lines that one run and a campaign have in common. */
 static void print_counts(const struct sim_report *report, double seconds, uint32_t faults, FILE *to)
 {
@@ -105,6 +121,7 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
     print_reconfigurations(&report->reconfigurations, to);
     print_decided(&report->decided, to);
     print_roles(&report->roles, to);
+    print_disasters(&report->disasters, to);
     if (report->rebuilt_count > 0)
         fprintf(to, "repairs   fragments rebuilt %" PRIu64 "\n", report->rebuilt_count);
     if (copies->fenced + copies->unnoticed > 0)
@@ -179,6 +196,20 @@ static void print_roles_json(const struct sim_role_counts *counts, FILE *to)
             counts->settled[SETTLED_SAME] + counts->settled[SETTLED_OTHER] + counts->settled[SETTLED_ABSENT]);
 }
 
+static void print_disasters_json(const struct sim_disasters *counts, FILE *to)
+{
+    fprintf(to,
+            ",\"disasters\":{\"runs\":%" PRIu64 ",\"lost_hosts\":%" PRIu64 ",\"restore\":%" PRIu64
+            ",\"damage\":%" PRIu64 ",\"guarantees_kept\":%" PRIu64 ",\"started_over\":%" PRIu64,
+            counts->runs, counts->with_lost_hosts, counts->with_restore, counts->with_damage, counts->without_lapse,
+            counts->started_over);
+    fprintf(to,
+            ",\"rescues\":%" PRIu64 ",\"forced\":%" PRIu64 ",\"on_lost\":%" PRIu64 ",\"values_kept\":%" PRIu64
+            ",\"registers_replaced\":%" PRIu64 ",\"hosts_fenced\":%" PRIu64 "}",
+            counts->rescues, counts->forced, counts->with_on_lost, counts->values_kept, counts->registers_replaced,
+            counts->hosts_fenced);
+}
+
 static void print_counts_json(const struct sim_report *report, FILE *to)
 {
     print_outcomes_json("reads", &report->reads, to);
@@ -190,6 +221,7 @@ static void print_counts_json(const struct sim_report *report, FILE *to)
     print_reconfigurations_json(&report->reconfigurations, to);
     print_decided_json(&report->decided, to);
     print_roles_json(&report->roles, to);
+    print_disasters_json(&report->disasters, to);
     fprintf(to, ",\"copies\":{\"fenced\":%" PRIu64 ",\"unnoticed\":%" PRIu64 "}", report->copies.fenced,
             report->copies.unnoticed);
 }

@@ -1,0 +1,96 @@
+/*
+ * The shard's configurations as the disks show them, and the checks of disks and replies.
+ */
+#ifndef SIM_SEQUENCE_H
+#define SIM_SEQUENCE_H
+
+#include "core/quorum.h"
+#include "server/store/store.h"
+
+struct host_job_item;
+struct sim;
+
+/*
+ * Configurations get a `number` in the order in which they first appear on a disk; c0 is 0. This differs from their
+ * `index` in the sequence, because hosts also join proposals that are never decided.
+ */
+enum { CONFIG_NONE = UINT32_MAX, CONFIG_COUNT_MAX = 128 };
+
+/** Members of a configuration that have accepted a successor under a ballot. */
+struct votes {
+    struct ballot ballot;
+    uint32_t successor; /* of an empty vote: the configuration itself */
+    struct voters voters;
+};
+
+struct sim_config {
+    struct config config;
+    struct slice descriptor; /* holds a reference */
+    uint8_t hosts[MEMBER_COUNT_MAX];
+    uint64_t rotted; /* bitmap of hosts that may have corrupted fragments */
+    /* The remaining fields accumulate everything seen on disks, including disks that were lost later. */
+    struct voters joined;
+    struct voters linked; /* members that stored a successor, pending or finalized */
+    uint32_t parts_moved; /* bitmap of parts that workers reported as moved into this configuration */
+    uint32_t chosen;      /* the successor that a deciding quorum accepted, or CONFIG_NONE */
+    bool is_finalized;    /* at least one host has recorded it as finalized */
+    uint32_t quiet_count; /* changes begun up to the latest finish that has found no successor, that one included */
+    struct votes *votes;
+    uint32_t votes_count;
+    size_t votes_room;
+    struct tag chosen_versions[]; /* by key; see decisions_chosen() */
+};
+
+/** The shard's configurations, reconstructed from the disks. */
+struct sequence {
+    struct sim_config *configs[CONFIG_COUNT_MAX];
+    uint32_t config_count;
+    uint32_t numbers[CONFIG_COUNT_MAX]; /* maps an index in the sequence to a configuration number */
+    uint32_t count;
+    uint32_t base; /* index of the last finalized configuration */
+};
+
+void sequence_init(struct sim *sim);
+void sequence_fini(struct sequence *sequence);
+/** The number of the configuration with this descriptor; CONFIG_NONE: it does not decode. */
+uint32_t sequence_number(struct sim *sim, struct slice descriptor);
+/** Whether a configuration with this reason was decided. Every change has a unique reason. */
+bool sequence_has_reason(const struct sim *sim, const char *reason);
+uint32_t sequence_find(const struct sim *sim, struct config_id id);
+/** The position of a host among the members, or -1. */
+int sequence_member(const struct sim_config *config, uint32_t host_index);
+/** Whether a member has lost the disk that it had in this configuration, and so must not serve it. */
+bool sequence_has_forgotten(const struct sim *sim, uint32_t number, unsigned member_index);
+/** Whether operations may still need the configuration. This ends when a deciding quorum of its members has recorded it
+ * as retired, and a deciding quorum of the successor has recorded the successor as finalized. */
+bool sequence_is_live(const struct sim *sim, uint32_t number);
+
+/** The end of the sequence as some hosts store it. */
+struct sim_view {
+    uint32_t current;
+    uint32_t pending; /* CONFIG_NONE: there is none */
+};
+/** `hosts` is a bitmap. */
+struct sim_view sequence_view_of(const struct sim *sim, uint64_t hosts);
+/** After a restore, or before a forced rescue: forget the past, and take the sequence from the disks as they are. */
+void sequence_rewind(struct sim *sim);
+
+/** Check all committed data of a host (I1, I2, I4, I7, I9, I10). */
+void watch_disk(struct sim *sim, uint32_t host_index);
+/** Like watch_disk(), after a commit. Usually skips data that the commit should not have changed. */
+void watch_commit(struct sim *sim, uint32_t host_index);
+/** Check a reply against the state in `txn`. Returns the configuration that the reply's `next` names. */
+uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *txn, const struct request *request,
+                      const struct reply *reply);
+/** Check that a configuration in a host's reply is in the sequence (I3). */
+void watch_told(struct sim *sim, uint32_t host_index, uint32_t told);
+/** Check a configuration that a process returned as finalized or as pending (I3). */
+void watch_known(struct sim *sim, uint32_t client_index, uint32_t number, bool is_finalized);
+/** An operation completed only in the pending configuration `index`: check that later operations find it (I11). */
+void watch_propagated(struct sim *sim, uint32_t index);
+/** The finish with this index has found no successor of the configuration (I9). */
+void watch_finished(struct sim *sim, uint32_t number, uint32_t change_index);
+/** Check that a request about configurations has taken effect on disk before its reply is sent (I8, I9). */
+void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_job_item *item);
+
+#endif
