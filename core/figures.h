@@ -53,6 +53,10 @@
 #define FIGURE_OPEN_CALLERS "security.open_callers"
 #define FIGURE_TRANSFERS "transfers"
 
+/* Since 0.2.0. */
+#define FIGURE_RESTORED "restored"
+#define FIGURE_RESTORED_SHARDS "restored_shards"
+
 /* How often a host renews FIGURE_HEARD_MS, at least. Release 0.0.1 does so only after a STATUS. */
 enum { GREETING_INTERVAL_MS = 2000 };
 

@@ -21,8 +21,7 @@
 
 #define WATCH_NS UINT64_C(1000000000)
 
-/** The message for an error of the store. The messages of areg.h are worded for clients. */
-static const char *store_error_sentence(enum areg_error error)
+const char *store_error_sentence(enum areg_error error)
 {
     switch (error) {
     case AREG_EFULL:
@@ -560,42 +559,6 @@ void host_tell_fenced(const struct host *host, const char *why)
               "this host is fenced, and serves nothing: %s. To rebuild its data from the other hosts, stop it, move %s "
               "away, start it again, and run: areg-reconfig apply replace %s %s%s",
               why, host->data, id, id, accept);
-}
-
-static enum areg_error accept_store(struct store *store, bool *was_fenced)
-{
-    struct store_txn *txn = NULL;
-    const uint64_t wall_us = clock_wall_ns() / 1000;
-    enum areg_error error = store_begin(store, STORE_WRITE, &txn);
-    if (error == AREG_OK)
-        error = fence_accept(txn, wall_us, was_fenced);
-    if (error == AREG_OK)
-        return store_commit(txn);
-    store_abort(txn);
-    return error;
-}
-
-enum areg_error host_accept_data(const char *path, bool *was_fenced, char why[HOST_WHY_BYTES])
-{
-    char index[PATH_MAX + sizeof "/data.mdb"];
-    snprintf(index, sizeof index, "%s/data.mdb", path);
-    if (access(index, F_OK) != 0) { /* opening would make a new store */
-        snprintf(why, HOST_WHY_BYTES, "%.300s is not the data directory of a host: data.mdb: %s", path,
-                 strerror(errno));
-        return AREG_EINVAL;
-    }
-    struct store *store;
-    char store_why[STORE_WHY_BYTES] = "";
-    enum areg_error error = store_lmdb_open(&store, &(struct store_options){.path = path, .sync = true}, store_why);
-    if (error == AREG_OK) {
-        error = accept_store(store, was_fenced);
-        store_close(store);
-    }
-    snprintf(why, HOST_WHY_BYTES, "%s. Nothing was accepted%s", store_why[0] ? store_why : store_error_sentence(error),
-             error == AREG_EBUSY      ? ": stop the host first"
-             : error == AREG_ECORRUPT ? ": a damaged directory must be rebuilt from the other hosts"
-                                      : "");
-    return error;
 }
 
 /* ---------------------------------------------------------------- troubles */

@@ -64,8 +64,8 @@ struct host {
 enum areg_error host_open(struct host *host, const struct settings *settings, struct cluster *cluster,
                           const struct log *log, char why[HOST_WHY_BYTES]) MUST_USE;
 void host_close(struct host *host);
-/** For `aregd --accept-data`: fence_accept() on a directory that no host has open. On an error `why` is the message. */
-enum areg_error host_accept_data(const char *path, bool *was_fenced, char why[HOST_WHY_BYTES]) MUST_USE;
+/** The message for an error of the store. The messages of areg.h are worded for clients. */
+const char *store_error_sentence(enum areg_error error);
 
 /** Any thread: a reference to the latest snapshot of the configurations; NULL in FENCE_DAMAGED. */
 struct config_snapshot *host_configs(struct host *host);

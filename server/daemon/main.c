@@ -11,6 +11,7 @@
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
 #include "server/daemon/relaunch.h"
+#include "server/daemon/restore.h"
 #include "server/daemon/service.h"
 #include "server/daemon/status.h"
 
@@ -414,16 +415,12 @@ static void stop_accepting(const char *why)
 static enum exit_code accept_data(const char *path)
 {
     char why[HOST_WHY_BYTES];
-    bool was_fenced;
     store_on_damage(stop_accepting);
-    const enum areg_error error = host_accept_data(path, &was_fenced, why);
+    const enum areg_error error = restore_accept(path, stdout, why);
     if (error != AREG_OK) {
         complain("%s", why);
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
-    printf("The directory is accepted as it is%s. The host serves it from its next start on, without what it has "
-           "acknowledged since this copy was made.\n",
-           was_fenced ? ", and is no longer fenced" : "");
     return EXIT_CODE_OK;
 }
 

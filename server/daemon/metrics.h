@@ -43,13 +43,13 @@ struct metrics {
     /* status.c derives the rest. */
     struct settings settings;
     struct replica_counters replica;
-    bool can_decide, has_lost_data;
+    bool can_decide, has_lost_data, is_restored;
     uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us;
     int64_t scrub_age_s;
     double messages_per_batch;
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
     const char *security_state, *key, *cipher, *list_digest;
-    const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers;
+    const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards;
 };
 
 enum metric_kind {
@@ -97,6 +97,9 @@ static const struct metric METRICS[] = {
     TEXT(FIGURE_SYNC, sync, "`batch`: acknowledged writes are on the disk; `none`: a power failure may lose them"),
     GAUGE(FIGURE_HAS_LOST_DATA, "", has_lost_data,
         "`true`: the host is fenced, or started with an empty directory though the other hosts know it with data"),
+    GAUGE(FIGURE_RESTORED, "", is_restored,
+        "`true`: the host still serves a configuration from before `aregd --accept-data`; since 0.2.0"),
+    JSON(FIGURE_RESTORED_SHARDS, restored_shards, "the shards of these configurations; since 0.2.0"),
     TEXT(FIGURE_FENCE, fence_state, "`none`: the host serves; `waiting`: it has started, and waits for other members; "
         "`went_back` or `damaged`: it is fenced"),
     TEXT(FIGURE_FENCE_WHY, fence_why, "the cause, as a sentence; empty in the state `none`"),

@@ -4,6 +4,7 @@
 #include "core/os/clock.h"
 #include "core/text/json.h"
 #include "net/crypto/cipher.h"
+#include "server/daemon/restore.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -161,6 +162,21 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->numbers = print_numbers(texts, &sample->settings);
 }
 
+static void derive_restore(struct metrics *sample, struct host *host, struct store_txn *txn, struct status_text *texts)
+{
+    bool is_restored[SHARD_COUNT_MAX];
+    struct config_snapshot *configs = host_configs(host);
+    restore_find_shards(txn, configs, is_restored);
+    config_snapshot_unref(configs);
+    add(texts, "[");
+    for (unsigned shard = 0; shard < SHARD_COUNT_MAX; shard++) {
+        if (is_restored[shard])
+            add(texts, "%s%u", comma(texts), shard);
+        sample->is_restored |= is_restored[shard];
+    }
+    sample->restored_shards = take(add(texts, "]"));
+}
+
 static void derive_work(struct metrics *sample, struct status_text *texts)
 {
     static const char *const LIMITS[] = {
@@ -276,6 +292,7 @@ struct slice status_print(struct host *host, struct store_txn *txn, const struct
         derive_security(&sample, &texts);
     if (txn) {
         replica_counters(host->replica, &sample.replica);
+        derive_restore(&sample, host, txn, &texts);
         sample.transfers = print_transfers(&texts, txn);
     }
     return print_sample(&sample, host);

@@ -1,0 +1,191 @@
+#include "server/daemon/restore.h"
+
+#include "core/bytes.h"
+#include "core/os/clock.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The store's value of this name is the last slot that the copy had. Earlier releases may ignore it. */
+static const char RECORD_NAME[] = "restored";
+
+/** The configurations of a shard that the host is a member of, and that are not retired. */
+struct shard_place {
+    bool is_member;
+    uint32_t first_index;
+    uint32_t last_index; /* above the first while a change is pending */
+};
+
+/** What a copy contains. */
+struct copy {
+    bool was_fenced;
+    bool has_decided_pool;
+    bool has_keys;
+    bool is_closed;
+    uint32_t last_slot;
+    struct shard_place shards[SHARD_COUNT_MAX];
+};
+
+/* ---------------------------------------------------------------- reading the copy */
+
+static enum areg_error read_config(struct copy *copy, struct store_txn *txn, uint32_t slot, struct slice descriptor)
+{
+    struct config config;
+    struct link next;
+    if (config_decode(descriptor, &config) != AREG_OK || config.shard >= SHARD_COUNT_MAX)
+        return AREG_ECORRUPT;
+    copy->last_slot = slot;
+    const enum areg_error error = store_link_get(txn, slot, &next);
+    if (error != AREG_OK || next.status == LINK_FINALIZED)
+        return error;
+    struct shard_place *place = &copy->shards[config.shard];
+    if (!place->is_member)
+        *place = (struct shard_place){.is_member = true, .first_index = config.index};
+    const uint32_t last_index = config.index + (next.status == LINK_PENDING);
+    place->last_index = last_index > place->last_index ? last_index : place->last_index;
+    copy->has_decided_pool |= config.is_decided;
+    return AREG_OK;
+}
+
+static enum areg_error read_copy(struct copy *copy, struct store_txn *txn)
+{
+    struct allow_list *list;
+    enum areg_error error = allow_sync_load(&list, txn);
+    if (error != AREG_OK)
+        return error;
+    copy->has_keys = list->record_count > 0;
+    copy->is_closed = list->closing.is_closed;
+    allow_unref(list);
+    for (uint32_t slot = 1; error == AREG_OK; slot++) {
+        struct slice descriptor;
+        error = store_config_next(txn, &slot, &descriptor);
+        if (error == AREG_OK)
+            error = read_config(copy, txn, slot, descriptor);
+    }
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
+/* ---------------------------------------------------------------- warnings */
+
+static bool is_same_place(const struct shard_place *a, const struct shard_place *b)
+{
+    return a->is_member == b->is_member && a->first_index == b->first_index && a->last_index == b->last_index;
+}
+
+static void print_shards(const struct copy *copy, FILE *out)
+{
+    for (unsigned first = 0, end; first < SHARD_COUNT_MAX; first = end) {
+        const struct shard_place *place = &copy->shards[first];
+        for (end = first + 1; end < SHARD_COUNT_MAX && is_same_place(place, &copy->shards[end]);)
+            end++;
+        if (!place->is_member)
+            continue;
+        if (end - first == 1)
+            fprintf(out, "    shard %u: c%" PRIu32, first, place->first_index);
+        else
+            fprintf(out, "    shards %u to %u: c%" PRIu32, first, end - 1, place->first_index);
+        if (place->last_index > place->first_index)
+            fprintf(out, ", changing to c%" PRIu32, place->last_index);
+        fputc('\n', out);
+    }
+}
+
+static void print_warnings(const struct copy *copy, FILE *out)
+{
+    fprintf(out,
+            "The directory is accepted as it is%s. The host serves it from its next start on.\n"
+            "Accept a directory only if the whole cluster is restored; rebuild a single host instead.\n\n",
+            copy->was_fenced ? ", and is no longer fenced" : "");
+    if (copy->last_slot > 0)
+        fputs("warning: writes and deletes since this copy was made are undone. If the hosts' copies differ in age, "
+              "registers can be unreadable until step 2.\n",
+              out);
+    if (copy->has_decided_pool)
+        fputs("warning: tokens of locks and queues, and tags in decided pools, repeat until step 2 raises them. A lock "
+              "or queue that was first used after the copy starts anew: reset the resources that check its tokens.\n"
+              "warning: finished jobs are back in their queues, and logs give out later positions again. Move the "
+              "readers of each log back to its end before anything is appended.\n",
+              out);
+    if (copy->has_keys)
+        fprintf(out,
+                "warning: the allow-list went back: keys that were removed since are valid again, and added ones are "
+                "missing%s. Check it (areg-reconfig allow list), and repeat these changes.\n",
+                copy->is_closed ? "" : "; the cluster is open to clients without a key");
+    fputs("warning: configuration changes since the copy are undone. Keep hosts that are not restored off, or empty "
+          "them: a host with a later configuration makes the others delete their data.\n",
+          out);
+    if (copy->last_slot > 0) {
+        fputs("  All copies must show the same configuration for a shard. If they differ, use those that agree, and "
+              "start the other hosts with empty directories. This copy has:\n",
+              out);
+        print_shards(copy, out);
+    }
+    fputs("\nNext steps:\n"
+          "  1. Stop all clients, accept the directories of all restored hosts, and start the hosts.\n"
+          "  2. Run: areg-reconfig rescue --force\n"
+          "  3. Start the clients. Keep the copies until \"areg-reconfig status\" shows a healthy cluster.\n",
+          out);
+}
+
+/* ---------------------------------------------------------------- the record */
+
+static enum areg_error accept_store(struct store *store, struct copy *copy)
+{
+    uint8_t record[sizeof copy->last_slot];
+    struct bytes_writer writer = bytes_writer_on(record, sizeof record);
+    struct store_txn *txn = NULL;
+    enum areg_error error = store_begin(store, STORE_WRITE, &txn);
+    if (error == AREG_OK)
+        error = read_copy(copy, txn);
+    bytes_put_u32(&writer, copy->last_slot);
+    if (error == AREG_OK)
+        error = store_meta_put(txn, RECORD_NAME, slice_borrow(record, writer.used_bytes));
+    if (error == AREG_OK)
+        error = fence_accept(txn, clock_wall_ns() / 1000, &copy->was_fenced);
+    if (error == AREG_OK)
+        return store_commit(txn);
+    store_abort(txn);
+    return error;
+}
+
+enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BYTES])
+{
+    char index[PATH_MAX + sizeof "/data.mdb"];
+    snprintf(index, sizeof index, "%s/data.mdb", path);
+    if (access(index, F_OK) != 0) { /* opening would make a new store */
+        snprintf(why, HOST_WHY_BYTES, "%.300s is not the data directory of a host: data.mdb: %s", path,
+                 strerror(errno));
+        return AREG_EINVAL;
+    }
+    struct store *store;
+    struct copy copy = {0};
+    char store_why[STORE_WHY_BYTES] = "";
+    enum areg_error error = store_lmdb_open(&store, &(struct store_options){.path = path, .sync = true}, store_why);
+    if (error == AREG_OK) {
+        error = accept_store(store, &copy);
+        store_close(store);
+    }
+    if (error == AREG_OK)
+        print_warnings(&copy, out);
+    snprintf(why, HOST_WHY_BYTES, "%s. Nothing was accepted%s", store_why[0] ? store_why : store_error_sentence(error),
+             error == AREG_EBUSY      ? ": stop the host first"
+             : error == AREG_ECORRUPT ? ": a damaged directory must be rebuilt from the other hosts"
+                                      : "");
+    return error;
+}
+
+void restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs,
+                         bool is_restored[SHARD_COUNT_MAX])
+{
+    struct slice record;
+    memset(is_restored, 0, SHARD_COUNT_MAX * sizeof is_restored[0]);
+    if (store_meta_get(txn, RECORD_NAME, &record) != AREG_OK)
+        return;
+    struct bytes_reader reader = bytes_reader_on(record.at, record.bytes);
+    const uint32_t last_slot = bytes_get_u32(&reader);
+    for (uint32_t i = 0; i < configs->joined_count && configs->joined[i].slot <= last_slot; i++)
+        is_restored[configs->joined[i].shard] |= configs->joined[i].next != LINK_FINALIZED;
+}

@@ -1,0 +1,21 @@
+/*
+ * Data directories that were restored on purpose: `aregd --accept-data`, and the record that it leaves for the status.
+ */
+#ifndef SERVER_DAEMON_RESTORE_H
+#define SERVER_DAEMON_RESTORE_H
+
+#include "server/daemon/host.h"
+
+#include <stdio.h>
+
+/**
+ * fence_accept() on a directory that no host has open. Prints to `out` what has gone back in time with the directory,
+ * and the remedies. On an error `why` is the message, and nothing is printed.
+ */
+enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BYTES]) MUST_USE;
+
+/** Find the shards in which the host has a configuration from before restore_accept() that is not retired. */
+void restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs,
+                         bool is_restored[SHARD_COUNT_MAX]);
+
+#endif
