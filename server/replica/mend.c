@@ -78,6 +78,10 @@ enum areg_error mend_take_note(struct replica *replica, const struct membership 
     struct seat seat = seat_of(membership, txn);
     struct stored_register held;
     const enum areg_error error = store_register_get(txn, seat.slot, note->key, &held);
+    if (error == AREG_ECORRUPT) {
+        suspects_add(&replica->suspects, seat.slot, note->key);
+        return AREG_OK;
+    }
     if (error != AREG_OK && error != AREG_ENOTFOUND)
         return error;
     if (note->kind == MESSAGE_MARK)

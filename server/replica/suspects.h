@@ -12,8 +12,9 @@
 #include <stdbool.h>
 
 struct suspect {
-    uint32_t slot;    /* of the configuration; 0: any, because the queue has overflowed */
-    struct slice key; /* counted; a register with a newly marked fragment. Empty: the host has missed some write */
+    uint32_t slot; /* of the configuration; 0: any, because the queue has overflowed */
+    struct slice
+        key; /* counted; has a newly marked fragment, or a corrupt record. Empty: the host has missed a write */
 };
 
 struct suspects {

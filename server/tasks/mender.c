@@ -22,6 +22,8 @@ enum { REST_KEYS_PER_S = 10000, REST_FAILURES_PER_S = 500, REST_BYTES_PER_S = 4 
 /* The first timeout of a listing. It doubles with each failure. */
 #define LISTING_NS (4 * SECOND_NS)
 enum { LISTING_DOUBLINGS_MAX = 2 };
+/* How often the mender looks whether a register that it names as lost or corrupt has been written. */
+#define WATCH_NS SECOND_NS
 /* The interval at which repairs look whether their notes are committed, and the delay after the engine had no room. */
 #define POLL_NS UINT64_C(2000000)
 #define BUSY_NS UINT64_C(50000000)
@@ -32,7 +34,8 @@ enum { LOOKUP_COUNT_MAX = 256 };
 struct ward {
     struct post post;
     bool is_stored; /* if not, it is dropped when its last operation has ended */
-    bool is_final;  /* only then is it surveyed: a pending one is still being filled */
+    bool is_final;
+    bool is_unchecked; /* it was there at the host's start, and has not been surveyed */
     bool is_catching_up;
     bool is_asked;       /* the next survey serves tasks_ask() */
     bool is_serving_ask; /* the running one does */
@@ -46,6 +49,8 @@ struct ward {
     struct lacks left;                  /* by the last survey, and by repairs since */
     struct lacks failed;                /* so far in the running survey */
     struct lacks stray; /* by repairs of suspects meanwhile; the survey may or may not come to the same registers */
+    uint64_t watch_ns;  /* of the next look at the examples of `left`; 0: the first */
+    uint64_t watch_sum; /* of their tags, at the last look */
     uint64_t missing_since_ns;
     bool has_fetched_missing; /* since the last note_missing() */
     uint64_t rebuilt_count;   /* since the last news */
@@ -146,6 +151,7 @@ static enum areg_error add_ward(struct mender *mender, const struct config_entry
                                .is_holder = voters_has(code_holders(config.code), entry->member_index),
                                .descriptor = slice_ref(entry->descriptor),
                                .task = &mender->task};
+    ward->is_unchecked = !mender->task.is_loaded;
     /* A later configuration that the host joins while it runs is filled by the transfer. */
     ward->is_catching_up = !mender->task.is_loaded || config.index == 0;
     memmove(wards + at + 1, wards + at, (mender->ward_count++ - at) * sizeof(struct ward *));
@@ -169,13 +175,22 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
         struct ward *ward = find_ward(mender, entry->slot);
         if (!ward)
             continue;
+        const bool is_final = config_snapshot_is_final(input->configs, entry);
+        if (is_final && !ward->is_final)
+            ward->due_ns = 0;
         ward->is_stored = is_served;
-        ward->is_final = config_snapshot_is_final(input->configs, entry);
+        ward->is_final = is_final;
     }
     return AREG_OK;
 }
 
 /* ---------------------------------------------------------------- when to survey */
+
+/* A pending configuration is surveyed only for damage: after a start, and while it has some. */
+static bool needs_surveys(const struct ward *ward)
+{
+    return ward->is_final || (ward->is_stored && (ward->is_unchecked || total_of(ward->left.counts) > 0));
+}
 
 static void survey_soon(struct mender *mender, struct ward *ward, uint64_t at_ns)
 {
@@ -201,6 +216,7 @@ static void take_ask(struct mender *mender)
 static void begin_survey(struct mender *mender, struct ward *ward)
 {
     survey_begin(&ward->survey);
+    ward->survey.is_filling = !ward->is_final;
     mender->survey_count++;
     ward->failed = ward->stray = (struct lacks){0};
     ward->due_ns = UINT64_MAX;
@@ -235,8 +251,11 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     uint64_t pause_ns = routine_pause_ns(mender);
     if (is_whole) {
         ward->left = ward->failed.examples.lack >= ward->stray.examples.lack ? ward->failed : ward->stray;
-        ward->is_catching_up = false;
+        ward->is_catching_up &= ward->survey.is_filling;
+        ward->watch_ns = 0;
     }
+    /* The other members of a configuration that was never decided may be gone for good. */
+    ward->is_unchecked &= !is_whole && ward->listing_failure_count < LISTING_DOUBLINGS_MAX;
     if (!is_whole || total_of(ward->left.counts) > 0)
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;
@@ -259,7 +278,7 @@ static void add_lack(struct lacks *lacks, enum lack lack, struct slice key)
     struct bytes_writer writer =
         bytes_writer_on(examples->keys + examples->used_bytes, sizeof examples->keys - examples->used_bytes);
     bytes_put_text(&writer, key.at, key.bytes);
-    if (lack < examples->lack || examples->count == EXAMPLE_COUNT_MAX || writer.failed)
+    if (lack == LACK_DOUBT || lack < examples->lack || examples->count == EXAMPLE_COUNT_MAX || writer.failed)
         return;
     examples->used_bytes += writer.used_bytes;
     examples->count++;
@@ -284,7 +303,7 @@ static void begin_repair(struct mender *mender, struct ward *ward, struct slice 
         job->is_of_survey |= is_of_survey; /* It is being repaired already. */
         return;
     }
-    const struct slice copy = lack == LACK_BAD_RECORD ? (struct slice){0} : slice_copy(key);
+    const struct slice copy = slice_copy(key);
     if (!copy.owner) {
         note_failure(ward, is_of_survey, lack, key);
         return;
@@ -322,22 +341,6 @@ static void end_repair(struct mender *mender, struct job *job, uint64_t now_ns)
     repair_fini(&job->repair);
 }
 
-static void take_suspects(struct mender *mender, uint64_t now_ns)
-{
-    struct suspect suspect;
-    while (mender->job_count < REPAIR_COUNT_MAX &&
-           suspects_take(replica_suspects(mender->task.host->replica), &suspect)) {
-        struct ward *ward = find_ward(mender, suspect.slot);
-        if (suspect.slot == 0)
-            survey_all_soon(mender, now_ns);
-        else if (ward && suspect.key.bytes == 0)
-            survey_soon(mender, ward, now_ns + MISSED_NS);
-        else if (ward && ward->is_stored)
-            begin_repair(mender, ward, suspect.key, LACK_DAMAGED, false);
-        slice_unref(&suspect.key);
-    }
-}
-
 /* ---------------------------------------------------------------- working */
 
 static bool has_input(const struct task *task)
@@ -362,7 +365,8 @@ static void count_lacks(const struct ward *ward, struct lacks *lacks)
         *lacks = ward->left;
         return;
     }
-    for (unsigned i = LACK_DAMAGED; i >= LACK_MISSING && lacks->counts[LACK_LOST] < ward->left.counts[LACK_LOST]; i--) {
+    for (unsigned i = LACK_BAD_RECORD; i >= LACK_DOUBT && lacks->counts[LACK_LOST] < ward->left.counts[LACK_LOST];
+         i--) {
         const uint64_t count = u64_min(ward->left.counts[LACK_LOST] - lacks->counts[LACK_LOST],
                                        survey->ahead_counts[i] + ward->repair_counts[i]);
         lacks->counts[i] -= count;
@@ -370,6 +374,69 @@ static void count_lacks(const struct ward *ward, struct lacks *lacks)
     }
     if (lacks->examples.lack < ward->left.examples.lack)
         lacks->examples = ward->left.examples;
+}
+
+/*
+ * A corrupt record has no room for a mark, so every request reports it again, also those of repairs. Once the ward
+ * counts such registers, its surveys repeat, and find the others.
+ */
+static void take_suspect(struct mender *mender, struct ward *ward, struct slice key, struct store_txn *txn)
+{
+    struct stored_register held;
+    struct lacks lacks;
+    if (store_register_get(txn, ward->post.slot, key, &held) != AREG_ECORRUPT) {
+        begin_repair(mender, ward, key, LACK_DAMAGED, false);
+        return;
+    }
+    count_lacks(ward, &lacks);
+    if (lacks.counts[LACK_BAD_RECORD] + lacks.counts[LACK_LOST] == 0)
+        begin_repair(mender, ward, key, LACK_BAD_RECORD, false);
+}
+
+static void take_suspects(struct mender *mender, struct store_txn *txn, uint64_t now_ns)
+{
+    struct suspect suspect;
+    while (mender->job_count < REPAIR_COUNT_MAX &&
+           suspects_take(replica_suspects(mender->task.host->replica), &suspect)) {
+        struct ward *ward = find_ward(mender, suspect.slot);
+        if (suspect.slot == 0)
+            survey_all_soon(mender, now_ns);
+        else if (ward && suspect.key.bytes == 0)
+            survey_soon(mender, ward, now_ns + MISSED_NS);
+        else if (ward && ward->is_stored)
+            take_suspect(mender, ward, suspect.key, txn);
+        slice_unref(&suspect.key);
+    }
+}
+
+/* A number that changes when one of the ward's examples is written, also in a pending successor. */
+static uint64_t example_tags_sum(const struct mender *mender, const struct ward *ward, struct store_txn *txn)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < mender->ward_count; i++) {
+        const struct post *post = &mender->wards[i]->post;
+        struct stored_register held;
+        struct slice key;
+        for (size_t cursor = 0; post->shard == ward->post.shard && examples_next(&ward->left.examples, &cursor, &key);)
+            if (store_register_get(txn, post->slot, key, &held) == AREG_OK && held.entry_count > 0)
+                sum += held.entries[held.entry_count - 1].entry.tag.z;
+    }
+    return sum;
+}
+
+/* An admin who has replaced the registers that the host names must not wait for the rest after a long survey. */
+static void watch_examples(struct mender *mender, struct ward *ward, struct store_txn *txn, uint64_t now_ns)
+{
+    if (ward->survey.state != SURVEY_OFF || ward->left.examples.lack < LACK_BAD_RECORD)
+        return;
+    if (now_ns >= ward->watch_ns) {
+        const uint64_t sum = example_tags_sum(mender, ward, txn);
+        if (ward->watch_ns != 0 && sum != ward->watch_sum)
+            ward->due_ns = now_ns;
+        ward->watch_sum = sum;
+        ward->watch_ns = now_ns + WATCH_NS;
+    }
+    task_wake_at(&mender->task, ward->watch_ns);
 }
 
 /* Only a repair starts the clock: a survey also counts abandoned writes, and writes that are on their way. */
@@ -392,7 +459,8 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
                          unsigned *lookup_count)
 {
     struct survey *survey = &ward->survey;
-    if (!ward->is_final && survey->state != SURVEY_OFF && survey->state != SURVEY_LISTING)
+    const bool is_outdated = survey->is_filling ? !ward->is_stored : !ward->is_final;
+    if (is_outdated && survey->state != SURVEY_OFF && survey->state != SURVEY_LISTING)
         survey->state = SURVEY_FAILED;
     for (; may_read(mender, survey) && *lookup_count < LOOKUP_COUNT_MAX; ++*lookup_count) {
         struct slice key;
@@ -404,6 +472,7 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
     }
     if ((survey->state == SURVEY_ENDED || survey->state == SURVEY_FAILED) && total_of(ward->repair_counts) == 0)
         end_survey(mender, ward, now_ns);
+    watch_examples(mender, ward, txn, now_ns);
     note_missing(ward, now_ns);
     if (may_read(mender, survey))
         mender->task.wake_ns = 0;
@@ -415,7 +484,7 @@ static void plan_surveys(struct mender *mender, uint64_t now_ns)
 {
     for (unsigned i = 0; i < mender->ward_count && mender->survey_count < SURVEY_COUNT_MAX; i++) {
         struct ward *ward = mender->wards[(mender->turn + i) % mender->ward_count];
-        if (!ward->is_final || ward->survey.state != SURVEY_OFF)
+        if (!needs_surveys(ward) || ward->survey.state != SURVEY_OFF)
             continue;
         if (ward->due_ns <= now_ns)
             begin_survey(mender, ward);
@@ -439,6 +508,7 @@ static void drop_retired(struct mender *mender)
 
 static void tell_news(struct mender *mender, struct ward *ward, uint64_t now_ns)
 {
+    ward->told_counts[LACK_DOUBT] = ward->left.counts[LACK_DOUBT]; /* That is no news. */
     const bool has_changed = memcmp(ward->told_counts, ward->left.counts, sizeof ward->told_counts) != 0;
     if (!is_idle(ward) || !ward->is_stored || ward->news_ns > now_ns || (!has_changed && ward->rebuilt_count == 0))
         return;
@@ -467,7 +537,7 @@ static void inspect(struct task *task, const struct task_turn *turn, struct stor
         else if (repair->state != REPAIR_FREE && repair->step == REPAIR_STORE)
             task_wake_at(&mender->task, now_ns + POLL_NS);
     }
-    take_suspects(mender, now_ns);
+    take_suspects(mender, txn, now_ns);
     mender->turn++;
     for (unsigned i = 0; i < mender->ward_count; i++)
         inspect_ward(mender, mender->wards[(mender->turn + i) % mender->ward_count], txn, now_ns, &lookup_count);
@@ -578,6 +648,7 @@ static void fill_status(const struct task *task, struct task_status *status)
             if (!ward->is_stored || (is_idle(ward) && !ward->is_catching_up && !ward->left.examples.lack))
                 continue;
             count_lacks(ward, &lacks);
+            lacks.counts[LACK_DOUBT] = 0;
             if ((lacks.counts[LACK_LOST] > 0) == has_lost)
                 report_ward(status, ward, &lacks);
         }

@@ -165,34 +165,38 @@ static bool choose_register(struct slice key, const struct stored_register *foun
     return true;
 }
 
-/* False if memory has run out. */
-static bool check_entry(struct visit *visit, struct slice key, const struct stored_entry *stored)
+/* The zero tag stands for the whole record. False if memory has run out. */
+static bool report_damage(struct visit *visit, struct slice key, struct tag tag)
 {
-    struct scrubber *scrubber = visit->scrubber;
-    if (visit->probes[visit->probe_index++].is_intact)
-        return true;
-    const enum areg_error error = store_fragment_verify(visit->txn, scrubber->slot, key, stored);
-    if (error != AREG_ECORRUPT)
-        return error != AREG_ENOMEM;
     const struct request note = {.kind = MESSAGE_MARK,
                                  .shard = visit->config->shard,
                                  .config = visit->config->id,
                                  .key = key,
-                                 .mark = {.tag = stored->entry.tag, .is_damaged = true}};
-    if (!task_note(&scrubber->task, &note))
+                                 .mark = {.tag = tag, .is_damaged = true}};
+    if (!task_note(&visit->scrubber->task, &note))
         return false;
-    scrubber->figures.damaged_count++;
+    visit->scrubber->figures.damaged_count++;
     return true;
+}
+
+/* False if memory has run out. */
+static bool check_entry(struct visit *visit, struct slice key, const struct stored_entry *stored)
+{
+    if (visit->probes[visit->probe_index++].is_intact)
+        return true;
+    const enum areg_error error = store_fragment_verify(visit->txn, visit->scrubber->slot, key, stored);
+    return error == AREG_ECORRUPT ? report_damage(visit, key, stored->entry.tag) : error != AREG_ENOMEM;
 }
 
 static bool check_register(struct slice key, const struct stored_register *found, void *arg)
 {
     struct visit *visit = arg;
     struct scrubber *scrubber = visit->scrubber;
+    if (!found && !report_damage(visit, key, TAG_ZERO))
+        return false;
     for (unsigned i = 0; found && i < found->entry_count; i++)
         if (!check_entry(visit, key, &found->entries[i]))
             return false;
-    scrubber->figures.damaged_count += !found; /* The survey after the scrub reports it. */
     memcpy(scrubber->after, key.at, key.bytes);
     scrubber->after_bytes = key.bytes;
     return --visit->chosen_count > 0;

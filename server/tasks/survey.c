@@ -56,6 +56,7 @@ void survey_done(struct survey *survey, const struct client_done *done)
     for (unsigned i = 0; i < done->piece_count; i++)
         if (!slice_equal(done->pieces[i], done->page))
             add_page(survey, done->pieces[i]);
+    survey->equal_count = done->piece_count - (survey->page_count - 1);
 }
 
 static void turn_page(struct survey *survey)
@@ -75,20 +76,37 @@ static struct tag stored_tag_of(const struct listed_key *listed)
     return tag_is_zero(listed->stored_tag) ? listed->tag : listed->stored_tag;
 }
 
-/* Whether any page shows a tag of this register that the host does not cover. Takes the key off the members' pages. */
-static bool misses_tag(struct survey *survey, const struct post *post, const struct listed_key *merged,
-                       const struct stored_register *held)
+/* Whether k members show the same tag. `tags[0]` is that of the merged page, and zero stands for a corrupt record. */
+static bool is_agreed(const struct survey *survey, const struct post *post, const struct tag *tags, unsigned tag_count)
 {
-    bool misses = !post_covers(post, held, stored_tag_of(merged));
+    for (unsigned i = 0; i < tag_count; i++) {
+        unsigned count = i == 0 ? survey->equal_count : 1;
+        for (unsigned j = i + 1; j < tag_count; j++)
+            count += tag_equal(tags[i], tags[j]);
+        if (count >= post->code.k && !tag_is_zero(tags[i]))
+            return true;
+    }
+    return false;
+}
+
+/* What the tags on the pages say of this register. Takes the key off the members' pages. */
+static enum lack compare_tags(struct survey *survey, const struct post *post, const struct listed_key *merged,
+                              const struct stored_register *held)
+{
+    struct tag tags[1 + MEMBER_COUNT_MAX] = {stored_tag_of(merged)};
+    unsigned tag_count = 1;
     for (unsigned i = 1; i < survey->page_count; i++) {
         struct bytes_reader next = survey->readers[i];
         struct listed_key listed;
         if (key_page_get(&next, &listed) != AREG_OK || !slice_equal(listed.key, merged->key))
             continue;
         survey->readers[i] = next;
-        misses |= !post_covers(post, held, stored_tag_of(&listed));
+        tags[tag_count++] = stored_tag_of(&listed);
     }
-    return misses;
+    for (unsigned i = 0; i < tag_count && !survey->is_filling; i++)
+        if (!post_covers(post, held, tags[i]))
+            return LACK_MISSING;
+    return is_agreed(survey, post, tags, tag_count) ? LACK_NOTHING : LACK_DOUBT;
 }
 
 enum lack survey_read(struct survey *survey, const struct post *post, struct store_txn *txn, struct slice *key)
@@ -106,11 +124,8 @@ enum lack survey_read(struct survey *survey, const struct post *post, struct sto
         survey->state = SURVEY_FAILED;
         return LACK_NOTHING;
     }
-    const bool misses = misses_tag(survey, post, &merged, &held);
-    const enum lack lack = error == AREG_ECORRUPT   ? LACK_BAD_RECORD
-                           : register_marked(&held) ? LACK_DAMAGED
-                           : misses                 ? LACK_MISSING
-                                                    : LACK_NOTHING;
+    const enum lack by_tags = compare_tags(survey, post, &merged, &held);
+    const enum lack lack = error == AREG_ECORRUPT ? LACK_BAD_RECORD : register_marked(&held) ? LACK_DAMAGED : by_tags;
     if (lack == LACK_NOTHING)
         return lack;
     if (!survey->is_counting) {

@@ -23,6 +23,7 @@ enum survey_state {
 struct survey {
     enum survey_state state;
     bool is_counting;
+    bool is_filling;                   /* a transfer fills the configuration, so no register counts as missing */
     uint64_t id;                       /* LISTING: of the engine's operation */
     uint64_t key_count;                /* looked up in both walks */
     uint64_t ahead_counts[LACK_COUNT]; /* counted, and not handed out yet */
@@ -32,6 +33,7 @@ struct survey {
     bool has_found;
     bool has_more;
     struct slice page_end;
+    unsigned equal_count; /* members whose page equals the merged one; theirs is not kept */
     unsigned page_count;
     struct slice pages[1 + MEMBER_COUNT_MAX]; /* all keys, and then the members' own pages */
     struct bytes_reader readers[1 + MEMBER_COUNT_MAX];

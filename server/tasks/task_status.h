@@ -36,10 +36,11 @@ struct scrub_state {
 /** What a host lacks of a register. Later constants are worse. */
 enum lack {
     LACK_NOTHING,
+    LACK_DOUBT,      /* perhaps nothing, but the members differ so much that the value may be lost; never reported */
     LACK_MISSING,    /* it does not have the value's entry */
     LACK_DAMAGED,    /* its fragment fails the checksum */
-    LACK_BAD_RECORD, /* the record is corrupt, and only a change of the configuration may replace it */
-    LACK_LOST,       /* missing or damaged, and the members that serve have too few intact fragments */
+    LACK_BAD_RECORD, /* the record is corrupt, and no repair may replace it */
+    LACK_LOST,       /* the members that serve have too few intact fragments or records */
     LACK_COUNT,
 };
 
