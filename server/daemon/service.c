@@ -127,7 +127,7 @@ static struct slice print_status(struct service *service, struct store_txn *txn,
 {
     struct host *host = service->host;
     char fence_why[FENCE_WHY_BYTES];
-    char heard[STATUS_BYTES_MAX / 8 * 3];
+    char heard[STATUS_BYTES_MAX / 16 * 7];
     struct metrics sample = {.service = service->figures,
                              .net = *tcp_server_counters(service->server),
                              .address = tcp_server_address(service->server),
