@@ -91,6 +91,14 @@ void lineage_init_root(struct lineage *lineage, struct tag root)
     append(lineage, root);
 }
 
+void lineage_init_over_lost(struct lineage *lineage, struct tag version)
+{
+    lineage->bytes = 0;
+    append(lineage, TAG_ZERO);
+    append(lineage, tag_before(version));
+    append(lineage, version);
+}
+
 static bool is_same_writer(struct tag a, struct tag b)
 {
     return a.w >> TAG_WRITE_COUNT_BITS == b.w >> TAG_WRITE_COUNT_BITS;

@@ -37,6 +37,8 @@ void lineage_set(struct lineage *lineage, struct slice encoded);
 struct slice lineage_slice(const struct lineage *lineage);
 /** The lineage of a value that comes from a plain configuration, where it has the tag `root`. */
 void lineage_init_root(struct lineage *lineage, struct tag root);
+/** The lineage of a value that replaces a lost one. Any smaller version may have been dropped. */
+void lineage_init_over_lost(struct lineage *lineage, struct tag version);
 /** The lineage of a new value. `parent` is that of the value it replaces, whose version is smaller; empty: none. */
 void lineage_init_child(struct lineage *lineage, struct slice parent, struct tag version);
 

@@ -40,7 +40,7 @@ enum message_kind {
     MESSAGE_FINALIZE = 13,    /* `config`, encoded in `descriptor`, is finalized */
     MESSAGE_HINT = 14,        /* the latest finalized configuration of the shard, in `next`; `config` is ignored */
     MESSAGE_ADOPT = 15,       /* copy the host's own fragment of this entry from the predecessor of `config` */
-    MESSAGE_TRANSFER = 16,    /* move parts of the shard's registers into `config`, and report progress */
+    MESSAGE_TRANSFER = 16,    /* move parts of the shard into `config`, and report progress; payload: core/rescue.h */
     MESSAGE_REGISTER = 17,    /* record a member's incarnation, before that member serves `config` */
     /* Only in decided configurations. */
     MESSAGE_CLAIM = 18, /* promise to refuse smaller tags; the reply is that of a GET_DATA without a fragment */
@@ -54,6 +54,8 @@ enum message_kind {
     MESSAGE_SCRUB = 21,         /* begin to check and repair the host's fragments now */
     MESSAGE_READ_HISTORY = 22,  /* earlier configurations of the shard, in the reply's payload */
     MESSAGE_WRITE_HISTORY = 23, /* keep the earlier configurations in the payload */
+    MESSAGE_RESCUE = 24,    /* a roll call, like READ_CONFIG; the host stops waiting for the members that are gone */
+    MESSAGE_LIST_LOST = 25, /* the lost registers that this worker cannot move into `config`; replied like LIST_KEYS */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
     MESSAGE_MARK = 251,     /* record that a fragment is damaged, or that this no longer matters */
     MESSAGE_MEND = 252,     /* store a fragment that was rebuilt from the other members */
@@ -99,7 +101,8 @@ struct get_data {
 /** The payload is the member's own fragment. */
 struct put_data {
     struct entry entry;
-    struct tag dead_min; /* the claim has shown that tags from this to below the entry's never complete; zero: none */
+    struct tag dead_min;   /* the claim has shown that tags from this to below the entry's never complete; zero: none */
+    bool replaces_corrupt; /* if the member's record of the register is corrupt, begin a new one */
 };
 
 /** The claim is granted if the reply shows `ballot` as promised. */
@@ -208,6 +211,11 @@ struct mend {
     bool is_complete; /* an operation with this tag has completed */
 };
 
+struct roll_call {
+    uint32_t gone;  /* one bit for each member */
+    bool is_forced; /* the survivors take the place of a majority, and fence the gone members */
+};
+
 struct read_history {
     uint32_t index_max; /* of the latest configuration that is wanted */
 };
@@ -245,6 +253,7 @@ struct request {
         struct mark mark;
         struct mend mend;
         struct read_history read_history;
+        struct roll_call roll_call;
     };
     struct slice payload;
 };
@@ -261,8 +270,9 @@ enum reply_status {
     REPLY_VERSION = 7,     /* the host speaks the versions in `hello` only */
     REPLY_OVERTAKEN = 8,   /* PUT_DATA: a larger tag is promised, or the decided configuration has a successor */
     REPLY_UNSUPPORTED = 9, /* the host's release does not know this kind of request: nothing was done */
+    REPLY_CORRUPT = 10,    /* the host's record of the register is corrupt; it travels as INVALID with a last field */
 };
-enum { REPLY_STATUS_MAX = REPLY_UNSUPPORTED };
+enum { REPLY_STATUS_MAX = REPLY_CORRUPT };
 
 /** Whether a host may vote (server/replica/fence.h). The numbers are those on the wire, where 4 is taken. */
 enum fence_state {
@@ -425,7 +435,7 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_ACCEPT:        return ROW("accept", ADMINS, WRITER, JUDGED, "0.0.1", 0);
     case MESSAGE_JOIN:          return ROW("join", ADMINS, WRITER, NO_VOTE, "0.0.1", 0);
     case MESSAGE_FINALIZE:      return ROW("finalize", ADMINS, WRITER, NO_VOTE, "0.0.1", 0);
-    case MESSAGE_HINT:          return ROW("hint", READERS, NETWORK, STARTING, "0.0.1", TRAIT_EARLY);
+    case MESSAGE_HINT:          return ROW("hint", READERS, NETWORK, ALWAYS, "0.0.1", TRAIT_EARLY);
     case MESSAGE_ADOPT:         return ROW("adopt", HOSTS, WRITER, JUDGED, "0.0.1", TRAIT_KEY);
     case MESSAGE_TRANSFER:      return ROW("transfer", ADMINS, WRITER, JUDGED, "0.0.1", 0);
     case MESSAGE_REGISTER:      return ROW("register", HOSTS, WRITER, JUDGED, "0.0.1", 0);
@@ -435,6 +445,8 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_SCRUB:         return ROW("scrub", ADMINS, NETWORK, JUDGED, "0.1.0", 0);
     case MESSAGE_READ_HISTORY:  return ROW("read-history", READERS, NETWORK, JUDGED, "0.1.0", 0);
     case MESSAGE_WRITE_HISTORY: return ROW("write-history", ADMINS, WRITER, JUDGED, "0.1.0", 0);
+    case MESSAGE_RESCUE:        return ROW("rescue", ADMINS, NETWORK, NO_VOTE, "0.2.0", TRAIT_EARLY);
+    case MESSAGE_LIST_LOST:     return ROW("list-lost", ADMINS, TASKS, JUDGED, "0.2.0", 0);
     case MESSAGE_MARK:          return ROW("mark", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_MEND:          return ROW("mend", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_SCRUBBED:      return ROW("scrubbed", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_NO_REPLY);

@@ -38,6 +38,13 @@ bool rescue_order_decode(struct slice encoded, struct rescue_order *order)
            order->on_lost <= ON_LOST_OLDER && (order->is_forced || order->earlier.bytes == 0);
 }
 
+/* A deciding quorum shares a member with every write quorum. */
+bool rescue_is_safe(struct code code, struct voters survivors)
+{
+    return code_is_quorum(code, QUORUM_DECIDE, survivors) &&
+           voters_count(voters_common(survivors, code_holders(code))) >= code.k;
+}
+
 struct voters rescue_named(const struct rescue *rescue, const struct config *config)
 {
     struct voters named = {0};

@@ -1,5 +1,6 @@
 /*
- * A rescue changes a configuration that has lost more members than its code tolerates.
+ * A rescue changes a configuration that has lost more members than its code tolerates (docs/internals/protocol.md,
+ * "Rescue").
  */
 #ifndef CORE_RESCUE_H
 #define CORE_RESCUE_H
@@ -18,7 +19,8 @@ enum on_lost {
 struct rescue {
     unsigned host_count; /* may be 0 */
     struct host_id hosts[2 * MEMBER_COUNT_MAX];
-    bool may_force; /* acknowledged writes may be lost, where that is needed; without hosts: everywhere */
+    bool may_force;  /* if too few members survive, go on although acknowledged writes may be lost */
+    bool must_force; /* use the rules of force in any case, as after a restore */
     enum on_lost on_lost;
 };
 
@@ -43,6 +45,8 @@ struct slice rescue_order_encode(const struct rescue_order *order, uint8_t room[
 /** `order->earlier` borrows from `encoded`. False: it is malformed or damaged. */
 bool rescue_order_decode(struct slice encoded, struct rescue_order *order) MUST_USE;
 
+/** Whether these survivors can decide a successor, have seen every complete write, and can decode a value. */
+bool rescue_is_safe(struct code code, struct voters survivors);
 /** The members of a configuration that the admin has named. */
 struct voters rescue_named(const struct rescue *rescue, const struct config *config);
 

@@ -24,6 +24,11 @@ struct tag tag_max(struct tag a, struct tag b)
     return tag_compare(a, b) >= 0 ? a : b;
 }
 
+struct tag tag_before(struct tag tag)
+{
+    return (struct tag){tag.z - (tag.w == 0), tag.w - 1};
+}
+
 void tag_source_init(struct tag_source *source, uint64_t random)
 {
     const uint64_t high = random << TAG_WRITE_COUNT_BITS;

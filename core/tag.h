@@ -24,6 +24,8 @@ int tag_compare(struct tag a, struct tag b);
 bool tag_equal(struct tag a, struct tag b);
 bool tag_is_zero(struct tag tag);
 struct tag tag_max(struct tag a, struct tag b);
+/** The largest tag below this one, which must not be zero. */
+struct tag tag_before(struct tag tag);
 
 /** Generates the `w` of each write of one handle. */
 struct tag_source {

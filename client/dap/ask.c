@@ -1,5 +1,6 @@
 #include "client/dap/ask.h"
 
+#include "client/dap/excuse.h"
 #include "client/dap/list.h"
 #include "core/check.h"
 #include "core/minmax.h"
@@ -86,7 +87,7 @@ void ask_destroy(struct ask *ask)
 void ask_finish(struct ask *ask)
 {
     CHECK(ask->state == ASK_WAITING);
-    CHECK(ask->dap->is_quorum(ask, ask->replied) || PLANTED(PLANT_LOW_TAG)); /* I11 */
+    CHECK(excuse_has_quorum(ask) || PLANTED(PLANT_LOW_TAG)); /* I11 */
     ask->state = ASK_DONE;
 }
 
@@ -95,7 +96,8 @@ bool ask_is_patient(struct ask *ask, struct voters members, uint64_t now_ns)
     if (ask->quorum_ns == 0)
         ask->quorum_ns = now_ns;
     const uint64_t until_ns = ask->quorum_ns + ask->patience_ns;
-    const struct voters awaited = voters_minus(voters_minus(members, ask->replied), ask->absent);
+    const struct voters awaited =
+        voters_minus(voters_minus(members, ask->replied), voters_union(ask->absent, ask->gone));
     if (ask->patience_ns == 0 || awaited.bits == 0 || now_ns >= until_ns)
         return false;
     ask_wake_at(ask, until_ns);
@@ -191,10 +193,11 @@ static void ask_spared(struct ask *ask, uint64_t now_ns)
 
 bool ask_awaits_someone(const struct ask *ask)
 {
-    bool awaits = ask->due.bits != 0;
+    struct voters awaited = ask->due;
     for (unsigned i = 0; i < ask->config->member_count; i++)
-        awaits = awaits || ask->members[i].is_awaited;
-    return awaits;
+        if (ask->members[i].is_awaited)
+            voters_add(&awaited, i);
+    return voters_minus(awaited, ask->is_impatient ? voters_union(ask->gone, ask->absent) : ask->gone).bits != 0;
 }
 
 /* ---------------------------------------------------------------- beginning */
@@ -216,13 +219,14 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
 {
     CHECK(ask->candidate_count == 0 && ask->value.present.bits == 0 && ask->piece_count == 0);
     CHECK(ask->next.bytes == 0 && ask->later.bytes == 0 && ask->location.bytes == 0);
-    ask->dap = dap_ask_of(options->config->code);
+    /* With force, the replicas of LDR are read like the members of any other code, without the directories. */
+    ask->dap = options->is_forced ? &treas_ask : dap_ask_of(options->config->code);
     CHECK(ask->dap != NULL); /* A configuration that this build cannot serve is refused when it is learned. */
     ask->kind = kind;
     ask->state = ASK_WAITING;
     ask->error = AREG_OK;
     ask->phase = options->phase;
-    ask->wake_ns = UINT64_MAX;
+    ask->wake_ns = options->gone.bits ? 0 : UINT64_MAX; /* If all members are gone, no reply comes. */
     ask->config = options->config;
     ask->codec = options->codec;
     ask->random = options->random;
@@ -234,6 +238,12 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->near = options->near;
     ask->asks_all = options->asks_all;
     ask->is_for_repair = options->is_for_repair;
+    ask->is_impatient = options->is_impatient;
+    ask->is_forced = options->is_forced;
+    ask->gone = options->gone;
+    ask->corrupt = ask->replaced = (struct voters){0};
+    ask->is_excusing = false;
+    ask->excused_ns = 0;
     ask->role = options->role;
     ask->due = ask->spared = (struct voters){0};
     ask->replied = ask->first = (struct voters){0};
@@ -249,7 +259,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     for (unsigned i = 0; i < ask->config->member_count; i++)
         ask->members[i] = (struct ask_member){.retry_ns = UINT64_MAX};
     ask->round_count = 1;
-    ask->bent_round_count = 0;
+    ask->bent_round_count = ask->same_round_count = 0;
     ask->hedge_count = 0;
     ask->retransmit_count = 0;
     ask->tag = TAG_ZERO;
@@ -361,6 +371,7 @@ enum message_kind ask_message_kind(enum ask_kind kind)
         [ASK_GREET] = MESSAGE_HELLO,
         [ASK_TRANSFER] = MESSAGE_TRANSFER,
         [ASK_REGISTER] = MESSAGE_REGISTER,
+        [ASK_ROLL_CALL] = MESSAGE_RESCUE,
     };
     return kinds[kind];
 }
@@ -496,7 +507,10 @@ static bool has_no_room(const struct ask *ask)
 static enum areg_error decide(struct ask *ask, uint64_t now_ns)
 {
     settle_wake(ask);
-    if (ask->first.bits == 0 && ask->dap->is_quorum(ask, ask->replied))
+    excuse_members(ask, now_ns);
+    if (ask->state != ASK_WAITING)
+        return AREG_OK;
+    if (ask->first.bits == 0 && excuse_has_quorum(ask))
         ask->first = ask->replied;
     const bool has_waited = !ask_awaits_someone(ask) || now_ns >= ask->spared_until_ns;
     const enum areg_error error = ask->dap->decide(ask, now_ns);
@@ -580,7 +594,7 @@ static enum areg_error note_next(struct ask *ask, unsigned member_index, const s
         return AREG_OK;
     if (reply->next.status == LINK_PENDING && !keeps_next(ask, member_index))
         return AREG_OK;
-    if (reply->next.status == LINK_PENDING && reply->status == REPLY_OK)
+    if (reply->next.status == LINK_PENDING && (reply->status == REPLY_OK || reply->status == REPLY_CORRUPT))
         voters_add(&ask->shown, member_index);
     else if (!is_later(ask, reply->next.descriptor))
         return AREG_OK;
@@ -639,6 +653,10 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     member->denial = status == REPLY_DENIED ? reply->denial : DENIAL_NONE;
     member->is_awaited = false;
     member->retry_ns = UINT64_MAX;
+    if (status == REPLY_CORRUPT)
+        voters_add(&ask->corrupt, member_index);
+    else if (status == REPLY_OK && reply->kind != link_kind(ask))
+        voters_remove(&ask->corrupt, member_index);
     enum areg_error error = is_sound ? note_next(ask, member_index, reply) : AREG_OK;
     if (error != AREG_OK)
         return error;
@@ -690,6 +708,14 @@ struct voters ask_missing(const struct ask *ask)
 struct tag ask_newest_listed(const struct ask *ask)
 {
     return ask->candidate_count ? ask->candidates[ask->candidate_count - 1].value.entry.tag : TAG_ZERO;
+}
+
+struct tag ask_newest_known(const struct ask *ask)
+{
+    struct tag newest = ask_newest_listed(ask);
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        newest = tag_max(newest, tag_max(ask->members[i].trimmed, ask->members[i].confirmed));
+    return newest;
 }
 
 struct voters ask_chosen_holders(const struct ask *ask)

@@ -33,6 +33,7 @@ enum ask_kind {
     ASK_GREET,
     ASK_TRANSFER,
     ASK_REGISTER,
+    ASK_ROLL_CALL,
 };
 
 /*
@@ -110,6 +111,7 @@ struct ask_member {
     struct get_data wanted;   /* GET_DATA: of the last request */
     struct tag trimmed;
     struct tag confirmed;
+    uint64_t list_sum; /* GET_DATA: of the tags in its last reply, to notice a change; 0: none yet */
 };
 
 /*
@@ -139,9 +141,12 @@ struct ask {
     struct voters slow;           /* members that were slow recently: not preferred */
     struct voters absent;         /* members that have been silent for too long to be waited for */
     struct voters near;           /* members whose bytes cross no network: preferred */
-    bool is_for_repair;           /* GET_DATA: see struct ask_options */
-    bool asks_all;                /* ask all members at once, slow ones too, in random order */
-    enum role role;               /* readers send no PUT_DATA, and neither they nor writers send WRITE_CONFIG */
+    bool is_for_repair;           /* see struct ask_options for these four */
+    bool is_impatient;
+    bool is_forced;
+    struct voters gone;
+    bool asks_all;  /* ask all members at once, slow ones too, in random order */
+    enum role role; /* readers send no PUT_DATA, and neither they nor writers send WRITE_CONFIG */
 
     struct voters due;        /* members to send a request to */
     struct voters spared;     /* members to ask only if the other replies do not suffice, */
@@ -150,6 +155,9 @@ struct ask {
     struct voters first;      /* the first quorum that replied; empty: none yet */
     struct voters full;       /* GET_TAG: members that would refuse a put */
     struct voters refused;    /* PUT_DATA: members that were asked once and refused, so they have not stored it */
+    struct voters corrupt;    /* members whose record of the register is corrupt */
+    bool is_excusing;         /* the replies are no quorum, but enough (excuse.h) */
+    uint64_t excused_ns;      /* since when they are a quorum together with `corrupt`; 0: not yet */
     struct voters shown;      /* members that have shown a successor in a reply that was OK */
     struct slice next;        /* that successor, pending: canonical encoding, counted; empty: none was shown */
     struct slice later;       /* a later, finalized configuration that a member named: counted; empty: none */
@@ -158,6 +166,7 @@ struct ask {
     struct ask_member members[MEMBER_COUNT_MAX];
     uint32_t round_count;
     uint32_t bent_round_count; /* GET_DATA: rounds in which a fragment was damaged in transit */
+    uint32_t same_round_count; /* GET_DATA: whole rounds since a member's list has last changed */
     uint32_t hedge_count;
     uint32_t retransmit_count;
 
@@ -200,7 +209,8 @@ struct ask {
     /* No member has the value yet. If so many refuse it that it can never be read, the ask fails with AREG_EFULL;
      * otherwise, members that are full are asked again. Set after ask_begin_put_data(). */
     bool is_new_value;
-    struct tag dead_min; /* as in struct put_data; set after ask_begin_put_data() */
+    struct tag dead_min;    /* as in struct put_data; set after ask_begin_put_data() */
+    struct voters replaced; /* members that are to replace a corrupt record; set after ask_begin_put_data() */
 
     struct slice location; /* LDR: the encoded set of replicas that have the value; counted */
 
@@ -243,11 +253,13 @@ struct ask_options {
     struct voters absent; /* silent for long: operations do not wait for them */
     struct voters near;   /* a worker's own host */
     bool asks_all;
-    /*
-     * A get-data for a repair takes the oldest value that a read may return, since a newer one may never complete. It
-     * fails with AREG_ECORRUPT as soon as the members that serve have too few intact fragments.
-     */
+    /* A get-data for a repair takes the oldest value that a read may return, since a newer one may never complete. */
     bool is_for_repair;
+    /* A get-data fails with AREG_ECORRUPT as soon as the members that serve have too few intact fragments. */
+    bool is_impatient;
+    /* All members but `gone` take the place of a quorum, and a get-data takes the newest value that it can decode. */
+    bool is_forced;
+    struct voters gone; /* members that a rescue does not wait for */
     enum role role;
     struct slice link; /* a worker's question: members must show this successor; else empty */
 };
@@ -313,6 +325,8 @@ bool ask_sees_next(const struct ask *ask);
 struct voters ask_missing(const struct ask *ask);
 /** GET_DATA: the largest tag that any member has listed. */
 struct tag ask_newest_listed(const struct ask *ask);
+/** GET_DATA: the largest tag that any member has listed, trimmed or confirmed. */
+struct tag ask_newest_known(const struct ask *ask);
 /** For the holders to skip in a write-back: members that listed the chosen tag. */
 struct voters ask_chosen_holders(const struct ask *ask);
 /** The members that should be sent a confirmation of the chosen tag. */
@@ -326,7 +340,7 @@ bool ask_is_patient(struct ask *ask, struct voters members, uint64_t now_ns);
 /** Call ask_finish(), unless ask_is_patient() still waits for members. */
 void ask_finish_patiently(struct ask *ask, uint64_t now_ns);
 void ask_fail(struct ask *ask, enum areg_error error);
-/** Whether a member has yet to answer, or to be asked. */
+/** Whether a member has yet to answer, or to be asked; except those that the ask does not wait for. */
 bool ask_awaits_someone(const struct ask *ask);
 /** Make a request to this member due, also if one was sent before. */
 void ask_want(struct ask *ask, unsigned member_index);

@@ -1,5 +1,6 @@
 #include "client/dap/config.h"
 
+#include "client/dap/excuse.h"
 #include "core/check.h"
 #include "core/digest.h"
 #include "core/minmax.h"
@@ -35,6 +36,7 @@ static struct voters voters_of(const struct ask *ask)
     case ASK_JOIN:
     case ASK_GREET:
     case ASK_TRANSFER:
+    case ASK_ROLL_CALL:
         return voters;
     case ASK_REGISTER:
         voters_remove(&voters, own_index(ask));
@@ -66,6 +68,9 @@ static bool question_is_quorum(const struct ask *ask, struct voters members)
         return voters_count(members) == ask->config->member_count;
     case ASK_TRANSFER:
         return members.bits != 0;
+    case ASK_ROLL_CALL:
+        return code_is_quorum(ask->config->code, QUORUM_WRITE, members) ||
+               voters_count(voters_union(members, ask->question->named)) == ask->config->member_count;
     case ASK_REGISTER:
         return voters_count(voters_common(voters_of(ask), members)) >= register_quorum(ask->config->code);
     default:
@@ -78,6 +83,8 @@ static enum areg_error question_begin(struct ask *ask, uint64_t now_ns)
     /* FINALIZE goes to all members, not only to those that vote. */
     ask->due = ask->kind == ASK_FINALIZE ? voters_all(ask->config->member_count) : voters_of(ask);
     ask->question->begun_ns = now_ns;
+    if (ask->kind == ASK_ROLL_CALL)
+        ask_wake_at(ask, now_ns + ASK_PATIENCE_NS); /* Perhaps no member answers. */
     return AREG_OK;
 }
 
@@ -116,6 +123,12 @@ static enum areg_error question_request(struct ask *ask, unsigned member_index, 
         };
         if (request->transfer.parts)
             request->descriptor = question->descriptor;
+        /* Older releases drop a request with an order, and so get no parts. */
+        if (question->heard_ns[member_index] == 0)
+            request->payload = question->order;
+        break;
+    case ASK_ROLL_CALL:
+        request->roll_call = question->roll_call;
         break;
     default:
         break;
@@ -249,12 +262,25 @@ static void hand_out(struct ask *ask, uint64_t now_ns)
     }
 }
 
+static uint32_t stuck_parts(const struct ask *ask, uint64_t now_ns)
+{
+    uint32_t parts = 0;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (is_heard(ask->question, i, now_ns) && ask->question->progress[i].stuck_count > 0)
+            parts |= ask->question->progress[i].parts_given;
+    return parts;
+}
+
 /* Poll all workers before assigning parts, to learn what an earlier reconfigurer has assigned. */
 static void decide_transfer(struct ask *ask, uint64_t now_ns)
 {
     struct config_question *question = ask->question;
     if (question->parts_moved == PARTS_ALL || (PLANTED(PLANT_FINALIZE_EARLY) && question->has_given)) {
         ask_finish(ask);
+        return;
+    }
+    if (question->order.bytes > 0 && (question->parts_moved | stuck_parts(ask, now_ns)) == PARTS_ALL) {
+        ask_fail(ask, AREG_ECORRUPT);
         return;
     }
     const uint64_t open_ns = question->begun_ns + ask->hedge_ns;
@@ -279,6 +305,31 @@ static void fail_if_denied(struct ask *ask)
         ask_fail(ask, AREG_EACCES);
 }
 
+/*
+ * A named member that starts, or is slow, may still be a survivor. And before a rescue turns to force, any host that
+ * knows a later configuration gets the time to say so.
+ */
+static void decide_roll_call(struct ask *ask, uint64_t now_ns)
+{
+    const uint64_t until_ns = ask->question->begun_ns + ASK_PATIENCE_NS;
+    bool waits = !code_is_quorum(ask->config->code, QUORUM_DECIDE, ask->replied);
+    bool is_starting = false;
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        const struct ask_member *member = &ask->members[i];
+        if (voters_has(voters_union(ask->replied, ask->gone), i))
+            continue;
+        waits |= member->status == REPLY_OK && !voters_has(ask->absent, i);
+        is_starting |= member->status == REPLY_BUSY && now_ns < member->posted_ns + ASK_PATIENCE_NS;
+    }
+    ask->question->present = ask->replied;
+    if (is_starting)
+        ask_wake_at(ask, now_ns + ASK_PATIENCE_NS);
+    else if (waits && now_ns < until_ns && ask->gone.bits == 0)
+        ask_wake_at(ask, until_ns);
+    else if (excuse_has_quorum(ask))
+        ask_finish(ask);
+}
+
 static enum areg_error question_decide(struct ask *ask, uint64_t now_ns)
 {
     if (ask->state != ASK_WAITING)
@@ -286,6 +337,9 @@ static enum areg_error question_decide(struct ask *ask, uint64_t now_ns)
     switch (ask->kind) {
     case ASK_TRANSFER:
         decide_transfer(ask, now_ns);
+        return AREG_OK;
+    case ASK_ROLL_CALL:
+        decide_roll_call(ask, now_ns);
         return AREG_OK;
     case ASK_JOIN:
     case ASK_GREET:
@@ -300,7 +354,7 @@ static enum areg_error question_decide(struct ask *ask, uint64_t now_ns)
         break;
     }
     const struct voters awaited = ask->kind == ASK_PREPARE ? voters_of(ask) : voters_all(ask->config->member_count);
-    if (ask->state == ASK_WAITING && question_is_quorum(ask, ask->replied) && !ask_is_patient(ask, awaited, now_ns))
+    if (ask->state == ASK_WAITING && excuse_has_quorum(ask) && !ask_is_patient(ask, awaited, now_ns))
         ask_finish(ask);
     return AREG_OK;
 }

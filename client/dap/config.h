@@ -29,7 +29,12 @@ struct config_question {
     uint64_t incarnations[MEMBER_COUNT_MAX]; /* GREET: as reported by each member */
     struct registration registration;        /* REGISTER */
 
+    struct voters named;        /* ROLL_CALL: members that need not answer */
+    struct roll_call roll_call; /* ROLL_CALL: to send */
+    struct voters present;      /* ROLL_CALL: the result */
+
     /* TRANSFER. */
+    struct slice order;      /* of a rescue; counted, borrowed; empty: none */
     struct voters preferred; /* members to give parts to: those that must receive fragments */
     bool sets_pace;
     bool is_paused;
@@ -49,10 +54,10 @@ struct config_question {
 
 /**
  * `kind` is ASK_READ_CONFIG or a later kind. JOIN and GREET need all members. REGISTER needs enough other members that
- * the record survives the tolerated loss of disks. The other kinds need a QUORUM_DECIDE. The ask fails with
- *   AREG_EACCES  if too many members have recorded another incarnation (REGISTER);
- *   AREG_EBUSY   if another proposer has a larger ballot;
- *   AREG_EINVAL  if a member refuses to join, or has the wrong id or cluster.
+ * the record survives the tolerated loss of disks. ROLL_CALL needs a QUORUM_WRITE, or all members that are not named.
+ * The other kinds need a QUORUM_DECIDE. The ask fails with AREG_EACCES  if too many members have recorded another
+ * incarnation (REGISTER); AREG_EBUSY   if another proposer has a larger ballot; AREG_EINVAL  if a member refuses to
+ * join, or has the wrong id or cluster; AREG_ECORRUPT if a rescue's workers have only stuck registers left.
  */
 enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *options, enum ask_kind kind,
                                  struct config_question *question, uint64_t now_ns) MUST_USE;

@@ -18,6 +18,7 @@
  * Only directories store the configuration's successor. So the check for a successor uses the replies of the last phase
  * of put-data, and of the first phase of get-data (docs/internals/protocol.md, "LDR").
  */
+#include "client/dap/excuse.h"
 #include "client/dap/list.h"
 #include "client/dap/location.h"
 #include "codec/checksum.h"
@@ -123,10 +124,11 @@ static enum areg_error ldr_begin(struct ask *ask, uint64_t now_ns)
     }
 }
 
-static void request_location(const struct ask *ask, struct request *request)
+static void request_location(const struct ask *ask, unsigned member_index, struct request *request)
 {
     request->kind = MESSAGE_PUT_DATA;
     request->payload = ask->location;
+    request->put_data.replaces_corrupt = voters_has(ask->replaced, member_index);
     request->put_data.entry = ask->value.entry;
     request->put_data.entry.fragment_checksum = checksum_fragment(ask->location);
 }
@@ -171,7 +173,7 @@ static enum areg_error ldr_request(struct ask *ask, unsigned member_index, struc
     if (ask->kind == ASK_GET_TAG)
         request->get_tag.fragment_bytes = LOCATION_BYTES;
     else if (ask->kind == ASK_PUT_DATA || (ask->writes_back && lacks_target(ask, member_index)))
-        request_location(ask, request);
+        request_location(ask, member_index, request);
     else
         return list_request(ask, member_index, request);
     return AREG_OK;
@@ -336,7 +338,7 @@ static void settle_floor(struct ask *ask, uint64_t now_ns)
 /* Start another round, keeping the results so far. Members that had no intact value may have one now. */
 static void begin_again(struct ask *ask, uint64_t now_ns)
 {
-    list_count_bent(ask);
+    list_count_round(ask);
     for (unsigned i = 0; i < ask->candidate_count; i++)
         ask->candidates[i].bent = (struct voters){0};
     for (unsigned i = 0; i < ask->config->member_count; i++)
@@ -347,7 +349,7 @@ static void begin_again(struct ask *ask, uint64_t now_ns)
     ask->round_count++;
     ask->replied = voters_minus(ask->replied, replicas(ask));
     if (target_of(ask) < 0) {
-        ask->has_floor = false;
+        ask->has_floor = ask->is_excusing = false;
         ask->tag = TAG_ZERO;
         ask->replied = (struct voters){0};
     }
@@ -366,7 +368,8 @@ static bool needs_value(const struct ask *ask, bool complete)
 /* Whether the tag need not, or cannot, be made complete in this configuration. */
 static bool goes_on_elsewhere(const struct ask *ask)
 {
-    return ask->link.bytes > 0 || ask_sees_next(ask) || ask->is_left_incomplete || PLANTED(PLANT_NO_WRITE_BACK);
+    return ask->link.bytes > 0 || ask_sees_next(ask) || ask->is_left_incomplete || ask->is_excusing ||
+           PLANTED(PLANT_NO_WRITE_BACK);
 }
 
 /* The newest candidate that can be returned now; -1: none. */
@@ -429,7 +432,7 @@ static int next_replica(const struct ask *ask)
     return best;
 }
 
-/* Ask one replica for the value, or wait for the one already asked. If none is left, start another round. */
+/* Ask one replica for the value, or wait for the one already asked. If none is left, start another round or give up. */
 static void fetch(struct ask *ask, uint64_t now_ns)
 {
     bool is_hedge = false;
@@ -442,7 +445,10 @@ static void fetch(struct ask *ask, uint64_t now_ns)
     }
     const int replica = next_replica(ask);
     if (replica < 0) {
-        list_plan_again(ask, now_ns);
+        if (list_is_hopeless(ask))
+            list_fail_lost(ask);
+        else
+            list_plan_again(ask, now_ns);
         return;
     }
     const struct tag tag = tag_to_fetch(ask, (unsigned)replica);
@@ -450,23 +456,6 @@ static void fetch(struct ask *ask, uint64_t now_ns)
     ask->again_ns = UINT64_MAX;
     ask->round_count++;
     ask->hedge_count += is_hedge;
-}
-
-/*
- * Whether the value is lost: after three rounds or more all replicas have answered, a majority lists the target, and
- * none has it intact.
- */
-static bool is_corrupt(const struct ask *ask)
-{
-    const int target = target_of(ask);
-    if (target < 0 || ask->round_count < 3 || voters_common(replicas(ask), list_last_hopes(ask)).bits)
-        return false;
-    const struct candidate *candidate = &ask->candidates[target];
-    struct voters unfit = candidate->damaged;
-    if (list_is_always_bent(ask))
-        unfit = voters_union(unfit, candidate->bent);
-    const struct voters listed = voters_common(candidate->listed, replicas(ask));
-    return has_replica_quorum(ask, voters_union(listed, ask_missing(ask))) && voters_minus(listed, unfit).bits == 0;
 }
 
 /* ---------------------------------------------------------------- get-data: writing back, and the end */
@@ -525,8 +514,13 @@ static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
     if (ask->has_floor && now_ns >= ask->again_ns)
         begin_again(ask, now_ns);
     if (!ask->has_floor) {
-        if (!has_directory_quorum(ask, ask->replied))
+        if (!excuse_has_quorum(ask))
             return AREG_OK;
+        if (ask->is_excusing && !excuse_meets_all_writes(ask)) {
+            if (voters_common(excuse_hopes(ask), directories(ask)).bits == 0)
+                list_fail_lost(ask);
+            return AREG_OK;
+        }
         settle_floor(ask, now_ns);
     }
     if (ask->role == ROLE_READ && !awaits_directories(ask, now_ns))
@@ -534,10 +528,6 @@ static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
     const int ready = ready_candidate(ask);
     if (ready >= 0 || tag_is_zero(ask->floor)) {
         finish_get_data(ask, ready);
-        return AREG_OK;
-    }
-    if (is_corrupt(ask)) {
-        ask_fail(ask, AREG_ECORRUPT);
         return AREG_OK;
     }
     const int target = target_of(ask);
@@ -585,7 +575,7 @@ static enum areg_error ldr_decide(struct ask *ask, uint64_t now_ns)
     if (ask->kind == ASK_PUT_DATA)
         return decide_put_data(ask, now_ns);
     const bool has_one = voters_common(ask->replied, directories(ask)).bits != 0;
-    if (ldr_is_quorum(ask, ask->replied) || (PLANTED(PLANT_LOW_TAG) && ask->kind == ASK_GET_TAG && has_one))
+    if (excuse_has_quorum(ask) || (PLANTED(PLANT_LOW_TAG) && ask->kind == ASK_GET_TAG && has_one))
         ask_finish(ask);
     return AREG_OK;
 }

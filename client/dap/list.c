@@ -2,6 +2,7 @@
  * Requests and replies about a register's list of entries, shared by the asking halves of all DAPs.
  */
 #include "client/dap/list.h"
+#include "client/dap/excuse.h"
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/key.h"
@@ -71,9 +72,20 @@ void list_hear(struct ask *ask, unsigned member_index, const struct reply *reply
 
 /* ---------------------------------------------------------------- lists */
 
+static uint64_t add_to_sum(uint64_t sum, struct tag tag)
+{
+    return (sum * UINT64_C(0x9e3779b97f4a7c15) + tag.z) * UINT64_C(0x9e3779b97f4a7c15) + tag.w;
+}
+
 void list_count_data(struct ask *ask, unsigned member_index, const struct data_reply *data)
 {
     struct ask_member *member = &ask->members[member_index];
+    uint64_t sum = add_to_sum(1, data->trimmed);
+    for (unsigned i = 0; i < data->entry_count; i++)
+        sum = add_to_sum(sum, data->entries[i].tag);
+    if (sum != member->list_sum)
+        ask->same_round_count = 0;
+    member->list_sum = sum;
     member->trimmed = tag_max(member->trimmed, data->trimmed);
     member->confirmed = tag_max(member->confirmed, data->confirmed);
     voters_add(&ask->replied, member_index);
@@ -157,29 +169,54 @@ bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag
     return member->wanted.want == WANT_TAG && tag_equal(member->wanted.tag, tag);
 }
 
-/* A GET_DATA gives up after this many rounds with fragments damaged in transit: about a second. */
-enum { BENT_ROUND_COUNT_MAX = 16 };
+/*
+ * A value is lost when the same lists come back after this many whole rounds. The larger number takes about a second.
+ * It applies if waiting may still help: a fragment was damaged in transit, or a list has overflowed with unfinished
+ * writes.
+ */
+enum { SAME_ROUND_COUNT = 2, SAME_ROUND_COUNT_DOUBTFUL = 16 };
 
-void list_count_bent(struct ask *ask)
+static bool has_bent(const struct ask *ask)
 {
     bool is_bent = false;
     for (unsigned i = 0; i < ask->candidate_count; i++)
         is_bent = is_bent || ask->candidates[i].bent.bits;
-    ask->bent_round_count += is_bent;
+    return is_bent;
 }
 
-bool list_is_always_bent(const struct ask *ask)
+static bool has_overflowed(const struct ask *ask)
 {
-    return ask->bent_round_count >= BENT_ROUND_COUNT_MAX;
+    for (unsigned i = 0; i < ask->config->member_count && code_speaks(ask->config->code) != DAP_ABD; i++) {
+        const struct ask_member *member = &ask->members[i];
+        if (!tag_is_zero(member->trimmed) && tag_compare(member->trimmed, member->confirmed) >= 0)
+            return true;
+    }
+    return false;
 }
 
-struct voters list_last_hopes(const struct ask *ask)
+static bool has_heard_all_holders(const struct ask *ask)
 {
-    struct voters hopes = ask_missing(ask);
-    for (unsigned i = 0; i < ask->config->member_count && ask->is_for_repair; i++)
-        if (voters_has(ask->absent, i) || ask->members[i].status != REPLY_OK)
-            voters_remove(&hopes, i);
-    return hopes;
+    return voters_common(excuse_hopes(ask), code_holders(ask->config->code)).bits == 0;
+}
+
+void list_count_round(struct ask *ask)
+{
+    ask->bent_round_count += has_bent(ask);
+    ask->same_round_count += has_heard_all_holders(ask);
+}
+
+bool list_is_hopeless(const struct ask *ask)
+{
+    const bool is_doubtful = ask->bent_round_count > 0 || has_bent(ask) || has_overflowed(ask);
+    return has_heard_all_holders(ask) &&
+           ask->same_round_count >= (is_doubtful ? SAME_ROUND_COUNT_DOUBTFUL : SAME_ROUND_COUNT);
+}
+
+void list_fail_lost(struct ask *ask)
+{
+    if (!excuse_meets_all_writes(ask))
+        ask->floor = tag_max(ask_newest_known(ask), (struct tag){0, 1});
+    ask_fail(ask, AREG_ECORRUPT);
 }
 
 uint64_t list_payload_late_ns(const struct ask *ask, unsigned member_index, uint64_t payload_bytes)
@@ -252,6 +289,7 @@ static enum areg_error request_put(struct ask *ask, unsigned member_index, struc
     }
     request->payload = is_empty ? (struct slice){0} : value->fragments[member_index];
     request->put_data.dead_min = ask->dead_min;
+    request->put_data.replaces_corrupt = voters_has(ask->replaced, member_index);
     request->put_data.entry = value->entry;
     request->put_data.entry.lineage = lineage_slice(&value->lineage);
     if (!voters_has(value->summed, member_index)) {

@@ -17,12 +17,12 @@ bool list_is_candidate_of(const struct candidate *candidate, const struct entry 
 enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, struct candidate **found) MUST_USE;
 /** GET_DATA: whether a member's last request was for the fragment of this tag. */
 bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag tag);
-/** GET_DATA: count this round if a fragment was damaged in transit. Call it before resetting the round. */
-void list_count_bent(struct ask *ask);
-/** GET_DATA: whether so many rounds had damage in transit that those fragments count as damaged on their members. */
-bool list_is_always_bent(const struct ask *ask);
-/** GET_DATA: the members that must still answer before the value counts as lost. */
-struct voters list_last_hopes(const struct ask *ask);
+/** GET_DATA: call it at the end of a round, before resetting that. */
+void list_count_round(struct ask *ask);
+/** GET_DATA: no value can be decoded. Whether more rounds would not change that. */
+bool list_is_hopeless(const struct ask *ask);
+/** GET_DATA: fail with AREG_ECORRUPT. `floor` is then a tag that a value from elsewhere must reach. */
+void list_fail_lost(struct ask *ask);
 /** GET_DATA: the replies do not suffice. Set `again_ns`, once all members have answered or the rest are late. */
 void list_plan_again(struct ask *ask, uint64_t now_ns);
 /** The time at which a member's reply with a payload of this size is late. */

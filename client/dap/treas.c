@@ -11,12 +11,13 @@
  * it, and each of the others still lists the tag or has trimmed it. Hence no completed tag is above T0, and any tag >=
  * T0 with k intact fragments is a correct answer. With q repliers the bound is k or k + 1. It rises with each further
  * reply, which rules out tags that an abandoned write left on too few members. If no tag >= T0 decodes yet, we wait for
- * more replies, then ask again. We never fall back to an older value, or to the initial one.
+ * more replies, then ask again. Only a forced rescue falls back to an older value.
  *
  * ABD uses this half too, with k = 1: the quorum is a majority, one intact copy decodes, and each member reports all
  * tags below its own as trimmed. For quorums that are not defined by a count, the rule is stated with sets: a tag may
  * have completed if maybe(t) and the members that have not replied together form a write quorum.
  */
+#include "client/dap/excuse.h"
 #include "client/dap/list.h"
 #include "codec/checksum.h"
 #include "core/ablation.h"
@@ -48,7 +49,8 @@ static void ask_all(struct ask *ask)
         fragment_from = (struct voters){0}; /* The host's writer thread answers, and reads no fragments. */
     for (unsigned i = 0; i < ask->config->member_count; i++) {
         ask->members[i].wanted = (struct get_data){.want = voters_has(fragment_from, i) ? WANT_NEWEST : WANT_TAGS};
-        ask_want(ask, i);
+        if (voters_has(code_holders(ask->config->code), i))
+            ask_want(ask, i);
     }
 }
 
@@ -65,6 +67,8 @@ static bool is_quorum(const struct ask *ask, enum quorum quorum, struct voters m
  * before it has any effect. */
 static bool treas_is_quorum(const struct ask *ask, struct voters members)
 {
+    if (ask->is_forced)
+        return true; /* excuse.c waits for all survivors. */
     const bool is_of_write = ask->kind == ASK_GET_TAG || ask->kind == ASK_PUT_DATA;
     const enum quorum quorum = is_of_write ? QUORUM_WRITE : QUORUM_READ;
     return is_quorum(ask, quorum, members, PLANTED(PLANT_QUORUM_SHORT));
@@ -209,11 +213,17 @@ static struct tag floor_of(const struct ask *ask)
     return floor;
 }
 
+/* Whether the replies leave out a whole write quorum. Then they give no upper bound. */
+static bool is_blind(const struct ask *ask)
+{
+    return ask->is_excusing && !ask->is_forced && !excuse_meets_all_writes(ask);
+}
+
 /* Each T0 is an upper bound on the tags that completed before the get-data began, so keep the smallest. */
 static void lower_floor(struct ask *ask, uint64_t now_ns)
 {
     const struct tag floor = PLANTED(PLANT_NO_FLOOR) ? TAG_ZERO : floor_of(ask);
-    if (tag_compare(floor, ask->floor) < 0)
+    if (tag_compare(floor, ask->floor) < 0 && !is_blind(ask))
         ask->floor = floor;
     if (!ask->has_floor)
         ask->quorum_ns = now_ns;
@@ -231,16 +241,61 @@ static struct voters sources_of(const struct candidate *candidate)
     return voters_union(voters_minus(intact_holders(candidate), candidate->bent), candidate->value.present);
 }
 
-/* The oldest candidate at or above T0 that enough members still have; -1: none. */
+static bool is_reachable(const struct candidate *candidate)
+{
+    return voters_count(sources_of(candidate)) >= candidate->needed_count;
+}
+
+static int oldest_reachable(const struct ask *ask, struct tag floor)
+{
+    for (unsigned i = 0; i < ask->candidate_count && !tag_is_zero(floor); i++)
+        if (tag_compare(ask->candidates[i].value.entry.tag, floor) >= 0 && is_reachable(&ask->candidates[i]))
+            return (int)i;
+    return -1;
+}
+
+/*
+ * The oldest candidate at or above T0 that enough members still have; -1: none. After a restore from copies of
+ * different ages, a confirmed tag may be above T0. Reads return that one, so it comes first.
+ */
 static int repair_target_of(const struct ask *ask)
 {
-    for (unsigned i = 0; i < ask->candidate_count && !tag_is_zero(ask->floor); i++) {
-        const struct candidate *candidate = &ask->candidates[i];
-        if (tag_compare(candidate->value.entry.tag, ask->floor) >= 0 &&
-            voters_count(sources_of(candidate)) >= candidate->needed_count)
-            return (int)i;
+    struct tag confirmed = ask->floor;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        confirmed = tag_max(confirmed, ask->members[i].confirmed);
+    const int target = oldest_reachable(ask, confirmed);
+    return target >= 0 ? target : oldest_reachable(ask, ask->floor);
+}
+
+static int newest_reachable(const struct ask *ask)
+{
+    int target = (int)ask->candidate_count - 1;
+    while (target >= 0 && !is_reachable(&ask->candidates[target]))
+        target--;
+    return target;
+}
+
+/*
+ * A tombstone or an empty value needs no fragments. Reads use that only as a last resort, because a write that fewer
+ * than k members have accepted may have reported AREG_EFULL. Returns whether there is such a candidate.
+ */
+static bool fill_in_empty(struct ask *ask, struct tag floor)
+{
+    bool has_one = false;
+    for (unsigned i = 0; i < ask->candidate_count; i++) {
+        struct candidate *candidate = &ask->candidates[i];
+        if (candidate->value.entry.value_bytes > 0 || tag_compare(candidate->value.entry.tag, floor) < 0 ||
+            is_reachable(candidate) || candidate->needed_count != ask->config->code.k)
+            continue;
+        coded_value_fini(&candidate->value);
+        candidate->value.present = voters_all(ask->config->member_count);
+        for (unsigned j = 0; j < ask->config->member_count; j++) {
+            candidate->value.fragments[j] = (struct slice){0};
+            candidate->checksums[j] = checksum_fragment((struct slice){0});
+        }
+        has_one = true;
     }
-    return -1;
+    return has_one;
 }
 
 /* The newest candidate at or above T0 with enough fragments at hand, else the newest that enough members still have;
@@ -254,7 +309,7 @@ static int target_of(const struct ask *ask)
             break;
         if (voters_count(candidate->value.present) >= candidate->needed_count)
             return i;
-        if (reachable < 0 && voters_count(sources_of(candidate)) >= candidate->needed_count)
+        if (reachable < 0 && is_reachable(candidate))
             reachable = i;
     }
     return reachable;
@@ -290,7 +345,7 @@ static bool promises(struct ask *ask, unsigned member_index, const struct candid
 static void begin_again(struct ask *ask)
 {
     unsigned kept_count = 0;
-    list_count_bent(ask);
+    list_count_round(ask);
     for (unsigned i = 0; i < ask->candidate_count; i++) {
         struct candidate *candidate = &ask->candidates[i];
         if (candidate->value.present.bits == 0 && candidate->damaged.bits == 0)
@@ -302,7 +357,7 @@ static void begin_again(struct ask *ask)
     }
     ask->candidate_count = kept_count;
     ask->replied = (struct voters){0};
-    ask->has_floor = false;
+    ask->has_floor = ask->is_excusing = false;
     ask->forgotten = TAG_ZERO;
     ask->decoded_ns = 0;
     ask->again_ns = UINT64_MAX;
@@ -343,26 +398,6 @@ static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_
         list_plan_again(ask, now_ns);
     else
         ask->again_ns = UINT64_MAX;
-}
-
-/* Whether a value is lost: all members have answered, most of them more than once; a quorum lists the tag, so it may
- * have completed; none of them has replaced it by a newer one; and still it cannot be read. Waiting would not help. */
-static bool is_corrupt(const struct ask *ask)
-{
-    const bool hopes = !list_is_always_bent(ask);
-    if (ask->round_count < 3 || list_last_hopes(ask).bits)
-        return false;
-    for (unsigned i = 0; i < ask->candidate_count; i++) {
-        const struct candidate *candidate = &ask->candidates[i];
-        struct voters sources = sources_of(candidate);
-        if (hopes)
-            sources = voters_union(sources, intact_holders(candidate));
-        if (tag_compare(candidate->value.entry.tag, ask->floor) >= 0 && candidate->gone.bits == 0 &&
-            code_is_quorum(ask->config->code, QUORUM_WRITE, voters_union(candidate->listed, ask_missing(ask))) &&
-            voters_count(sources) < candidate->needed_count)
-            return true;
-    }
-    return false;
 }
 
 /* ---------------------------------------------------------------- get-data: decoding */
@@ -480,7 +515,7 @@ static void finish_get_data(struct ask *ask, int chosen, bool complete)
     ask->is_complete = complete;
     if (chosen >= 0)
         ask->tag = ask->candidates[chosen].value.entry.tag;
-    CHECK(tag_compare(ask->tag, ask->floor) >= 0); /* C1 */
+    CHECK(tag_compare(ask->tag, ask->floor) >= 0 || ask->is_forced); /* C1 */
     ask_finish(ask);
 }
 
@@ -506,7 +541,7 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
         ask->decoded_ns = now_ns;
     const bool complete = is_complete(ask, candidate);
     /* After a move's get-data, and after a granted claim, a put follows anyway. */
-    const bool will_put = ask->link.bytes > 0 || (ask->is_claim && !ask->is_denied);
+    const bool will_put = ask->link.bytes > 0 || ask->is_forced || (ask->is_claim && !ask->is_denied);
     const bool may_become = !complete && !ask_sees_next(ask) && !SWITCHED_OFF(ABLATION_ONE_ROUND_READ);
     if (may_become && !will_put && ask_missing(ask).bits && !list_is_late(ask, ask->decoded_ns, now_ns)) {
         /* Where reads ask fewer members than writes, their replies alone cannot show that a write is complete. */
@@ -532,17 +567,30 @@ static void finish_without_target(struct ask *ask, uint64_t now_ns)
 {
     if (PLANTED(PLANT_INITIAL_VALUE))
         ask->floor = TAG_ZERO;
-    if (tag_is_zero(ask->floor))
+    if (tag_is_zero(ask->floor) && (ask->corrupt.bits == 0 || excuse_meets_all_writes(ask)))
         finish_get_data(ask, -1, true);
-    else if (is_corrupt(ask))
-        ask_fail(ask, AREG_ECORRUPT);
+    else if (list_is_hopeless(ask))
+        list_fail_lost(ask);
     else
         list_plan_again(ask, now_ns);
 }
 
+static int choose_target(struct ask *ask)
+{
+    if (ask->is_forced) {
+        fill_in_empty(ask, TAG_ZERO);
+        return newest_reachable(ask);
+    }
+    for (;;) {
+        const int target = ask->is_for_repair ? repair_target_of(ask) : target_of(ask);
+        if (target >= 0 || tag_is_zero(ask->floor) || !list_is_hopeless(ask) || !fill_in_empty(ask, ask->floor))
+            return target;
+    }
+}
+
 static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
 {
-    if (!treas_is_quorum(ask, ask->replied))
+    if (!excuse_has_quorum(ask))
         return AREG_OK;
     lower_floor(ask, now_ns);
     if (now_ns >= ask->again_ns) {
@@ -551,7 +599,7 @@ static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
     }
     /* Each turn discards a fragment or a candidate, raises the number of fragments needed, or returns. */
     for (unsigned turn = 0; turn <= 2 * MEMBER_COUNT_MAX * CANDIDATE_COUNT_MAX; turn++) {
-        const int target = ask->is_for_repair ? repair_target_of(ask) : target_of(ask);
+        const int target = choose_target(ask);
         if (target < 0) {
             finish_without_target(ask, now_ns);
             return AREG_OK;
@@ -571,7 +619,7 @@ static enum areg_error treas_decide(struct ask *ask, uint64_t now_ns)
 {
     if (ask->kind == ASK_GET_DATA)
         return decide_get_data(ask, now_ns);
-    if (treas_is_quorum(ask, ask->replied) || (PLANTED(PLANT_LOW_TAG) && ask->kind == ASK_GET_TAG)) {
+    if (excuse_has_quorum(ask) || (PLANTED(PLANT_LOW_TAG) && ask->kind == ASK_GET_TAG)) {
         ask_finish_patiently(ask, now_ns);
         return AREG_OK;
     }

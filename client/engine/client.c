@@ -246,6 +246,8 @@ enum areg_error client_submit(struct client *client, uint64_t now_ns, const stru
     operation->deadline_ns = op->deadline_ns;
     operation->phase = 0;
     operation->lost_floor = TAG_ZERO;
+    operation->corrupt = (struct voters){0};
+    operation->has_order = false;
     operation->again_ns = UINT64_MAX;
     operation->is_queued = false;
     operation->needs_decided = op->needs_decided;

@@ -12,6 +12,7 @@
  */
 #include "client/engine/engine.h"
 
+#include "client/dap/excuse.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "core/minmax.h"
@@ -63,6 +64,12 @@ static bool holds_claim(const struct operation *operation)
 {
     const struct decision *decision = &operation->decision;
     return decision->is_granted && tag_compare(decision->ballot, found_tag(operation)) > 0;
+}
+
+/* Whether a rescue has to give the found value a new version. */
+static bool is_below_floor(const struct operation *operation)
+{
+    return operation->carried.view && tag_compare(found_version(operation), operation->decision.version_floor) < 0;
 }
 
 /* Whether another operation seems to be between its claim and its put. */
@@ -189,8 +196,9 @@ static void put(struct client *client, struct operation *operation, struct tag t
         error = ask_begin_put_data(&operation->ask, &options, &value, holders, now_ns);
     coded_value_fini(&value);
     carried_fini(&operation->carried);
-    decision->is_inherited = false;
+    decision->is_inherited = decision->is_lost = false;
     decision->newest = tag_max(decision->newest, tag);
+    operation_replace_corrupt(operation);
     operation->ask.dead_min = dead_min;
     operation->ask.is_new_value = decision->will_write;
     operation->outcome.wrote_back |= !decision->will_write;
@@ -208,7 +216,7 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
         operation_give_up(client, operation, error);
         return;
     }
-    if (tag_is_zero(attempts->first) || !tag_equal(attempts->parent, found_version(operation))) {
+    if (tag_is_zero(attempts->first) || decision->is_lost || !tag_equal(attempts->parent, found_version(operation))) {
         attempts->version = decision->ballot;
         attempts->parent = found_version(operation);
         /* With two versions under way, AREG_EMAYBE can name neither. */
@@ -218,7 +226,10 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
         attempts->first = attempts->version;
     attempts->last_tag = decision->ballot;
     operation->outcome.value_bytes = value.entry.value_bytes;
-    lineage_init_child(&value.lineage, found_lineage(operation), attempts->version);
+    if (decision->is_lost)
+        lineage_init_over_lost(&value.lineage, attempts->version);
+    else
+        lineage_init_child(&value.lineage, found_lineage(operation), attempts->version);
     carried_take(&operation->carried, decision->view, &value);
     put(client, operation, decision->ballot, (struct voters){0}, now_ns);
 }
@@ -237,7 +248,7 @@ static void finish(struct client *client, struct operation *operation, struct ta
         operation_end(client, operation, tag_is_zero(applied) ? AREG_ESTALE : AREG_OK);
     } else if (operation->kind == CLIENT_MOVE) {
         operation->outcome.value_bytes = operation->move.bytes;
-        operation_end(client, operation, AREG_OK);
+        operation_end(client, operation, carried->view || tag_is_zero(operation->lost_floor) ? AREG_OK : AREG_ECORRUPT);
     } else {
         const bool has_value = carried->view && !(carried->value.entry.flags & ENTRY_TOMBSTONE);
         operation->outcome.value_bytes = has_value ? carried->value.entry.value_bytes : 0;
@@ -266,9 +277,11 @@ static void complete_found(struct client *client, struct operation *operation, u
         return;
     }
     /* Finishing another's put under its own tag needs no claim, and so disturbs no writer. */
-    const bool can_help =
-        !decision->is_inherited && !carried->is_complete && tag_compare(found_tag(operation), decision->promised) >= 0;
+    const bool can_help = !decision->is_inherited && !carried->is_complete && !is_below_floor(operation) &&
+                          tag_compare(found_tag(operation), decision->promised) >= 0;
     if (decision->has_value && holds_claim(operation)) {
+        if (is_below_floor(operation))
+            lineage_init_over_lost(&operation->carried.value.lineage, decision->ballot);
         put(client, operation, decision->ballot, (struct voters){0}, now_ns);
         return;
     }
@@ -342,8 +355,10 @@ static void keep_found(struct operation *operation)
     const struct ask *ask = &operation->ask;
     struct carried *carried = &operation->carried;
     decision->newest = tag_max(decision->newest, tag_max(ask_newest_listed(ask), ask->tag));
-    if (decision->step != DECISION_INHERIT)
+    if (decision->step != DECISION_INHERIT) {
         decision->promised = ask->promised;
+        operation_note_corrupt(operation);
+    }
     if (decision->step == DECISION_CLAIM) {
         decision->is_granted = !ask->is_denied || PLANTED(PLANT_CLAIM_FORGOTTEN) || PLANTED(PLANT_CAS_COVERS);
         decision->dead_min = (struct tag){ask->tag.z + (ask->tag.w == UINT64_MAX), ask->tag.w + 1};
@@ -352,6 +367,7 @@ static void keep_found(struct operation *operation)
     if (ask->chosen < 0 && decision->is_inherited && decision->step != DECISION_INHERIT)
         return;
     decision->is_inherited = decision->step == DECISION_INHERIT;
+    decision->is_lost = false;
     decision->has_value = ask->wants_value;
     carried_fini(carried);
     if (ask->chosen < 0)
@@ -360,9 +376,46 @@ static void keep_found(struct operation *operation)
     /* A move, and a write that has to rule out its own put, need the value complete in the new configuration. */
     const bool must_move =
         operation->kind == CLIENT_MOVE || (operation_is_write(operation) && operation->write.may_have_effect);
-    carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move);
+    carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move) && !is_below_floor(operation);
     if (!operation->view->config.is_decided)
         lineage_init_root(&carried->value.lineage, found_tag(operation));
+}
+
+/* Whether the operation can do without the register's value (docs/internals/protocol.md, "Lost registers"). */
+static bool goes_over_lost(const struct operation *operation)
+{
+    if (operation->decision.step == DECISION_PUT)
+        return false;
+    if (operation_is_write(operation))
+        return !operation->write.is_conditional && tag_is_zero(operation->decision.attempts.plain);
+    return operation->has_order && operation->decision.is_inherited && operation->carried.view &&
+           (operation->order.is_forced || operation->order.on_lost != ON_LOST_KEEP);
+}
+
+/* The get-data has found the value lost. Its replies still show the tags and promises. */
+static void keep_lost(struct operation *operation)
+{
+    struct decision *decision = &operation->decision;
+    const struct ask *ask = &operation->ask;
+    decision->newest = tag_max(decision->newest, ask_newest_known(ask));
+    if (!excuse_meets_all_writes(ask) && !decision->has_leapt) {
+        decision->newest.z += RESCUE_LEAP_Z;
+        decision->has_leapt = true;
+    }
+    if (decision->step != DECISION_INHERIT) {
+        decision->promised = ask->promised;
+        operation_note_corrupt(operation);
+    }
+    if (decision->step == DECISION_CLAIM) {
+        decision->is_granted = !ask->is_denied && tag_compare(decision->ballot, decision->newest) > 0;
+        decision->dead_min = TAG_ZERO;
+        decision->denied_count += !decision->is_granted;
+    }
+    decision->is_lost = decision->is_inherited = true; /* The predecessor's value does not count. */
+    if (operation_is_write(operation))
+        carried_fini(&operation->carried);
+    else
+        decision->version_floor = decision->newest;
 }
 
 static void keep_put(struct operation *operation)
@@ -375,11 +428,13 @@ static void keep_put(struct operation *operation)
 static void end_step(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
-    const bool is_overtaken = operation->ask.state == ASK_FAILED;
+    const bool is_overtaken = operation->ask.error == AREG_ESTALE;
     if (now_ns - decision->step_ns > decision->round_ns)
         decision->round_ns = now_ns - decision->step_ns;
     if (is_overtaken) {
         decision->put_ns = now_ns - decision->step_ns;
+    } else if (operation->ask.state == ASK_FAILED) {
+        keep_lost(operation);
     } else {
         operation_note_slow(operation);
         if (decision->step == DECISION_PUT)
@@ -406,7 +461,8 @@ void decide_proceed(struct client *client, struct operation *operation, uint64_t
         claim(client, operation, now_ns);
     else if (!ask->config)
         look(client, operation, now_ns);
-    else if (ask->state == ASK_FAILED && ask->error != AREG_ESTALE)
+    else if (ask->state == ASK_FAILED && ask->error != AREG_ESTALE &&
+             !(ask->error == AREG_ECORRUPT && goes_over_lost(operation)))
         operation_give_up(client, operation, ask->error);
     else
         end_step(client, operation, now_ns);
@@ -434,6 +490,21 @@ static bool has_old_base(const struct client *client, const struct operation *op
            tag_compare(operation->write.expected_tag, last_seen(client, operation).version) < 0;
 }
 
+void decide_begin_rescue(struct client *client, struct operation *operation, struct tag version_floor, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    view_set(&decision->view, NULL);
+    *decision = (struct decision){.view = view_ref(operation->target),
+                                  .newest = tag_max(operation->move.newest, version_floor),
+                                  .version_floor = version_floor,
+                                  .is_inherited = true,
+                                  .has_value = true};
+    if (operation->carried.view)
+        claim(client, operation, now_ns);
+    else
+        look(client, operation, now_ns);
+}
+
 void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
@@ -445,7 +516,7 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
     view_set(&decision->view, view_ref(operation->view));
     view_set(&decision->parent, view_ref(parent));
     carried_fini(&operation->carried);
-    decision->is_inherited = decision->is_granted = false;
+    decision->is_inherited = decision->is_granted = decision->is_lost = false;
     decision->wants_value = operation->kind == CLIENT_GET;
     /* A reader's write begins with the claim, which the hosts deny before anything else happens. */
     const bool is_denied = operation_is_write(operation) && client->role == ROLE_READ;

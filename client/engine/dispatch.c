@@ -110,6 +110,8 @@ void dispatch_tick(struct client *client, struct operation *operation, uint64_t 
         sequence_want_hint(client, operation->shard, now_ns);
         operation->hint_ns = now_ns + HINT_NS_AGAIN;
     }
+    if (operation->ask.config && operation->ask.is_impatient && operation->ask.kind == ASK_GET_DATA)
+        operation->ask.absent = operation_absent(client, operation, now_ns);
     proceed(client, operation, operation->ask.config ? ask_tick(&operation->ask, now_ns) : AREG_OK, now_ns);
 }
 

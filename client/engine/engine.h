@@ -6,8 +6,9 @@
  *   client.c       the driver's interface: events in, effects out
  *   dispatch.c     routes each event of an operation to one of:
  *     phases.c       reads, writes and listings, across configurations
- *     reconfigure.c  a change of a shard's configuration, from proposal to finalization
+ *     reconfigure.c  a change of a shard's configuration, from proposal to finalization; reconfigure_end.c
  *     move.c         a worker's move of one register from a configuration to its successor
+ *   salvage.c      what a move takes from the survivors during a rescue, and what replaces a lost value
  *   rebuild.c      computes a member's fragment of the value that a repair has found
  *   decide.c       reads, writes and moves inside one decided configuration
  *   settle.c       asks a host for the helping steps that the client's role forbids
@@ -48,6 +49,8 @@ struct client_peer {
     enum fence_state fence;    /* as its last reply on this connection has shown it */
     struct client_peer_name name;
     struct host_id proved; /* by the handshake of the last connection; empty: that was an open one */
+    struct host_id moved;  /* the host that the setting `moved` places at this address; "": none */
+    uint64_t hello_ns_min; /* such an address is a seed only after the real ones have had their chance */
     enum role role;        /* of this client on that connection */
     enum denial denial;    /* of the last attempt to connect, until REFUSAL_NS has passed */
     uint64_t refused_ns;
@@ -141,16 +144,19 @@ struct attempts {
 
 /** The state of an operation in decided configurations. The value that it has found is in `carried`. */
 struct decision {
-    struct view *view;       /* one reference; NULL: none was reached yet, and no other field is valid */
-    struct view *parent;     /* the predecessor, if `view` may be pending; one reference; else NULL */
-    enum decision_step step; /* during a pause: the next step */
-    struct tag ballot;       /* of the last claim */
-    struct tag promised;     /* the largest promise that the last get-data has shown */
-    struct tag newest;       /* the largest tag of an entry that was seen */
-    struct tag dead_min;     /* after a granted claim: the tag that follows the one it has found */
+    struct view *view;        /* one reference; NULL: none was reached yet, and no other field is valid */
+    struct view *parent;      /* the predecessor, if `view` may be pending; one reference; else NULL */
+    enum decision_step step;  /* during a pause: the next step */
+    struct tag ballot;        /* of the last claim */
+    struct tag promised;      /* the largest promise that the last get-data has shown */
+    struct tag newest;        /* the largest tag of an entry that was seen */
+    struct tag dead_min;      /* after a granted claim: the tag that follows the one it has found */
+    struct tag version_floor; /* of a rescue: a value with a smaller version gets a new one */
     struct attempts attempts;
     bool is_granted;   /* the last step was a claim that a quorum has granted */
     bool is_inherited; /* `carried` is the predecessor's value, or shows that it has none */
+    bool is_lost;      /* the register's value cannot be read, and this write replaces it */
+    bool has_leapt;    /* `newest` was raised, because too few records are intact */
     bool wants_value;  /* get-data fetches the fragments */
     bool has_value;    /* `carried` has them */
     bool will_write;   /* as far as is known, the operation's own value has yet to be put */
@@ -196,6 +202,8 @@ struct operation {
     struct carried carried;
     struct decision decision;
     struct tag lost_floor;        /* tag of a value lost in an earlier configuration; the result must not be older */
+    struct voters corrupt;        /* members that the last get phase did without; a put replaces their records, */
+    uint32_t corrupt_index;       /* if it goes to the configuration with this index */
     enum operation_state resumed; /* LINKING, SETTLING, READING_NEXT: the phase to continue with */
     struct slice next;            /* LINKING, SETTLING: the encoded successor, counted */
     struct config_question *question; /* LINKING, REGISTERING; reused between phases */
@@ -203,6 +211,10 @@ struct operation {
     /* MOVE, REGISTER, LIST by a worker: the configuration that it is about, and its successor; one reference each. */
     struct view *source;
     struct view *target;
+    /* MOVE, LIST by a worker, during a rescue. */
+    bool has_order;
+    struct rescue_order order; /* without `earlier`, */
+    struct view *earlier;      /* which is here; one reference; NULL: none */
 
     union {
         /* PUT, DEL. */
@@ -231,6 +243,8 @@ struct operation {
         /* MOVE, REBUILD. */
         struct {
             bool needs_value;           /* MOVE: some member of the target cannot reuse a fragment that it has */
+            bool takes_older;           /* MOVE: the value is lost, and an older one is to replace it */
+            struct tag newest;          /* MOVE in a rescue: above all tags of the survivors, or equal */
             struct registration worker; /* this host; empty id: unknown */
             uint32_t bytes;             /* payload bytes exchanged with other hosts */
         } move;
@@ -408,6 +422,8 @@ enum areg_error carried_cut(struct operation *operation, const struct view *view
 enum areg_error carried_give(struct carried *carried, const struct view *view, struct coded_value *value) MUST_USE;
 
 /* listing.c */
+/** Add the pages of the operation's ask to those that it has collected. AREG_ENOMEM only. */
+enum areg_error listing_keep(struct operation *operation) MUST_USE;
 /** Merge pages of several members into `outcome`, deleted registers too if `shows_deleted`. AREG_ENOMEM only. */
 enum areg_error listing_merge(const struct listing_page *pages, unsigned page_count, bool shows_deleted,
                               uint32_t key_count_max, struct client_done *outcome) MUST_USE;
@@ -462,6 +478,10 @@ void operation_close_ask(struct client *client, struct operation *operation);
 bool operation_is_of_reader(const struct client *client, const struct operation *operation);
 /** Remember which members were not among the first to answer the ask. */
 void operation_note_slow(struct operation *operation);
+/** After a get phase: remember the corrupt records that it has done without. */
+void operation_note_corrupt(struct operation *operation);
+/** After ask_begin_put_data(): let the put replace those records. */
+void operation_replace_corrupt(struct operation *operation);
 /** Record that get-data could not decode the newest value. A value found elsewhere must be at least as new. */
 void operation_note_lost(struct operation *operation);
 /** Write the error detail: "s2 tcp://...: PROBLEM; s3 ...". */
@@ -486,7 +506,19 @@ void settle_end_read(struct client *client, struct operation *operation);
 /** End a REBUILD whose get-data is done, or has failed. */
 void rebuild_end(struct client *client, struct operation *operation);
 
+/* salvage.c */
+/** Fill in what a rescue changes about a question to operation->view. */
+void salvage_set_options(const struct operation *operation, struct ask_options *options);
+/** Take the result of a get-data among survivors. Returns the configuration to ask next, lent; NULL: none. */
+struct view *salvage_keep(struct operation *operation);
+/** Whether the register's value is lost in the sources. `carried` may then hold an older one. */
+bool salvage_is_lost(const struct operation *operation);
+/** Make `carried` what the order puts in place of a lost value. False: there is no such value. */
+bool salvage_substitute(struct operation *operation);
+
 /* decide.c */
+/** Begin a move in the target with the value in `carried`, if any, in place of the predecessor's. */
+void decide_begin_rescue(struct client *client, struct operation *operation, struct tag version_floor, uint64_t now_ns);
 /** Start or continue in operation->view, which is decided. `parent` is its predecessor; NULL if it is finalized. */
 void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns);
 /** Take the next step after a reply or a tick, if no later configuration has appeared. */

@@ -51,7 +51,7 @@ static bool is_newer(const struct page_cursor *cursor, const struct listed_key *
 }
 
 /* Take the smallest key off all pages that list it, with the newest of their tags. */
-static struct listed_key take(struct page_cursor *cursors, unsigned cursor_count, int smallest)
+static struct listed_key take(struct page_cursor *cursors, unsigned cursor_count, int smallest, bool *has_corrupt)
 {
     struct listed_key merged = cursors[smallest].current;
     uint32_t config_index = cursors[smallest].config_index;
@@ -64,6 +64,7 @@ static struct listed_key take(struct page_cursor *cursors, unsigned cursor_count
             merged = cursors[i].current;
             config_index = cursors[i].config_index;
         }
+        *has_corrupt |= tag_is_zero(cursors[i].current.tag);
         advance(&cursors[i]);
     }
     return merged;
@@ -91,7 +92,10 @@ static enum areg_error merge(struct page_cursor *cursors, unsigned cursor_count,
         const int smallest = smallest_of(cursors, cursor_count);
         if (smallest < 0)
             break;
-        const struct listed_key merged = take(cursors, cursor_count, smallest);
+        bool has_corrupt = false;
+        struct listed_key merged = take(cursors, cursor_count, smallest, &has_corrupt);
+        if (has_corrupt && shows_deleted) /* That record may have had the newest tag. */
+            merged = (struct listed_key){.key = merged.key};
         const bool is_shown = shows_deleted || !merged.is_tombstone;
         if (is_shown && (count == key_count_max || !key_page_put(&page, &merged))) {
             is_cut = true;
@@ -110,11 +114,31 @@ static enum areg_error merge(struct page_cursor *cursors, unsigned cursor_count,
     return AREG_OK;
 }
 
+enum areg_error listing_keep(struct operation *operation)
+{
+    struct ask *ask = &operation->ask;
+    const unsigned more_count = voters_count(ask->replied);
+    if (more_count == 0)
+        return AREG_OK;
+    struct listing_page *grown =
+        realloc(operation->list.pages, (operation->list.page_count + more_count) * sizeof *operation->list.pages);
+    if (!grown)
+        return AREG_ENOMEM;
+    operation->list.pages = grown;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (voters_has(ask->replied, i))
+            operation->list.pages[operation->list.page_count++] =
+                (struct listing_page){.page = slice_ref(ask->pages[i]),
+                                      .has_more = voters_has(ask->more, i),
+                                      .config_index = ask->config->index};
+    return AREG_OK;
+}
+
 enum areg_error listing_merge(const struct listing_page *pages, unsigned page_count, bool shows_deleted,
                               uint32_t key_count_max, struct client_done *outcome)
 {
     /* Mostly few, but there may be one page for each member of each configuration that was asked. */
-    struct page_cursor *cursors = calloc(page_count, sizeof *cursors);
+    struct page_cursor *cursors = calloc(page_count + 1, sizeof *cursors);
     if (!cursors)
         return AREG_ENOMEM;
     for (unsigned i = 0; i < page_count; i++) {

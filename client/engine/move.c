@@ -57,6 +57,20 @@ static enum areg_error submit_rebuild(struct operation *operation, const struct 
     return is_member || !op->wants_fragment ? AREG_OK : AREG_EINVAL;
 }
 
+static enum areg_error submit_order(struct client *client, struct operation *operation,
+                                    const struct rescue_order *order)
+{
+    operation->has_order = true;
+    operation->order = *order;
+    operation->order.earlier = (struct slice){0};
+    if (order->earlier.bytes == 0)
+        return AREG_OK;
+    operation->earlier = sequence_view(client, order->earlier);
+    if (!operation->earlier)
+        return AREG_ENOMEM;
+    return config_id_equal(operation->earlier->config.id, operation->source->config.parent) ? AREG_OK : AREG_EINVAL;
+}
+
 enum areg_error move_submit(struct client *client, struct operation *operation, const struct client_op *op)
 {
     operation->source = sequence_view(client, op->source);
@@ -77,11 +91,11 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
     if (target->shard != source->shard || !config_id_equal(target->parent, source->id))
         return AREG_EINVAL;
     if (op->kind == CLIENT_MOVE) {
-        operation->move.needs_value = move_receivers(source, target).bits;
+        operation->move.needs_value = move_receivers(source, target).bits || (op->order && op->order->earlier.bytes);
         operation->move.worker = op->registration;
         operation->move.bytes = 0;
     }
-    return AREG_OK;
+    return op->order ? submit_order(client, operation, op->order) : AREG_OK;
 }
 
 /* Ask the members of the present configuration. Answers of source members count only if they show the target: then a
@@ -92,6 +106,8 @@ static void ask_members(struct client *client, struct operation *operation, enum
     struct ask_options options = operation_ask_options(client, operation, now_ns);
     if (operation->target && !is_in_target)
         options.link = operation->target->descriptor;
+    if (operation->has_order && !is_in_target)
+        salvage_set_options(operation, &options);
     options.is_for_repair = operation->kind == CLIENT_REBUILD;
     const int own = options.is_for_repair ? config_member_index(options.config, &operation->move.worker.host) : -1;
     if (own >= 0) /* Do not count on its fragment. */
@@ -112,7 +128,13 @@ void move_begin(struct client *client, struct operation *operation, uint64_t now
                                                   [CLIENT_REGISTER] = OP_REGISTERING,
                                                   [CLIENT_MOVE] = OP_GETTING_DATA,
                                                   [CLIENT_REBUILD] = OP_GETTING_DATA};
-    if (operation->kind == CLIENT_MOVE && operation->target->config.is_decided) {
+    if (operation->kind == CLIENT_MOVE) {
+        carried_fini(&operation->carried);
+        operation->lost_floor = operation->move.newest = TAG_ZERO;
+        operation->move.takes_older = false;
+    }
+    view_set(&operation->view, view_ref(operation->source));
+    if (operation->kind == CLIENT_MOVE && operation->target->config.is_decided && !operation->has_order) {
         view_set(&operation->view, view_ref(operation->target));
         decide_begin(client, operation, operation->source, now_ns);
         return;
@@ -129,17 +151,10 @@ static struct coded_value *chosen_value(struct ask *ask)
     return &ask->candidates[ask->chosen].value;
 }
 
-static void put(struct client *client, struct operation *operation, uint64_t now_ns)
+/* Put the carried value into the target. If it is the source's, members may have their fragments already. */
+static void put_carried(struct client *client, struct operation *operation, bool is_of_source, uint64_t now_ns)
 {
-    struct ask *ask = &operation->ask;
-    if (ask->chosen < 0) {
-        operation_end(client, operation, AREG_OK); /* No write to this register has ever completed. */
-        return;
-    }
     struct coded_value value;
-    const bool is_there = operation->view == operation->target;
-    carried_take(&operation->carried, operation->view, chosen_value(ask));
-    operation_close_ask(client, operation);
     view_set(&operation->view, view_ref(operation->target));
     const struct ask_options options = operation_ask_options(client, operation, now_ns);
     const struct voters adopters = adopters_of(&operation->source->config, &operation->target->config);
@@ -147,10 +162,23 @@ static void put(struct client *client, struct operation *operation, uint64_t now
     enum areg_error error = carried_give(&operation->carried, operation->target, &value);
     operation->outcome.tag = value.entry.tag;
     if (error == AREG_OK)
-        error = ask_begin_move(&operation->ask, &options, &value, is_there ? nobody : adopters, now_ns);
+        error = ask_begin_move(&operation->ask, &options, &value, is_of_source ? adopters : nobody, now_ns);
+    operation_replace_corrupt(operation);
     coded_value_fini(&value);
     carried_fini(&operation->carried);
     operation_enter_or_give_up(client, operation, OP_PUTTING, error, now_ns);
+}
+
+static void put(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct ask *ask = &operation->ask;
+    if (ask->chosen < 0) {
+        operation_end(client, operation, AREG_OK); /* No write to this register has ever completed. */
+        return;
+    }
+    carried_take(&operation->carried, operation->view, chosen_value(ask));
+    operation_close_ask(client, operation);
+    put_carried(client, operation, operation->view == operation->source, now_ns);
 }
 
 /*
@@ -160,36 +188,94 @@ static void put(struct client *client, struct operation *operation, uint64_t now
  */
 static void look_in_target(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    operation_note_lost(operation);
-    operation_close_ask(client, operation);
     view_set(&operation->view, view_ref(operation->target));
     ask_members(client, operation, OP_GETTING_DATA, now_ns);
+}
+
+/* The value is lost in the target, too. A rescue may write another one, as any client would. */
+static void put_substitute(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (!operation->has_order || !salvage_substitute(operation)) {
+        operation_close_ask(client, operation);
+        operation_end(client, operation, AREG_ECORRUPT);
+        return;
+    }
+    const struct tag newest = tag_max(operation->move.newest, ask_newest_known(&operation->ask));
+    operation_close_ask(client, operation);
+    if (tag_source_is_spent(&client->tags))
+        tag_source_init(&client->tags, random_next(&client->random));
+    operation->carried.value.entry.tag = tag_source_next(&client->tags, newest);
+    put_carried(client, operation, false, now_ns);
 }
 
 static void after_target(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
     const struct tag found = ask->chosen >= 0 ? ask->tag : TAG_ZERO;
+    operation_note_corrupt(operation);
     if (tag_compare(found, operation->lost_floor) < 0)
-        operation_end(client, operation, AREG_ECORRUPT);
+        put_substitute(client, operation, now_ns);
     else if (ask->is_complete)
         operation_end(client, operation, AREG_OK);
     else
         put(client, operation, now_ns);
 }
 
-static void merge_pages(struct client *client, struct operation *operation)
+/* A rescue has read one of its sources. */
+static void after_survivors(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    struct ask *ask = &operation->ask;
-    struct listing_page pages[MEMBER_COUNT_MAX];
-    unsigned page_count = 0;
-    for (unsigned i = 0; i < ask->config->member_count; i++)
-        if (voters_has(ask->replied, i) && !(PLANTED(PLANT_LIST_SHORT) && page_count > 0))
-            pages[page_count++] = (struct listing_page){.page = ask->pages[i], .has_more = voters_has(ask->more, i)};
-    CHECK(page_count > 0);
-    const enum areg_error error =
-        listing_merge(pages, page_count, true, operation->list.keys.key_count_max, &operation->outcome);
-    for (unsigned i = 0; i < page_count && !operation->target; i++)
+    struct view *next = salvage_keep(operation);
+    operation_close_ask(client, operation);
+    if (next) {
+        view_set(&operation->view, view_ref(next));
+        ask_members(client, operation, OP_GETTING_DATA, now_ns);
+        return;
+    }
+    const bool is_lost = salvage_is_lost(operation);
+    if (operation->target->config.is_decided) {
+        struct tag floor = is_lost || operation->order.is_forced ? operation->move.newest : TAG_ZERO;
+        floor.z += operation->order.is_forced ? RESCUE_LEAP_Z : is_lost;
+        if (is_lost)
+            (void)salvage_substitute(operation);
+        decide_begin_rescue(client, operation, floor, now_ns);
+    } else if (is_lost) {
+        look_in_target(client, operation, now_ns);
+    } else if (operation->carried.view) {
+        put_carried(client, operation, operation->carried.view == operation->source, now_ns);
+    } else {
+        operation_end(client, operation, AREG_OK);
+    }
+}
+
+static void after_get_data(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (operation->view == operation->target) {
+        after_target(client, operation, now_ns);
+    } else if (operation->has_order) {
+        after_survivors(client, operation, now_ns);
+    } else if (operation->ask.state == ASK_FAILED) {
+        operation_note_lost(operation);
+        operation_close_ask(client, operation);
+        look_in_target(client, operation, now_ns);
+    } else {
+        put(client, operation, now_ns);
+    }
+}
+
+static void after_listing(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    enum areg_error error = listing_keep(operation);
+    if (error == AREG_OK && operation->earlier && operation->view == operation->source) {
+        operation_close_ask(client, operation);
+        view_set(&operation->view, view_ref(operation->earlier));
+        ask_members(client, operation, OP_LISTING, now_ns);
+        return;
+    }
+    const struct listing_page *pages = operation->list.pages;
+    const unsigned page_count = PLANTED(PLANT_LIST_SHORT) ? 1 : operation->list.page_count;
+    if (error == AREG_OK)
+        error = listing_merge(pages, page_count, true, operation->list.keys.key_count_max, &operation->outcome);
+    for (unsigned i = 0; i < page_count && error == AREG_OK && !operation->target; i++)
         operation->outcome.pieces[operation->outcome.piece_count++] = slice_ref(pages[i].page);
     operation_end(client, operation, error);
 }
@@ -225,29 +311,25 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         /* The change that this move belongs to has been finished by others: nothing is left to move. */
         operation->outcome.current = slice_ref(later_finalized(client, operation));
         operation_end(client, operation, AREG_ESTALE);
+    } else if (operation->has_order && ask->config && ask->error == AREG_ESTALE) {
+        operation_close_ask(client, operation); /* The put was overtaken, and has taken the value with it. */
+        move_begin(client, operation, now_ns);
     } else if (operation->state == OP_DECIDING) {
         decide_proceed(client, operation, now_ns);
     } else if (ask->state == ASK_WAITING) {
-        if (operation->kind == CLIENT_REBUILD)
-            ask->absent = operation_absent(client, operation, now_ns);
         operation_settle(client, operation);
     } else if (operation->kind == CLIENT_REBUILD) {
         rebuild_end(client, operation);
-    } else if (ask->state == ASK_FAILED && ask->error == AREG_EBUSY && !operation->move.needs_value) {
+    } else if (ask->error == AREG_EBUSY && !operation->move.needs_value) {
         operation_close_ask(client, operation);
         operation->move.needs_value = true;
-        view_set(&operation->view, view_ref(operation->source));
-        ask_members(client, operation, OP_GETTING_DATA, now_ns);
-    } else if (ask->state == ASK_FAILED && ask->error == AREG_ECORRUPT && operation->view == operation->source) {
-        look_in_target(client, operation, now_ns);
+        move_begin(client, operation, now_ns);
+    } else if (operation->state == OP_GETTING_DATA && (ask->state == ASK_DONE || ask->error == AREG_ECORRUPT)) {
+        after_get_data(client, operation, now_ns);
     } else if (ask->state == ASK_FAILED) {
         end_with_cost(client, operation, ask->error);
-    } else if (operation->state == OP_GETTING_DATA && operation->view == operation->target) {
-        after_target(client, operation, now_ns);
-    } else if (operation->state == OP_GETTING_DATA) {
-        put(client, operation, now_ns);
     } else if (operation->state == OP_LISTING) {
-        merge_pages(client, operation);
+        after_listing(client, operation, now_ns);
     } else {
         end_with_cost(client, operation, AREG_OK);
     }

@@ -23,7 +23,7 @@ static void change_state(struct operation *operation, enum operation_state to)
         [OP_GETTING_TAG] = 1 << OP_PUTTING | 1 << OP_GETTING_DATA | 1 << OP_LINKING | 1 << OP_SETTLING,
         [OP_GETTING_DATA] = 1 << OP_PUTTING | 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_READING_NEXT,
         [OP_PUTTING] = 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_GETTING_DATA | 1 << OP_READING_NEXT,
-        [OP_DECIDING] = 1 << OP_LINKING | 1 << OP_SETTLING,
+        [OP_DECIDING] = 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_GETTING_DATA,
         [OP_LISTING] = 1 << OP_LINKING | 1 << OP_SETTLING,
         [OP_LINKING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_PUTTING | 1 << OP_LISTING,
         [OP_SETTLING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_PUTTING | 1 << OP_LISTING,
@@ -72,6 +72,17 @@ struct voters operation_absent(struct client *client, const struct operation *op
     return absent;
 }
 
+/*
+ * These operations do not wait for a member that is down to find out whether a value is lost. Hosts try again later,
+ * and a write that replaces the value does not need it. A rescue waits, because its verdict is final.
+ */
+static bool is_impatient(const struct operation *operation)
+{
+    if (operation_is_write(operation))
+        return !operation->write.is_conditional;
+    return operation->kind == CLIENT_REBUILD || (operation->kind == CLIENT_MOVE && !operation->has_order);
+}
+
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct view *view = operation->view;
@@ -87,6 +98,7 @@ struct ask_options operation_ask_options(struct client *client, struct operation
         .near = near_members(operation),
         .slow = view->slow,
         .absent = operation_absent(client, operation, now_ns),
+        .is_impatient = is_impatient(operation),
         /* A reader that writes is for the hosts to deny. */
         .role = client->role == ROLE_READ && !operation_is_of_reader(client, operation) ? ROLE_WRITE : client->role,
         /* While configurations change, ask all members at once: operations must be faster than the changes. */
@@ -186,6 +198,8 @@ static const char *silence_of(enum reply_status status)
         return "runs a release that does not support this request";
     case REPLY_OVERTAKEN:
         return "has promised the register to another writer";
+    case REPLY_CORRUPT:
+        return "its record of the register is corrupt";
     case REPLY_OK:
         break;
     }
@@ -211,7 +225,13 @@ static void describe_damaged(struct operation *operation)
     struct voters damaged = {0};
     for (unsigned i = 0; i < ask->candidate_count; i++)
         damaged = voters_union(damaged, ask->candidates[i].damaged);
-    operation_describe(operation, ask->config, damaged, "its fragment is damaged");
+    if (ask->corrupt.bits)
+        operation_describe(operation, ask->config, ask->corrupt, silence_of(REPLY_CORRUPT));
+    else if (damaged.bits)
+        operation_describe(operation, ask->config, damaged, "its fragment is damaged");
+    else if (ask->kind == ASK_GET_DATA)
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "the members have too few fragments of the register's last value");
 }
 
 /* Why a peer has not answered; `status` is that of its last reply. */
@@ -271,6 +291,18 @@ static bool is_about_hosts(enum areg_error error)
            error != AREG_ENOMEM;
 }
 
+void operation_note_corrupt(struct operation *operation)
+{
+    operation->corrupt = operation->ask.is_excusing ? operation->ask.corrupt : (struct voters){0};
+    operation->corrupt_index = operation->view->config.index;
+}
+
+void operation_replace_corrupt(struct operation *operation)
+{
+    if (operation->corrupt_index == operation->view->config.index)
+        operation->ask.replaced = operation->corrupt;
+}
+
 void operation_note_lost(struct operation *operation)
 {
     CHECK(operation->ask.error == AREG_ECORRUPT);
@@ -302,6 +334,7 @@ static void release_means(struct operation *operation)
     view_set(&operation->view, NULL);
     view_set(&operation->source, NULL);
     view_set(&operation->target, NULL);
+    view_set(&operation->earlier, NULL);
 }
 
 void operation_release(struct operation *operation)

@@ -4,6 +4,7 @@
  */
 #include "client/engine/engine.h"
 
+#include "client/dap/excuse.h"
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/plant.h"
@@ -78,6 +79,7 @@ static void put_carried(struct client *client, struct operation *operation, uint
     if (error == AREG_OK)
         error = ask_begin_put_data(&operation->ask, &options, &value, holders, now_ns);
     operation->ask.is_new_value = operation_has_new_value(operation);
+    operation_replace_corrupt(operation);
     coded_value_fini(&value); /* Already empty if the ask took it. */
     operation_enter_or_give_up(client, operation, OP_PUTTING, error, now_ns);
 }
@@ -274,24 +276,6 @@ static void keep_found(struct operation *operation)
     carried->is_complete = ask->is_complete || was_complete;
 }
 
-static enum areg_error keep_pages(struct operation *operation)
-{
-    struct ask *ask = &operation->ask;
-    const unsigned more_count = voters_count(ask->replied);
-    struct listing_page *grown =
-        realloc(operation->list.pages, (operation->list.page_count + more_count) * sizeof *operation->list.pages);
-    if (!grown)
-        return AREG_ENOMEM;
-    operation->list.pages = grown;
-    for (unsigned i = 0; i < ask->config->member_count; i++)
-        if (voters_has(ask->replied, i))
-            operation->list.pages[operation->list.page_count++] =
-                (struct listing_page){.page = slice_ref(ask->pages[i]),
-                                      .has_more = voters_has(ask->more, i),
-                                      .config_index = ask->config->index};
-    return AREG_OK;
-}
-
 /* Before an ask is closed, save its results or the value that it was putting. */
 static enum areg_error keep(struct operation *operation)
 {
@@ -300,16 +284,20 @@ static enum areg_error keep(struct operation *operation)
     switch (operation->state) {
     case OP_GETTING_TAG:
         operation->write.newest = tag_max(operation->write.newest, ask->tag);
+        if (ask->is_excusing && !excuse_meets_all_writes(ask))
+            operation->write.newest.z += RESCUE_LEAP_Z;
         operation->write.full = ask->full;
+        operation_note_corrupt(operation);
         return AREG_OK;
     case OP_GETTING_DATA:
         keep_found(operation);
+        operation_note_corrupt(operation);
         return AREG_OK;
     case OP_PUTTING:
         carried_take(&operation->carried, operation->view, &ask->value);
         return AREG_OK;
     case OP_LISTING:
-        return keep_pages(operation);
+        return listing_keep(operation);
     default:
         return AREG_OK;
     }
@@ -508,7 +496,8 @@ void phase_proceed(struct client *client, struct operation *operation, uint64_t 
     }
     if (is_lost) {
         /* Values that were written after the successor was known are stored only there, and may be newer. */
-        operation_note_lost(operation);
+        if (operation->state == OP_GETTING_DATA)
+            operation_note_lost(operation);
         leave_for_next(client, operation, now_ns);
         return;
     }

@@ -9,9 +9,11 @@
  *    `------------- found something pending --------------^
  *
  * A finish that finds no proposal ends after PREPARE, or after VOTE_EMPTY in the place of ACCEPT.
+ * A rescue has a ROLL_CALL and an EXCUSE before LOOK, and again after it has installed another admin's change
+ * (docs/internals/protocol.md, "Rescue"). If that one has lost its quorum, it goes on with GREET, JOIN and TRANSFER.
  * A worker that serves a SETTLE only looks and installs (RECONFIGURE_LINK).
  */
-#include "client/engine/engine.h"
+#include "client/engine/reconfiguration.h"
 
 #include "core/check.h"
 #include "core/minmax.h"
@@ -21,23 +23,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum step {
-    STEP_LOOK,        /* for the end of the sequence */
-    STEP_LOOK_BEYOND, /* the goal is to look or to link, and something is pending: is it finalized by now? */
-    STEP_GREET,
-    STEP_JOIN,
-    STEP_PREPARE,
-    STEP_ACCEPT,
-    STEP_VOTE_EMPTY,
-    STEP_INSTALL,
-    STEP_TRANSFER,
-    STEP_FINALIZE_CURRENT, /* first tell the current members, which redirect clients; */
-    STEP_FINALIZE_TARGET,  /* then the new members, which new clients ask */
-};
-
 typedef void step_fn(struct client *client, struct operation *operation, uint64_t now_ns);
 static step_fn after_look, join, after_join, propose, install_accepted, after_empty_vote;
-static step_fn after_install, finalize_current, finalize_target, finish;
+static step_fn after_roll_call, read_next, after_pending_roll_call, greet;
+static step_fn after_install, transfer, after_transfer, finalize_current, finalize_target, finish;
 
 /*
  * Each step sends one question to the members of one configuration: the current one, or the target (its future
@@ -45,10 +34,12 @@ static step_fn after_install, finalize_current, finalize_target, finish;
  */
 static const struct {
     enum ask_kind question;
-    enum { CURRENT, TARGET } asked;
+    enum { CURRENT, TARGET, EARLIER } asked;
     step_fn *then;
     enum reconfigure_step shown; /* as reported by reconfigure_progress() */
 } steps[] = {
+    [STEP_ROLL_CALL] = {ASK_ROLL_CALL, CURRENT, after_roll_call, RECONFIGURE_LOOKING},
+    [STEP_EXCUSE] = {ASK_ROLL_CALL, CURRENT, read_next, RECONFIGURE_LOOKING},
     [STEP_LOOK] = {ASK_READ_CONFIG, CURRENT, after_look, RECONFIGURE_LOOKING},
     [STEP_LOOK_BEYOND] = {ASK_READ_CONFIG, TARGET, after_look, RECONFIGURE_LOOKING},
     [STEP_GREET] = {ASK_GREET, TARGET, join, RECONFIGURE_GREETING},
@@ -57,28 +48,12 @@ static const struct {
     [STEP_ACCEPT] = {ASK_ACCEPT, CURRENT, install_accepted, RECONFIGURE_PROPOSING},
     [STEP_VOTE_EMPTY] = {ASK_ACCEPT, CURRENT, after_empty_vote, RECONFIGURE_PROPOSING},
     [STEP_INSTALL] = {ASK_WRITE_CONFIG, CURRENT, after_install, RECONFIGURE_INSTALLING},
-    [STEP_TRANSFER] = {ASK_TRANSFER, TARGET, finalize_current, RECONFIGURE_TRANSFERRING},
+    [STEP_ROLL_CALL_PENDING] = {ASK_ROLL_CALL, TARGET, after_pending_roll_call, RECONFIGURE_INSTALLING},
+    [STEP_EXCUSE_PENDING] = {ASK_ROLL_CALL, CURRENT, greet, RECONFIGURE_INSTALLING},
+    [STEP_TRANSFER] = {ASK_TRANSFER, TARGET, after_transfer, RECONFIGURE_TRANSFERRING},
+    [STEP_FINALIZE_EARLIER] = {ASK_FINALIZE, EARLIER, finalize_current, RECONFIGURE_FINALIZING},
     [STEP_FINALIZE_CURRENT] = {ASK_FINALIZE, CURRENT, finalize_target, RECONFIGURE_FINALIZING},
     [STEP_FINALIZE_TARGET] = {ASK_FINALIZE, TARGET, finish, RECONFIGURE_FINALIZING},
-};
-
-struct reconfiguration {
-    enum reconfigure_goal goal;
-    enum step step;
-    struct config wanted;
-    struct config_id expected;
-    uint32_t config_index;
-    uint64_t bytes_per_s;
-    uint64_t patience_ns; /* timeout without progress; UINT64_MAX: none */
-    struct view *current; /* the last configuration that is known to be finalized; one reference */
-    struct view *target;  /* its future successor; one reference; NULL: none yet */
-    struct view *own;     /* the configuration that the caller asked for; one reference; NULL: not made yet */
-    struct ballot ballot;
-    bool is_held;     /* when all have joined, wait for reconfigure_propose() */
-    bool is_proposed; /* `own` was sent to acceptors: it may be chosen */
-    bool is_chosen;   /* consensus has chosen `own` */
-    unsigned refusal_count;
-    struct config_question question;
 };
 
 /* Backoff between attempts at consensus: a few round trips, doubling, with jitter so that one proposer wins. */
@@ -97,6 +72,9 @@ enum areg_error reconfigure_submit(struct operation *operation, const struct cli
     made->goal = op->goal;
     if (op->goal == RECONFIGURE_CHANGE)
         made->wanted = *op->wanted;
+    made->is_rescue = op->rescue != NULL;
+    if (op->rescue)
+        made->rescue = *op->rescue;
     made->expected = op->expected;
     made->config_index = op->config_index;
     made->is_held = op->is_held;
@@ -113,75 +91,10 @@ void reconfigure_release(struct operation *operation)
     view_unref(reconfiguration->current);
     view_unref(reconfiguration->target);
     view_unref(reconfiguration->own);
+    view_unref(reconfiguration->earlier);
+    slice_unref(&reconfiguration->encoded_order);
     free(reconfiguration);
     operation->reconfiguration = NULL;
-}
-
-static bool is_own(const struct reconfiguration *reconfiguration)
-{
-    return reconfiguration->own && reconfiguration->target &&
-           config_id_equal(reconfiguration->own->config.id, reconfiguration->target->config.id);
-}
-
-/* ---------------------------------------------------------------- ending */
-
-/* End the operation. Its outcome always names the end of the sequence, as far as it is known. */
-static void end(struct client *client, struct operation *operation, enum areg_error error)
-{
-    const struct reconfiguration *reconfiguration = operation->reconfiguration;
-    struct client_done *outcome = &operation->outcome;
-    if (reconfiguration->current)
-        outcome->current = slice_ref(reconfiguration->current->descriptor);
-    const bool is_decided = reconfiguration->step == STEP_LOOK_BEYOND || reconfiguration->step >= STEP_INSTALL;
-    if (reconfiguration->target && is_decided)
-        outcome->pending = slice_ref(reconfiguration->target->descriptor);
-    const struct transfer_progress moved = config_ask_progress(&reconfiguration->question, MEMBER_COUNT_MAX);
-    outcome->moved_count = moved.register_count;
-    outcome->moved_bytes = moved.bytes;
-    operation_end(client, operation, error);
-}
-
-static void end_stale(struct client *client, struct operation *operation)
-{
-    const struct config *current = &operation->reconfiguration->current->config;
-    snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-             "the last configuration is c%u now (%.60s: %.100s), not the one that this change was made for",
-             current->index, current->author, current->reason[0] ? current->reason : "no reason given");
-    end(client, operation, AREG_ESTALE);
-}
-
-/*
- * AREG_OK: our change has taken effect, though another admin may have finished it, and more changes may have followed.
- * AREG_ESTALE: it has not taken effect. AREG_EMAYBE: the outcome can no longer be determined.
- */
-static enum areg_error outcome_of_own(const struct reconfiguration *reconfiguration)
-{
-    const struct view *own = reconfiguration->own;
-    const struct config *current = &reconfiguration->current->config;
-    if (!own || current->index < own->config.index)
-        return AREG_ESTALE;
-    if (reconfiguration->is_chosen || config_id_equal(own->config.id, current->id) ||
-        config_id_equal(own->config.id, current->parent))
-        return AREG_OK;
-    return reconfiguration->is_proposed && current->index > own->config.index + 1 ? AREG_EMAYBE : AREG_ESTALE;
-}
-
-void reconfigure_give_up(struct client *client, struct operation *operation, enum areg_error error)
-{
-    const struct reconfiguration *reconfiguration = operation->reconfiguration;
-    const struct view *own = reconfiguration->own;
-    const bool is_shown = is_own(reconfiguration) && reconfiguration->step >= STEP_INSTALL; /* in outcome.pending */
-    const bool is_beyond = reconfiguration->goal == RECONFIGURE_LOOK && reconfiguration->step == STEP_LOOK_BEYOND;
-    if (is_beyond && (error == AREG_EUNAVAIL || error == AREG_EACCES)) {
-        error = AREG_OK; /* The pending configuration was found; only its successor is unknown. */
-    } else if (own && !is_shown) {
-        const enum areg_error effect = outcome_of_own(reconfiguration);
-        if (effect != AREG_ESTALE)
-            error = effect;
-        else if (reconfiguration->is_proposed && reconfiguration->current->config.index < own->config.index)
-            error = AREG_EMAYBE; /* It may still be chosen. */
-    }
-    end(client, operation, error);
 }
 
 /* ---------------------------------------------------------------- a step */
@@ -213,14 +126,20 @@ static void extend_while_heard(struct operation *operation)
 static void begin(struct client *client, struct operation *operation, enum step step, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
-    struct view *asked = steps[step].asked == CURRENT ? reconfiguration->current : reconfiguration->target;
+    struct view *const views[] = {
+        [CURRENT] = reconfiguration->current, [TARGET] = reconfiguration->target, [EARLIER] = reconfiguration->earlier};
+    struct view *asked = views[steps[step].asked];
     reconfiguration->step = step;
     if (!asked) {
         reconfigure_give_up(client, operation, AREG_ENOMEM);
         return;
     }
     view_set(&operation->view, view_ref(asked));
-    const struct ask_options options = operation_ask_options(client, operation, now_ns);
+    struct ask_options options = operation_ask_options(client, operation, now_ns);
+    if (steps[step].asked != TARGET) {
+        options.gone = steps[step].asked == EARLIER ? reconfiguration->order.earlier_gone : reconfiguration->order.gone;
+        options.is_forced = reconfiguration->order.is_forced;
+    }
     /* A retry after a conflict with another proposer is not progress. */
     if (steps[step].shown != RECONFIGURE_PROPOSING || reconfiguration->refusal_count == 0)
         extend(operation, now_ns);
@@ -259,15 +178,34 @@ static bool is_linked(const struct reconfiguration *reconfiguration, const struc
     return reconfiguration->goal == RECONFIGURE_LINK && view && view->config.index > reconfiguration->config_index;
 }
 
+static void read_next(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    begin(client, operation, STEP_LOOK, now_ns);
+}
+
+static void call_roll(struct client *client, struct operation *operation, enum step step, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const struct view *asked = steps[step].asked == CURRENT ? reconfiguration->current : reconfiguration->target;
+    reconfiguration->question.named = rescue_named(&reconfiguration->rescue, &asked->config);
+    reconfiguration->question.roll_call = (struct roll_call){0};
+    sequence_want_hint(client, operation->shard, now_ns);
+    begin(client, operation, step, now_ns);
+}
+
 static void look(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     view_set(&reconfiguration->current, view_ref(sequence_current(client, operation->shard)));
     view_set(&reconfiguration->target, NULL);
+    view_set(&reconfiguration->earlier, NULL);
+    reconfiguration->order = (struct rescue_order){0};
     if (is_linked(reconfiguration, reconfiguration->current))
-        end(client, operation, AREG_OK);
+        reconfigure_end(client, operation, AREG_OK);
+    else if (reconfiguration->is_rescue && reconfiguration->current)
+        call_roll(client, operation, STEP_ROLL_CALL, now_ns);
     else
-        begin(client, operation, STEP_LOOK, now_ns);
+        read_next(client, operation, now_ns);
 }
 
 /*
@@ -316,7 +254,7 @@ static void greet(struct client *client, struct operation *operation, uint64_t n
     if (wanted->is_decided ? !code_can_decide(wanted->code) : reconfiguration->current->config.is_decided) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
                  "a decided pool stays decided, and needs a repl or rs code");
-        end(client, operation, AREG_EINVAL);
+        reconfigure_end(client, operation, AREG_EINVAL);
         return;
     }
     reconfiguration->question.cluster = client->cluster->digest;
@@ -354,6 +292,8 @@ static void after_join(struct client *client, struct operation *operation, uint6
 {
     if (operation->reconfiguration->is_held)
         operation_settle(client, operation);
+    else if (operation->reconfiguration->earlier)
+        transfer(client, operation, now_ns);
     else
         prepare(client, operation, now_ns);
 }
@@ -369,8 +309,8 @@ static void vote_empty(struct client *client, struct operation *operation, uint6
     const struct config *current = &reconfiguration->current->config;
     const struct voters silent = voters_minus(code_deciders(current->code), question->promisers);
     const bool has_nobody_voted = silent.bits == 0 && question->accepted.round == 0;
-    if (has_nobody_voted || PLANTED(PLANT_RESUME_NO_VOTE)) {
-        end(client, operation, AREG_OK);
+    if (has_nobody_voted || reconfiguration->order.gone.bits || PLANTED(PLANT_RESUME_NO_VOTE)) {
+        reconfigure_end(client, operation, AREG_OK);
     } else if (code_is_quorum(current->code, QUORUM_DECIDE, voters_minus(question->promisers, question->older))) {
         question->descriptor = reconfiguration->current->descriptor;
         question->skipped = question->older;
@@ -380,14 +320,14 @@ static void vote_empty(struct client *client, struct operation *operation, uint6
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
                  "%s may store an interrupted proposal, and hosts before 0.2.0 cannot cancel it",
                  current->members[member_index].id.text);
-        end(client, operation, AREG_EMAYBE);
+        reconfigure_end(client, operation, AREG_EMAYBE);
     }
 }
 
 static void after_empty_vote(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     (void)now_ns;
-    end(client, operation, AREG_OK);
+    reconfigure_end(client, operation, AREG_OK);
 }
 
 /*
@@ -439,11 +379,30 @@ static void install_accepted(struct client *client, struct operation *operation,
             now_ns);
 }
 
+/* False: out of memory. */
+static bool encode_order(struct client *client, struct reconfiguration *reconfiguration)
+{
+    uint8_t room[RESCUE_ORDER_BYTES_MAX];
+    struct rescue_order order = reconfiguration->order;
+    order.attempt = random_next(&client->random);
+    order.on_lost = reconfiguration->rescue.on_lost;
+    order.earlier = reconfiguration->earlier ? reconfiguration->earlier->descriptor : (struct slice){0};
+    slice_unref(&reconfiguration->encoded_order);
+    reconfiguration->encoded_order = slice_copy(rescue_order_encode(&order, room));
+    return reconfiguration->encoded_order.owner != NULL;
+}
+
 /* The workers of the target's members move all registers there. */
 static void transfer(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (reconfiguration->is_rescue && !encode_order(client, reconfiguration)) {
+        reconfigure_give_up(client, operation, AREG_ENOMEM);
+        return;
+    }
+    operation->outcome.is_forced |= reconfiguration->order.is_forced;
     reconfiguration->question = (struct config_question){
+        .order = reconfiguration->encoded_order,
         .descriptor = reconfiguration->current->descriptor,
         .preferred = move_receivers(&reconfiguration->current->config, &reconfiguration->target->config),
         .sets_pace = reconfiguration->bytes_per_s > 0,
@@ -455,12 +414,20 @@ static void transfer(struct client *client, struct operation *operation, uint64_
 static void after_install(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
-    if (reconfiguration->goal != RECONFIGURE_LINK)
+    if (reconfiguration->is_rescue && !is_own(reconfiguration))
+        call_roll(client, operation, STEP_ROLL_CALL_PENDING, now_ns);
+    else if (reconfiguration->goal != RECONFIGURE_LINK)
         transfer(client, operation, now_ns);
     else if (is_linked(reconfiguration, reconfiguration->target))
-        end(client, operation, AREG_OK);
+        reconfigure_end(client, operation, AREG_OK);
     else
         begin(client, operation, STEP_LOOK_BEYOND, now_ns);
+}
+
+static void after_transfer(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    begin_with_target(client, operation,
+                      operation->reconfiguration->earlier ? STEP_FINALIZE_EARLIER : STEP_FINALIZE_CURRENT, now_ns);
 }
 
 static void finalize_current(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -481,10 +448,70 @@ static void finish(struct client *client, struct operation *operation, uint64_t 
     sequence_advance(client, reconfiguration->target);
     view_set(&reconfiguration->current, reconfiguration->target);
     reconfiguration->target = NULL;
+    view_set(&reconfiguration->earlier, NULL);
     if (is_done)
-        end(client, operation, AREG_OK);
+        reconfigure_end(client, operation, AREG_OK);
     else
         look(client, operation, now_ns);
+}
+
+/* ---------------------------------------------------------------- results of a roll call */
+
+static void refuse_without_force(struct client *client, struct operation *operation)
+{
+    const struct config *config = &operation->view->config;
+    snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "only %u of the %u members of c%u survive",
+             voters_count(operation->reconfiguration->question.present), config->member_count, config->index);
+    operation->outcome.needs_force = true;
+    reconfigure_end(client, operation, AREG_EINVAL);
+}
+
+static void excuse(struct client *client, struct operation *operation, enum step step, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    struct config_question *question = &reconfiguration->question;
+    reconfiguration->order.gone = question->named = voters_minus(question->named, question->present);
+    question->roll_call = (struct roll_call){reconfiguration->order.gone.bits, reconfiguration->order.is_forced};
+    begin(client, operation, step, now_ns);
+}
+
+static void after_roll_call(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const struct rescue *rescue = &reconfiguration->rescue;
+    const bool is_safe = rescue_is_safe(reconfiguration->current->config.code, reconfiguration->question.present);
+    reconfiguration->order.is_forced = !is_safe || rescue->must_force;
+    if (is_safe || rescue->may_force || rescue->must_force)
+        excuse(client, operation, STEP_EXCUSE, now_ns);
+    else
+        refuse_without_force(client, operation);
+}
+
+/*
+ * A pending configuration without a quorum can neither be filled nor decide its successor. Force makes that successor
+ * without a vote, and fills it from both configurations.
+ */
+static void after_pending_roll_call(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const struct config *pending = &reconfiguration->target->config;
+    if (code_is_quorum(pending->code, QUORUM_WRITE, reconfiguration->question.present)) {
+        transfer(client, operation, now_ns);
+    } else if (!reconfiguration->rescue.may_force && !reconfiguration->rescue.must_force) {
+        refuse_without_force(client, operation);
+    } else if (reconfiguration->goal == RECONFIGURE_FINISH) {
+        reconfigure_end(client, operation, AREG_OK);
+    } else if (!config_id_equal(pending->id, reconfiguration->expected)) {
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "c%u is pending, and this change was not made for it", pending->index);
+        reconfigure_end(client, operation, AREG_ESTALE);
+    } else {
+        reconfiguration->earlier = reconfiguration->current;
+        reconfiguration->current = reconfiguration->target;
+        reconfiguration->target = NULL;
+        reconfiguration->order = (struct rescue_order){.is_forced = true, .earlier_gone = reconfiguration->order.gone};
+        excuse(client, operation, STEP_EXCUSE_PENDING, now_ns);
+    }
 }
 
 /* ---------------------------------------------------------------- results of looking */
@@ -494,23 +521,23 @@ static void after_look(struct client *client, struct operation *operation, uint6
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     const struct config *current = &reconfiguration->current->config;
-    const enum areg_error effect = outcome_of_own(reconfiguration);
+    const enum areg_error effect = reconfigure_effect(reconfiguration);
     if (effect == AREG_EMAYBE)
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
                  "more changes have followed (the last configuration is c%u); see areg-reconfig history",
                  current->index);
     if (reconfiguration->goal == RECONFIGURE_LOOK)
-        end(client, operation, AREG_OK);
+        reconfigure_end(client, operation, AREG_OK);
     else if (reconfiguration->goal == RECONFIGURE_LINK)
-        end(client, operation, AREG_ENOTFOUND);
+        reconfigure_end(client, operation, AREG_ENOTFOUND);
     else if (effect != AREG_ESTALE)
-        end(client, operation, effect);
+        reconfigure_end(client, operation, effect);
     else if (reconfiguration->goal == RECONFIGURE_FINISH)
         prepare(client, operation, now_ns);
     else if (config_id_equal(current->id, reconfiguration->expected))
         greet(client, operation, now_ns);
     else
-        end_stale(client, operation);
+        reconfigure_end_stale(client, operation);
 }
 
 static void after_finding_pending(struct client *client, struct operation *operation, struct slice descriptor,
@@ -535,16 +562,17 @@ static bool follow_next(struct client *client, struct operation *operation, uint
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     const enum step step = reconfiguration->step;
-    const bool matters = step == STEP_LOOK
-                             ? operation->ask.state == ASK_DONE || reconfiguration->goal == RECONFIGURE_LINK
-                             : step == STEP_LOOK_BEYOND || steps[step].shown == RECONFIGURE_PROPOSING;
+    const bool matters =
+        step == STEP_LOOK
+            ? operation->ask.state == ASK_DONE || reconfiguration->goal == RECONFIGURE_LINK
+            : step == STEP_LOOK_BEYOND || step == STEP_ROLL_CALL_PENDING || steps[step].shown == RECONFIGURE_PROPOSING;
     if (!matters)
         return false;
     struct slice next = slice_ref(operation->ask.next);
     operation_close_ask(client, operation);
     if (step == STEP_LOOK) {
         after_finding_pending(client, operation, next, now_ns);
-    } else if (step == STEP_LOOK_BEYOND) {
+    } else if (steps[step].asked == TARGET) {
         sequence_advance(client, reconfiguration->target); /* Only a finalized configuration has a successor. */
         look(client, operation, now_ns);
     } else {
@@ -574,7 +602,7 @@ static void after_failure(struct client *client, struct operation *operation, ui
     if (error == AREG_EACCES || operation->reconfiguration->goal == RECONFIGURE_LINK)
         reconfigure_give_up(client, operation, error);
     else
-        end(client, operation, step == STEP_LOOK_BEYOND ? AREG_OK : error);
+        reconfigure_end(client, operation, step == STEP_LOOK_BEYOND ? AREG_OK : error);
 }
 
 /*
@@ -584,7 +612,7 @@ static void after_failure(struct client *client, struct operation *operation, ui
 static bool look_again(struct client *client, struct operation *operation, const struct config *final, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
-    if (reconfiguration->step >= STEP_FINALIZE_CURRENT && final->index <= reconfiguration->target->config.index)
+    if (reconfiguration->step >= STEP_FINALIZE_EARLIER && final->index <= reconfiguration->target->config.index)
         return false;
     if (operation->ask.config)
         operation_close_ask(client, operation);
@@ -621,7 +649,7 @@ static bool end_if_fenced(struct client *client, struct operation *operation)
                  "%s is fenced, and cannot be a member with its present data. Stop it, move its data directory away, "
                  "start it again, and then run: areg-reconfig apply replace %s %s",
                  id, id, id);
-        end(client, operation, AREG_EINVAL);
+        reconfigure_end(client, operation, AREG_EINVAL);
         return true;
     }
     return false;
@@ -669,7 +697,7 @@ void reconfigure_propose(struct client *client, struct operation *operation, uin
     if (!is_waiting_to_propose(operation))
         return;
     operation->reconfiguration->is_held = false;
-    prepare(client, operation, now_ns);
+    after_join(client, operation, now_ns);
 }
 
 void reconfigure_progress(const struct operation *operation, struct reconfigure_progress *progress)

@@ -199,6 +199,8 @@ static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_ALLOW] = {SEALED_PAYLOAD(ALLOW_ENCODED_BYTES_MAX), .body = BODY(
         FIELD(allow.is_fresh, "`is fresh` is not a boolean"))},
     [MESSAGE_READ_HISTORY] = {SEALED_PAYLOAD(HISTORY_PAGE_BYTES_MAX)},
+    [MESSAGE_LIST_LOST] = {SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .body = BODY(
+        FIELD(keys.has_more, "`has more` is not a boolean"))},
 };
 // clang-format on
 
@@ -294,13 +296,14 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
     const unsigned data_count = kind->has_data ? DATA_FIELD_COUNT + !tag_is_zero(reply->data.promised) : 0;
     const bool is_denied = reply->status == REPLY_DENIED;
+    const bool is_corrupt = reply->status == REPLY_CORRUPT; /* Older releases drop an unknown status. */
     const unsigned fence_count = fence_field_count(reply);
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
-                                kind->has_payload_seal + fence_count + has_empty_vote_field(reply));
+                                is_corrupt + kind->has_payload_seal + fence_count + has_empty_vote_field(reply));
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
-    field_put_number(writer, reply->status);
+    field_put_number(writer, is_corrupt ? REPLY_INVALID : reply->status);
     field_put_number(writer, reply->next.status);
     field_put_bin_or_nil(writer, reply->next.descriptor);
     field_put_size_or_nil(writer, reply->payload.bytes);
@@ -312,6 +315,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         put_data(writer, reply);
     if (is_denied)
         field_put_number(writer, reply->denial);
+    if (is_corrupt)
+        field_put_bool(writer, true);
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
     if (fence_count > 0)
@@ -329,7 +334,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a reply is not a number");
     reply->op = field_get_number(reader, UINT64_MAX, "the operation is not a number");
     reply->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is not a 32-bit number");
-    reply->status = (enum reply_status)field_get_number(reader, REPLY_STATUS_MAX, "an unknown status");
+    reply->status = (enum reply_status)field_get_number(reader, REPLY_UNSUPPORTED, "an unknown status");
     reply->next.status =
         (enum link_status)field_get_number(reader, LINK_FINALIZED, "the successor's status is unknown");
     reply->next.descriptor =
@@ -346,6 +351,9 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
         get_data(reader, reply);
     if (reply->status == REPLY_DENIED)
         get_denial(reader, reply);
+    if (reply->status == REPLY_INVALID && field_has_more(reader) &&
+        field_get_bool(reader, "`is corrupt` is not a boolean"))
+        reply->status = REPLY_CORRUPT;
     payload_seal->is_there = kind->has_payload_seal;
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");

@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/key.h"
+#include "core/rescue.h"
 #include "net/wire/body.h"
 #include "net/wire/entry.h"
 
@@ -131,7 +132,8 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_JOIN] = {.descriptor = DESCRIPTOR_NEEDED},
     [MESSAGE_FINALIZE] = {.descriptor = DESCRIPTOR_NEEDED},
     [MESSAGE_ADOPT] = {.problem = adopt_problem, .body = BODY(FIELD(adopt.entry, NULL))},
-    [MESSAGE_TRANSFER] = {.problem = transfer_problem, .descriptor = DESCRIPTOR_OPTIONAL, .body = BODY(
+    [MESSAGE_TRANSFER] = {.problem = transfer_problem, .descriptor = DESCRIPTOR_OPTIONAL,
+        .payload_bytes_max = RESCUE_ORDER_BYTES_MAX, .body = BODY(
         FIELD(transfer.parts, "the slices to be moved are not a 32-bit number"),
         FIELD(transfer.sets_pace, "`sets pace` is not a boolean"),
         FIELD(transfer.is_paused, "`is paused` is not a boolean"),
@@ -154,6 +156,9 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_READ_HISTORY] = {.body = BODY(
         FIELD(read_history.index_max, "the configuration's index is not a 32-bit number"))},
     [MESSAGE_WRITE_HISTORY] = {.payload_bytes_max = HISTORY_PAGE_BYTES_MAX},
+    [MESSAGE_RESCUE] = {.body = BODY(
+        FIELD(roll_call.gone, "the members that are gone are not a 32-bit number"),
+        FIELD(roll_call.is_forced, "`is forced` is not a boolean"))},
 };
 // clang-format on
 
@@ -192,6 +197,12 @@ static void get_tail(struct field_reader *reader, struct request *request)
         field_get_nil(reader, "an unexpected tag");
 }
 
+/* After its tail, a put may have one more field. Older releases skip it. */
+static bool replaces_corrupt(const struct request *request)
+{
+    return request->kind == MESSAGE_PUT_DATA && request->put_data.replaces_corrupt;
+}
+
 static const struct request_kind *kind_of(uint64_t number)
 {
     return message_may_travel(number) ? &kinds[number] : NULL;
@@ -225,7 +236,8 @@ void request_put(struct bytes_writer *writer, const struct request *request)
 {
     CHECK(request_problem(request) == NULL);
     const struct request_kind *kind = kind_of(request->kind);
-    field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request));
+    field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
+                                replaces_corrupt(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -237,6 +249,8 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     body_put(writer, kind->body, request);
     if (has_tail(request))
         put_tail(writer, request);
+    if (replaces_corrupt(request))
+        field_put_bool(writer, true);
 }
 
 static void get_config_id(struct field_reader *reader, struct config_id *id)
@@ -268,6 +282,8 @@ void request_get(struct field_reader *reader, struct request *request)
     request->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
     body_get(reader, kind->body, request);
     get_tail(reader, request);
+    if (request->kind == MESSAGE_PUT_DATA && field_has_more(reader))
+        request->put_data.replaces_corrupt = field_get_bool(reader, "`replaces corrupt` is not a boolean");
     field_close_array(reader);
     const char *problem = reader->why ? NULL : request_problem(request);
     if (problem)

@@ -40,7 +40,7 @@ static enum areg_error abd_get_data(const struct seat *seat, struct slice key, c
     const struct get_data newest = {.want = asked->want == WANT_TAGS ? WANT_TAGS : WANT_NEWEST};
     const enum areg_error error = list_get_data(seat, key, &newest, reply, payload);
     if (error == AREG_OK && reply->entry_count > 0)
-        reply->trimmed = reply->entries[0].tag;
+        reply->trimmed = tag_max(reply->trimmed, reply->entries[0].tag);
     return error;
 }
 

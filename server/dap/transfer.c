@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/plant.h"
+#include "core/rescue.h"
 
 _Static_assert(TRANSFER_PART_COUNT == 32, "a bit for each part");
 
@@ -14,20 +15,37 @@ static bool is_parent(const struct config *of, struct slice descriptor)
            config_same_shard(&parent, of);
 }
 
+/* `*is_news`: the request brings a rescue order that differs from the stored one. */
+static enum areg_error take_order(const struct seat *seat, const struct request *request, bool *is_news)
+{
+    struct slice stored;
+    enum areg_error error = store_rescue_order_get(seat->txn, seat->slot, &stored);
+    *is_news = error == AREG_OK && request->payload.bytes > 0 && !slice_equal(stored, request->payload);
+    return *is_news ? store_rescue_order_put(seat->txn, seat->slot, request->payload) : error;
+}
+
 enum areg_error transfer_answer(const struct seat *seat, const struct request *request, struct reply *reply,
                                 bool *is_news)
 {
     const struct transfer *asked = &request->transfer;
     struct stored_transfer job;
+    struct rescue_order order;
     *is_news = false;
-    enum areg_error error = store_transfer_get(seat->txn, seat->slot, &job);
-    if (error != AREG_OK)
-        return error;
-    if (asked->parts != 0 && !is_parent(seat->config, request->descriptor)) {
+    if ((asked->parts != 0 && !is_parent(seat->config, request->descriptor)) ||
+        (request->payload.bytes > 0 && !rescue_order_decode(request->payload, &order))) {
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
+    enum areg_error error = store_transfer_get(seat->txn, seat->slot, &job);
+    if (error == AREG_OK && job.progress.parts_moved != TRANSFER_PARTS_ALL)
+        error = take_order(seat, request, is_news);
+    if (error == AREG_OK && *is_news) /* What was lent is no longer valid. */
+        error = store_transfer_get(seat->txn, seat->slot, &job);
+    if (error != AREG_OK)
+        return error;
     const struct transfer_progress before = job.progress;
+    if (*is_news)
+        job.progress.stuck_count = 0;
     if (asked->parts != 0)
         job.source = request->descriptor;
     job.progress.parts_given |= asked->parts;
@@ -36,8 +54,8 @@ enum areg_error transfer_answer(const struct seat *seat, const struct request *r
         job.progress.bytes_per_s = asked->bytes_per_s;
     }
     reply->transfer = job.progress;
-    *is_news = job.progress.parts_given != before.parts_given || job.progress.is_paused != before.is_paused ||
-               job.progress.bytes_per_s != before.bytes_per_s;
+    *is_news |= job.progress.parts_given != before.parts_given || job.progress.is_paused != before.is_paused ||
+                job.progress.bytes_per_s != before.bytes_per_s;
     if (!*is_news)
         return AREG_OK;
     error = store_transfer_put(seat->txn, seat->slot, &job);
@@ -71,7 +89,9 @@ enum areg_error transfer_end(const struct seat *seat, bool *is_news)
 {
     struct stored_transfer job;
     *is_news = false;
-    const enum areg_error error = store_transfer_get(seat->txn, seat->slot, &job);
+    enum areg_error error = store_rescue_order_put(seat->txn, seat->slot, (struct slice){0});
+    if (error == AREG_OK)
+        error = store_transfer_get(seat->txn, seat->slot, &job);
     if (error != AREG_OK || job.progress.parts_moved == TRANSFER_PARTS_ALL)
         return error;
     *is_news = (job.progress.parts_given & ~job.progress.parts_moved) != 0;

@@ -66,21 +66,25 @@ uint64_t allow_sync_heard_ns(const struct allow_sync *sync, const struct contact
     return contact->allow.is_open && sync->list->closing.is_closed ? 0 : contact->allow.heard_ns;
 }
 
-/* The latest time since which a majority of the group has been heard. */
+/* The latest time since which a majority of the group has been heard; in a rescue, or all survivors. */
 static uint64_t majority_ns(const struct allow_sync *sync, const struct contact_group *group)
 {
     uint64_t latest_first[MEMBER_COUNT_MAX] = {0};
+    uint64_t survivors_ns = group->gone.bits ? UINT64_MAX : 0;
     for (unsigned i = 0; i < group->member_count; i++) {
         const unsigned index = group->contacts[i];
         uint64_t heard_ns = index == CONTACT_SELF ? UINT64_MAX : 0;
         if (index < CONTACT_COUNT_MAX)
             heard_ns = allow_sync_heard_ns(sync, &sync->contacts->at[index]);
+        if (!voters_has(group->gone, i))
+            survivors_ns = u64_min(survivors_ns, heard_ns);
         unsigned at = i;
         for (; at > 0 && latest_first[at - 1] < heard_ns; at--)
             latest_first[at] = latest_first[at - 1];
         latest_first[at] = heard_ns;
     }
-    return latest_first[group->member_count / 2 - (PLANTED(PLANT_ALLOW_MINORITY) && group->member_count > 3)];
+    const unsigned middle = group->member_count / 2 - (PLANTED(PLANT_ALLOW_MINORITY) && group->member_count > 3);
+    return u64_max(survivors_ns, latest_first[middle]);
 }
 
 uint64_t allow_sync_compared_ns(const struct allow_sync *sync)

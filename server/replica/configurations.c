@@ -141,11 +141,16 @@ static enum areg_error supersede(struct replica *replica, struct membership *mem
     bool is_news;
     if (membership->config.index > final->index)
         return AREG_OK;
-    enum areg_error error = transfer_end(&seat, &is_news);
+    struct slice order;
+    enum areg_error error = store_rescue_order_get(txn, seat.slot, &order);
+    if (error == AREG_OK)
+        error = transfer_end(&seat, &is_news);
     if (error != AREG_OK)
         return error;
     replica->worker_gets_news |= is_news;
-    if (membership->config.index == final->index)
+    /* An interrupted rescue without a vote may have filled a rival of the same index. */
+    if (membership->config.index == final->index &&
+        (order.bytes == 0 || config_id_equal(membership->config.id, final->id)))
         return AREG_OK;
     memberships_retire(&replica->memberships, membership);
     return config_retire(&seat, descriptor);

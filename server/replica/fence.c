@@ -19,6 +19,10 @@ static const char VERDICT_NAME[] = "fenced";
 /* Commits of several hours; see fence_accept(). */
 #define ACCEPT_LEAP_COUNT (UINT64_C(1) << 24)
 
+/* A forced rescue raises a gone member's count by more than a host ever reaches, in a run that no host draws. */
+#define GONE_LEAP_COUNT (UINT64_C(1) << 56)
+#define GONE_RUN UINT64_MAX
+
 /** The last vote that the host has granted in a configuration. */
 struct vote {
     enum message_kind kind;
@@ -31,6 +35,7 @@ struct group {
     struct contact_group members;
     uint32_t slot;
     bool is_open;       /* the host has been judged for it */
+    bool is_forced;     /* by a rescue: the survivors stand for a deciding quorum */
     bool has_successor; /* on the disk, at the last fence_follow() */
     struct vote vote;
 };
@@ -39,6 +44,7 @@ struct group {
 struct verdict {
     struct host_id witness; /* empty: there is no proof */
     uint64_t count;         /* of a commit that the witness knows, and the directory lacks */
+    bool is_by_rescue;      /* that count is not of a commit, but says that the host is gone */
 };
 
 struct fence {
@@ -78,6 +84,12 @@ static bool has_all_answers(const struct fence *fence)
     return true;
 }
 
+static bool has_all_survivors(const struct group *group, struct voters members)
+{
+    return group->members.gone.bits &&
+           voters_count(voters_union(members, group->members.gone)) == group->members.code.n;
+}
+
 static bool has_quorum(const struct fence *fence, const struct group *group)
 {
     struct voters answered = {0};
@@ -86,7 +98,7 @@ static bool has_quorum(const struct fence *fence, const struct group *group)
         if (index == CONTACT_SELF || (index != CONTACT_NONE && fence->contacts->at[index].fence.has_answered))
             voters_add(&answered, i);
     }
-    return code_is_quorum(group->members.code, QUORUM_READ, answered);
+    return code_is_quorum(group->members.code, QUORUM_READ, answered) || has_all_survivors(group, answered);
 }
 
 /* Each configuration is opened by itself, so that a shard without a quorum does not keep the host from its others. */
@@ -121,7 +133,8 @@ static void check_own(struct fence *fence, const struct host_id *witness, struct
     if (fence->state == FENCE_WENT_BACK || (past_has(&fence->past, number) && !is_untold))
         return;
     fence->state = FENCE_WENT_BACK;
-    fence->verdict = (struct verdict){.witness = *witness, .count = number.count};
+    fence->verdict =
+        (struct verdict){.witness = *witness, .count = number.count, .is_by_rescue = number.run == GONE_RUN};
     store_by(fence, 0);
 }
 
@@ -184,7 +197,11 @@ bool fence_lacks_quorum(const struct fence *fence)
 void fence_print_why(const struct fence *fence, char why[FENCE_WHY_BYTES])
 {
     why[0] = 0;
-    if (fence->state == FENCE_WENT_BACK)
+    if (fence->state == FENCE_WENT_BACK && fence->verdict.is_by_rescue)
+        snprintf(why, FENCE_WHY_BYTES,
+                 "its data is out of date: %s knows of a forced rescue that went on without this host",
+                 fence->verdict.witness.text);
+    else if (fence->state == FENCE_WENT_BACK)
         snprintf(why, FENCE_WHY_BYTES,
                  "its data directory went back in time: %s knows its commit %" PRIu64 ", which the directory lacks",
                  fence->verdict.witness.text, fence->verdict.count);
@@ -432,6 +449,54 @@ void fence_answer(struct fence *fence, uint64_t now_ns, enum role role, const st
     reply->fence = fence->state;
 }
 
+/* ---------------------------------------------------------------- a rescue */
+
+/* The incarnation under which a host is a member; 0: this host has not recorded it. */
+static struct registration member_directory(struct store_txn *txn, uint32_t slot, unsigned member_index)
+{
+    struct slice descriptor;
+    struct config config;
+    uint64_t incarnations[MEMBER_COUNT_MAX];
+    if (store_config_next(txn, &slot, &descriptor) != AREG_OK || config_decode(descriptor, &config) != AREG_OK ||
+        store_incarnations_get(txn, slot, incarnations) != AREG_OK)
+        return (struct registration){0};
+    const struct member *member = &config.members[member_index];
+    return (struct registration){member->id, member->incarnation ? member->incarnation : incarnations[member_index]};
+}
+
+static void fence_gone(struct fence *fence, uint64_t now_ns, const struct registration *gone)
+{
+    struct heard *heard = hearsay_find(&fence->hearsay, gone);
+    if (!heard && gone->incarnation != 0)
+        heard = hearsay_add(&fence->hearsay, gone);
+    if (!heard || heard->latest.run == GONE_RUN)
+        return;
+    heard_raise(heard,
+                (struct commit_number){GONE_RUN, u64_min(heard->latest.count + GONE_LEAP_COUNT, COMMIT_COUNT_MAX)});
+    store_by(fence, now_ns);
+}
+
+void fence_excuse(struct fence *fence, struct store_txn *txn, uint64_t now_ns, const struct request *request)
+{
+    struct group *group = find_group(fence, request->config);
+    if (!group || request->roll_call.gone == 0)
+        return;
+    const struct voters gone =
+        voters_common((struct voters){request->roll_call.gone}, voters_all(group->members.code.n));
+    struct contact_group *final = &fence->contacts->final[request->shard];
+    group->members.gone = gone;
+    group->is_forced = request->roll_call.is_forced;
+    if (config_id_equal(final->id, request->config))
+        final->gone = gone;
+    for (unsigned i = 0; i < group->members.code.n && group->is_forced; i++) {
+        if (!voters_has(gone, i) || group->members.contacts[i] == CONTACT_SELF)
+            continue;
+        const struct registration directory = member_directory(txn, group->slot, i);
+        fence_gone(fence, now_ns, &directory);
+    }
+    judge(fence);
+}
+
 /* ---------------------------------------------------------------- commits */
 
 bool fence_take_commit(struct fence *fence, uint64_t now_ns)
@@ -452,7 +517,8 @@ static bool is_vote_known(const struct fence *fence, const struct group *group)
             (index != CONTACT_NONE && fence->contacts->at[index].fence.stored_count >= group->vote.count))
             voters_add(&knowing, i);
     }
-    return code_is_quorum(group->members.code, QUORUM_DECIDE, knowing);
+    return code_is_quorum(group->members.code, QUORUM_DECIDE, knowing) ||
+           (group->is_forced && has_all_survivors(group, knowing));
 }
 
 /* Returns whether the reply may be sent. The same kind and ballot make the same vote, which changes nothing. */
@@ -489,6 +555,7 @@ static enum areg_error put_verdict(struct store_txn *txn, const struct verdict *
     struct bytes_writer writer = bytes_writer_on(room, sizeof room);
     bytes_put_text(&writer, verdict->witness.text, strlen(verdict->witness.text));
     bytes_put_u64(&writer, verdict->count);
+    bytes_put_u8(&writer, verdict->is_by_rescue);
     return store_meta_put(txn, VERDICT_NAME, slice_borrow(room, writer.used_bytes));
 }
 
@@ -554,6 +621,7 @@ static enum areg_error load_verdict(struct store_txn *txn, struct verdict *verdi
     struct bytes_reader reader = bytes_reader_on(record.at, record.bytes);
     bytes_get_string(&reader, verdict->witness.text, HOST_ID_BYTES_MAX);
     verdict->count = bytes_get_u64(&reader);
+    verdict->is_by_rescue = reader.left_bytes > 0 && bytes_get_u8(&reader);
     return reader.failed || !name_is_valid(verdict->witness.text, HOST_ID_BYTES_MAX) ? AREG_ECORRUPT : AREG_OK;
 }
 

@@ -79,6 +79,12 @@ void fence_hear(struct fence *fence, uint64_t now_ns, struct contact *contact, c
 void fence_answer(struct fence *fence, uint64_t now_ns, enum role role, const struct request *request,
                   struct reply *reply);
 
+/**
+ * Take a roll call that the replica has answered with REPLY_OK: stop waiting for the gone members of its configuration,
+ * until the next start. With force, also give them a number that fences them. `txn` is only read.
+ */
+void fence_excuse(struct fence *fence, struct store_txn *txn, uint64_t now_ns, const struct request *request);
+
 void fence_tick(struct fence *fence, uint64_t now_ns);
 /** When fence_tick() or fence_take_commit() has something to do. */
 uint64_t fence_wake_ns(const struct fence *fence);

@@ -264,6 +264,16 @@ bool heartbeat_receive(struct heartbeat *heartbeat, uint64_t now_ns, struct cont
            take_hint(heartbeat, reply, note);
 }
 
+/* An unconfirmed allow-list may still trust a removed admin. Members that are up have corrected it after a moment. */
+void heartbeat_take_roll_call(struct heartbeat *heartbeat, uint64_t now_ns, struct store_txn *txn,
+                              const struct request *request, struct reply *reply)
+{
+    if (heartbeat->allow && !heartbeat->allow->is_confirmed && now_ns < heartbeat->started_ns + FENCE_PATIENCE_NS)
+        *reply = reply_for(request, REPLY_BUSY);
+    if (reply->status == REPLY_OK)
+        fence_excuse(heartbeat->fence, txn, now_ns, request);
+}
+
 /* ---------------------------------------------------------------- commits */
 
 bool heartbeat_take_commit(struct heartbeat *heartbeat, uint64_t now_ns)

@@ -85,6 +85,9 @@ bool heartbeat_next_beat(struct heartbeat *heartbeat, uint64_t now_ns, struct be
 /** Take a reply. True: give `note`, which borrows from the reply, to the host's writer; it may be dropped. */
 bool heartbeat_receive(struct heartbeat *heartbeat, uint64_t now_ns, struct contact *contact, const struct reply *reply,
                        struct request *note);
+/** Take another's RESCUE, and the replica's reply to it, which may become REPLY_BUSY. `txn` is only read. */
+void heartbeat_take_roll_call(struct heartbeat *heartbeat, uint64_t now_ns, struct store_txn *txn,
+                              const struct request *request, struct reply *reply);
 
 bool heartbeat_has_other_cluster(const struct heartbeat *heartbeat, const struct contact *contact);
 /** Whether most of the hosts that this one reaches, itself included, have another cluster map. */

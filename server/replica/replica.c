@@ -197,6 +197,15 @@ static void count_damage(const struct replica *replica, const struct data_reply 
         count(COMMITTED(replica, damaged), (reply->entries[i].flags & ENTRY_DAMAGED) != 0);
 }
 
+/* The host has forgotten what it acknowledged of this register, so its reply must not count. */
+static enum areg_error refuse_if_corrupt(enum areg_error error, struct reply *reply)
+{
+    if (error != AREG_ECORRUPT)
+        return error;
+    reply->status = REPLY_CORRUPT;
+    return AREG_OK;
+}
+
 enum areg_error replica_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
                              struct reply *reply)
 {
@@ -219,15 +228,16 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
         reply->tag.is_full = list_is_full(&seat, request->key, request->get_tag.fragment_bytes);
         /* Count it here, since a put that finds too many hosts full sends no value. Deletes are always accepted. */
         count(COMMITTED(replica, full), reply->tag.is_full && request->get_tag.fragment_bytes > 0);
-        return membership->answer->get_tag(&seat, request->key, &reply->tag.newest);
+        return refuse_if_corrupt(membership->answer->get_tag(&seat, request->key, &reply->tag.newest), reply);
     case MESSAGE_GET_DATA:
         error = membership->answer->get_data(&seat, request->key, &request->get_data, &reply->data, &reply->payload);
         if (error == AREG_OK)
             count_damage(replica, &reply->data);
-        return error;
+        return refuse_if_corrupt(error, reply);
     case MESSAGE_LIST_KEYS:
         return answer_list_keys(membership, txn, request, reply);
     case MESSAGE_READ_CONFIG:
+    case MESSAGE_RESCUE:
         return AREG_OK;
     default:
         reply->status = REPLY_INVALID;
@@ -245,6 +255,18 @@ static void note_effect(struct replica *replica, const struct membership *member
         upkeep_plan_sweep(replica, membership, key, effect->superseded, now_ns);
 }
 
+/* The old record may have had any smaller tag, and the new one shows that. */
+static enum areg_error replace_if_corrupt(const struct seat *seat, const struct request *request)
+{
+    struct stored_register held;
+    enum areg_error error = store_register_get(seat->txn, seat->slot, request->key, &held);
+    if (error != AREG_ECORRUPT)
+        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    error = store_register_delete(seat->txn, seat->slot, request->key);
+    held = (struct stored_register){.trimmed = tag_before(request->put_data.entry.tag)};
+    return error ? error : store_register_put(seat->txn, seat->slot, request->key, &held);
+}
+
 static enum areg_error put_data(struct replica *replica, const struct membership *membership, struct store_txn *txn,
                                 uint64_t now_ns, const struct request *request, struct reply *reply)
 {
@@ -257,7 +279,9 @@ static enum areg_error put_data(struct replica *replica, const struct membership
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
-    enum areg_error error = is_decided ? claim_guard_put(&seat, request, reply) : AREG_OK;
+    enum areg_error error = request->put_data.replaces_corrupt ? replace_if_corrupt(&seat, request) : AREG_OK;
+    if (error == AREG_OK && is_decided)
+        error = claim_guard_put(&seat, request, reply);
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
     struct answer_effect effect;
@@ -354,13 +378,13 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
         return error;
     switch (request->kind) {
     case MESSAGE_PUT_DATA:
-        error = put_data(replica, membership, txn, now_ns, request, reply);
+        error = refuse_if_corrupt(put_data(replica, membership, txn, now_ns, request, reply), reply);
         break;
     case MESSAGE_CLAIM:
-        error = claim(replica, membership, txn, request, reply);
+        error = refuse_if_corrupt(claim(replica, membership, txn, request, reply), reply);
         break;
     case MESSAGE_ADOPT:
-        error = adopt(replica, membership, txn, now_ns, request, reply);
+        error = refuse_if_corrupt(adopt(replica, membership, txn, now_ns, request, reply), reply);
         break;
     case MESSAGE_CONFIRM:
         confirm(replica, membership, now_ns, request);

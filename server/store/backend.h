@@ -29,6 +29,7 @@ enum host_key_kind {
     HOST_KEY_INCARNATIONS = 8,
     HOST_KEY_SUMS = 9, /* private to the backend (store_lmdb_index.h) */
     HOST_KEY_EMPTY_VOTE = 10,
+    HOST_KEY_RESCUE_ORDER = 11,
 };
 
 /* LMDB's limit. */

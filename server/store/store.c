@@ -66,6 +66,7 @@ static const struct {
     uint32_t format;
 } later_kinds[] = {
     {HOST_KEY_EMPTY_VOTE, 2},
+    {HOST_KEY_RESCUE_ORDER, 2},
 };
 
 /** After a put or a deletion: give the store the format that its records need. */
@@ -378,8 +379,9 @@ enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct 
 
 enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, uint32_t slot)
 {
-    static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR, HOST_KEY_LINK,         HOST_KEY_ACCEPTOR,
-                                               HOST_KEY_TRANSFER,   HOST_KEY_INCARNATIONS, HOST_KEY_EMPTY_VOTE};
+    static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR,  HOST_KEY_LINK,         HOST_KEY_ACCEPTOR,
+                                               HOST_KEY_TRANSFER,    HOST_KEY_INCARNATIONS, HOST_KEY_EMPTY_VOTE,
+                                               HOST_KEY_RESCUE_ORDER};
     enum areg_error error = host_del(txn, host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes));
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0] && error == AREG_OK; i++)
         error = host_del(txn, host_key_of_slot(kinds[i], slot));
@@ -508,6 +510,20 @@ enum areg_error store_transfer_next(struct store_txn *txn, uint32_t *slot, struc
     struct slice body;
     const enum areg_error error = host_next(txn, HOST_KEY_TRANSFER, slot, &body);
     return error ? error : transfer_decode(body, transfer);
+}
+
+enum areg_error store_rescue_order_get(struct store_txn *txn, uint32_t slot, struct slice *order)
+{
+    const enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_RESCUE_ORDER, slot), order);
+    if (error != AREG_OK)
+        *order = (struct slice){0};
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
+enum areg_error store_rescue_order_put(struct store_txn *txn, uint32_t slot, struct slice order)
+{
+    const struct host_key key = host_key_of_slot(HOST_KEY_RESCUE_ORDER, slot);
+    return order.bytes > 0 ? host_put(txn, key, order) : host_del(txn, key);
 }
 
 /* ---------------------------------------------------------------- incarnations */

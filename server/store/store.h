@@ -141,6 +141,10 @@ enum areg_error store_transfer_put(struct store_txn *txn, uint32_t slot,
 /** The first slot >= `*slot` that has one. */
 enum areg_error store_transfer_next(struct store_txn *txn, uint32_t *slot, struct stored_transfer *transfer) MUST_USE;
 
+/** The order (core/rescue.h) of a transfer that is a rescue; empty: none. It is lent like a meta value. */
+enum areg_error store_rescue_order_get(struct store_txn *txn, uint32_t slot, struct slice *order) MUST_USE;
+enum areg_error store_rescue_order_put(struct store_txn *txn, uint32_t slot, struct slice order) MUST_USE;
+
 /** The incarnation of each member that has registered, by its position; zeroes for the others. */
 enum areg_error store_incarnations_get(struct store_txn *txn, uint32_t slot,
                                        uint64_t incarnations[MEMBER_COUNT_MAX]) MUST_USE;

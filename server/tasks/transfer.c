@@ -2,10 +2,12 @@
  * The task that moves registers from a configuration to its successor [ARES, update-config]: those in the parts that
  * are assigned to this host. It reads and writes them on the other hosts, with the engine that clients use.
  *
- * The jobs and their progress are on the host's disk, so the transfer continues after a restart.
+ * The jobs and their progress are on the host's disk, so the transfer continues after a restart. Lost registers are set
+ * aside until all others are moved. The stored position stays before the first of them.
  */
 #include "core/check.h"
 #include "core/key.h"
+#include "core/rescue.h"
 #include "server/tasks/config_poll.h"
 
 #include <inttypes.h>
@@ -21,6 +23,12 @@ enum { JOB_COUNT_MAX = 64 };
 enum { RUNNING_COUNT_MAX = JOB_COUNT_MAX + TRANSFER_INFLIGHT_MAX };
 /* A page that fails again waits twice as long each time. */
 enum { RETRY_DOUBLINGS_MAX = 6 };
+/* The same for lost registers. An admin who has just deleted them should not have to wait. */
+enum { LOST_DOUBLINGS_MAX = 2 };
+/* A job with this many lost registers goes no further, so that those of one more page still fit. */
+enum { LOST_COUNT_ENOUGH = KEY_PAGE_COUNT_MAX - PAGE_KEY_COUNT, LOST_BYTES_ENOUGH = KEY_PAGE_BYTES_MAX / 2 };
+/* Progress is also reported within a page, so that admins can tell a slow transfer from one that stands still. */
+#define NOTE_NS UINT64_C(500000000)
 /*
  * Too many concurrent moves only queue up, and delay clients. So their number is reduced when a move takes this much
  * longer than twice the fastest one.
@@ -38,12 +46,21 @@ struct stuck {
     char detail[256];
 };
 
+/** Keys of lost registers, as a page. */
+struct lost {
+    struct buffer *room; /* NULL until the first one */
+    struct bytes_writer writer;
+    struct stuck first;
+};
+
 /** One transfer. It lists the source's keys page by page, and moves those that belong to `parts_at_work`. */
 struct job {
     bool is_known; /* the store still has the job; if not, it is dropped when its last operation has ended */
     bool is_superseded;
     struct slice source;        /* counted */
     struct config_entry target; /* its descriptor is counted */
+    struct slice order;         /* counted; empty: it is no rescue */
+    bool has_new_order;         /* the running operations follow the former one */
     struct transfer_progress progress;
     uint32_t parts_at_work;
     uint32_t unrecorded_parts; /* moved, but the store does not show that */
@@ -52,18 +69,23 @@ struct job {
     bool is_listing;
     unsigned failure_count; /* of this page, in a row */
     struct stuck stuck;
+    struct lost lost;     /* found since the page was last a list of lost registers */
+    bool is_page_of_lost; /* it is such a list, */
+    bool is_second_try;   /* and all of it was tried under the present order */
+    bool has_canceled;    /* moves of this page */
     bool has_more;
     struct slice page; /* counted */
     struct slice page_end;
     struct bytes_reader reader;
     bool has_key; /* read, and not submitted yet */
     struct listed_key key;
-    unsigned key_count;                            /* read on the page, with `key` */
-    uint64_t is_moved[(PAGE_KEY_COUNT + 63) / 64]; /* a bit for each key of the page */
+    unsigned key_count;                                /* read on the page, with `key` */
+    uint64_t is_moved[(KEY_PAGE_COUNT_MAX + 63) / 64]; /* or set aside: a bit for each key of the page */
     unsigned moving_count;
     uint64_t again_ns;       /* do not retry before this time */
     uint64_t register_count; /* since the last note */
     uint64_t bytes;
+    uint64_t note_ns; /* when the next note is due */
     uint64_t pace_ns; /* the rate limit allows the next move at this time */
 };
 
@@ -92,7 +114,7 @@ static void drop_page(struct job *job)
 {
     slice_unref(&job->page);
     slice_unref(&job->page_end);
-    job->has_page = job->has_key = false;
+    job->has_page = job->has_key = job->is_page_of_lost = job->is_second_try = false;
 }
 
 static void job_destroy(struct job *job)
@@ -101,6 +123,8 @@ static void job_destroy(struct job *job)
     slice_unref(&job->source);
     slice_unref(&job->target.descriptor);
     slice_unref(&job->after);
+    slice_unref(&job->order);
+    buffer_unref(job->lost.room);
     free(job);
 }
 
@@ -161,6 +185,23 @@ static void refresh_job(struct job *job, const struct stored_transfer *stored)
     job->progress.bytes_per_s = stored->progress.bytes_per_s;
 }
 
+static enum areg_error load_order(struct job *job, struct store_txn *txn)
+{
+    struct slice stored;
+    const enum areg_error error = store_rescue_order_get(txn, job->target.slot, &stored);
+    if (error != AREG_OK || stored.bytes == 0 || slice_equal(stored, job->order))
+        return error;
+    const struct slice order = slice_copy(stored);
+    if (!order.owner)
+        return AREG_ENOMEM;
+    slice_unref(&job->order);
+    job->order = order;
+    job->has_new_order = true;
+    job->is_second_try = false;
+    job->again_ns = job->failure_count = job->progress.stuck_count = 0;
+    return AREG_OK;
+}
+
 static void drop_ended_jobs(struct transfers *all)
 {
     for (unsigned i = all->job_count; i-- > 0;) {
@@ -196,7 +237,13 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
         if (target)
             error = add_job(all, target, &stored);
     }
-    return error == AREG_ENOTFOUND ? AREG_OK : error;
+    error = error == AREG_ENOTFOUND ? AREG_OK : error;
+    for (unsigned i = 0; i < all->job_count; i++) {
+        const enum areg_error order_error = load_order(all->jobs[i], txn);
+        all->jobs[i]->is_known &= order_error == AREG_OK; /* It must not run without its order. */
+        error = error ? error : order_error;
+    }
+    return error;
 }
 
 /* ---------------------------------------------------------------- submitting */
@@ -218,6 +265,10 @@ static struct running *find_running(struct transfers *all, uint64_t id)
 static bool submit(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns, struct client_op op)
 {
     uint64_t id;
+    struct rescue_order order;
+    if (job->order.bytes > 0 && !rescue_order_decode(job->order, &order))
+        return false;
+    op.order = job->order.bytes > 0 ? &order : NULL;
     op.source = job->source;
     op.target = job->target.descriptor;
     op.shard = job->target.shard;
@@ -238,7 +289,7 @@ static bool next_key(struct job *job)
 {
     while (!job->has_key && key_page_get(&job->reader, &job->key) == AREG_OK) {
         const unsigned index = job->key_count++;
-        CHECK(index < PAGE_KEY_COUNT); /* the limit in the request */
+        CHECK(index < KEY_PAGE_COUNT_MAX);
         const bool is_moved = job->is_moved[index / 64] >> index % 64 & 1;
         job->has_key = (job->parts_at_work >> key_part(job->key.key) & 1) && !is_moved;
     }
@@ -276,15 +327,20 @@ static void move_some(struct transfers *all, struct job *job, struct client *cli
 /* Note the progress, with what was moved since the last note. False: out of memory; the job tries again later. */
 static bool note_progress(struct task *task, struct job *job, uint64_t now_ns, struct transferred progress)
 {
+    /* Bytes that have gone ahead of the rate limit are reported as it catches up. */
+    const bool is_last = progress.parts != 0 && progress.after.bytes == 0;
+    const uint64_t ahead_ns = job->pace_ns > now_ns && !is_last ? job->pace_ns - now_ns : 0;
     progress.register_count = job->register_count;
-    progress.bytes = job->bytes;
+    progress.bytes = job->bytes - u64_min(job->bytes, ahead_ns / 1000000 * job->progress.bytes_per_s / 1000);
     const struct request note = {
         .kind = MESSAGE_TRANSFERRED, .shard = job->target.shard, .config = job->target.id, .transferred = progress};
     if (!task_note(task, &note)) {
         job->again_ns = now_ns + TASK_RETRY_NS;
         return false;
     }
-    job->register_count = job->bytes = 0;
+    job->register_count = 0;
+    job->bytes -= progress.bytes;
+    job->note_ns = now_ns + NOTE_NS;
     return true;
 }
 
@@ -294,14 +350,15 @@ static void begin_page(struct job *job)
     job->reader = bytes_reader_on(job->page.at, job->page.bytes);
     job->key_count = job->stuck.count = 0;
     job->has_page = true;
-    job->has_key = false;
+    job->has_key = job->has_canceled = false;
 }
 
-/* All registers of the page have been moved: note the progress, and go to the next page. */
+/* All registers of the page have been moved or set aside: note the progress, and go to the next page. */
 static void turn_page(struct task *task, struct job *job, uint64_t now_ns)
 {
     const struct slice after = job->has_more ? job->page_end : (struct slice){0};
-    if (!note_progress(task, job, now_ns, (struct transferred){.after = after, .parts = job->parts_at_work}))
+    const struct transferred position = {.after = after, .parts = job->parts_at_work};
+    if (!note_progress(task, job, now_ns, job->lost.first.count > 0 ? (struct transferred){0} : position))
         return;
     slice_unref(&job->after);
     job->after = slice_ref(after);
@@ -314,24 +371,80 @@ static void turn_page(struct task *task, struct job *job, uint64_t now_ns)
     task->wake_ns = 0; /* Continue as soon as the driver has taken the note. */
 }
 
-/* Some registers of the page could not be moved: try these again after a while. Report it if their number changes. */
+/* Report the registers that cannot be moved, if their number has changed. */
+static void report_stuck(struct task *task, struct job *job, uint64_t now_ns, const struct stuck *stuck)
+{
+    if (stuck->count == job->progress.stuck_count ||
+        !note_progress(task, job, now_ns, (struct transferred){.stuck_count = stuck->count}))
+        return;
+    job->progress.stuck_count = stuck->count;
+    struct task_effect line = {.kind = TASK_EFFECT_LOG};
+    snprintf(line.text, sizeof line.text,
+             "%" PRIu32 " register%s of shard %" PRIu32
+             " cannot be moved; the first is \"%s\": %s%s%s. The transfer keeps trying; \"areg-reconfig status\" shows "
+             "how to go on",
+             stuck->count, stuck->count == 1 ? "" : "s", job->target.shard, stuck->key, error_name(stuck->error),
+             stuck->detail[0] ? ", " : "", stuck->detail);
+    task_emit(task, &line);
+}
+
+/* Some registers of the page could not be moved, for example for lack of room: try these again after a while. */
 static void repeat_page(struct task *task, struct job *job, uint64_t now_ns)
 {
-    const struct stuck *stuck = &job->stuck;
-    if (stuck->count != job->progress.stuck_count &&
-        note_progress(task, job, now_ns, (struct transferred){.stuck_count = stuck->count})) {
-        job->progress.stuck_count = stuck->count;
-        struct task_effect line = {.kind = TASK_EFFECT_LOG};
-        snprintf(line.text, sizeof line.text,
-                 "%" PRIu32 " register%s of shard %" PRIu32
-                 " cannot be moved; the first is \"%s\": %s%s%s. The transfer keeps trying; to let it end, write "
-                 "such registers anew or delete them",
-                 stuck->count, stuck->count == 1 ? "" : "s", job->target.shard, stuck->key, error_name(stuck->error),
-                 stuck->detail[0] ? ", " : "", stuck->detail);
-        task_emit(task, &line);
+    if (!job->has_canceled) {
+        report_stuck(task, job, now_ns, &job->stuck);
+        job->again_ns = now_ns + (TASK_RETRY_NS << u64_min(job->failure_count++, RETRY_DOUBLINGS_MAX));
     }
-    job->again_ns = now_ns + (TASK_RETRY_NS << u64_min(job->failure_count++, RETRY_DOUBLINGS_MAX));
+    task->wake_ns = 0;
     begin_page(job);
+}
+
+/* Make the lost registers the page. They count as stuck when a second try has failed, too. */
+static void retry_lost(struct task *task, struct job *job, uint64_t now_ns)
+{
+    if (job->is_second_try) {
+        report_stuck(task, job, now_ns, &job->lost.first);
+        job->again_ns = now_ns + (TASK_RETRY_NS << u64_min(job->failure_count++, LOST_DOUBLINGS_MAX));
+    }
+    task->wake_ns = 0;
+    slice_unref(&job->page);
+    job->page = slice_of(job->lost.room, 0, job->lost.writer.used_bytes);
+    job->lost = (struct lost){0};
+    job->is_page_of_lost = job->is_second_try = true;
+    memset(job->is_moved, 0, sizeof job->is_moved);
+    begin_page(job);
+}
+
+static void end_page(struct task *task, struct job *job, uint64_t now_ns)
+{
+    const struct lost *lost = &job->lost;
+    const bool has_enough = lost->first.count >= LOST_COUNT_ENOUGH || lost->writer.used_bytes >= LOST_BYTES_ENOUGH;
+    if (job->stuck.count > 0 || job->has_canceled)
+        repeat_page(task, job, now_ns);
+    else if (lost->first.count > 0 && (!job->has_more || has_enough))
+        retry_lost(task, job, now_ns);
+    else
+        turn_page(task, job, now_ns);
+}
+
+static void cancel_running(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
+{
+    for (const struct running *running = all->running; running < all->running + RUNNING_COUNT_MAX; running++)
+        if (running->id != 0 && running->job == job)
+            (void)!client_cancel(client, now_ns, running->id); /* It may have ended just now. */
+    job->has_new_order = false;
+}
+
+static void note_between_pages(struct task *task, struct job *job, uint64_t now_ns)
+{
+    if (job->register_count == 0 && job->bytes == 0)
+        return;
+    if (job->note_ns == 0)
+        job->note_ns = now_ns + NOTE_NS;
+    if (now_ns >= job->note_ns)
+        note_progress(task, job, now_ns, (struct transferred){.stuck_count = job->progress.stuck_count});
+    if (job->note_ns > now_ns)
+        task_wake_at(task, job->note_ns);
 }
 
 static void step_job(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
@@ -339,6 +452,8 @@ static void step_job(struct transfers *all, struct job *job, struct client *clie
     const struct transferred unrecorded = {.parts = job->unrecorded_parts};
     if (unrecorded.parts != 0 && note_progress(&all->task, job, now_ns, unrecorded))
         job->unrecorded_parts = 0;
+    if (job->has_new_order)
+        cancel_running(all, job, client, now_ns);
     if (job->parts_at_work == 0) {
         slice_unref(&job->after);
         job->parts_at_work = job->progress.parts_given & ~job->progress.parts_moved;
@@ -346,18 +461,15 @@ static void step_job(struct transfers *all, struct job *job, struct client *clie
     if (!job->is_known || job->is_superseded || job->progress.is_paused || job->parts_at_work == 0 ||
         job->again_ns > now_ns)
         return;
+    note_between_pages(&all->task, job, now_ns);
     if (!job->has_page) {
         const struct client_op op = {.kind = CLIENT_LIST, .after = job->after, .key_count_max = PAGE_KEY_COUNT};
         job->is_listing = job->is_listing || submit(all, job, client, now_ns, op);
         return;
     }
     move_some(all, job, client, now_ns);
-    if (job->moving_count > 0 || next_key(job))
-        return;
-    if (job->stuck.count > 0)
-        repeat_page(&all->task, job, now_ns);
-    else
-        turn_page(&all->task, job, now_ns);
+    if (job->moving_count == 0 && !next_key(job))
+        end_page(&all->task, job, now_ns);
 }
 
 static void step(struct task *task, struct client *client, uint64_t now_ns)
@@ -401,6 +513,31 @@ static void adapt_limits(struct transfers *all, uint64_t took_ns, uint64_t bytes
     all->usual_bytes = all->usual_bytes ? (7 * all->usual_bytes + bytes + 1) / 8 : bytes + 1;
 }
 
+static void count_stuck(struct stuck *stuck, struct slice key, const struct client_done *done)
+{
+    if (stuck->count++ > 0)
+        return;
+    stuck->error = done->error;
+    key_print(key, stuck->key);
+    memcpy(stuck->detail, done->detail, sizeof stuck->detail);
+}
+
+/* False: out of memory. */
+static bool set_aside(struct lost *lost, struct slice key, const struct client_done *done)
+{
+    enum { ROOM_BYTES = LOST_BYTES_ENOUGH + KEY_PAGE_BYTES_MAX };
+    if (!lost->room) {
+        lost->room = buffer_create(ROOM_BYTES);
+        if (!lost->room)
+            return false;
+        lost->writer = bytes_writer_on(buffer_at(lost->room), ROOM_BYTES);
+    }
+    if (!key_page_put(&lost->writer, &(struct listed_key){.key = key}))
+        return false;
+    count_stuck(&lost->first, key, done);
+    return true;
+}
+
 static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
     struct transfers *all = (struct transfers *)task;
@@ -415,25 +552,53 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     }
     job->moving_count--;
     all->moving_count--;
-    /* Failed moves have sent bytes, too. */
-    job->bytes += done->value_bytes;
+    /* Failed moves have sent bytes, too. But to fail again is no progress. */
+    job->bytes += done->error == AREG_OK || job->failure_count == 0 ? done->value_bytes : 0;
     job->pace_ns += paced_ns(job, done->value_bytes) - u64_min(running->charged_ns, job->pace_ns);
     if (done->error == AREG_OK) {
-        job->is_moved[running->key_index / 64] |= UINT64_C(1) << running->key_index % 64;
         job->register_count++;
         adapt_limits(all, now_ns - done->begin_ns, done->value_bytes);
-    } else if (job->stuck.count++ == 0) {
-        job->stuck.error = done->error;
-        key_print(running->key, job->stuck.key);
-        memcpy(job->stuck.detail, done->detail, sizeof job->stuck.detail);
     }
+    if (done->error == AREG_OK || (done->error == AREG_ECORRUPT && set_aside(&job->lost, running->key, done)))
+        job->is_moved[running->key_index / 64] |= UINT64_C(1) << running->key_index % 64;
+    else if (done->error == AREG_ECANCELED)
+        job->has_canceled = true;
+    else
+        count_stuck(&job->stuck, running->key, done);
+}
+
+/* ---------------------------------------------------------------- naming lost registers */
+
+/* As much of a job's lost registers as fits a reply. The page is the result of the last try, and so is complete. */
+static void list_lost(const struct job *job, struct reply *reply)
+{
+    struct bytes_reader reader = bytes_reader_on(job->page.at, job->page.bytes);
+    struct listed_key listed;
+    size_t bytes = 0;
+    while (key_page_get(&reader, &listed) == AREG_OK && job->page.bytes - reader.left_bytes <= KEY_PAGE_BYTES_MAX)
+        bytes = job->page.bytes - reader.left_bytes;
+    reply->payload = (struct slice){job->page.at, bytes, job->page.owner};
+    reply->keys.has_more = job->has_more || bytes < job->page.bytes;
+}
+
+static enum areg_error take_request(struct task *task, uint64_t now_ns, uint64_t token, const struct request *request)
+{
+    (void)now_ns;
+    const struct transfers *all = (const struct transfers *)task;
+    struct task_effect effect = {.kind = TASK_EFFECT_REPLY, .answer = {token, reply_for(request, REPLY_OK)}};
+    for (unsigned i = 0; i < all->job_count; i++)
+        if (config_id_equal(all->jobs[i]->target.id, request->config) && all->jobs[i]->is_page_of_lost)
+            list_lost(all->jobs[i], &effect.answer.reply);
+    return task_emit(task, &effect) ? AREG_OK : AREG_ENOMEM;
 }
 
 const struct task_type transfer_task = {
     .name = "transfer",
     .state_bytes = sizeof(struct transfers),
+    .request_kind = MESSAGE_LIST_LOST,
     .fini = fini,
     .load = load,
+    .request = take_request,
     .step = step,
     .done = take_outcome,
 };

@@ -361,7 +361,7 @@ static void undecided_it_asks_again_after_short_delays(void **state)
     const uint64_t start_ns = world.now_ns;
     unsigned rounds = 0;
     uint64_t last_ns = start_ns;
-    while (world.now_ns < start_ns + 3000 * MS) {
+    while (world.now_ns < start_ns + 700 * MS) {
         if (voters_count(script_take()) > 0) {
             rounds++;
             assert_true(world.now_ns - last_ns <= 3 * ASK_AGAIN_NS_MAX / 2);
@@ -373,7 +373,7 @@ static void undecided_it_asks_again_after_short_delays(void **state)
         assert_true(ask->wake_ns > world.now_ns && ask->wake_ns < UINT64_MAX);
         script_pass(ask->wake_ns - world.now_ns);
     }
-    assert_in_range(rounds, 20, 80);
+    assert_in_range(rounds, 6, 16);
     script_hold_all(4);
     script_settle((struct voters){0}, 500 * MS);
     assert_true(script_has_read(4));

@@ -348,9 +348,8 @@ static void step(struct random_source *random)
 }
 
 /* Some fragments are damaged, each in some way. */
-static unsigned spoil(struct random_source *random, unsigned n)
+static void spoil(struct random_source *random, unsigned n)
 {
-    unsigned spoiled = 0;
     for (unsigned i = 0; i < n; i++) {
         struct made_member *made = &script.made[i];
         for (unsigned j = 0; j < made->held_count; j++) {
@@ -360,10 +359,8 @@ static unsigned spoil(struct random_source *random, unsigned n)
             made->held[j].flags = how == 0 ? ENTRY_DAMAGED : 0;
             made->held[j].is_rotten = how == 1;
             made->held[j].is_bent = how == 2;
-            spoiled++;
         }
     }
-    return spoiled;
 }
 
 static unsigned intact_holders(const bool *is_silent, unsigned n, unsigned z)
@@ -385,7 +382,8 @@ static void one_that_can_end_ends(struct random_source *random, unsigned silent_
     draw(random, fates, n, tag_count);
     set_up(fates, n, tag_count, 0);
     asks.random.state = random_next(random);
-    const unsigned spoiled = random_below(random, 2) ? spoil(random, n) : 0;
+    if (random_below(random, 2))
+        spoil(random, n);
     bool is_silent[MEMBER_COUNT_MAX] = {false};
     unsigned repliers[MEMBER_COUNT_MAX];
     unsigned replier_count = 0;
@@ -412,7 +410,7 @@ static void one_that_can_end_ends(struct random_source *random, unsigned silent_
         assert_int_equal(ask->state, ASK_DONE);
     if (ask->state == ASK_FAILED) {
         assert_int_equal(ask->error, AREG_ECORRUPT);
-        assert_true(spoiled > 0);
+        assert_int_equal(replier_count, n);
     }
     if (ask->state != ASK_DONE)
         return;

@@ -24,7 +24,8 @@ static void every_role_may_send_exactly_its_kinds(void **state)
         [MESSAGE_FINALIZE] = "oah",       [MESSAGE_HINT] = "orwah",        [MESSAGE_ADOPT] = "oh",
         [MESSAGE_TRANSFER] = "oah",       [MESSAGE_REGISTER] = "oh",       [MESSAGE_CLAIM] = "owah",
         [MESSAGE_SETTLE] = "orwah",       [MESSAGE_ALLOW] = "ah",          [MESSAGE_SCRUB] = "oah",
-        [MESSAGE_READ_HISTORY] = "orwah", [MESSAGE_WRITE_HISTORY] = "oah",
+        [MESSAGE_READ_HISTORY] = "orwah", [MESSAGE_WRITE_HISTORY] = "oah", [MESSAGE_RESCUE] = "oah",
+        [MESSAGE_LIST_LOST] = "oah",
     };
     for (unsigned kind = 0; kind < 256; kind++) {
         for (enum role role = ROLE_OPEN; role <= ROLE_HOST; role++) {

@@ -189,7 +189,8 @@ static void a_record_that_does_not_decode_is_no_reason_to_leave_other_shards(voi
     damage_k1(&host);
     const struct request get_tag = request_to(MESSAGE_GET_TAG, 0, "k1");
     CHECK(store_begin(host.store, STORE_READ, &txn) == AREG_OK);
-    assert_int_equal(replica_read(host.replica, txn, &get_tag, &reply), AREG_ECORRUPT);
+    assert_int_equal(replica_read(host.replica, txn, &get_tag, &reply), AREG_OK);
+    assert_int_equal(reply.status, REPLY_CORRUPT);
     store_abort(txn);
     for (unsigned crashed = 0; crashed <= 1; crashed++) {
         test_host_pass(&host, 3 * GRACE_NS);

@@ -229,7 +229,7 @@ static void the_pace_is_the_same_however_often_it_is_called(void **state)
 
 /* ---------------------------------------------------------------- failures */
 
-static void a_register_that_can_not_be_moved_has_its_page_repeated_until_it_can(void **state)
+static void a_lost_register_is_tried_again_after_all_others_are_moved(void **state)
 {
     (void)state;
     open_worker("repl:3", "repl:3");
@@ -239,8 +239,8 @@ static void a_register_that_can_not_be_moved_has_its_page_repeated_until_it_can(
     run_for(1000 * MS);
     const unsigned from = world.log_count;
     run_for(10000 * MS);
-    /* All other registers of the page are moved. The note reports the stuck one, but no progress. */
-    assert_int_equal(note_count, 1);
+    /* The stored position stays before the lost register. */
+    assert_int_equal(stored_progress().register_count, 299);
     assert_int_equal(stored_progress().stuck_count, 1);
     assert_int_equal(stored_progress().parts_moved, 0);
     const struct task_effect *stuck = next_effect(TASK_EFFECT_LOG);
@@ -250,10 +250,10 @@ static void a_register_that_can_not_be_moved_has_its_page_repeated_until_it_can(
     assert_non_null(strstr(stuck->text, error_name(AREG_ECORRUPT)));
     assert_null(next_effect(TASK_EFFECT_LOG));
     assert_null(world_newest(target, 3, "k00010"));
-    assert_true(moved_count(300) > 200);
+    assert_int_equal(moved_count(300), 299);
     /* Only that register is retried, with backoff. */
-    assert_int_equal(world_count(0, MESSAGE_LIST_KEYS, 0), 3);
-    assert_in_range(world_count(from, MESSAGE_GET_DATA, 0) / 3, 3, 12);
+    assert_int_equal(world_count(0, MESSAGE_LIST_KEYS, 0), 2 * 3);
+    assert_in_range(world_count(from, MESSAGE_GET_DATA, 0) / 3, 3, 80);
     assert_int_equal(world_count(from, MESSAGE_PUT_DATA, (int)target), 0);
     world_damage(0, "012", "k00010");
     run(FOREVER);
@@ -338,7 +338,7 @@ int main(void)
         cmocka_unit_test(it_keeps_the_pace),
         cmocka_unit_test(a_very_slow_pace_is_slow_and_no_standstill),
         cmocka_unit_test(the_pace_is_the_same_however_often_it_is_called),
-        cmocka_unit_test(a_register_that_can_not_be_moved_has_its_page_repeated_until_it_can),
+        cmocka_unit_test(a_lost_register_is_tried_again_after_all_others_are_moved),
         cmocka_unit_test(after_a_restart_it_goes_on_from_the_last_note_with_all_that_it_was_given),
         cmocka_unit_test(without_the_cluster_it_waits),
     };

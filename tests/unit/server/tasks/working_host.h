@@ -7,7 +7,7 @@
 #include "server/tasks/config_poll.h"
 #include "server/tasks/tasks.h"
 
-enum { NOTE_MAX = 256, OWN_HOST = 3 };
+enum { NOTE_MAX = 1024, OWN_HOST = 3 };
 #define FOREVER (UINT64_MAX - 1)
 
 extern struct store *store;

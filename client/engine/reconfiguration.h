@@ -1,0 +1,67 @@
+/* The state of a reconfiguration, shared by reconfigure.c, which takes its steps, and reconfigure_end.c. */
+#ifndef CLIENT_ENGINE_RECONFIGURATION_H
+#define CLIENT_ENGINE_RECONFIGURATION_H
+
+#include "client/engine/engine.h"
+
+enum step {
+    STEP_ROLL_CALL,   /* which members survive? */
+    STEP_EXCUSE,      /* tell them not to wait for the others */
+    STEP_LOOK,        /* for the end of the sequence */
+    STEP_LOOK_BEYOND, /* the goal is to look or to link, and something is pending: is it finalized by now? */
+    STEP_GREET,
+    STEP_JOIN,
+    STEP_PREPARE,
+    STEP_ACCEPT,
+    STEP_VOTE_EMPTY,
+    STEP_INSTALL,
+    STEP_ROLL_CALL_PENDING,
+    STEP_EXCUSE_PENDING,
+    STEP_TRANSFER,
+    STEP_FINALIZE_EARLIER,
+    STEP_FINALIZE_CURRENT, /* first tell the current members, which redirect clients; */
+    STEP_FINALIZE_TARGET,  /* then the new members, which new clients ask */
+};
+
+struct reconfiguration {
+    enum reconfigure_goal goal;
+    enum step step;
+    struct config wanted;
+    struct config_id expected;
+    uint32_t config_index;
+    uint64_t bytes_per_s;
+    uint64_t patience_ns; /* timeout without progress; UINT64_MAX: none */
+    struct view *current; /* the last configuration that is known to be finalized; one reference */
+    struct view *target;  /* its future successor; one reference; NULL: none yet */
+    struct view *own;     /* the configuration that the caller asked for; one reference; NULL: not made yet */
+    struct ballot ballot;
+    bool is_held;     /* when all have joined, wait for reconfigure_propose() */
+    bool is_proposed; /* `own` was sent to acceptors: it may be chosen */
+    bool is_chosen;   /* consensus has chosen `own` */
+    unsigned refusal_count;
+    struct config_question question;
+
+    bool is_rescue;
+    struct rescue rescue;
+    struct rescue_order order;  /* what the roll calls have found; without `earlier` */
+    struct slice encoded_order; /* counted */
+    struct view
+        *earlier; /* one reference. If not NULL, this one is finalized, and `current` is pending without a quorum */
+};
+
+static inline bool is_own(const struct reconfiguration *reconfiguration)
+{
+    return reconfiguration->own && reconfiguration->target &&
+           config_id_equal(reconfiguration->own->config.id, reconfiguration->target->config.id);
+}
+
+/** End the operation. Its outcome always names the end of the sequence, as far as it is known. */
+void reconfigure_end(struct client *client, struct operation *operation, enum areg_error error);
+void reconfigure_end_stale(struct client *client, struct operation *operation);
+/**
+ * AREG_OK: our change has taken effect, though another admin may have finished it, and more changes may have followed.
+ * AREG_ESTALE: it has not taken effect. AREG_EMAYBE: the outcome can no longer be determined.
+ */
+enum areg_error reconfigure_effect(const struct reconfiguration *reconfiguration);
+
+#endif

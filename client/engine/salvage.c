@@ -1,0 +1,66 @@
+/*
+ * What a move takes from the survivors during a rescue, and what it puts in place of a lost value
+ * (docs/internals/protocol.md, "Rescue"). move.c asks the questions.
+ */
+#include "client/engine/engine.h"
+
+#include "client/dap/excuse.h"
+#include "codec/checksum.h"
+
+/*
+ * A source that has a predecessor in the order was never finalized. It must not show a successor, or hosts would take
+ * it for finalized, and delete the predecessor. It has no quorum, so no write completes there.
+ */
+void salvage_set_options(const struct operation *operation, struct ask_options *options)
+{
+    const bool is_earlier = operation->view == operation->earlier;
+    options->gone = is_earlier ? operation->order.earlier_gone : operation->order.gone;
+    options->is_forced = operation->order.is_forced || (operation->kind == CLIENT_MOVE && operation->move.takes_older);
+    if (operation->earlier)
+        options->link = is_earlier ? operation->source->descriptor : (struct slice){0};
+}
+
+/* In a decided configuration, any value counts before that of the predecessor. */
+static bool is_better(const struct operation *operation)
+{
+    const struct carried *carried = &operation->carried;
+    return !carried->view ||
+           (!carried->view->config.is_decided && tag_compare(operation->ask.tag, carried->value.entry.tag) > 0);
+}
+
+struct view *salvage_keep(struct operation *operation)
+{
+    struct ask *ask = &operation->ask;
+    struct carried *carried = &operation->carried;
+    struct tag newest = ask_newest_known(ask);
+    if (ask->state == ASK_FAILED && !excuse_meets_all_writes(ask) && !operation->order.is_forced)
+        newest.z += RESCUE_LEAP_Z;
+    operation->move.newest = tag_max(operation->move.newest, newest);
+    if (ask->state == ASK_FAILED)
+        operation_note_lost(operation);
+    const bool may_take_older = operation->order.on_lost == ON_LOST_OLDER;
+    if (ask->state == ASK_FAILED && may_take_older && !ask->is_forced) {
+        operation->move.takes_older = operation->move.needs_value = true;
+        return operation->view;
+    }
+    if (ask->state == ASK_DONE && ask->chosen >= 0 && is_better(operation)) {
+        carried_take(carried, operation->view, &ask->candidates[ask->chosen].value);
+        if (operation->target->config.is_decided && !operation->view->config.is_decided)
+            lineage_init_root(&carried->value.lineage, carried->value.entry.tag);
+    }
+    return operation->view == operation->source ? operation->earlier : NULL;
+}
+
+bool salvage_is_lost(const struct operation *operation)
+{
+    return !tag_is_zero(operation->lost_floor) && (!operation->carried.view || operation->move.takes_older);
+}
+
+bool salvage_substitute(struct operation *operation)
+{
+    struct coded_value tombstone = {
+        .entry = {.value_digest = checksum_value((struct slice){0}), .flags = ENTRY_TOMBSTONE}};
+    if (operation->order.on_lost == ON_LOST_DELETE)
+        carried_take(&operation->carried, operation->target, &tombstone);
+    return operation->carried.view != NULL;
+}
