@@ -181,6 +181,10 @@ static void answer_read(struct service *service, struct peer *from, const struct
     if (error == AREG_OK)
         error = request->kind == MESSAGE_STATUS ? answer_status(service, service->txn, request, &reply)
                                                 : replica_read(service->host->replica, service->txn, request, &reply);
+    if (error == AREG_OK && request->kind == MESSAGE_RESCUE) {
+        heartbeat_take_roll_call(heartbeat_lock(service->heartbeat), clock_now_ns(), service->txn, request, &reply);
+        heartbeat_unlock(service->heartbeat);
+    }
     if (error == AREG_OK) {
         service->read_bytes += reply.payload.bytes;
         peers_count_reply(service->peers, &reply.payload);
