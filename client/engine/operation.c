@@ -293,7 +293,10 @@ static bool is_about_hosts(enum areg_error error)
 
 void operation_note_corrupt(struct operation *operation)
 {
-    operation->corrupt = operation->ask.is_excusing ? operation->ask.corrupt : (struct voters){0};
+    const struct ask *ask = &operation->ask;
+    const struct code code = ask->config->code;
+    const bool can_put = code_is_quorum(code, QUORUM_WRITE, voters_minus(voters_all(code.n), ask->corrupt));
+    operation->corrupt = ask->is_excusing || !can_put ? ask->corrupt : (struct voters){0};
     operation->corrupt_index = operation->view->config.index;
 }
 

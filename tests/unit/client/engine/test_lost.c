@@ -1,0 +1,326 @@
+/*
+ * Reads, writes and moves of registers that have met more faults than their code tolerates.
+ */
+#include "tests/unit/fixture/world.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static const struct {
+    const char *code;
+    const char *hosts;
+    bool is_decided;
+} pools[] = {{"repl:1", "0", false},       {"repl:1", "0", true},      {"repl:3", "012", false},
+             {"repl:3", "012", true},      {"rs:5,3", "01234", false}, {"rs:5,3", "01234", true},
+             {"ldr:3,3", "012345", false}, {"grid:2x2", "0123", false}};
+enum { POOL_COUNT = sizeof pools / sizeof pools[0] };
+
+static struct slice values[6];
+
+static int make_values(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 6; i++)
+        values[i] = value_of(i, 100 + i);
+    return 0;
+}
+
+static int drop_values(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 6; i++)
+        slice_unref(&values[i]);
+    return 0;
+}
+
+static enum areg_error get(void)
+{
+    return world_do((struct client_op){.kind = CLIENT_GET}, "k");
+}
+
+static enum areg_error put(unsigned number)
+{
+    return world_do((struct client_op){.kind = CLIENT_PUT, .value = values[number]}, "k");
+}
+
+static void assert_reads(unsigned number)
+{
+    assert_int_equal(get(), AREG_OK);
+    assert_true(world_has_read(values[number]));
+}
+
+static const char *digits_of(unsigned bits, char text[WORLD_HOST_COUNT + 1])
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < WORLD_HOST_COUNT; i++)
+        if (bits >> i & 1)
+            text[count++] = (char)('0' + i);
+    text[count] = 0;
+    return text;
+}
+
+/* Returns the tag of value 1, which has replaced value 0 on all members. */
+static struct tag open_written(unsigned pool_index)
+{
+    world_open_pool((struct pool){.is_decided = pools[pool_index].is_decided}, pools[pool_index].code,
+                    pools[pool_index].hosts);
+    assert_int_equal(put(0), AREG_OK);
+    assert_int_equal(put(1), AREG_OK);
+    const struct tag tag = world.done.tag;
+    world_settle();
+    return tag;
+}
+
+/* Each member of rs:5,3 has another value, confirmed, and has dropped the earlier ones. */
+static void open_restored(bool is_decided)
+{
+    char text[WORLD_HOST_COUNT + 1];
+    world_open_pool((struct pool){.is_decided = is_decided}, "rs:5,3", "01234");
+    for (unsigned host = 0; host < 5; host++) {
+        for (unsigned number = 0; number <= host; number++)
+            world_hold(0, digits_of(1U << host, text), "k", tag_of(100 + number), values[number]);
+        const struct request confirm = {
+            .kind = MESSAGE_CONFIRM, .key = slice_borrow("k", 1), .confirm.tag = tag_of(100 + host)};
+        (void)world_request(0, host, confirm);
+        test_host_pass(world_host(host), 2000 * MS);
+    }
+}
+
+static enum areg_error move(unsigned target, const struct rescue_order *order)
+{
+    const struct client_op op = {
+        .kind = CLIENT_MOVE, .source = world.descriptors[0], .target = world.descriptors[target], .order = order};
+    return world_do(op, "k");
+}
+
+/* ---------------------------------------------------------------- reads and writes */
+
+static void with_any_corrupt_records_a_read_is_right_or_fails_and_a_write_works(void **state)
+{
+    (void)state;
+    char text[WORLD_HOST_COUNT + 1];
+    for (unsigned pool = 0; pool < POOL_COUNT; pool++) {
+        for (unsigned bits = 0; bits < 1U << strlen(pools[pool].hosts); bits++) {
+            const struct tag tag = open_written(pool);
+            const struct code code = world.configs[0].code;
+            const struct voters corrupt = {bits};
+            const struct voters intact = voters_minus(voters_all(code.n), corrupt);
+            const struct voters unseen = voters_minus(voters_all(code.n), voters_common(intact, code_deciders(code)));
+            world_corrupt(0, digits_of(bits, text), "k");
+            const uint64_t begin_ns = world.now_ns;
+            if (voters_count(voters_common(intact, code_holders(code))) >= code.k &&
+                !code_is_quorum(code, QUORUM_WRITE, unseen))
+                assert_reads(1);
+            else
+                assert_int_equal(get(), AREG_ECORRUPT);
+            assert_true(world.now_ns - begin_ns < 200 * MS);
+            assert_int_equal(put(2), AREG_OK);
+            assert_true(tag_compare(world.done.tag, tag) > 0);
+            assert_reads(2);
+            world_close();
+        }
+    }
+}
+
+static void a_corrupt_record_stays_while_the_others_are_a_quorum(void **state)
+{
+    (void)state;
+    open_written(4);
+    world_corrupt(0, "0", "k");
+    assert_int_equal(put(2), AREG_OK);
+    world_settle();
+    const struct request get_tag = {.kind = MESSAGE_GET_TAG, .key = slice_borrow("k", 1)};
+    assert_int_equal(world_request(0, 0, get_tag), REPLY_CORRUPT);
+    world_close();
+}
+
+static void a_corrupt_record_never_counts_as_empty(void **state)
+{
+    (void)state;
+    world_open("repl:3", "012");
+    world_hold(0, "012", "k", tag_of(1), values[0]);
+    world_hold(0, "01", "k", tag_of(2), values[1]);
+    world_corrupt(0, "0", "k");
+    world.hosts[1].is_silent = true;
+    const struct client_op read = {.kind = CLIENT_GET, .deadline_ns = world.now_ns + 5000 * MS};
+    assert_int_equal(world_do(read, "k"), AREG_EUNAVAIL);
+    /* The write cannot see the last tag, and still has to end up above it. */
+    assert_int_equal(put(2), AREG_OK);
+    world.hosts[1].is_silent = false;
+    world.hosts[2].is_silent = true;
+    assert_reads(2);
+    world_close();
+}
+
+static void copies_of_different_ages_are_lost_until_they_are_written_or_deleted(void **state)
+{
+    (void)state;
+    for (unsigned variant = 0; variant < 4; variant++) {
+        const bool is_decided = variant & 1;
+        open_restored(is_decided);
+        const uint64_t begin_ns = world.now_ns;
+        assert_int_equal(get(), AREG_ECORRUPT);
+        assert_true(world.now_ns - begin_ns < 200 * MS);
+        const struct client_op create = {.kind = CLIENT_PUT, .value = values[5], .is_conditional = true};
+        assert_int_equal(world_do(create, "k"), AREG_ECORRUPT);
+        assert_int_equal(variant & 2 ? put(5) : world_do((struct client_op){.kind = CLIENT_DEL}, "k"), AREG_OK);
+        const struct tag tag = world.done.tag;
+        assert_true(tag.z > 103);
+        assert_int_equal(get(), variant & 2 ? AREG_OK : AREG_ENOTFOUND);
+        if (is_decided)
+            assert_true(tag_equal(lineage_horizon(world_newest(0, 0, "k")->lineage), tag_before(tag)));
+        world_close();
+    }
+}
+
+static void a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it(void **state)
+{
+    (void)state;
+    open_written(4);
+    world_damage(0, "01", "k");
+    world.hosts[4].is_silent = true;
+    const struct client_op read = {.kind = CLIENT_GET, .deadline_ns = world.now_ns + 5000 * MS};
+    assert_int_equal(world_do(read, "k"), AREG_EUNAVAIL);
+    world.hosts[4].is_silent = false;
+    assert_reads(1);
+    world_close();
+}
+
+/* ---------------------------------------------------------------- moves */
+
+static void a_dead_host_and_a_corrupt_record_do_not_stop_a_move(void **state)
+{
+    (void)state;
+    for (unsigned pool = 4; pool <= 5; pool++) {
+        open_written(pool);
+        world_corrupt(0, "0", "k");
+        world.hosts[4].is_silent = true;
+        const unsigned target = world_describe(0, "rs:5,3", "01235");
+        world_install(target, "012");
+        assert_int_equal(move(target, NULL), AREG_OK);
+        world_finalize(target, "01235");
+        assert_reads(1);
+        world_close();
+    }
+}
+
+static void a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted(void **state)
+{
+    (void)state;
+    for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
+        open_restored(is_decided);
+        world.hosts[4].is_silent = true;
+        const unsigned target = world_describe(0, "rs:5,3", "01235");
+        world_install(target, "012");
+        assert_int_equal(move(target, NULL), AREG_ECORRUPT);
+        assert_int_equal(world_do((struct client_op){.kind = CLIENT_DEL}, "k"), AREG_OK);
+        assert_int_equal(move(target, NULL), AREG_OK);
+        world_finalize(target, "01235");
+        assert_int_equal(get(), AREG_ENOTFOUND);
+        world_close();
+    }
+}
+
+/* Hosts 3 and 4 are gone, and took one fragment each of value 1. Value 0 is whole on the survivors. */
+static unsigned open_rescue(bool is_decided)
+{
+    world_open_pool((struct pool){.delta = 2, .is_decided = is_decided}, "rs:5,3", "01234");
+    world_hold(0, "01234", "k", tag_of(100), values[0]);
+    world_hold(0, "1234", "k", tag_of(200), values[1]);
+    world.hosts[3].is_silent = world.hosts[4].is_silent = true;
+    const unsigned target = world_describe(0, "rs:5,3", "01256");
+    world_install(target, "012");
+    return target;
+}
+
+static void a_rescue_replaces_a_lost_value_only_as_it_is_ordered(void **state)
+{
+    (void)state;
+    for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
+        for (enum on_lost on_lost = ON_LOST_KEEP; on_lost <= ON_LOST_OLDER; on_lost++) {
+            const unsigned target = open_rescue(is_decided);
+            const struct rescue_order order = {.gone = {0x18}, .on_lost = on_lost};
+            assert_int_equal(move(target, &order), on_lost == ON_LOST_KEEP ? AREG_ECORRUPT : AREG_OK);
+            world_finalize(target, "01256");
+            assert_int_equal(get(), on_lost == ON_LOST_OLDER ? AREG_OK : AREG_ENOTFOUND);
+            assert_true(on_lost != ON_LOST_OLDER || world_has_read(values[0]));
+            assert_true(on_lost == ON_LOST_KEEP || world.done.tag.z > 200);
+            world_close();
+        }
+    }
+}
+
+static void a_rescue_needs_no_fragments_of_a_tombstone(void **state)
+{
+    (void)state;
+    for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
+        world_open_pool((struct pool){.is_decided = is_decided}, "rs:5,3", "01234");
+        world_hold(0, "01234", "k", tag_of(100), values[0]);
+        world_hold_tombstone(0, "1234", "k", tag_of(200));
+        world.hosts[3].is_silent = world.hosts[4].is_silent = true;
+        const unsigned target = world_describe(0, "repl:3", "012");
+        world_install(target, "012");
+        assert_int_equal(move(target, &(struct rescue_order){.gone = {0x18}}), AREG_OK);
+        world_finalize(target, "012");
+        assert_int_equal(get(), AREG_ENOTFOUND);
+        assert_int_equal(world.done.tag.z, 200);
+        world_close();
+    }
+}
+
+static void force_takes_the_newest_whole_value_and_raises_decided_versions_once(void **state)
+{
+    (void)state;
+    for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
+        const unsigned target = open_rescue(is_decided);
+        const struct rescue_order order = {.gone = {0x18}, .is_forced = true};
+        assert_int_equal(move(target, &order), AREG_OK);
+        const struct tag first = world.done.tag;
+        assert_int_equal(move(target, &order), AREG_OK);
+        world_finalize(target, "01256");
+        assert_reads(0);
+        assert_true(tag_equal(world.done.tag, first));
+        assert_true(is_decided ? first.z > 200 + RESCUE_LEAP_Z : first.z == 100);
+        world_close();
+    }
+}
+
+static void force_reads_any_one_copy_of_every_code(void **state)
+{
+    (void)state;
+    for (unsigned pool = 0; pool < POOL_COUNT; pool++) {
+        open_written(pool);
+        const struct code code = world.configs[0].code;
+        const struct rescue_order order = {.gone = voters_all(code.n - code.k), .is_forced = true};
+        for (unsigned i = 0; i < code.n; i++)
+            world.hosts[i].is_silent = voters_has(order.gone, i);
+        const unsigned target = world_describe(0, "repl:1", "7");
+        world_install(target, "");
+        assert_int_equal(move(target, &order), AREG_OK);
+        world_finalize(target, "7");
+        world_finalize(target, pools[pool].hosts);
+        assert_reads(1);
+        world_close();
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(with_any_corrupt_records_a_read_is_right_or_fails_and_a_write_works),
+        cmocka_unit_test(a_corrupt_record_stays_while_the_others_are_a_quorum),
+        cmocka_unit_test(a_corrupt_record_never_counts_as_empty),
+        cmocka_unit_test(copies_of_different_ages_are_lost_until_they_are_written_or_deleted),
+        cmocka_unit_test(a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it),
+        cmocka_unit_test(a_dead_host_and_a_corrupt_record_do_not_stop_a_move),
+        cmocka_unit_test(a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted),
+        cmocka_unit_test(a_rescue_replaces_a_lost_value_only_as_it_is_ordered),
+        cmocka_unit_test(a_rescue_needs_no_fragments_of_a_tombstone),
+        cmocka_unit_test(force_takes_the_newest_whole_value_and_raises_decided_versions_once),
+        cmocka_unit_test(force_reads_any_one_copy_of_every_code),
+    };
+    return cmocka_run_group_tests(tests, make_values, drop_values);
+}
