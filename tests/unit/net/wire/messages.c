@@ -185,6 +185,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
     case MESSAGE_PUT_DATA:
         request->put_data.entry = random_entry(source);
         request->put_data.dead_min = request->put_data.entry.lineage.bytes ? random_tag(source) : TAG_ZERO;
+        request->put_data.replaces_corrupt = random_bool(source);
         request->payload = random_payload(source, AREG_VALUE_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_CONFIRM:
@@ -226,6 +227,9 @@ static void random_request_body(struct message_source *source, size_t payload_by
     case MESSAGE_ALLOW:
         memcpy(request->allow.known, random_slice(source, DIGEST_BYTES, DIGEST_BYTES).at, DIGEST_BYTES);
         request->payload = random_payload(source, ALLOW_ENCODED_BYTES_MAX, payload_bytes_max);
+        break;
+    case MESSAGE_RESCUE:
+        request->roll_call = (struct roll_call){(uint32_t)random_number(source, UINT32_MAX), random_bool(source)};
         break;
     case MESSAGE_SCRUB:
         request->scrub.reads_fragments = random_bool(source);
@@ -340,6 +344,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         random_data(source, &reply->data);
         break;
     case MESSAGE_LIST_KEYS:
+    case MESSAGE_LIST_LOST:
         reply->keys.has_more = random_bool(source);
         reply->payload = random_payload(source, KEY_PAGE_BYTES_MAX, payload_bytes_max);
         break;
@@ -457,6 +462,7 @@ static void assert_request_body_equal(const struct request *actual, const struct
     case MESSAGE_PUT_DATA:
         assert_entry_equal(&actual->put_data.entry, &expected->put_data.entry);
         assert_tag_equal(actual->put_data.dead_min, expected->put_data.dead_min);
+        assert_int_equal(actual->put_data.replaces_corrupt, expected->put_data.replaces_corrupt);
         break;
     case MESSAGE_CONFIRM:
         assert_tag_equal(actual->confirm.tag, expected->confirm.tag);
@@ -498,6 +504,10 @@ static void assert_request_body_equal(const struct request *actual, const struct
         break;
     case MESSAGE_ALLOW:
         assert_memory_equal(actual->allow.known, expected->allow.known, DIGEST_BYTES);
+        break;
+    case MESSAGE_RESCUE:
+        assert_int_equal(actual->roll_call.gone, expected->roll_call.gone);
+        assert_int_equal(actual->roll_call.is_forced, expected->roll_call.is_forced);
         break;
     case MESSAGE_SCRUB:
         assert_int_equal(actual->scrub.reads_fragments, expected->scrub.reads_fragments);
@@ -582,7 +592,7 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_int_equal(actual->tag.is_full, expected->tag.is_full);
     } else if (expected->kind == MESSAGE_GET_DATA || expected->kind == MESSAGE_CLAIM) {
         assert_data_equal(&actual->data, &expected->data);
-    } else if (expected->kind == MESSAGE_LIST_KEYS) {
+    } else if (expected->kind == MESSAGE_LIST_KEYS || expected->kind == MESSAGE_LIST_LOST) {
         assert_int_equal(actual->keys.has_more, expected->keys.has_more);
     } else if (expected->kind == MESSAGE_PREPARE || expected->kind == MESSAGE_ACCEPT) {
         assert_consensus_equal(&actual->consensus, &expected->consensus);
