@@ -57,10 +57,10 @@ struct lost {
 struct job {
     bool is_known; /* the store still has the job; if not, it is dropped when its last operation has ended */
     bool is_superseded;
+    bool has_new_order;         /* the running operations follow the former one */
     struct slice source;        /* counted */
     struct config_entry target; /* its descriptor is counted */
     struct slice order;         /* counted; empty: it is no rescue */
-    bool has_new_order;         /* the running operations follow the former one */
     struct transfer_progress progress;
     uint32_t parts_at_work;
     uint32_t unrecorded_parts; /* moved, but the store does not show that */
@@ -74,16 +74,16 @@ struct job {
     bool is_second_try;   /* and all of it was tried under the present order */
     bool has_canceled;    /* moves of this page */
     bool has_more;
+    unsigned moving_count;
     struct slice page; /* counted */
     struct slice page_end;
     struct bytes_reader reader;
-    bool has_key; /* read, and not submitted yet */
     struct listed_key key;
+    bool has_key;                                      /* read, and not submitted yet */
     unsigned key_count;                                /* read on the page, with `key` */
     uint64_t is_moved[(KEY_PAGE_COUNT_MAX + 63) / 64]; /* or set aside: a bit for each key of the page */
-    unsigned moving_count;
-    uint64_t again_ns;       /* do not retry before this time */
-    uint64_t register_count; /* since the last note */
+    uint64_t again_ns;                                 /* do not retry before this time */
+    uint64_t register_count;                           /* since the last note */
     uint64_t bytes;
     uint64_t note_ns; /* when the next note is due */
     uint64_t pace_ns; /* the rate limit allows the next move at this time */

@@ -23,7 +23,7 @@ static void check_next(const struct reply *reply)
 static void check_consensus(const struct consensus_reply *consensus)
 {
     const bool has_accepted = consensus->accepted.round > 0 || consensus->accepted.proposer > 0;
-    CHECK(has_accepted == (consensus->descriptor.bytes > 0));
+    CHECK(has_accepted == (consensus->descriptor.bytes > 0) || (has_accepted && consensus->can_vote_empty));
     CHECK(consensus->descriptor.bytes <= CONFIG_ENCODED_BYTES_MAX);
 }
 
@@ -31,8 +31,8 @@ static void check_consensus(const struct consensus_reply *consensus)
 static void check_promises(const struct reply *reply)
 {
     CHECK(reply->kind >= MESSAGE_HELLO && reply->kind < MESSAGE_MARK);
-    CHECK(reply->kind <= MESSAGE_WRITE_HISTORY || reply->status == REPLY_UNSUPPORTED || reply->status == REPLY_BUSY);
-    CHECK(reply->status <= REPLY_UNSUPPORTED);
+    CHECK(reply->kind <= MESSAGE_LIST_LOST || reply->status == REPLY_UNSUPPORTED || reply->status == REPLY_BUSY);
+    CHECK(reply->status <= REPLY_CORRUPT);
     check_next(reply);
     CHECK(reply->payload.bytes == 0 || (reply->status == REPLY_OK && reply->payload.owner));
     if (reply->status == REPLY_OK && (reply->kind == MESSAGE_PREPARE || reply->kind == MESSAGE_ACCEPT))

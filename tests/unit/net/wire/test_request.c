@@ -50,7 +50,8 @@ static void the_layout_is_as_documented(void **state)
         assert_int_equal(msgpack_unpack_next(&result, (char *)writer.at, writer.used_bytes, &offset),
                          MSGPACK_UNPACK_SUCCESS);
         assert_int_equal(offset, writer.used_bytes);
-        assert_int_equal(result.data.via.array.size, sent.put_data.entry.lineage.bytes ? 10 : 9);
+        assert_int_equal(result.data.via.array.size,
+                         9 + (sent.put_data.entry.lineage.bytes > 0) + sent.put_data.replaces_corrupt);
         const msgpack_object *fields = result.data.via.array.ptr;
         assert_int_equal(fields[0].via.u64, 4);
         assert_true(fields[1].via.u64 == sent.op);
