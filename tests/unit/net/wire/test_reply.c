@@ -47,7 +47,8 @@ static void every_kind_arrives_as_it_was_sent(void **state)
         const bool is_sealed =
             sent.status == REPLY_OK &&
             (sent.kind == MESSAGE_HELLO || sent.kind == MESSAGE_LIST_KEYS || sent.kind == MESSAGE_STATUS ||
-             sent.kind == MESSAGE_SETTLE || sent.kind == MESSAGE_ALLOW || sent.kind == MESSAGE_READ_HISTORY);
+             sent.kind == MESSAGE_SETTLE || sent.kind == MESSAGE_ALLOW || sent.kind == MESSAGE_READ_HISTORY ||
+             sent.kind == MESSAGE_LIST_LOST);
         assert_int_equal(seal.is_there, is_sealed);
         assert_true(seal.sum == (is_sealed ? seal_of(sent.payload) : 0));
     }
