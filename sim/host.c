@@ -269,6 +269,22 @@ static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_ite
     item->told = watch_answer(sim, host_index, sim->hosts[host_index].txn, &item->request, reply);
 }
 
+/* A full host must take a fragment that is no larger than one of the register's. */
+static void watch_refusal(struct sim *sim, const struct sim_host *host, const struct request *request)
+{
+    uint32_t slot;
+    struct stored_register held;
+    if ((request->kind != MESSAGE_PUT_DATA && request->kind != MESSAGE_CLAIM) ||
+        store_config_find(host->txn, request->config, &slot) != AREG_OK ||
+        store_register_get(host->txn, slot, request->key, &held) != AREG_OK)
+        return;
+    const size_t bytes = request->kind == MESSAGE_CLAIM ? request->claim.needed_bytes - 1 : request->payload.bytes;
+    for (unsigned i = 0; i < held.entry_count; i++)
+        if (bytes <= held.entries[i].fragment_bytes)
+            broken(sim, "room", "host %s refused a fragment of %zu bytes that needs no more space", host->id.text,
+                   bytes);
+}
+
 static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct host_job *job)
 {
     struct sim_host *host = &sim->hosts[host_index];
@@ -286,6 +302,8 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
                                                     &job->items[i].request, &reply, &has_reply);
         if (error != AREG_OK)
             return error;
+        if (reply.status == REPLY_FULL)
+            watch_refusal(sim, host, &job->items[i].request);
         heartbeats_note_write(sim, host_index, &job->items[i].request, &reply);
         note_reply(sim, host_index, &job->items[i], &reply);
         if (job->caller.client_index < sim->options.client_count)

@@ -223,11 +223,11 @@ enum areg_error members_find(struct areg_client *client, const struct cluster *c
         .cluster = cluster,
         .until_ns = until_ns,
         .hosts = hosts,
-        .shards = calloc(cluster->shard_count, sizeof *search.shards),
         .direct = {.client = client, .on_reply = hear, .arg = &search},
     };
     hosts->at = calloc(DEALER_COUNT_MAX, sizeof *hosts->at);
-    if (!search.shards || !hosts->at)
+    search.shards = hosts->at ? calloc(cluster->shard_count, sizeof *search.shards) : NULL;
+    if (!search.shards)
         return AREG_ENOMEM;
     meet_cluster_map(&search);
     choose_seeds(&search);

@@ -35,12 +35,23 @@ enum host_key_kind {
 /* LMDB's limit. */
 enum { TABLE_KEY_BYTES_MAX = 511 };
 
+/*
+ * Disk space preallocated beyond the end of the index, and of the fragment file. A delete or a replacement needs new
+ * space before it frees the old one, and must work even if another program has filled the disk.
+ */
+enum { HEADROOM_BYTES = 4 << 20 };
+
 struct usage {
     uint64_t used_bytes;      /* of the store's files, without what can be reused */
     uint64_t file_bytes;      /* of the store's files */
     uint64_t reusable_bytes;  /* free space inside the files */
     uint64_t disk_free_bytes; /* of the file system, for this process */
     uint64_t growth_bytes;    /* by which the files may grow, however large the disk is */
+    /* What the files can take without any more of the disk. */
+    uint64_t spare_page_bytes;     /* free pages of the index, and its headroom */
+    uint64_t free_block_bytes;     /* of the fragment file */
+    uint64_t scattered_bytes;      /* of these, the part that may be of no use for a larger fragment */
+    uint64_t block_headroom_bytes; /* beyond the end of the fragment file */
 };
 
 /** Errors are those of store.h. Slices found are lent until the transaction's next change or end. */

@@ -3,11 +3,13 @@
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/limits.h"
+#include "server/store/backend.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -34,7 +36,11 @@ enum areg_error fragment_file_open(struct fragment_file *file, int directory)
     *file = (struct fragment_file){.descriptor = -1, .direct_descriptor = -1};
     blocks_init(&file->blocks);
     file->descriptor = openat(directory, "fragments", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    return file->descriptor >= 0 ? AREG_OK : disk_error(errno);
+    struct stat status;
+    if (file->descriptor < 0 || fstat(file->descriptor, &status) != 0)
+        return disk_error(errno);
+    atomic_store(&file->allocated_bytes, (uint64_t)status.st_blocks * S_BLKSIZE);
+    return AREG_OK;
 }
 
 void fragment_file_allow_direct(struct fragment_file *file, int directory)
@@ -82,6 +88,18 @@ void fragment_file_begin(struct fragment_file *file, uint64_t commit_seen)
     file->dropped_count -= freed;
     file->dropped_committed = file->dropped_count;
     memmove(file->dropped, file->dropped + freed, file->dropped_count * sizeof *file->dropped);
+}
+
+void fragment_file_keep_headroom(struct fragment_file *file)
+{
+    const uint64_t end_bytes = file->blocks.end * BLOCK_BYTES;
+    struct stat status;
+    if (atomic_load(&file->allocated_bytes) >= end_bytes + HEADROOM_BYTES * 3 / 4)
+        return;
+    if (fallocate(file->descriptor, FALLOC_FL_KEEP_SIZE, (off_t)end_bytes, HEADROOM_BYTES) == 0)
+        atomic_store(&file->allocated_bytes, end_bytes + HEADROOM_BYTES);
+    else if (fstat(file->descriptor, &status) == 0) /* a part may have been allocated */
+        atomic_store(&file->allocated_bytes, (uint64_t)status.st_blocks * S_BLKSIZE);
 }
 
 enum areg_error fragment_file_drop(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,

@@ -48,6 +48,7 @@ struct fragment_file {
     /* For any thread: blocks in use but not dropped, and the end of the file. */
     atomic_uint_fast64_t used_count;
     atomic_uint_fast64_t end_count;
+    atomic_uint_fast64_t allocated_bytes; /* of the disk, including the headroom */
 };
 
 /** What the errno of a write or a flush means: AREG_EFULL (the disk, a quota, or the limit on the size of a file),
@@ -67,6 +68,8 @@ enum areg_error fragment_file_claim(struct fragment_file *file, struct extent ex
 
 /** A write transaction begins, and all readers that are open see `commit_seen` or later. */
 void fragment_file_begin(struct fragment_file *file, uint64_t commit_seen);
+/** Preallocate the headroom; the size of the file stays. A failure only leaves less of it, and is ignored. */
+void fragment_file_keep_headroom(struct fragment_file *file);
 /** Write a fragment of 1 byte or more to free blocks. AREG_EFULL, AREG_EIO, AREG_ENOMEM. */
 enum areg_error fragment_file_write(struct fragment_file *file, struct slice fragment,
                                     struct extent extents[EXTENT_COUNT_MAX], uint32_t *extent_count) MUST_USE;

@@ -17,6 +17,8 @@ enum {
     HOST_RECORD_BYTES_MAX = CONFIG_ENCODED_BYTES_MAX + AREG_KEY_BYTES_MAX + 64, /* all but meta values */
     /* Kept free even if the settings reserve less: deleting needs some pages before it gives others back. */
     RESERVE_BYTES_MIN = 4 << 20,
+    /* Of each file's headroom, writes that need new space leave this much to deletes and replacements. */
+    HEADROOM_BYTES_MIN = HEADROOM_BYTES / 2,
     /* The margin beyond quota and reserve for writes that have begun: this share of the space in use, up to a limit. */
     MARGIN_SHARE = 8,
     MARGIN_BYTES_MAX = RESERVE_BYTES_MIN / 2,
@@ -246,6 +248,20 @@ void store_abort(struct store_txn *txn)
 
 /* ---------------------------------------------------------------- room */
 
+static uint64_t usage_block_bytes(const struct usage *usage)
+{
+    return usage->disk_free_bytes + usage->block_headroom_bytes + usage->free_block_bytes;
+}
+
+/* Free space in one file is of no use to the other. So on a full disk each file has a limit of its own. */
+static uint64_t usage_fragment_bytes_max(const struct usage *usage)
+{
+    if (usage->disk_free_bytes + usage->spare_page_bytes < HEADROOM_BYTES_MIN)
+        return 0;
+    const uint64_t kept_bytes = usage->scattered_bytes + HEADROOM_BYTES_MIN;
+    return u64_max(usage_block_bytes(usage), kept_bytes + FRAGMENT_INLINE_BYTES_MAX) - kept_bytes;
+}
+
 /*
  * The quota limits the space in use; free pages inside the file count as room. Recently freed pages cannot be reused
  * until a few commits later. So the file may grow a little above the quota, and on a full disk a commit may still get
@@ -254,9 +270,11 @@ void store_abort(struct store_txn *txn)
 static uint64_t usage_free_bytes(const struct store *store, const struct usage *usage, enum store_limit *limit)
 {
     const uint64_t reserve_bytes = u64_max(atomic_load(&store->reserve_bytes), RESERVE_BYTES_MIN);
-    const uint64_t disk_bytes = usage->disk_free_bytes > reserve_bytes ? usage->disk_free_bytes - reserve_bytes : 0;
+    const uint64_t unused_bytes = usage->disk_free_bytes + usage->block_headroom_bytes;
+    const uint64_t disk_bytes = unused_bytes > reserve_bytes ? unused_bytes - reserve_bytes : 0;
     *limit = usage->growth_bytes < disk_bytes ? STORE_LIMIT_FILE_SIZE : STORE_LIMIT_DISK;
-    const uint64_t free_bytes = usage->reusable_bytes + (*limit == STORE_LIMIT_DISK ? disk_bytes : usage->growth_bytes);
+    const uint64_t free_bytes =
+        u64_min(usage->reusable_bytes + u64_min(disk_bytes, usage->growth_bytes), usage_fragment_bytes_max(usage));
 
     const uint64_t quota_bytes = atomic_load(&store->quota_bytes);
     const uint64_t left_bytes = quota_bytes > usage->used_bytes ? quota_bytes - usage->used_bytes : 0;
@@ -266,12 +284,13 @@ static uint64_t usage_free_bytes(const struct store *store, const struct usage *
     return left_bytes;
 }
 
-/* An empty value needs a record, which a used-up quota does not allow. */
+/* An empty value needs a record, which a used-up quota or headroom does not allow. */
 static bool usage_has_room(const struct store *store, const struct usage *usage, uint64_t more_bytes)
 {
     enum store_limit limit;
     const uint64_t free_bytes = usage_free_bytes(store, usage, &limit);
-    return free_bytes >= more_bytes && (free_bytes > 0 || limit != STORE_LIMIT_QUOTA);
+    return free_bytes >= more_bytes && (free_bytes > 0 || limit != STORE_LIMIT_QUOTA) &&
+           usage_fragment_bytes_max(usage) > 0;
 }
 
 bool store_has_room(struct store_txn *txn, uint64_t more_bytes)
@@ -287,7 +306,8 @@ enum store_room store_room_for(struct store_txn *txn, const struct stored_regist
         return STORE_ROOM_NONE;
     if (usage_has_room(txn->store, &usage, fragment_bytes))
         return STORE_ROOM_FREE;
-    if (held->entry_count == 0)
+    const bool fits_disk = fragment_bytes <= u64_max(usage_block_bytes(&usage), FRAGMENT_INLINE_BYTES_MAX);
+    if (held->entry_count == 0 || !fits_disk)
         return STORE_ROOM_NONE;
     /* Any entry may be the current value, since the newer ones may belong to abandoned writes. */
     uint64_t held_bytes = 0;

@@ -59,8 +59,8 @@ struct lmdb_store {
     pthread_mutex_t writer_lock; /* held by the open write transaction; it guards what follows */
     struct lmdb_txn writer;
     struct fragment_file fragments;
-    uint64_t allocated_bytes; /* of LMDB's file */
-    struct index_sums sums;   /* of the last commit */
+    _Atomic uint64_t allocated_bytes; /* of LMDB's file; readers use it, too */
+    struct index_sums sums;           /* of the last commit */
     /* The last commit that deleted a corrupt register, whose seal the sums may still contain; 0: they are right. */
     uint64_t void_commit;
 
@@ -420,6 +420,10 @@ static enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage)
         .growth_bytes = excess(u64_min(excess(file_bytes_max, blocks_end_bytes),
                                        excess(u64_min(file_bytes_max, info.me_mapsize), pages_end_bytes)),
                                HEADROOM_BYTES),
+        .spare_page_bytes = excess(u64_max(atomic_load(&store->allocated_bytes), pages_end_bytes), pages_bytes),
+        .free_block_bytes = excess(blocks_end_bytes, blocks_bytes),
+        .scattered_bytes = u64_min(excess(blocks_end_bytes, blocks_bytes), blocks_end_bytes / BLOCK_SLACK_SHARE),
+        .block_headroom_bytes = excess(atomic_load(&store->fragments.allocated_bytes), blocks_end_bytes),
     };
     return AREG_OK;
 }
@@ -448,7 +452,10 @@ static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **
         pthread_mutex_unlock(&store->writer_lock);
         return error_of(code);
     }
-    env_keep_headroom(store->env, &store->allocated_bytes);
+    uint64_t allocated_bytes = atomic_load(&store->allocated_bytes);
+    env_keep_headroom(store->env, &allocated_bytes);
+    atomic_store(&store->allocated_bytes, allocated_bytes);
+    fragment_file_keep_headroom(&store->fragments);
     fragment_file_begin(&store->fragments, commit_seen(store));
     store->writer = (struct lmdb_txn){.base = {.store = &store->base, .mode = STORE_WRITE}, .handle = handle};
     store->writer.sums = store->sums;

@@ -8,12 +8,6 @@
 
 struct MDB_env;
 
-/*
- * Disk space preallocated beyond LMDB's last page. A delete needs new pages before it frees old ones, and must work
- * even if another program has filled the disk.
- */
-enum { HEADROOM_BYTES = 4 << 20 };
-
 /** LMDB's assertions go to `guard`, which is borrowed while the environment is open. `*env` is NULL after an error. */
 int env_open(struct MDB_env **env, const struct store_options *options, struct guard *guard) MUST_USE;
 /** Preallocate the headroom, beyond `*allocated_bytes`. A failure only leaves less of it, and is ignored. */

@@ -179,7 +179,7 @@ enum areg_error batch_input_read(struct batch_input *input, const char **why)
         return error;
     const ssize_t bytes = read(input->descriptor, input->text + input->end_bytes, input->room_bytes - input->end_bytes);
     if (bytes < 0 && errno != EINTR) {
-        *why = strerror(errno);
+        *why = "stdin cannot be read";
         return AREG_EIO;
     }
     input->is_at_end = bytes == 0;
