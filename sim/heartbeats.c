@@ -372,6 +372,53 @@ void heartbeats_drop_disk(struct sim *sim, uint32_t host_index)
     state->has_run = false;
 }
 
+/* No host has the copy's address, so the copy only asks. Its replies are dropped. */
+static void greet_as(struct sim *sim, uint32_t host_index, struct heartbeat *copy)
+{
+    static struct reply reply;
+    FOR_EACH_CONTACT (contact, &copy->contacts) {
+        const uint32_t other = contact->fence.is_member ? host_of_contact(sim, contact) : PROCESS_NONE;
+        if (other == PROCESS_NONE || !state_of(sim, other)->fence || state_of(sim, other)->copy_life)
+            continue;
+        struct request hello = {.kind = MESSAGE_HELLO, .op = 1};
+        fence_greet(copy->fence, contact, &hello);
+        fence_answer(state_of(sim, other)->fence, local_now(sim, other), ROLE_HOST, &hello, &reply);
+        state_of(sim, other)->answered |= UINT64_C(1) << host_index;
+        heartbeats_take_turn(sim, other);
+    }
+}
+
+static void try_out(struct sim *sim, uint32_t host_index)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    const struct heartbeat_options options = {
+        .fence = {.self = {host->id, host->incarnation},
+                  .cluster = sim->cluster.digest,
+                  .run = UINT64_MAX - sim->now_ns},
+        .cluster = &sim->cluster,
+        .configs = host->snapshot,
+    };
+    struct store *store;
+    struct store_txn *txn;
+    struct heartbeat *copy;
+    if (!host_is_up(sim, host_index) || !host->heartbeat.fence)
+        return;
+    CHECK(store_memory_copy(&store, host->store) == AREG_OK);
+    CHECK(store_begin(store, STORE_READ, &txn) == AREG_OK);
+    CHECK(heartbeat_create(&copy, &options, txn, sim->now_ns) == AREG_OK);
+    store_abort(txn);
+    for (unsigned i = 0; i < 8; i++) { /* to get ahead of the original */
+        CHECK(store_begin(store, STORE_WRITE, &txn) == AREG_OK);
+        fence_note_write(copy->fence, &(struct request){.kind = MESSAGE_PUT_DATA}, &(struct reply){0});
+        CHECK(heartbeat_record(copy, sim->now_ns, txn, false) == AREG_OK);
+        CHECK(store_commit(txn) == AREG_OK);
+        heartbeat_end_txn(copy, sim->now_ns, true);
+    }
+    greet_as(sim, host_index, copy);
+    heartbeat_destroy(copy);
+    store_close(store);
+}
+
 void heartbeats_copy_disk(struct sim *sim, uint32_t host_index)
 {
     struct sim_heartbeat *state = state_of(sim, host_index);
@@ -383,6 +430,7 @@ void heartbeats_copy_disk(struct sim *sim, uint32_t host_index)
     CHECK(store_begin(state->copy, STORE_READ, &txn) == AREG_OK);
     state->copy_count = numbers_own_count(txn);
     store_abort(txn);
+    try_out(sim, host_index);
 }
 
 void heartbeats_start_copy(struct sim *sim, uint32_t host_index)

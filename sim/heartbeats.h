@@ -66,7 +66,10 @@ void heartbeats_note_write(struct sim *sim, uint32_t host_index, const struct re
 void heartbeats_record(struct sim *sim, uint32_t host_index);
 void heartbeats_settle(struct sim *sim, uint32_t host_index, bool is_committed);
 
-/** Copy the host's committed data, also while it runs. Replaces an earlier copy, unless that one runs. */
+/**
+ * Copy the host's committed data. Replaces an earlier copy, unless that one runs. If the host runs, the backup is also
+ * tried out beside it: at another address, it commits and greets the other members.
+ */
 void heartbeats_copy_disk(struct sim *sim, uint32_t host_index);
 /** Start the copy of a host that is down, or start it again. It runs until the host itself starts. */
 void heartbeats_start_copy(struct sim *sim, uint32_t host_index);

@@ -378,7 +378,8 @@ struct sim_client {
     struct client *engine; /* NULL: an agent whose host is down */
     struct sim_access access;
     uint32_t life;
-    bool has_links; /* see struct sim_host */
+    bool has_links;       /* see struct sim_host */
+    uint32_t doomed_life; /* a reconfigurer: in this life it sends nothing more, and soon dies */
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns;
@@ -489,6 +490,10 @@ void reconfigurer_fit_code(struct wish *wish);
 uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struct change_request *request);
 /** Start a random reconfiguration: a change, a look or a finish. */
 void reconfigurer_strike(struct sim *sim);
+/** Whether the process sends this request. Now and then a reconfigurer dies after the first ACCEPT of a proposal. */
+bool reconfigurer_sends(struct sim *sim, uint32_t client_index, const struct request *request);
+/** It dies now, if it is still in this life, and its admin runs a finish. */
+void reconfigurer_resume(struct sim *sim, uint32_t client_index, uint32_t life);
 /** Restart a reconfigurer and let it finish any pending change. Returns the index of the change. */
 uint32_t reconfigurer_finish(struct sim *sim);
 /** Start a random change that uses only running hosts. Returns the index of the change. */

@@ -616,6 +616,9 @@ void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t w
     case FAULT_RESTORE:
         revive(sim, whom);
         break;
+    case FAULT_CLIENT:
+        reconfigurer_resume(sim, whom, what);
+        break;
     case FAULT_FULL:
         store_set_quota(sim->hosts[whom].store, 0, 0);
         break;

@@ -83,6 +83,8 @@ static void send_requests(struct sim *sim, uint32_t client_index)
     meet_peers(sim, client_index);
     while (client_next_send(client->engine, process_now(sim, client_index), &send)) {
         meet_peers(sim, client_index);
+        if (!reconfigurer_sends(sim, client_index, &send.request))
+            continue;
         decisions_sent(sim, client_index, &send.request);
         access_ask(sim, client_index, client->peer_hosts[send.peer_index], &send.request);
         sim->report->payload_bytes_sent += send.request.payload.bytes;

@@ -281,6 +281,32 @@ void reconfigurer_strike(struct sim *sim)
     submit(sim, change, expected, draw_pace(sim), timeout_ns, NULL);
 }
 
+/* Random crashes hardly ever fall between two requests of one round. */
+bool reconfigurer_sends(struct sim *sim, uint32_t client_index, const struct request *request)
+{
+    struct sim_client *client = &sim->clients[client_index];
+    if (sim->nemesis.is_over || sim->options.has_disaster || process_role(sim, client_index) != ROLE_RECONFIGURER)
+        return true;
+    if (client->doomed_life == client->life)
+        return false;
+    if (request->kind == MESSAGE_ACCEPT && fault_is_on(sim, FAULT_CLIENT) && random_below(&sim->random, 4) == 0) {
+        client->doomed_life = client->life;
+        sim_push(sim, sim->now_ns + draw_scale(sim, 1 * MS, 100 * MS),
+                 (struct event){.kind = EVENT_REPAIR, .a = FAULT_CLIENT, .b = client_index, .c = client->life});
+    }
+    return true;
+}
+
+void reconfigurer_resume(struct sim *sim, uint32_t client_index, uint32_t life)
+{
+    if (sim->clients[client_index].life != life)
+        return;
+    sim->report->fault_counts[FAULT_CLIENT]++;
+    process_crash(sim, client_index);
+    struct sim_change *change = add_change(sim, client_index, RECONFIGURE_FINISH);
+    submit(sim, change, last_number(sim), 0, draw_timeout(sim), NULL);
+}
+
 uint32_t reconfigurer_finish(struct sim *sim)
 {
     const uint32_t client_index = draw_reconfigurer(sim);
@@ -443,6 +469,9 @@ void reconfigurer_heal(struct sim *sim)
     uint64_t down = 0;
     for (uint32_t i = 0; i < sim->host_count; i++)
         down |= (uint64_t)!is_well(sim, i) << i;
+    for (uint32_t i = 0; i < sim->process_count; i++)
+        if (process_role(sim, i) == ROLE_RECONFIGURER && sim->clients[i].doomed_life == sim->clients[i].life)
+            process_crash(sim, i);
     for (uint32_t i = 0; i < sim->changes.count; i++) {
         struct sim_change *change = sim->changes.items[i];
         if (!change->has_ended && !change->is_lost && (change->wanted_hosts & down))

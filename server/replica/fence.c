@@ -372,7 +372,8 @@ static struct report_item take_items(struct fence *fence, uint64_t now_ns, struc
     while (report_next(report, &item)) {
         if (!host_id_equal(&item.of.host, &self->host)) {
             const bool is_claim = is_request && host_id_equal(&item.of.host, &report->head.sender.host);
-            if (!is_claim || !is_unproved(fence, &item, report->head.is_urgent))
+            if (!is_claim || PLANTED(PLANT_ADDRESS_SELF_ANNOUNCED) ||
+                !is_unproved(fence, &item, report->head.is_urgent))
                 take_item(fence, now_ns, &item);
         } else if (item.of.incarnation == self->incarnation) {
             check_own(fence, &report->head.sender.host, item.number);

@@ -111,7 +111,7 @@ static void all_classes_strike_in_one_long_run(void **state)
     (void)state;
     uint32_t seen = 0;
     unsigned most_count = 0;
-    for (uint64_t seed = 4; seed <= 6; seed++) {
+    for (uint64_t seed = 4; seed <= 20 && most_count < FAULT_COUNT; seed++) {
         struct sim_options options = {.seed = seed, .has_faults = true, .faults = FAULTS_ALL, .op_count = 5000};
         assert_int_equal(code_parse("rs:5,3", &options.code), AREG_OK);
         const struct sim_report report = run(&options);

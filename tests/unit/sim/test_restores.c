@@ -10,10 +10,8 @@
 
 /* The average number of seeds needed to find each bug, measured on seeds 1 to 60. */
 static const unsigned seeds_needed[PLANT_COUNT] = {
-    [PLANT_NUMBERS_AT_START] = 2,
-    [PLANT_SERVES_UNJUDGED] = 2,
-    [PLANT_VOTES_UNTOLD] = 3,
-    [PLANT_NUMBER_BEFORE_COMMIT] = 3,
+    [PLANT_NUMBERS_AT_START] = 2,     [PLANT_SERVES_UNJUDGED] = 2,        [PLANT_VOTES_UNTOLD] = 3,
+    [PLANT_NUMBER_BEFORE_COMMIT] = 3, [PLANT_ADDRESS_SELF_ANNOUNCED] = 2,
 };
 
 static void every_planted_bug_is_found(void **state)
