@@ -160,7 +160,8 @@ struct areg_options {
  *               seeds = [ "tcp://h1:7600", "tcp://h2:7600" ];
  *               timeout = "5 s";      # optional; options->timeout_ms overrides it
  *               security: { secret = "web.secret"; values = "web.values"; };   # each optional; relative to this file
- *           Copied.
+ *               moved = [ "s1@tcp://h9:7600" ];   # optional: new addresses that the cluster has not stored yet
+ *           Seeds of that form set `moved`, too; without either, AREG_MOVED does. Copied.
  * @options  NULL for the defaults; copied, but `detail` is written to before this call returns.
  *
  * Secret   With a key file (`secret`, else the environment's AREG_SECURITY_SECRET), all connections are authenticated

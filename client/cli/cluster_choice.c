@@ -9,11 +9,22 @@ const char *cluster_choice_environment(void)
     return seeds && seeds[0] ? seeds : NULL;
 }
 
+/* The seeds may come from elsewhere, so the library gets this setting of the file through the environment. */
+static enum areg_error export_moved(const struct moved *moved)
+{
+    char *list = moved_print(moved);
+    const bool is_set = list && setenv("AREG_MOVED", list, 1) == 0;
+    free(list);
+    return is_set ? AREG_OK : AREG_ENOMEM;
+}
+
 /* Fill in what the flags have left open. The file is read only once, because it may be a pipe. */
 static enum areg_error add_file(struct cluster_choice *choice, const char *path, char why[WHERE_WHY_BYTES])
 {
     struct where *file = choice->file = malloc(sizeof *file);
-    const enum areg_error error = file ? where_parse_partial(path, file, why) : AREG_ENOMEM;
+    enum areg_error error = file ? where_parse_partial(path, file, why) : AREG_ENOMEM;
+    if (!error && file->moved.count > 0)
+        error = export_moved(&file->moved);
     if (error)
         return error;
     choice->timeout_ms = file->timeout_ms;

@@ -4,8 +4,10 @@
 #include "client/engine/engine.h"
 
 #include "client/dap/ask.h"
+#include "client/engine/moved.h"
 #include "core/check.h"
 #include "core/digest.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <stdlib.h>
@@ -27,9 +29,13 @@ int peer_add(struct client *client, const char *address)
 
 bool peer_is_other(const struct client *client, const struct view *view, unsigned member_index)
 {
-    const struct host_id *proved = &client->peers[view->peers[member_index]].proved;
-    return proved->text[0] && !host_id_equal(proved, &view->config.members[member_index].id) &&
-           !PLANTED(PLANT_PROOF_IGNORED);
+    const struct client_peer *peer = &client->peers[view->peers[member_index]];
+    const struct host_id *id = &view->config.members[member_index].id;
+    if (peer->proved.text[0])
+        return !host_id_equal(&peer->proved, id) && !PLANTED(PLANT_PROOF_IGNORED);
+    /* Another member has moved to this member's address. */
+    return peer->moved.text[0] && !host_id_equal(&peer->moved, id) &&
+           config_member_index(&view->config, &peer->moved) >= 0;
 }
 
 bool peer_is_reachable(const struct client *client, const struct view *view, unsigned member_index)
@@ -150,15 +156,20 @@ bool peer_learn_cluster(struct client *client, struct slice encoded)
     }
     client->cluster = cluster;
     for (unsigned i = 0; i < cluster->host_count; i++)
-        peer_add(client, cluster->hosts[i].address);
+        peer_add(client, client_address_of(client, &cluster->hosts[i].id, cluster->hosts[i].address));
     return true;
+}
+
+static uint64_t hello_ns(const struct client_peer *peer)
+{
+    return u64_max(peer->hello_ns, peer->hello_ns_min);
 }
 
 bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send *send)
 {
     for (unsigned i = 0; !client->cluster && i < client->seed_count; i++) {
         struct client_peer *peer = &client->peers[i];
-        if (!peer->is_up || peer->hello_ns > now_ns)
+        if (!peer->is_up || hello_ns(peer) > now_ns)
             continue;
         peer->hello_ns = now_ns + HELLO_RETRY_NS;
         if (peer->awaited_since_ns == 0)
@@ -205,7 +216,7 @@ uint64_t peer_wake_ns(const struct client *client)
 {
     uint64_t wake_ns = client->forget_ns;
     for (unsigned i = 0; !client->cluster && i < client->seed_count; i++)
-        if (client->peers[i].is_up && client->peers[i].hello_ns < wake_ns)
-            wake_ns = client->peers[i].hello_ns;
+        if (client->peers[i].is_up)
+            wake_ns = u64_min(wake_ns, hello_ns(&client->peers[i]));
     return wake_ns;
 }

@@ -8,9 +8,11 @@
 #include "client/engine/engine.h"
 
 #include "client/dap/ask.h"
+#include "client/engine/moved.h"
 #include "core/check.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 struct view *view_ref(struct view *view)
 {
@@ -58,9 +60,11 @@ static bool complete_view(struct client *client, struct view *view)
     if (!view->codec)
         return false;
     for (unsigned i = 0; i < view->config.member_count; i++) {
-        const int peer_index = peer_add(client, view->config.members[i].address);
+        struct member *member = &view->config.members[i];
+        const int peer_index = peer_add(client, client_address_of(client, &member->id, member->address));
         if (peer_index < 0)
             return false;
+        memcpy(member->address, client->peers[peer_index].address, sizeof member->address); /* for messages */
         view->peers[i] = (uint16_t)peer_index;
     }
     return true;

@@ -1,6 +1,8 @@
 #include "client/lib/handle.h"
 
+#include "client/engine/moved.h"
 #include "client/lib/encryption.h"
+#include "client/lib/moved.h"
 #include "client/lib/value.h"
 #include "client/lib/where.h"
 #include "codec/codec.h"
@@ -46,7 +48,20 @@ static enum areg_error make_engine(struct areg_client *client, const struct wher
     if (getrandom(&options.random_seed, sizeof options.random_seed, 0) != sizeof options.random_seed)
         return AREG_EIO;
     client->engine = client_create(&options, clock_now_ns());
-    return client->engine ? AREG_OK : AREG_ENOMEM;
+    if (!client->engine)
+        return AREG_ENOMEM;
+    return client_add_moved(client->engine, &where->moved, clock_now_ns()) ? AREG_OK : AREG_ETOOBIG;
+}
+
+enum areg_error handle_add_moved(struct areg_client *client, const struct moved *moved)
+{
+    if (!moved)
+        return AREG_OK;
+    hub_lock(client);
+    const bool has_room = client_add_moved(client->engine, moved, clock_now_ns());
+    hub_post(client);
+    hub_unlock(client);
+    return has_room ? AREG_OK : AREG_ETOOBIG;
 }
 
 static void handle_destroy(struct areg_client *client)
@@ -134,6 +149,18 @@ static enum areg_error open_keyring(struct keyring **keyring, const struct where
     return error;
 }
 
+/* Like the key files, the setting comes from the environment only if `where` lacks it. */
+static enum areg_error add_moved_of_environment(struct where *where, char why[WHY_BYTES])
+{
+    const char *list = getenv("AREG_MOVED");
+    struct slice entry;
+    const char *problem = list && where->moved.count == 0 ? moved_add_list(&where->moved, list, &entry) : NULL;
+    if (problem)
+        return why_fail(why, AREG_EINVAL, "AREG_MOVED: \"%.*s\": %s", (int)entry.bytes, (const char *)entry.at,
+                        problem);
+    return AREG_OK;
+}
+
 static enum areg_error open_handle(struct areg_client **client, const char *where, const struct areg_options *options,
                                    const struct areg_keys *keys)
 {
@@ -142,6 +169,8 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
     struct encryption *encryption = NULL;
     struct where *parsed = malloc(sizeof *parsed);
     enum areg_error error = parsed ? where_parse(where, parsed, why) : AREG_ENOMEM;
+    if (!error)
+        error = add_moved_of_environment(parsed, why);
     if (!error && options->inflight_max > INFLIGHT_MAX)
         error = why_fail(why, AREG_EINVAL, "inflight_max must be 1..%d", INFLIGHT_MAX);
     if (!error && !throttle_is("on") && !throttle_is("off"))

@@ -8,9 +8,30 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* A seed of the form ID@ADDRESS[/KEY] is also an entry of `moved`. Removes the id from the text. */
+static enum areg_error take_id(struct where *where, const char **text, size_t *text_bytes, char why[WHERE_WHY_BYTES])
+{
+    const char *at = memchr(*text, '@', *text_bytes);
+    struct seed seed;
+    if (!at)
+        return AREG_OK;
+    const size_t id_bytes = (size_t)(at + 1 - *text);
+    if (!seed_parse(at + 1, *text_bytes - id_bytes, &seed))
+        return AREG_OK; /* The caller explains the form of a seed. */
+    const size_t entry_bytes = id_bytes + strlen(seed.address);
+    const char *problem = moved_add(&where->moved, *text, entry_bytes);
+    if (problem)
+        return why_fail(why, AREG_EINVAL, "the seed \"%.*s\": %s", (int)entry_bytes, *text, problem);
+    *text += id_bytes;
+    *text_bytes -= id_bytes;
+    return AREG_OK;
+}
+
 /* Append one seed. The error text has no file and line. */
 static enum areg_error add_seed(struct where *where, const char *text, size_t text_bytes, char why[WHERE_WHY_BYTES])
 {
+    if (take_id(where, &text, &text_bytes, why) != AREG_OK)
+        return AREG_EINVAL;
     const int shown_bytes = text_bytes < ADDRESS_BYTES_MAX ? (int)text_bytes : ADDRESS_BYTES_MAX;
     struct seed seed;
     if (where->seed_count == HOST_COUNT_MAX || where->host_key_count == HOST_COUNT_MAX)
@@ -65,6 +86,20 @@ static enum areg_error read_seeds(const config_setting_t *setting, struct where 
     return AREG_OK;
 }
 
+static enum areg_error read_moved(const config_setting_t *setting, struct where *where, char why[WHERE_WHY_BYTES])
+{
+    const int count = config_setting_length(setting);
+    if (!config_setting_is_array(setting) || (count > 0 && !config_setting_get_string_elem(setting, 0)))
+        return conf_blame(setting, why, "moved: must be an array of hosts, [ \"" MOVED_FORM "\" ]");
+    for (int i = 0; i < count; i++) {
+        const char *text = config_setting_get_string_elem(setting, i);
+        const char *problem = moved_add(&where->moved, text, strlen(text));
+        if (problem)
+            return conf_blame(setting, why, "moved: \"%.200s\": %s", text, problem);
+    }
+    return AREG_OK;
+}
+
 static enum areg_error read_timeout(const config_setting_t *setting, struct where *where, char why[WHERE_WHY_BYTES])
 {
     const uint64_t ms_ns = 1000000;
@@ -89,13 +124,14 @@ static enum areg_error read_path(const config_setting_t *group, const char *name
 
 static enum areg_error read_settings(const config_setting_t *root, struct where *where, char why[WHERE_WHY_BYTES])
 {
-    static const char *const names[] = {"seeds", "timeout", "security", NULL};
+    static const char *const names[] = {"seeds", "timeout", "security", "moved", NULL};
     static const char *const security_names[] = {"secret", "values", NULL};
     const config_setting_t *seeds = config_setting_get_member(root, "seeds");
     const config_setting_t *timeout = config_setting_get_member(root, "timeout");
     const config_setting_t *security = config_setting_get_member(root, "security");
+    const config_setting_t *moved = config_setting_get_member(root, "moved");
     if (conf_check_names(root, names, why) || (seeds && read_seeds(seeds, where, why)) ||
-        (timeout && read_timeout(timeout, where, why)))
+        (timeout && read_timeout(timeout, where, why)) || (moved && read_moved(moved, where, why)))
         return AREG_EINVAL;
     if (security &&
         (conf_check_names(security, security_names, why) || read_path(security, "secret", where->secret_path, why) ||
@@ -123,7 +159,7 @@ static enum areg_error parse_file(const char *path, struct where *where, char wh
 
 enum areg_error where_parse_partial(const char *text, struct where *where, char why[WHERE_WHY_BYTES])
 {
-    where->seed_count = where->host_key_count = 0;
+    where->seed_count = where->host_key_count = where->moved.count = 0;
     where->secret_path[0] = where->values_path[0] = 0;
     where->timeout_ms = 0;
     why[0] = 0;

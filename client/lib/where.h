@@ -6,6 +6,7 @@
 
 #include "core/access.h"
 #include "core/cli/conf.h"
+#include "core/moved.h"
 
 struct where {
     unsigned seed_count; /* at least 1 after where_parse() */
@@ -16,6 +17,7 @@ struct where {
     unsigned host_key_seeds[HOST_COUNT_MAX];     /* for each key, an index into `seeds` */
     char secret_path[PATH_MAX];                  /* "": not set */
     char values_path[PATH_MAX];
+    struct moved moved; /* of that setting, and of seeds with an id */
 };
 
 enum { WHERE_WHY_BYTES = CONF_WHY_BYTES };

@@ -1,5 +1,6 @@
 #include "reconfig/cli/hosts.h"
 
+#include "client/engine/moved.h"
 #include "core/digest.h"
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
@@ -154,6 +155,8 @@ enum areg_error hosts_ask(struct areg_client *client, struct host_asked *hosts, 
 {
     struct direct direct = {.client = client, .on_connect = ask, .on_reply = hear, .arg = hosts};
     for (unsigned i = 0; i < host_count; i++) {
+        const char *address = client_address_of(client->engine, &hosts[i].id, hosts[i].address);
+        memmove(hosts[i].address, address, strlen(address) + 1);
         direct_add_host(&direct, hosts[i].address, hosts[i].wait);
         direct_add(&direct, i, &(struct request){.kind = MESSAGE_HELLO}, NULL);
     }

@@ -44,7 +44,7 @@ static enum exit_code find_pool(struct admin *admin)
 enum exit_code admin_open(struct admin *admin)
 {
     enum exit_code code = EXIT_CODE_OK;
-    if (admin->client || !call_open(admin->call, &admin->client, &code))
+    if (admin->cluster || (!admin->client && !call_open(admin->call, &admin->client, &code)))
         return code;
     admin->cluster = handle_await_cluster(admin->client, admin_deadline_ns(admin));
     if (admin->cluster)

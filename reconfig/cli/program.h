@@ -26,7 +26,7 @@ struct admin {
     const struct pool *pool; /* NULL: all */
 };
 
-/** Open the handle, fetch the cluster's description, and look up --pool. Further calls do nothing. */
+/** Open the handle if necessary, fetch the cluster's description, and look up --pool. Further calls do nothing. */
 enum exit_code admin_open(struct admin *admin) MUST_USE;
 /** Print an error that needs no explanation, such as a lack of memory. AREG_OK is none. */
 enum exit_code admin_fail(const struct admin *admin, enum areg_error error);

@@ -3,6 +3,7 @@
 #include "core/address.h"
 #include "core/text/units.h"
 #include "reconfig/cli/allow_edit.h"
+#include "reconfig/cli/moves.h"
 #include "reconfig/cli/print.h"
 
 #include <inttypes.h>
@@ -101,8 +102,11 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
         plan->base = shard->current;
         struct change narrowed;
         narrow_change(change, shards, &shard->current, &narrowed);
+        struct config moved = shard->current;
+        if (!moves_apply(admin, &moved))
+            narrowed.move_count = 0;
         const enum change_verdict verdict =
-            change_apply(&narrowed, &shard->current, admin->cluster, &plan->wanted, &plan->renewed, why);
+            change_apply(&narrowed, &moved, admin->cluster, &plan->wanted, &plan->renewed, why);
         if (verdict == CHANGE_REFUSED)
             return call_fail(admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
                              why);
@@ -113,6 +117,8 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
             proposal->plan_count++;
         }
     }
+    if (proposal->plan_count == 0 && change->move_count > 0)
+        return EXIT_CODE_OK; /* An earlier run has done it all. */
     if (proposal->plan_count == 0)
         return call_fail(admin->call, EXIT_CODE_REFUSED, "nothing changes: %s", first_why);
     warn_of_local(admin, &proposal->plans[0]);
@@ -386,6 +392,18 @@ static void check_host(const struct proposal *proposal, const double *shard_byte
     check_memberships(proposal, host, problems);
 }
 
+/* A host that replaces itself at another address keeps its fragments, unless it has answered without them. */
+static void note_moves(struct plan *plan, const struct host_asked *hosts, unsigned host_count)
+{
+    for (unsigned i = 0; i < plan->wanted.member_count; i++) {
+        const struct host_asked *host = hosts_find(hosts, host_count, &plan->wanted.members[i].id);
+        const int before = config_member_index(&plan->base, &host->id);
+        if (plan_moves(plan, i) && (!host->is_up || member_state(&plan->base, (unsigned)before, host) == MEMBER_UP))
+            voters_remove(&plan->renewed, i);
+    }
+    plan_settle(plan);
+}
+
 /* Estimate the bytes in each planned shard and the total number of registers, from the hosts' status. */
 static void estimate(const struct shards *shards, const struct host_asked *hosts, unsigned host_count,
                      struct proposal *proposal, double *shard_bytes)
@@ -415,8 +433,11 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     if (!error) {
         shards_count_memberships(shards, hosts, host_count);
         estimate(shards, hosts, host_count, proposal, shard_bytes);
+        moves_check(admin, shards, proposal, list, problems);
         for (unsigned i = 0; i < host_count; i++)
             check_host(proposal, shard_bytes, &hosts[i], list, problems);
+        for (unsigned i = 0; i < proposal->plan_count; i++)
+            note_moves(&proposal->plans[i], hosts, host_count);
         for (unsigned i = 0; i < proposal->plan_count; i++)
             if (!check_sources(shards, &proposal->plans[i].base, hosts, host_count, problems))
                 break;
@@ -495,6 +516,10 @@ static void print_plan(const struct shards *shards, const struct proposal *propo
             fprintf(to, "  %-10s %s at %s%s\n", voters_has(plan->renewed, i) ? "rebuilds" : "adds",
                     plan->wanted.members[i].id.text, plan->wanted.members[i].address,
                     voters_has(plan->renewed, i) ? ": its data is sent anew" : "");
+    for (unsigned i = 0; i < plan->wanted.member_count; i++)
+        if (plan_moves(plan, i) && !voters_has(plan->coming, i))
+            fprintf(to, "  %-10s %s to %s\n", "moves", plan->wanted.members[i].id.text,
+                    plan->wanted.members[i].address);
     print_row("keeps", &plan->wanted, plan->keeping, ": they reuse their fragments, without the network", to);
     print_row("re-encodes", &plan->wanted, resent, ": they receive new fragments", to);
     print_row("directory", &plan->wanted, directories, ": they store tags, but no values", to);

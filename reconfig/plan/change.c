@@ -119,8 +119,28 @@ static enum areg_error read_delta(struct reading *reading)
     return AREG_OK;
 }
 
-enum verb { VERB_ADD, VERB_REMOVE, VERB_REPLACE, VERB_RECODE, VERB_DELTA, VERB_DECIDED };
-static const char *const verbs[] = {"add", "remove", "replace", "recode", "delta", "decided", NULL};
+static enum areg_error read_moves(struct reading *reading)
+{
+    struct change *change = reading->change;
+    const char *word = next_word(reading, "host", "a command: host move s2@tcp://HOST:PORT");
+    if (!word)
+        return AREG_EINVAL;
+    if (strcmp(word, "move") != 0)
+        return bad(reading, "unknown command \"host %s\"; available: host move. To add or remove hosts, use apply",
+                   word);
+    if (change->move_count > 0)
+        return bad(reading, "host move can be given only once; it takes several hosts");
+    change->moves = reading->words;
+    while (reading->left_count > 0 && strpbrk(*reading->words, "@:")) {
+        next_word(reading, "", "");
+        change->move_count++;
+    }
+    return change->move_count > 0 ? AREG_OK
+                                  : bad(reading, "host move needs a host and its new address, like s2@tcp://HOST:PORT");
+}
+
+enum verb { VERB_ADD, VERB_REMOVE, VERB_REPLACE, VERB_RECODE, VERB_DELTA, VERB_DECIDED, VERB_HOST };
+static const char *const verbs[] = {"add", "remove", "replace", "recode", "delta", "decided", "host", NULL};
 
 /* Explain that `word` is not a known verb, and suggest a correction. */
 static enum areg_error refuse_verb(const struct reading *reading, const char *word)
@@ -152,6 +172,8 @@ static enum areg_error read_verb(struct reading *reading, const char *word)
     case VERB_DECIDED:
         reading->change->is_decided = true;
         return AREG_OK;
+    case VERB_HOST:
+        return read_moves(reading);
     default:
         return refuse_verb(reading, word);
     }
@@ -475,7 +497,7 @@ enum change_verdict change_apply(const struct change *change, const struct confi
                                  struct config *wanted, struct voters *renewed, char why[CHANGE_WHY_BYTES])
 {
     why[0] = 0;
-    if (change_holds(change, base, why))
+    if (change->move_count == 0 && change_holds(change, base, why))
         return CHANGE_NOTHING;
     enum change_verdict verdict = change_repeats_host(change, why) ? CHANGE_REFUSED : CHANGE_POSSIBLE;
     for (unsigned i = 0; i < change->host_count && verdict == CHANGE_POSSIBLE; i++)

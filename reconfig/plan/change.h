@@ -25,7 +25,9 @@ struct host_change {
 struct change {
     unsigned host_count;
     struct host_change hosts[CHANGE_HOST_COUNT_MAX];
-    bool has_code; /* else k stays, and n follows the number of members */
+    unsigned move_count;      /* of "host move". Its addresses are in the base that change_apply() gets. */
+    const char *const *moves; /* HOST@ADDRESS; borrowed from the words */
+    bool has_code;            /* else k stays, and n follows the number of members */
     struct code code;
     bool has_delta;
     uint16_t delta;
@@ -39,6 +41,7 @@ enum { CHANGE_WHY_BYTES = 512 };
  * Read CHANGE words:
  *
  *     add HOST@ADDRESS | remove HOST | replace HOST HOST@ADDRESS | recode CODE | delta NUMBER | decided
+ *     | host move HOST@ADDRESS...
  *
  * Returns AREG_EINVAL and a sentence about the word that is wrong in `why`. `change->is_forced` is false.
  */

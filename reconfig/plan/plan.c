@@ -29,6 +29,13 @@ bool plan_is_switch(const struct plan *plan)
     return plan->wanted.is_decided && !plan->base.is_decided;
 }
 
+bool plan_moves(const struct plan *plan, unsigned position)
+{
+    const struct member *member = &plan->wanted.members[position];
+    const int before = config_member_index(&plan->base, &member->id);
+    return before >= 0 && strcmp(plan->base.members[before].address, member->address) != 0;
+}
+
 static bool has_fragment(const struct plan *plan, unsigned member_index)
 {
     const int before = config_member_index(&plan->base, &plan->wanted.members[member_index].id);

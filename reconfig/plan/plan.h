@@ -24,6 +24,9 @@ void plan_settle(struct plan *plan);
 /** Whether the plan switches a plain pool to a decided one. */
 bool plan_is_switch(const struct plan *plan);
 
+/** Whether the member at this position in `wanted` is in `base`, with another address. */
+bool plan_moves(const struct plan *plan, unsigned position);
+
 /** Bytes on the network for each byte of a moved value, averaged over the workers. */
 double plan_network_factor(const struct plan *plan);
 /** Bytes on disks for each byte of a value at rest: n/k, where all members hold fragments. */

@@ -122,6 +122,12 @@ bool heartbeat_driver_print_heard(struct heartbeat_driver *driver, char *to, siz
 
 /* ---------------------------------------------------------------- connections; the lock is held */
 
+/** A contact keeps the address that its configuration names, because status reports it under that one. */
+static const char *address_of(struct heartbeat_driver *driver, const struct contact *contact)
+{
+    return moved_address(host_settings(driver->host).moved, &contact->id, contact->address);
+}
+
 /** After a failure, the next turn tries again. */
 static void follow_contacts(struct heartbeat_driver *driver)
 {
@@ -134,7 +140,7 @@ static void follow_contacts(struct heartbeat_driver *driver)
     }
     FOR_EACH_CONTACT (contact, &driver->host->heartbeat->contacts) {
         if (!contact->address[0] || contact->connection != 0 ||
-            dealers_add_sealed(driver->dealers, contact->address, driver->host->keyring) != AREG_OK)
+            dealers_add_sealed(driver->dealers, address_of(driver, contact), driver->host->keyring) != AREG_OK)
             continue;
         unsigned index = 0;
         while (driver->connections[index].contact)
@@ -204,7 +210,7 @@ static void log_contact(struct heartbeat_driver *driver, struct connection *conn
         log_write(host->log, LOG_WARN,
                   "%s at %s has not answered for %d s: it is down, or cannot be reached from here. For what that "
                   "means, run: areg-reconfig status",
-                  contact->id.text, contact->address, UNHEARD_S);
+                  contact->id.text, address_of(driver, contact), UNHEARD_S);
     if (connection->is_missed && !is_missed && contact->fence.is_member)
         log_write(host->log, LOG_INFO, "%s answers again", contact->id.text);
     connection->is_missed = is_missed;

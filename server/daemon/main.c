@@ -10,6 +10,7 @@
 #include "net/crypto/cipher.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
+#include "server/daemon/listen.h"
 #include "server/daemon/relaunch.h"
 #include "server/daemon/restore.h"
 #include "server/daemon/service.h"
@@ -373,9 +374,8 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
                   "sync = none: a power failure may lose acknowledged writes; use it only for experiments");
     say_key(program);
     const char *listen = program->settings.listen;
-    if (!listen)
-        listen = program->cluster->hosts[cluster_host_index(program->cluster, &program->host.id)].address;
-    error = service_start(&program->service, &program->host, listen, why);
+    error = listen ? service_start(&program->service, &program->host, listen, why)
+                   : listen_by_default(&program->service, &program->host, why);
     if (error != AREG_OK) {
         log_write(&program->log, LOG_ERROR, "%s", why);
         host_close(&program->host);

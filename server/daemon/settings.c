@@ -3,6 +3,7 @@
 #include "core/address.h"
 #include "core/check.h"
 #include "core/config.h"
+#include "core/minmax.h"
 #include "core/text/units.h"
 
 #include <ctype.h>
@@ -17,13 +18,15 @@ _Static_assert(QUEUE_MESSAGE_COUNT_MAX == 4096 && MEMORY_BYTES_MIN == 64 << 20, 
 const struct setting SETTINGS[SETTING_COUNT] = {
     [SETTING_ID] = {"id", "id", "ID", FIELD(TEXT, id), .help = "this host's id, as in the cluster file"},
     [SETTING_LISTEN] = {"listen", "listen", "ADDRESS", FIELD(ADDRESS, listen),
-        .help = "tcp://HOST:PORT to listen on (default: the host's address in the cluster file)"},
+        .help = "tcp://HOST:PORT to listen on (default: the host's address in the cluster)"},
     [SETTING_DATA] = {"data", "data", "DIR", FIELD(PATH, data),
         .help = "directory for the host's data; created if missing"},
     [SETTING_GENESIS] = {"genesis", "genesis", "FILE", FIELD(PATH, genesis),
         .help = "cluster file: the first hosts, and the pools; the same on every host"},
     [SETTING_JOIN] = {"join", "join", "SEEDS", FIELD(SEEDS, join),
         .help = "join a running cluster: tcp://HOST:PORT[/KEY] of some of its hosts, separated by commas"},
+    [SETTING_MOVED] = {"moved", "moved", "HOSTS", FIELD(MOVED, moved),
+        .help = "new addresses of hosts, until areg-reconfig host move has stored them: " MOVED_FORM ",..."},
     [SETTING_STORAGE_SYNC] = {"storage.sync", "sync", "batch|none", FIELD(CHOICE, sync), "batch",
         .choices = {"batch", "none"}, .help = "batch: acknowledge writes once on disk; none: at once, for experiments"},
     [SETTING_STORAGE_QUOTA] = {"storage.quota", "quota", "SIZE", FIELD(BYTES, quota_bytes), "0",
@@ -76,6 +79,7 @@ static const struct unit {
     [SETTING_AS_SEEDS] = {.name = "addresses"},
     [SETTING_AS_SWITCH] = {.name = "true or false"},
     [SETTING_AS_REFUSED] = {.name = ""},
+    [SETTING_AS_MOVED] = {.name = "hosts"},
     [SETTING_AS_CHOICE] = {.name = "word"},
     [SETTING_AS_COUNT] = {"number", units_parse_count, "a whole number", "100"},
     [SETTING_AS_BYTES] = {"size", units_parse_bytes, "a size", "10 GiB"},
@@ -161,6 +165,8 @@ static const char *wrong_type(enum setting_unit unit, const config_setting_t *se
         return type == CONFIG_TYPE_STRING || is_zero ? NULL : "must be a text with a unit, like \"10 GiB\"";
     case SETTING_AS_SEEDS:
         return type == CONFIG_TYPE_ARRAY ? NULL : "must be an array of addresses, [ \"tcp://HOST:PORT\" ]";
+    case SETTING_AS_MOVED:
+        return type == CONFIG_TYPE_ARRAY ? NULL : "must be an array of hosts, [ \"" MOVED_FORM "\" ]";
     default:
         return type == CONFIG_TYPE_STRING ? NULL : "must be a text in double quotes";
     }
@@ -347,6 +353,20 @@ static const char *parse_number(const struct setting *row, const char *text, uin
     return problem;
 }
 
+static enum areg_error parse_moved(struct settings *settings, const struct setting_text *setting,
+                                   char why[CONF_WHY_BYTES])
+{
+    struct slice entry;
+    settings->moved = calloc(1, sizeof *settings->moved);
+    if (!settings->moved)
+        return AREG_ENOMEM;
+    const char *problem = moved_add_list(settings->moved, setting->text, &entry);
+    if (problem)
+        snprintf(why, CONF_WHY_BYTES, "%.200s: moved: \"%.*s\": %s", setting->origin, (int)u64_min(entry.bytes, 100),
+                 (const char *)entry.at, problem);
+    return problem ? AREG_EINVAL : AREG_OK;
+}
+
 /** Parse the text of a setting into its field. */
 static enum areg_error parse(struct settings *settings, enum setting_id id, char why[CONF_WHY_BYTES])
 {
@@ -354,6 +374,8 @@ static enum areg_error parse(struct settings *settings, enum setting_id id, char
     const char *text = settings->texts[id].text;
     void *field = (char *)settings + row->offset;
     char room[PROBLEM_BYTES];
+    if (row->unit == SETTING_AS_MOVED)
+        return parse_moved(settings, &settings->texts[id], why);
     if (row->unit == SETTING_AS_REFUSED)
         return strcmp(text, "false") == 0 ? AREG_OK : contradict(settings, id, why, "is not supported by this version");
     const char *problem = setting_is_number(id)            ? parse_number(row, text, field, room)
@@ -444,6 +466,7 @@ void settings_fini(struct settings *settings)
         free(settings->texts[i].text);
         free(settings->texts[i].origin);
     }
+    free(settings->moved);
     *settings = (struct settings){0};
 }
 

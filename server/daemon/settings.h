@@ -10,6 +10,7 @@
 
 #include "core/access.h"
 #include "core/cli/conf.h"
+#include "core/moved.h"
 #include "server/daemon/log.h"
 #include "server/tasks/task_status.h"
 
@@ -23,6 +24,7 @@ enum setting_id {
     SETTING_DATA,
     SETTING_GENESIS,
     SETTING_JOIN,
+    SETTING_MOVED,
     SETTING_STORAGE_SYNC,
     SETTING_STORAGE_QUOTA,
     SETTING_STORAGE_RESERVE,
@@ -49,6 +51,7 @@ enum setting_unit {
     SETTING_AS_SEEDS,   /* the same; addresses, with commas between them */
     SETTING_AS_SWITCH,  /* the same; "true" or "false" */
     SETTING_AS_REFUSED, /* no field: this version knows the name, and rejects it */
+    SETTING_AS_MOVED,   /* struct moved *, owned by the settings */
     SETTING_AS_CHOICE,  /* an enum: the index in `choices` */
     SETTING_AS_COUNT,   /* uint64_t, like the following ones */
     SETTING_AS_BYTES,
@@ -96,6 +99,7 @@ struct settings {
     const char *secret;  /* path of the key file; NULL: the host has no key */
     const char *allow;   /* path of the allow-list as a file; NULL: none */
     const char *curve;   /* only checked against `secret` */
+    struct moved *moved; /* NULL: not set */
     enum storage_sync sync;
     uint64_t quota_bytes;   /* 0: none */
     uint64_t reserve_bytes; /* 0: none */

@@ -1,6 +1,7 @@
 #include "server/daemon/task_runner.h"
 
 #include "client/lib/handle.h"
+#include "client/lib/moved.h"
 #include "core/check.h"
 #include "core/os/clock.h"
 #include "core/text/units.h"
@@ -284,8 +285,10 @@ static enum areg_error start(struct task_runner *runner, const char *address)
             return AREG_EIO;
     runner->tasks = tasks_create(&(struct task_host){{host->id, host->incarnation}, host->store, host->replica});
     /* The host is its own seed for the cluster map. */
-    const enum areg_error error =
+    enum areg_error error =
         runner->tasks ? handle_open_sealed(&runner->client, &address, 1, host->keyring) : AREG_ENOMEM;
+    if (error == AREG_OK)
+        error = handle_add_moved(runner->client, host_settings(host).moved);
     if (error != AREG_OK)
         return error;
     runner->client->direct = take_outcome;

@@ -4,6 +4,7 @@
 #include "core/address.h"
 #include "core/check.h"
 #include "core/config.h"
+#include "core/moved.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <libconfig.h>
@@ -18,6 +19,20 @@ static unsigned count_lines(const char *text)
     return count;
 }
 
+/* The setting `moved` is printed as a list that gives the same hosts. */
+static void check_moved(const char *text)
+{
+    static struct moved first;
+    static struct moved second;
+    struct slice culprit;
+    first.count = second.count = 0;
+    if (moved_add_list(&first, text, &culprit))
+        return;
+    char *list = moved_print(&first);
+    CHECK(list && !moved_add_list(&second, list, &culprit) && first.count == second.count);
+    free(list);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
 {
     char *text = calloc(bytes + 1, 1);
@@ -27,6 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
     CHECK(text && syntax.to);
     memcpy(text, at, bytes);
     CHECK(address_problem(text) || address_is_valid(text));
+    check_moved(text);
     const bool is_accepted = syntax_rewrite(&syntax, text, bytes);
     CHECK(fclose(syntax.to) == 0);
     CHECK(syntax.line <= count_lines(text) && (is_accepted || syntax.problem));

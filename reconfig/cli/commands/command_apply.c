@@ -3,6 +3,7 @@
 #include "core/text/json.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/kept.h"
+#include "reconfig/cli/moves.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/watch.h"
 
@@ -22,6 +23,7 @@ struct apply {
     uint64_t bytes_per_s;
     const char *plan_id; /* NULL: the change was described on the command line */
     struct kept_plan kept;
+    const char *host_words[1 + ADMIN_WORD_COUNT_MAX]; /* "host", and the words of that command */
     struct change change;
 };
 
@@ -55,7 +57,11 @@ static enum exit_code read_words(struct apply *apply)
     const char *const *words = admin->call->words;
     unsigned word_count = admin->call->word_count;
     char why[KEPT_WHY_BYTES];
-    if (word_count == 1 && plan_id_is_valid(words[0])) {
+    if (admin->call->command == &command_host) {
+        apply->host_words[0] = command_host.name;
+        memcpy(apply->host_words + 1, words, word_count++ * sizeof words[0]);
+        words = apply->host_words;
+    } else if (word_count == 1 && plan_id_is_valid(words[0])) {
         const enum areg_error error = kept_plan_read(admin, words[0], &apply->kept, why);
         if (error == AREG_ENOTFOUND)
             return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
@@ -142,14 +148,17 @@ static enum exit_code carry_out(struct apply *apply, struct shards *shards, stru
     for (unsigned i = 0; i < proposal->plan_count; i++)
         runs_add(&runs, &shards->at[proposal->plans[i].base.shard], &proposal->plans[i]);
     code = watch_runs(shards, &runs, proposal, proposal->register_count);
+    moves_advise(apply->admin, &apply->change, code);
     runs_fini(&runs);
     return code;
 }
 
-static enum exit_code propose(const struct apply *apply, const struct shards *shards, struct proposal *proposal)
+static enum exit_code propose(const struct apply *apply, struct shards *shards, struct proposal *proposal)
 {
     kept_configs_add(apply->admin, shards);
     enum exit_code code = shards_check_admin(apply->admin, shards);
+    if (!code && !apply->plan_id)
+        code = moves_finish_pending(apply->admin, &apply->change, shards);
     if (!code)
         code = check_kept(apply, shards);
     if (code || !apply->is_undo)
@@ -162,10 +171,18 @@ static enum exit_code propose(const struct apply *apply, const struct shards *sh
     return code;
 }
 
+static enum exit_code tell_nothing_left(const struct call *call)
+{
+    puts(call->flags.json ? "{\"v\":1,\"results\":[],\"discard\":[]}" : "all configurations have these addresses");
+    return EXIT_CODE_OK;
+}
+
 static enum exit_code run_either(struct call *call)
 {
     const bool is_undo = call->command == &command_undo;
     struct apply apply = {.admin = call->own, .is_undo = is_undo, .reason = is_undo ? "undo" : ""};
+    if (call->command == &command_host)
+        apply.reason = "host move";
     const struct flag flags[] = {
         {"message", 'm', FLAG_TEXT, &apply.reason, "WHY", "a note for areg-reconfig history", 0, 0},
         {"rate", 0, FLAG_TEXT, &apply.rate, "RATE",
@@ -182,11 +199,13 @@ static enum exit_code run_either(struct call *call)
     if (!code && !is_undo)
         code = read_words(&apply);
     if (!code)
-        code = shards_look(apply.admin, &shards);
+        code = moves_look(apply.admin, &apply.change, &shards);
     if (!code)
         code = propose(&apply, &shards, &proposal);
+    if (code && shards.count > 0)
+        moves_advise(apply.admin, &apply.change, code);
     if (!code)
-        code = carry_out(&apply, &shards, &proposal);
+        code = proposal.plan_count > 0 ? carry_out(&apply, &shards, &proposal) : tell_nothing_left(call);
     proposal_fini(&proposal);
     shards_fini(&shards);
     kept_plan_fini(&apply.kept);
@@ -210,6 +229,24 @@ const struct command command_apply = {
     .examples = "  areg-reconfig apply replace s2 s6@tcp://10.0.0.6:7600 -m \"s2 has a bad disk\"\n"
                 "  areg-reconfig apply p-4f2a91c0de --rate \"50 MiB/s\"\n"
                 "  areg-reconfig apply --pool meta recode repl:5 add s4 add s5\n",
+    .word_count_min = 1,
+    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_either,
+};
+
+const struct command command_host = {
+    .name = "host",
+    .synopsis = "host move [FLAG...] HOST@ADDRESS... [CHANGE...]",
+    .summary = "give hosts new addresses",
+    .text =
+        "Store new addresses of hosts in all configurations. The hosts must already run there, with their data, which\n"
+        "they keep. If the other hosts are no quorum, first restart every host with the setting moved.\n\n"
+        "The command completes pending changes first. After an interruption, repeat it. If a member is down for good,\n"
+        "remove or replace it in the same command (see areg-reconfig plan --help).\n\n"
+        "Exit code: as for apply; 0 also if the addresses were already stored; 3 a host is not a member.",
+    .examples = "  areg-reconfig host move s4@tcp://10.0.1.4:7600\n"
+                "  areg-reconfig host move s1@tcp://h1:7600 s2@tcp://h2:7600 replace s3 s6@tcp://h6:7600\n",
     .word_count_min = 1,
     .word_count_max = ADMIN_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,

@@ -3,6 +3,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/forecast.h"
 #include "reconfig/cli/kept.h"
+#include "reconfig/cli/moves.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -102,10 +103,12 @@ static enum exit_code run_plan(struct call *call)
     change.is_forced = is_forced;
     struct shards shards;
     struct proposal proposal = {0};
-    code = shards_look(admin, &shards);
+    code = moves_look(admin, &change, &shards);
     const bool is_denied = !code && !may_apply(admin, &shards);
     if (!code)
         code = proposal_make(admin, &shards, &change, &proposal);
+    if (!code && proposal.plan_count == 0)
+        code = call_fail(call, EXIT_CODE_REFUSED, "nothing changes: the configurations already have these addresses");
     if (!code)
         code = show(admin, &shards, &proposal, !is_denied);
     proposal_fini(&proposal);
@@ -125,7 +128,8 @@ const struct command command_plan = {
         "All CHANGE words together describe one new configuration, in any order:\n"
         "  add HOST@ADDRESS           add a member; n grows, unless recode is given\n"
         "  remove HOST                remove a member\n"
-        "  replace HOST HOST@ADDRESS  put another host in its place; the same host, if it lost its data or moved\n"
+        "  replace HOST HOST@ADDRESS  put another host in its place; the same host, if it lost its data\n"
+        "  host move HOST@ADDRESS...  give members new addresses; see areg-reconfig host --help\n"
         "  recode CODE                " CODE_FORMS "\n"
         "  delta NUMBER               superseded values that hosts keep for reads still in progress\n"
         "  decided                    switch to a decided pool, for compare-and-set; this cannot be undone\n"

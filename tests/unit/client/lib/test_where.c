@@ -54,6 +54,31 @@ static void a_seed_said_twice_counts_once(void **state)
     assert_int_equal(where.seed_count, 1);
 }
 
+static void new_addresses_come_from_the_setting_and_from_seeds_with_ids(void **state)
+{
+    (void)state;
+    char path[32];
+    assert_int_equal(parse_text("seeds = [ \"s1@tcp://h1:1\" ]; moved = [ \"s2@tcp://h2:1\" ];", path), AREG_OK);
+    assert_int_equal(where.seed_count, 1);
+    assert_string_equal(where.seeds[0], "tcp://h1:1");
+    assert_string_equal(moved_address(&where.moved, &(struct host_id){"s1"}, "old"), "tcp://h1:1");
+    assert_string_equal(moved_address(&where.moved, &(struct host_id){"s2"}, "old"), "tcp://h2:1");
+    assert_string_equal(moved_address(&where.moved, &(struct host_id){"s3"}, "old"), "old");
+
+    static const char *const bad[][2] = {
+        {"moved = \"s1@tcp://h1:1\";", "array"},
+        {"moved = [ \"tcp://h1:1\" ];", MOVED_FORM},
+        {"moved = [ \"@tcp://h1:1\" ];", "an id has"},
+        {"moved = [ \"s1@tcp://0.0.0.0:1\" ];", "nobody can connect"},
+        {"moved = [ \"s1@tcp://h1:1\", \"s1@tcp://h2:1\" ];", "another address"},
+        {"moved = [ \"s1@tcp://h1:1\", \"s2@tcp://h1:1\" ];", "another host"},
+    };
+    for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        assert_int_equal(parse_text(bad[i][0], path), AREG_EINVAL);
+        assert_non_null(strstr(why, bad[i][1]));
+    }
+}
+
 static void bad_seeds_are_named(void **state)
 {
     (void)state;
@@ -284,6 +309,7 @@ int main(void)
         cmocka_unit_test(a_seed_said_twice_counts_once),
         cmocka_unit_test(a_seed_may_carry_its_hosts_key),
         cmocka_unit_test(key_files_are_found_beside_the_settings_file),
+        cmocka_unit_test(new_addresses_come_from_the_setting_and_from_seeds_with_ids),
         cmocka_unit_test(bad_seeds_are_named),
         cmocka_unit_test(overlong_seeds_and_lists_are_refused),
         cmocka_unit_test(a_settings_file_gives_seeds_and_timeout),
