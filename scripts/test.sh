@@ -18,9 +18,9 @@ thread sanitizers. The release preset is built, too, because its optimisation re
   --quick        only the dev preset, without the tests of real clusters
   --secure       only the tests of real clusters, with keys and sealed connections (default preset: dev)
   --full         also run the long tests: the slowest ones, those of --secure, the whole model of decided
-                 pools, 100 rounds of the coordination tests, the night watch (eight faults of a loaded cluster), and,
-                 each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds, real clusters with network
-                 faults, and random handshakes
+                 pools, all cases of recovery, 100 rounds of the coordination tests, the night watch (eight faults of
+                 a loaded cluster), and, each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds,
+                 real clusters with network faults, and random handshakes
 EOT
 }
 
@@ -123,6 +123,7 @@ run_long() {
 }
 if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/build.sh release; then
     run_long secure env -u AREG_TEST_SECONDS AREG_TEST_SECURE=1 ctest --preset dev "${secure_options[@]}"
+    run_long disasters env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](recover|rescue)$'
     run_long store_damage env AREG_TEST_ROUNDS=50000 \
         build/dev/tests/unit/server/store/test_server_store_store_damage
     run_long model tests/model/check.sh

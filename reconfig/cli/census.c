@@ -151,6 +151,19 @@ static uint64_t add_keys(const struct cluster_view *view, const struct host_aske
     return count;
 }
 
+/* Workers find lost registers that no read or scrub has met. */
+static void add_stuck_keys(const struct cluster_view *view, struct census *census)
+{
+    if (view->stuck_count == 0)
+        return;
+    struct json_reader reader = json_reader_on(view->stuck_keys, strlen(view->stuck_keys));
+    for (struct lacking_key key; census->key_count < CENSUS_KEY_COUNT_MAX && lacking_key_next(&reader, &key);)
+        if (!has_key(census, &key))
+            census->keys[census->key_count++] = key;
+    const uint64_t count = u64_max(view->stuck_count, u64_max(census->lost.count, census->key_count));
+    census->lost = (struct tally){count, count == view->stuck_count && !view->has_more_stuck};
+}
+
 void census_take(const struct cluster_view *view, struct census *census)
 {
     *census = (struct census){.lacking = tally_up(view, lack_count), .lost = tally_up(view, lost_count)};
@@ -160,6 +173,7 @@ void census_take(const struct cluster_view *view, struct census *census)
         are_all_named &= add_keys(view, host, true, census) == findings_lack(view, host).lost_count;
     census->lost.count = u64_max(census->lost.count, census->key_count);
     census->lost.is_exact |= are_all_named;
+    add_stuck_keys(view, census);
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         add_keys(view, host, false, census);
 }

@@ -67,7 +67,7 @@ const char *findings_change_sentence(enum change_state change)
     case CHANGE_BLOCKED:
         return "blocked: too few hosts serve, have room, or reach each other";
     case CHANGE_STUCK:
-        return "stuck: some registers are lost, or find no room; to see where: areg-reconfig progress";
+        return "stuck: some registers are lost, or find no room";
     case CHANGE_NONE:
     case CHANGE_UNKNOWN:
     case CHANGE_MOVING:

@@ -196,7 +196,7 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
     }
     if (shard->error)
         health.read_spare_count = health.write_spare_count = -1;
-    health.has_lost_values = health.current.losing.bits || health.pending.losing.bits;
+    health.has_lost_values = shard->has_lost || health.current.losing.bits || health.pending.losing.bits;
     if (health.write_spare_count < 0 || health.change == CHANGE_STUCK || health.has_lost_values)
         health.health = HEALTH_STOPPED;
     else if (health.write_spare_count == 0 || health.read_spare_count == 0)

@@ -284,8 +284,14 @@ bool host_key(const struct host_asked *host, struct public_key *key)
 
 bool host_is_restored(const struct host_asked *host, const struct config *config)
 {
-    (void)host;
-    (void)config;
+    struct json_field shards;
+    if (!host_figure(host, FIGURE_RESTORED_SHARDS, &shards) || shards.kind != JSON_NESTED)
+        return false;
+    struct json_reader reader = json_reader_on(shards.text, shards.text_bytes);
+    uint64_t shard;
+    for (struct json_field element; json_next_element(&reader, &element);)
+        if (json_get_count(&element, &shard) && shard == config->shard)
+            return true;
     return false;
 }
 

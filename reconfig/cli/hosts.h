@@ -32,7 +32,8 @@ struct host_asked {
     unsigned probe_count;
     struct host_probe *probes; /* allocated by host_probe_add(); NULL: no probes */
 
-    enum denial denial; /* why the last attempt to connect was refused, by the host or by us */
+    const char *new_address; /* by view_ask(), lent by the engine: it runs there, and a configuration has another one */
+    enum denial denial;      /* why the last attempt to connect was refused, by the host or by us */
     struct proof proof;
     bool is_up;               /* the host answered HELLO */
     struct hello_reply hello; /* on a sealed connection, with the id of `proof` */

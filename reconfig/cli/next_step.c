@@ -96,19 +96,27 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
         else if (remedy.step == chosen.step && remedy.needs_rescue == chosen.needs_rescue)
             remedy_add(&chosen, &remedy);
     }
-    for (const struct shard *shard = view->shards.at; shard < end && chosen.needs_rescue; shard++) {
+    return chosen;
+}
+
+/* The rescue of all selected shards; `needs_rescue` is false if none of them allows one. */
+static struct remedy rescue_of_all(const struct cluster_view *view)
+{
+    struct remedy all = {.step = REMEDY_RESCUE};
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
         if (!is_judged(shard))
             continue;
-        const struct shard_facts facts = shard_facts_of(view, shard, if_down);
+        const struct shard_facts facts = shard_facts_of(view, shard, STANDING_GONE);
         const struct remedy rescue = remedy_rescue(&facts);
-        remedy_add(&chosen, &rescue);
+        remedy_add(&all, &rescue);
+        all.needs_rescue |= remedy_can_rescue(&facts);
     }
-    return chosen;
+    return all;
 }
 
 void next_step_take(const struct cluster_view *view, const char *pool, struct next_step *next)
 {
-    *next = (struct next_step){.pool = pool};
+    *next = (struct next_step){.view = view, .pool = pool};
     for (unsigned i = 0; i < view->shards.count; i++)
         next->is_pending |= is_judged(&view->shards.at[i]) && view->shards.at[i].has_pending;
     next->remedy = choose(view, next->is_pending, STANDING_DOWN);
@@ -116,12 +124,19 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
         next->if_gone = choose(view, next->is_pending, STANDING_GONE);
     if (next->if_gone.step == REMEDY_START_HOSTS)
         next->if_gone = (struct remedy){.step = REMEDY_NONE};
+    next->rescue = rescue_of_all(view);
+    if (next->remedy.needs_rescue)
+        remedy_add(&next->remedy, &next->rescue);
+    if (next->if_gone.needs_rescue)
+        remedy_add(&next->if_gone, &next->rescue);
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        next->moves_hosts |= host->new_address && (!host_is_there(host) || next->remedy.step == REMEDY_NONE);
 }
 
 bool next_step_rebuilds(const struct next_step *next, const struct host_id *id)
 {
     const struct remedy *remedy = &next->remedy;
-    return !next->pool && remedy->step == REMEDY_REPLACE_HOSTS && remedy->host_count == 1 &&
+    return !next->pool && !next->moves_hosts && remedy->step == REMEDY_REPLACE_HOSTS && remedy->host_count == 1 &&
            host_id_equal(&remedy->hosts[0].id, id);
 }
 
@@ -150,6 +165,20 @@ static void print_command(FILE *to, const struct next_step *next, const struct r
         fprintf(to, " --pool %s", next->pool);
     if (remedy->needs_force)
         fputs(" --force", to);
+}
+
+/* A member that is down, and is no seed, may have moved, too. */
+static bool may_have_moved(const struct host_asked *host)
+{
+    return host->new_address || (host->membership_count > 0 && !host->is_up);
+}
+
+static void print_move_command(FILE *to, const struct cluster_view *view)
+{
+    fputs("areg-reconfig host move", to);
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (may_have_moved(host))
+            fprintf(to, " %s@%s", host->id.text, host->new_address ? host->new_address : "ADDRESS");
 }
 
 /* ---------------------------------------------------------------- text */
@@ -200,6 +229,11 @@ static void print_lost_remedy(FILE *to, const struct next_step *next, const stru
         print_command(to, next, remedy);
     }
     fputc('\n', to);
+    if (!next->rescue.needs_rescue)
+        return;
+    fputs("  or, for their newest readable values: ", to);
+    print_command(to, next, &next->rescue);
+    fputs(" --on-lost older\n", to);
 }
 
 static void print_remedy(FILE *to, const struct next_step *next, const struct remedy *remedy)
@@ -224,8 +258,7 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
         print_hosts(to, "make room on", remedy, ": delete values, free disk space, or raise storage.quota\n");
         break;
     case REMEDY_START_OVER:
-        fputs("some shards cannot be rescued: export the other pools, start a new cluster, and import your backups\n",
-              to);
+        fputs("some shards cannot be rescued: export other pools, start a new cluster, and import your backups\n", to);
         break;
     case REMEDY_ACCEPT_DATA:
         print_hosts(to, "the old copies on", remedy,
@@ -241,8 +274,22 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
     }
 }
 
+static void print_move(FILE *to, const struct cluster_view *view)
+{
+    fputs("next: some hosts run at a new address; ", to);
+    if (view->shards.unknown_count > 0)
+        fputs("list these addresses in the setting moved of every host, restart them, and ", to);
+    fputs("run: ", to);
+    print_move_command(to, view);
+    fputc('\n', to);
+}
+
 void next_step_print(FILE *to, const struct next_step *next)
 {
+    if (next->moves_hosts) {
+        print_move(to, next->view);
+        return;
+    }
     if (next->remedy.step == REMEDY_NONE)
         return;
     fputs("next: ", to);
@@ -291,9 +338,24 @@ static void begin_remedy_json(FILE *to, const struct next_step *next, const stru
     fputc('"', to);
 }
 
+static void print_move_json(FILE *to, const struct cluster_view *view)
+{
+    fputs("{\"step\":\"move_hosts\",\"hosts\":[", to);
+    for (unsigned i = 0, count = 0; i < view->host_count; i++)
+        if (may_have_moved(&view->hosts[i]))
+            fprintf(to, "%s\"%s\"", count++ ? "," : "", view->hosts[i].id.text);
+    fputs("],\"empty_first\":[],\"command\":\"", to);
+    print_move_command(to, view);
+    fputs("\"}", to);
+}
+
 void next_step_print_json(FILE *to, const struct next_step *next)
 {
     fputs("\"next\":", to);
+    if (next->moves_hosts) {
+        print_move_json(to, next->view);
+        return;
+    }
     if (next->remedy.step == REMEDY_NONE) {
         fputs("null", to);
         return;

@@ -8,8 +8,11 @@
 #include <stdio.h>
 
 struct next_step {
+    const struct cluster_view *view;
+    bool moves_hosts; /* the step is "host move", in place of `remedy` */
     struct remedy remedy;
     struct remedy if_gone; /* after REMEDY_START_HOSTS: the step if those hosts cannot be started */
+    struct remedy rescue;  /* names the hosts that any shard has lost */
     bool is_pending;       /* some change is pending */
     const char *pool;      /* the commands are limited to this pool; NULL: to none */
 };
@@ -17,7 +20,7 @@ struct next_step {
 /** What the members of a shard with a current configuration report. Members that do not answer get `if_down`. */
 struct shard_facts shard_facts_of(const struct cluster_view *view, const struct shard *shard, enum standing if_down);
 
-/** Call it after hosts_take_facts(). `pool` is borrowed. */
+/** Call it after hosts_take_facts(). `view` and `pool` are borrowed. */
 void next_step_take(const struct cluster_view *view, const char *pool, struct next_step *next);
 /** Whether the step is "apply replace ID ID", and nothing more. */
 bool next_step_rebuilds(const struct next_step *next, const struct host_id *id);

@@ -5,11 +5,20 @@
 #include "core/text/units.h"
 #include "net/socket/keyring.h"
 
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+uint64_t admin_timeout_ns(const struct admin *admin)
+{
+    return admin->call->flags.timeout_ms * UINT64_C(1000000);
+}
 
 uint64_t admin_deadline_ns(const struct admin *admin)
 {
-    return clock_now_ns() + admin->call->flags.timeout_ms * UINT64_C(1000000);
+    return clock_now_ns() + admin_timeout_ns(admin);
 }
 
 uint64_t admin_answer_ns(const struct admin *admin)
@@ -79,6 +88,16 @@ enum exit_code admin_parse_rate(const struct admin *admin, const char *name, con
     if (!text || rate_parse(text, bytes_per_s) == AREG_OK)
         return EXIT_CODE_OK;
     return call_fail_usage(admin->call, "%s takes a rate like \"20 MiB/s\", or none, not \"%s\"", name, text);
+}
+
+void admin_name_author(char author[HOST_ID_BYTES_MAX + 1])
+{
+    const struct passwd *user = getpwuid(geteuid());
+    const char *name = user ? user->pw_name : getenv("USER");
+    char host[256] = "";
+    if (gethostname(host, sizeof host - 1) != 0)
+        host[0] = 0;
+    snprintf(author, HOST_ID_BYTES_MAX + 1, "%s%s%s", name ? name : "?", host[0] ? "@" : "", host);
 }
 
 bool admin_own_key(const struct admin *admin, struct public_key *key)

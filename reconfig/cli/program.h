@@ -39,6 +39,9 @@ enum exit_code admin_parse_rate(const struct admin *admin, const char *name, con
 enum areg_error rate_parse(const char *text, uint64_t *bytes_per_s) MUST_USE;
 /** The public half of our key; false if the connections are open. */
 bool admin_own_key(const struct admin *admin, struct public_key *key) MUST_USE;
+/** The author of a change: "root@build7", cut to fit a descriptor. */
+void admin_name_author(char author[HOST_ID_BYTES_MAX + 1]);
+uint64_t admin_timeout_ns(const struct admin *admin);
 /** The current time plus --timeout. */
 uint64_t admin_deadline_ns(const struct admin *admin);
 /**

@@ -210,6 +210,15 @@ void problems_add(struct problems *problems, enum exit_code code, const char *fo
     va_end(arguments);
 }
 
+enum exit_code problems_fail(const struct admin *admin, const struct problems *problems, const char *consequence)
+{
+    if (problems->count == 0)
+        return EXIT_CODE_OK;
+    for (unsigned i = 1; i < problems->count; i++)
+        call_warn(admin->call, "%s", problems->texts[i]);
+    return call_fail(admin->call, problems->code, "%s; %s", problems->texts[0], consequence);
+}
+
 /* Check that the other hosts would admit a member, and we can connect to it. `list` is NULL if we may not read it. */
 static bool check_access(const struct host_asked *host, const struct allow_list *list, struct problems *problems)
 {
@@ -217,6 +226,7 @@ static bool check_access(const struct host_asked *host, const struct allow_list 
     struct public_key key;
     const bool has_key = host_is_proved(host) && host_key(host, &key);
     const bool is_unlisted = list && list->closing.is_closed && !allow_has_host(list, &host->id, has_key ? &key : NULL);
+    problems->lacks_key |= is_unlisted || host->denial == DENIAL_HOST_UNTRUSTED;
     if (host->denial == DENIAL_HOST_OPEN)
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s has no key: make one with areg-reconfig keygen %s, list it with allow add --role host, and "
@@ -387,6 +397,10 @@ static void check_host(const struct proposal *proposal, const double *shard_byte
             return;
         if (!check_release(&proposal->plans[i], host, problems))
             return;
+        if (position >= 0 && proposal->is_rescue && host_is_older(host)) {
+            problems_add(problems, EXIT_CODE_REFUSED, PROPOSAL_OLDER_FORMAT, host->id.text);
+            return;
+        }
     }
     check_room(proposal, shard_bytes, host, problems);
     check_memberships(proposal, host, problems);
@@ -438,7 +452,7 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
             check_host(proposal, shard_bytes, &hosts[i], list, problems);
         for (unsigned i = 0; i < proposal->plan_count; i++)
             note_moves(&proposal->plans[i], hosts, host_count);
-        for (unsigned i = 0; i < proposal->plan_count; i++)
+        for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue; i++)
             if (!check_sources(shards, &proposal->plans[i].base, hosts, host_count, problems))
                 break;
     }
@@ -447,6 +461,14 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     free(shard_bytes);
     allow_unref(list);
     return admin_fail(admin, error);
+}
+
+void proposal_hand_over_history(const struct admin *admin, const struct shards *shards, const struct proposal *proposal)
+{
+    const struct config *next[SHARD_COUNT_MAX];
+    for (unsigned i = 0; i < proposal->plan_count; i++)
+        next[i] = &proposal->plans[i].wanted;
+    past_hand_over(admin, shards, next, proposal->plan_count, proposal->hosts, proposal->host_count);
 }
 
 /* ---------------------------------------------------------------- printing */

@@ -10,6 +10,7 @@
 
 struct proposal {
     bool is_forced;
+    bool is_rescue; /* the old configurations may be without a quorum */
     unsigned plan_count;
     struct plan *plans; /* one for each shard that changes, sorted by shard */
     char id[PLAN_ID_TEXT_BYTES];
@@ -42,15 +43,24 @@ enum { PROPOSAL_PROBLEM_COUNT_MAX = 16, PROPOSAL_PROBLEM_BYTES = 256 };
 struct problems {
     unsigned count;      /* problems beyond the maximum are dropped */
     enum exit_code code; /* EXIT_CODE_REFUSED takes precedence over EXIT_CODE_UNAVAILABLE */
+    bool lacks_key;      /* a member is not on the allow-list */
     char texts[PROPOSAL_PROBLEM_COUNT_MAX][PROPOSAL_PROBLEM_BYTES];
 };
 
 void problems_add(struct problems *problems, enum exit_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/** Print the problems, and fail, if there are any. `consequence` ends the message. */
+enum exit_code problems_fail(const struct admin *admin, const struct problems *problems, const char *consequence);
+
+#define PROPOSAL_OLDER_FORMAT "%s runs an older release, which has no rescue: upgrade it, and keep its directory"
+
 /** Query the hosts and fill in `problems`. Only a failure of the query itself is an error. */
 enum exit_code proposal_check(struct admin *admin, const struct shards *shards, struct proposal *proposal,
                               struct problems *problems) MUST_USE;
+/** past_hand_over() for a proposal that has been checked. */
+void proposal_hand_over_history(const struct admin *admin, const struct shards *shards,
+                                const struct proposal *proposal);
 
 void proposal_print(const struct shards *shards, const struct proposal *proposal, FILE *to);
 /** Print `"plan":"p-...","shards":[...]`, without enclosing braces. */

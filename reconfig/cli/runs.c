@@ -1,5 +1,6 @@
 #include "reconfig/cli/runs.h"
 
+#include "client/dap/config.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/health.h"
@@ -15,6 +16,8 @@
 enum { JOINING_MS = 5 };
 /* Time enough for a host to hear from every peer that it can reach. */
 #define REACH_NS UINT64_C(2000000000)
+/* Time enough to give the parts of a silent worker to others, and for these to report. */
+#define STILL_NS_MIN (TRANSFER_SILENCE_NS + UINT64_C(1000000000))
 
 enum exit_code runs_init(struct runs *runs, struct admin *admin, unsigned count_max)
 {
@@ -49,6 +52,8 @@ static void end_run(struct areg_client *client, struct client_done *done, void *
         run->progress.register_count = done->moved_count;
         run->progress.bytes = done->moved_bytes;
     }
+    run->needs_force = done->needs_force;
+    run->is_forced = done->is_forced;
     shard_take(run->shard, done);
 }
 
@@ -61,6 +66,7 @@ static void begin_run(struct runs *runs, struct run *run)
         .deadline_ns = admin_deadline_ns(runs->admin),
         .is_held = run->plan != NULL,
         .bytes_per_s = runs->bytes_per_s,
+        .rescue = run->rescue,
     };
     if (run->plan) {
         op.wanted = &run->plan->wanted;
@@ -116,13 +122,13 @@ static bool progress_is_same(const struct reconfigure_progress *a, const struct 
            a->bytes == b->bytes && a->is_own == b->is_own && a->is_held == b->is_held;
 }
 
-/* A copy of the run's shard, with the target configuration as the pending one. */
+/* A copy of the run's shard, with the target configuration as the pending one. A rescue needs no old quorum. */
 static struct shard shard_of(const struct run *run)
 {
     return (struct shard){.shard = run->shard->shard,
                           .has_current = true,
                           .has_pending = true,
-                          .current = run->shard->current,
+                          .current = run->rescue ? run->progress.target : run->shard->current,
                           .pending = run->progress.target};
 }
 
@@ -173,7 +179,7 @@ static bool await_proof(struct runs *runs)
         is_joining = true;
         if (!run->progress.is_held)
             continue;
-        const uint64_t end_ns = run->changed_ns + runs->admin->call->flags.timeout_ms * UINT64_C(1000000);
+        const uint64_t end_ns = run->changed_ns + admin_timeout_ns(runs->admin);
         until_ns = u64_min(until_ns, end_ns);
         held[held_count++] = run;
     }
@@ -183,35 +189,48 @@ static bool await_proof(struct runs *runs)
 }
 
 /* Whether the current or the pending configuration lacks a quorum. `stall` lists the hosts that are down. */
-static bool lacks_quorum(const struct runs *runs, struct shard *shard, struct stall *stall)
+static bool lacks_quorum(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
+                         struct stall *stall)
 {
-    const struct shards alone = {.count = 1, .at = shard};
-    struct host_asked *hosts;
-    unsigned host_count;
-    if (shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count) != EXIT_CODE_OK)
-        return false;
-    const bool lacks = shard_health(shard, hosts, host_count, NULL, 0).spare_count < 0;
     *stall = UNANSWERED;
     for (unsigned i = 0; i < host_count; i++)
         if (!hosts[i].is_up)
             stall_name(stall, &hosts[i].id, hosts[i].denial ? denial_sentence(hosts[i].denial) : hosts[i].address);
-    hosts_free(hosts, host_count);
-    return lacks;
+    return shard_health(shard, hosts, host_count, NULL, 0).spare_count < 0;
 }
 
-/* Whether the workers report that they are paused, or stuck on registers that cannot be moved. `busy` is set to the
- * workers that have work left. */
-static bool are_held_up(const struct runs *runs, const struct shard *shard, struct voters *busy, struct stall *stall)
+/* Whether the workers report that they are paused, or stuck on registers that cannot be moved. */
+static bool are_held_up(const struct workers *workers, struct stall *stall)
 {
-    struct workers workers;
     char stuck[sizeof stall->text];
-    if (workers_ask(runs->admin, shard, &workers) != AREG_OK)
+    workers_list_stuck(workers, stuck, sizeof stuck);
+    if (!workers->sum.is_paused && !stuck[0])
         return false;
-    workers_list_stuck(&workers, stuck, sizeof stuck);
-    *busy = workers_busy(&workers);
-    stall->end = workers.sum.is_paused ? RUN_END_PAUSED : stuck[0] ? RUN_END_STUCK : RUN_END_OWN;
-    snprintf(stall->text, sizeof stall->text, "%s", stall->end == RUN_END_PAUSED ? "the transfer is paused" : stuck);
-    return stall->end != RUN_END_OWN;
+    stall->end = workers->sum.is_paused ? RUN_END_PAUSED : RUN_END_STUCK;
+    snprintf(stall->text, sizeof stall->text, "%s", workers->sum.is_paused ? "the transfer is paused" : stuck);
+    return true;
+}
+
+/*
+ * Workers of older releases report only after a page of registers, which can take long. So they count as moving while
+ * they have a rate limit, or the number of registers on the new members changes.
+ */
+static bool may_older_move(struct run *run, const struct workers *workers, const struct host_asked *hosts,
+                           unsigned host_count)
+{
+    const uint64_t before_count = run->stored_count;
+    bool has_older = false;
+    bool is_throttled = false;
+    run->stored_count = 0;
+    for (unsigned i = 0; i < workers->count; i++) {
+        const struct host_asked *host = hosts_find(hosts, host_count, &workers->hosts[i].id);
+        uint64_t count;
+        if (host_number(host, FIGURE_REGISTER_COUNT, &count))
+            run->stored_count += count;
+        has_older |= voters_has(workers_busy(workers), i) && host_is_older(host);
+        is_throttled |= workers->hosts[i].transfer.bytes_per_s > 0;
+    }
+    return has_older && (is_throttled || run->stored_count != before_count);
 }
 
 /* Whether any of `members` fails to reach a quorum within REACH_NS. */
@@ -235,25 +254,37 @@ static bool are_cut_off(const struct runs *runs, struct shard *shard, struct vot
     return !is_proven;
 }
 
-/* Workers report progress only after a whole page of registers, which can take long at a low rate. So a transfer counts
- * as stalled only if it is paused, lacks a reachable quorum, or is stuck on a register. */
-static bool is_stalled(const struct runs *runs, const struct run *run, struct stall *stall)
+/* Find out why a transfer reports no progress. Without a cause, it may only wait for the transfers of other shards. */
+static bool is_stalled(const struct runs *runs, struct run *run, uint64_t now_ns, struct stall *stall)
 {
     struct shard shard = shard_of(run);
-    struct voters busy = {0};
-    return lacks_quorum(runs, &shard, stall) || are_held_up(runs, &shard, &busy, stall) ||
-           are_cut_off(runs, &shard, busy, stall);
+    const struct shards alone = {.count = 1, .at = &shard};
+    struct host_asked *hosts;
+    unsigned host_count;
+    struct workers workers;
+    if (workers_ask(runs->admin, &shard, &workers) != AREG_OK ||
+        shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count) != EXIT_CODE_OK)
+        return false;
+    const bool has_cause = lacks_quorum(&shard, hosts, host_count, stall) || are_held_up(&workers, stall);
+    const bool stands_still = !may_older_move(run, &workers, hosts, host_count) &&
+                              now_ns >= runs->changed_ns + u64_max(admin_timeout_ns(runs->admin), STILL_NS_MIN);
+    hosts_free(hosts, host_count);
+    struct stall cut = {0};
+    if (has_cause || !are_cut_off(runs, &shard, workers_busy(&workers), &cut))
+        return has_cause || stands_still;
+    *stall = cut;
+    return true;
 }
 
 /* Give up a run whose steps are answered but make no progress. The engine itself times out steps that get no answer. */
 static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
 {
-    const uint64_t patience_ns = runs->admin->call->flags.timeout_ms * UINT64_C(1000000);
+    const uint64_t patience_ns = admin_timeout_ns(runs->admin);
     if (now_ns < run->changed_ns + patience_ns + patience_ns / 8)
         return;
     run->changed_ns = now_ns;
     struct stall stall;
-    if (run->progress.step == RECONFIGURE_TRANSFERRING && !is_stalled(runs, run, &stall))
+    if (run->progress.step == RECONFIGURE_TRANSFERRING && !is_stalled(runs, run, now_ns, &stall))
         return;
     if (run->progress.step != RECONFIGURE_TRANSFERRING)
         list_missing(run, &stall);
@@ -269,9 +300,16 @@ static void look_at_run(struct runs *runs, struct run *run)
         return;
     const uint64_t now_ns = clock_now_ns();
     if (!progress_is_same(&progress, &run->progress))
-        run->changed_ns = now_ns;
+        runs->changed_ns = run->changed_ns = now_ns;
     run->progress = progress;
     check_patience(runs, run, now_ns);
+}
+
+void run_skip(struct run *run)
+{
+    run->state = RUN_WAITING;
+    run->error = AREG_ECANCELED;
+    snprintf(run->detail, sizeof run->detail, "interrupted before it began");
 }
 
 static void interrupt(struct runs *runs, unsigned begun_count)
@@ -281,10 +319,8 @@ static void interrupt(struct runs *runs, unsigned begun_count)
         struct run *run = &runs->at[i];
         if (run->state == RUN_UNDER_WAY)
             give_up(runs, run, RUN_END_INTERRUPTED, "interrupted");
-        if (i >= begun_count) {
-            run->error = AREG_ECANCELED;
-            snprintf(run->detail, sizeof run->detail, "interrupted before it began");
-        }
+        if (i >= begun_count)
+            run_skip(run);
     }
 }
 

@@ -23,7 +23,8 @@ enum run_end {
 struct run {
     struct shard *shard;
     const struct plan *plan;
-    struct config before; /* the finalized configuration at its start */
+    const struct rescue *rescue; /* borrowed; NULL: an ordinary change */
+    struct config before;        /* the finalized configuration at its start */
     enum run_state state;
     uint64_t ticket;
     enum run_end end;
@@ -31,8 +32,11 @@ struct run {
     char detail[512];
     struct reconfigure_progress progress; /* as last polled */
     uint64_t changed_ns;                  /* when `progress` last changed */
-    bool is_decided;                      /* the decision has been printed */
-    bool is_told;                         /* the end has been printed */
+    uint64_t stored_count; /* registers on the new members at the last check; only with workers of older releases */
+    bool needs_force;      /* a rescue has found too few survivors */
+    bool is_forced;        /* a rescue has used force */
+    bool is_decided;       /* the decision has been printed */
+    bool is_told;          /* the end has been printed */
 };
 
 struct runs {
@@ -43,6 +47,7 @@ struct runs {
     /* Called periodically; returning false interrupts all runs. May be NULL. */
     bool (*watch)(struct runs *runs, void *arg);
     void *arg;
+    uint64_t changed_ns; /* when any run last made progress */
     bool was_interrupted;
 };
 
@@ -51,6 +56,8 @@ enum exit_code runs_init(struct runs *runs, struct admin *admin, unsigned count_
 void runs_fini(struct runs *runs);
 /** Add a run; without a `plan`, it completes the pending change. `shard` and `plan` are borrowed until runs_fini(). */
 void runs_add(struct runs *runs, struct shard *shard, const struct plan *plan);
+/** Record that a run was interrupted before it began. */
+void run_skip(struct run *run);
 
 /**
  * Carry out all runs, RUNS_AT_ONCE at a time, and update their shards. A run without progress within the timeout ends

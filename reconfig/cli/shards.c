@@ -74,7 +74,7 @@ static enum areg_error look_at_all(struct admin *admin, struct shards *shards, u
 
 enum exit_code shards_look(struct admin *admin, struct shards *shards)
 {
-    return shards_look_for(admin, admin->call->flags.timeout_ms * UINT64_C(1000000), shards);
+    return shards_look_for(admin, admin_timeout_ns(admin), shards);
 }
 
 enum exit_code shards_look_for(struct admin *admin, uint64_t patience_ns, struct shards *shards)

@@ -15,6 +15,7 @@ struct shard {
     char detail[256];
     bool has_current; /* after an error, `current` may be outdated */
     bool has_pending;
+    bool has_lost; /* workers have listed lost registers: see lost_keys_add() */
     struct config current;
     struct config pending;
 };

@@ -42,7 +42,7 @@ static const char *what_is_pending(const struct run *run)
            "lost)";
 }
 
-struct run_verdict verdict_of(const struct run *run)
+static struct run_verdict verdict_of_change(const struct run *run)
 {
     struct run_verdict verdict = {.outcome = "finalized", .reason = "", .consequence = "", .code = EXIT_CODE_OK};
     if (run->error == AREG_OK)
@@ -73,5 +73,29 @@ struct run_verdict verdict_of(const struct run *run)
         /* AREG_EINVAL here means that a host refused the change. */
         verdict.code = run->error == AREG_EINVAL ? EXIT_CODE_REFUSED : exit_code_of(run->error);
     }
+    return verdict;
+}
+
+bool run_is_stuck(const struct run *run)
+{
+    return run->shard->has_pending && (run->error == AREG_ECORRUPT || (run->error && run->end == RUN_END_STUCK));
+}
+
+/* Without a quorum, resume cannot work: only the rescue itself can go on. */
+struct run_verdict verdict_of(const struct run *run)
+{
+    struct run_verdict verdict = verdict_of_change(run);
+    if (!run->rescue || run->error == AREG_OK)
+        return verdict;
+    if (run->needs_force)
+        return (struct run_verdict){"failed", "",
+                                    "acknowledged writes may be missing: bring back more hosts, or add --force",
+                                    EXIT_CODE_REFUSED};
+    if (run_is_stuck(run))
+        return (struct run_verdict){"pending", run->detail[0] ? "" : "some registers cannot be moved",
+                                    "the change stays pending", EXIT_CODE_STOPPED};
+    if (verdict.code == EXIT_CODE_UNKNOWN_OUTCOME || verdict.code == EXIT_CODE_CONFLICT)
+        verdict.consequence = "the rescue is not finished (no data is lost): repeat the command, or see areg-reconfig "
+                              "status";
     return verdict;
 }

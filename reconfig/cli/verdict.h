@@ -12,5 +12,7 @@ struct run_verdict {
 };
 
 struct run_verdict verdict_of(const struct run *run);
+/** Whether the run has ended because registers cannot be moved. */
+bool run_is_stuck(const struct run *run);
 
 #endif

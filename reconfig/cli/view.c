@@ -1,6 +1,9 @@
 #include "reconfig/cli/view.h"
 
+#include "client/engine/moved.h"
 #include "core/text/suggest.h"
+#include "reconfig/cli/health.h"
+#include "reconfig/cli/lost.h"
 #include "reconfig/cli/print.h"
 
 #include <stdlib.h>
@@ -123,6 +126,30 @@ static enum areg_error ask_and_follow(const struct admin *admin, enum view_kind 
     return error;
 }
 
+static bool is_elsewhere_in(const struct config *config, const struct host_asked *host)
+{
+    const int position = config_member_index(config, &host->id);
+    return position >= 0 && strcmp(config->members[position].address, host->address) != 0;
+}
+
+/* The setting `moved` has led us to the host, or a seed has answered with the id of a member that is down. */
+static const char *find_new_address(const struct admin *admin, const struct shards *shards,
+                                    const struct host_asked *host)
+{
+    const struct client *engine = admin->client->engine;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count && host_is_there(host); shard++)
+        if (shard->is_selected && is_elsewhere_in(&shard->current, host))
+            return client_address_of(engine, &host->id, NULL);
+    for (unsigned i = 0; i < client_peer_count(engine) && !host_is_there(host); i++) {
+        const struct client_peer_name name = client_peer_name(engine, i);
+        const char *address = client_peer_address(engine, i);
+        const bool is_foreign = name.has_cluster && !config_id_equal(name.cluster, admin->cluster->digest);
+        if (host_id_equal(&name.host, &host->id) && !is_foreign && strcmp(address, host->address) != 0)
+            return address;
+    }
+    return NULL;
+}
+
 enum exit_code view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view)
 {
     *view = (struct cluster_view){0};
@@ -140,6 +167,8 @@ enum exit_code view_ask(const struct admin *admin, enum view_kind kind, struct c
         hosts_free(view->hosts, view->host_count);
         error = ask(admin, VIEW_ALL_LIST, view);
     }
+    for (unsigned i = 0; i < view->host_count && !error; i++)
+        view->hosts[i].new_address = find_new_address(admin, &view->shards, &view->hosts[i]);
     if (!error)
         error = hosts_merge_lists(view->hosts, view->host_count, &view->list);
     if (error == AREG_ETOOBIG)
@@ -147,8 +176,26 @@ enum exit_code view_ask(const struct admin *admin, enum view_kind kind, struct c
     return admin_fail(admin, error);
 }
 
+enum exit_code view_ask_lost(const struct admin *admin, struct cluster_view *view)
+{
+    struct lost_keys lost = {0};
+    enum areg_error error = AREG_OK;
+    for (struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count && !error; shard++)
+        if (shard->is_selected && shard_health(shard, view->hosts, view->host_count, NULL, 0).change == CHANGE_STUCK)
+            error = lost_keys_add(&lost, admin, shard, view->hosts, view->host_count);
+    size_t bytes;
+    FILE *text = error ? NULL : open_memstream(&view->stuck_keys, &bytes);
+    if (text)
+        lost_keys_print_json(text, &lost);
+    view->stuck_count = lost.count;
+    view->has_more_stuck = lost.has_more;
+    lost_keys_fini(&lost);
+    return admin_fail(admin, text && fclose(text) == 0 ? AREG_OK : AREG_ENOMEM);
+}
+
 void view_drop(struct cluster_view *view)
 {
+    free(view->stuck_keys);
     hosts_free(view->hosts, view->host_count);
     allow_unref(view->list);
     shards_fini(&view->shards);

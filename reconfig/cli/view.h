@@ -9,6 +9,10 @@ struct cluster_view {
     struct host_asked *hosts;
     unsigned host_count;
     struct allow_list *list; /* the merge of the hosts' lists; NULL: not asked for, or our role does not allow it */
+    /* Set by view_ask_lost(): the registers that hold up pending changes, and their array as lost_keys_print_json(). */
+    uint64_t stuck_count;
+    bool has_more_stuck;
+    char *stuck_keys; /* may be NULL */
 };
 
 enum view_kind {
@@ -22,6 +26,8 @@ enum view_kind {
 enum exit_code view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view) MUST_USE;
 /** Query the hosts of `view->shards`, in place of earlier replies. A shard without a quorum may get further. */
 enum exit_code view_ask(const struct admin *admin, enum view_kind kind, struct cluster_view *view) MUST_USE;
+/** Ask the workers of stuck changes for their lost registers, after hosts_take_facts(). */
+enum exit_code view_ask_lost(const struct admin *admin, struct cluster_view *view) MUST_USE;
 void view_drop(struct cluster_view *view);
 
 /** Prepare new status queries for the hosts that were up, for hosts_free(). NULL: out of memory. */

@@ -1,10 +1,12 @@
 #include "reconfig/cli/watch.h"
 
 #include "core/cli/table.h"
+#include "core/key.h"
 #include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/kept.h"
+#include "reconfig/cli/lost.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/cli/verdict.h"
@@ -163,7 +165,7 @@ static bool watch_turn(struct runs *runs, void *arg)
         tell_events(watch, run);
         if (run->state == RUN_ENDED && !run->is_told) {
             run->is_told = true;
-            if (run->error == AREG_OK && run->shard->has_current)
+            if (run->error == AREG_OK && run->shard->has_current && run->shard->current.index != run->before.index)
                 tell_event(watch, run, "finalized", &run->shard->current);
         }
     }
@@ -228,6 +230,8 @@ static void begin_json(const struct runs *runs, const struct proposal *proposal)
                run->shard->shard, run->shard->pool->name, verdict_of(run).outcome, run->error ? "\"" : "",
                run->error ? areg_error_name(run->error) : "null", run->error ? "\"" : "");
         json_print_member(stdout, "detail", run->detail, strlen(run->detail));
+        if (run->rescue)
+            printf(",\"forced\":%s", run->is_forced ? "true" : "false");
         printf(",\"registers\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"config\":", run->progress.register_count,
                run->progress.bytes);
         print_config_json(stdout, run->shard->has_current ? &run->shard->current : NULL);
@@ -236,13 +240,18 @@ static void begin_json(const struct runs *runs, const struct proposal *proposal)
     fputs("],", stdout);
 }
 
-static void print_results(const struct shards *shards, const struct runs *runs, const struct proposal *proposal)
+static void print_results(const struct shards *shards, const struct runs *runs, const struct proposal *proposal,
+                          const struct lost_keys *lost)
 {
     const struct admin *admin = runs->admin;
     const bool is_json = admin->call->flags.json;
     if (is_json) {
         begin_json(runs, proposal);
-        fputs("\"discard\":[", stdout);
+        fputs("\"lost\":", stdout);
+        lost_keys_print_json(stdout, lost);
+        printf(",\"more_lost\":%s,\"discard\":[", lost->has_more ? "true" : "false");
+    } else {
+        lost_keys_print(stdout, lost);
     }
     const unsigned discarded_count = print_discarded(shards, runs, is_json);
     if (is_json)
@@ -253,8 +262,66 @@ static void print_results(const struct shards *shards, const struct runs *runs, 
                  "a removed host keeps full access until you remove its key: areg-reconfig allow del HOST");
 }
 
-enum exit_code watch_runs(struct shards *shards, struct runs *runs, const struct proposal *proposal,
-                          double register_count)
+static void ask_for_lost(const struct shards *shards, const struct runs *runs, struct lost_keys *lost)
+{
+    struct host_asked *hosts;
+    unsigned host_count;
+    if (!shards_list_hosts(shards, &hosts, &host_count))
+        return;
+    enum areg_error error = hosts_ask(runs->admin->client, hosts, host_count, admin_answer_ns(runs->admin));
+    for (unsigned i = 0; i < runs->count && !error; i++)
+        if (run_is_stuck(&runs->at[i]))
+            error = lost_keys_add(lost, runs->admin, runs->at[i].shard, hosts, host_count);
+    lost->has_more |= error != AREG_OK;
+    hosts_free(hosts, host_count);
+}
+
+static const char *remedy_for_lost(const struct run *run)
+{
+    if (!run->rescue)
+        return "write each anew or delete it, and run \"areg-reconfig resume\"; or give up all of them: areg-reconfig "
+               "rescue --on-lost older (or delete)";
+    if (run->rescue->on_lost == ON_LOST_OLDER)
+        return "no older value is readable either; to delete them, repeat the command with --on-lost delete";
+    return "if no other host can be brought back, repeat the command with --on-lost older (their newest readable "
+           "values), or with --on-lost delete";
+}
+
+static void say_lost(const struct admin *admin, const struct run *stuck, const struct lost_keys *lost)
+{
+    char first[KEY_TEXT_BYTES];
+    if (lost->count == 0)
+        call_warn(admin->call, "for the next step, run: areg-reconfig status");
+    else
+        call_warn(admin->call, "%s%zu register%s lost, the first is \"%s\": %s", lost->has_more ? "more than " : "",
+                  lost->count, lost->count == 1 ? " is" : "s are", key_print(lost->at[0].key, first),
+                  remedy_for_lost(stuck));
+}
+
+enum exit_code watch_report(const struct shards *shards, const struct runs *runs, const struct proposal *proposal)
+{
+    const struct admin *admin = runs->admin;
+    const struct run *stuck = NULL;
+    struct lost_keys lost = {0};
+    enum exit_code code = EXIT_CODE_OK;
+    for (const struct run *run = runs->at; run < runs->at + runs->count; run++) {
+        const enum exit_code run_code = verdict_of(run).code;
+        code = worst_code(code, run_code);
+        if (run_code)
+            watch_say_failure(admin, run);
+        stuck = run_is_stuck(run) ? run : stuck;
+    }
+    if (stuck)
+        ask_for_lost(shards, runs, &lost);
+    print_results(shards, runs, proposal, &lost);
+    if (stuck)
+        say_lost(admin, stuck, &lost);
+    lost_keys_fini(&lost);
+    kept_configs_add(admin, shards);
+    return code;
+}
+
+void watch_carry_out(struct runs *runs, double register_count)
 {
     struct admin *admin = runs->admin;
     struct watch watch = {
@@ -270,14 +337,13 @@ enum exit_code watch_runs(struct shards *shards, struct runs *runs, const struct
     runs_run(runs);
     hide_bar(&watch);
     signals_close(watch.signal_fd);
-    enum exit_code code = EXIT_CODE_OK;
-    for (unsigned i = 0; i < runs->count; i++) {
-        const enum exit_code run_code = verdict_of(&runs->at[i]).code;
-        code = worst_code(code, run_code);
-        if (run_code)
-            watch_say_failure(admin, &runs->at[i]);
-    }
-    print_results(shards, runs, proposal);
-    kept_configs_add(admin, shards);
-    return code;
+    runs->watch = NULL;
+    runs->arg = NULL;
+}
+
+enum exit_code watch_runs(struct shards *shards, struct runs *runs, const struct proposal *proposal,
+                          double register_count)
+{
+    watch_carry_out(runs, register_count);
+    return watch_report(shards, runs, proposal);
 }

@@ -14,6 +14,10 @@
  */
 enum exit_code watch_runs(struct shards *shards, struct runs *runs, const struct proposal *proposal,
                           double register_count);
+/** The first half of watch_runs(): decisions, progress and finalizations. */
+void watch_carry_out(struct runs *runs, double register_count);
+/** The second half: failures, lost registers, the JSON document and the exit code. */
+enum exit_code watch_report(const struct shards *shards, const struct runs *runs, const struct proposal *proposal);
 
 /** "finalized: pool default, shard 0: c1 rs:5,3 on ..." */
 void watch_tell_event(const struct shard *shard, const char *event, const struct config *config);

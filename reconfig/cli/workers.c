@@ -42,7 +42,7 @@ enum areg_error workers_ask(const struct admin *admin, const struct shard *shard
     workers->count = shard->pending.member_count;
     for (unsigned i = 0; i < workers->count; i++)
         prepare(shard, i, &workers->hosts[i]);
-    const enum areg_error error = hosts_ask(admin->client, workers->hosts, workers->count, admin_deadline_ns(admin));
+    const enum areg_error error = hosts_ask(admin->client, workers->hosts, workers->count, admin_answer_ns(admin));
     sum_up(workers);
     return error;
 }

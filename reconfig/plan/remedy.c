@@ -1,5 +1,7 @@
 #include "reconfig/plan/remedy.h"
 
+#include "core/rescue.h"
+
 /* ---------------------------------------------------------------- members */
 
 static struct voters members_that(const struct config_facts *facts, enum standing standing)
@@ -31,23 +33,15 @@ static bool has_quorum(const struct config_facts *facts)
     return !facts->config || code_is_quorum(facts->config->code, QUORUM_WRITE, remedy_survivors(facts));
 }
 
-bool remedy_has_quorums(const struct shard_facts *facts)
-{
-    return has_quorum(&facts->current) && has_quorum(&facts->pending);
-}
-
 bool remedy_needs_force(const struct shard_facts *facts)
 {
-    const struct code code = facts->current.config->code;
-    const unsigned count = voters_count(remedy_survivors(&facts->current));
-    return facts->is_restored || count < quorum_majority(code.n) || count < code.k || !has_quorum(&facts->pending);
+    return facts->is_restored || !has_quorum(&facts->pending) ||
+           !rescue_is_safe(facts->current.config->code, remedy_survivors(&facts->current));
 }
 
 bool remedy_can_rescue(const struct shard_facts *facts)
 {
-    const bool has_survivor = remedy_survivors(&facts->current).bits || remedy_survivors(&facts->pending).bits;
-    return has_survivor && code_counts(facts->current.config->code) &&
-           (!facts->pending.config || code_counts(facts->pending.config->code));
+    return remedy_survivors(&facts->current).bits || remedy_survivors(&facts->pending).bits;
 }
 
 /* ---------------------------------------------------------------- the hosts of a step */
@@ -168,16 +162,23 @@ static bool lacks_room(const struct shard_facts *facts)
            !code_is_quorum(pending->config->code, QUORUM_WRITE, voters_minus(remedy_survivors(pending), pending->full));
 }
 
+/* Whether a change is on its way, and removes all members that are down. */
+static bool leaves_behind_all_down(const struct shard_facts *facts)
+{
+    return facts->pending.config && facts->transfer != TRANSFER_FACT_STUCK && !facts->is_restored &&
+           !members_that(&facts->pending, STANDING_DOWN).bits;
+}
+
 struct remedy remedy_of(const struct shard_facts *facts)
 {
-    const bool has_quorums = remedy_has_quorums(facts);
-    if (has_any(facts, STANDING_DOWN))
+    const bool has_quorums = has_quorum(&facts->current) && has_quorum(&facts->pending);
+    if (has_any(facts, STANDING_DOWN) && !(has_quorums && leaves_behind_all_down(facts)))
         return step_for_all(REMEDY_START_HOSTS, facts, STANDING_DOWN);
     if (has_quorums && has_any(facts, STANDING_STARTING))
         return step_for_all(REMEDY_WAIT_FOR_HOSTS, facts, STANDING_STARTING);
     if (lacks_room(facts))
         return step_for(REMEDY_MAKE_ROOM, facts, (struct voters){0}, facts->pending.full);
-    if (!has_quorums || (facts->is_restored && remedy_can_rescue(facts)))
+    if (!has_quorums || facts->is_restored)
         return choose_rescue(facts);
     return facts->pending.config ? choose_for_change(facts) : choose_at_rest(facts);
 }

@@ -88,11 +88,9 @@ void remedy_add(struct remedy *remedy, const struct remedy *more);
 
 /** The members that have their data: they serve, or are starting. */
 struct voters remedy_survivors(const struct config_facts *facts);
-/** Whether the survivors are a quorum of both configurations. */
-bool remedy_has_quorums(const struct shard_facts *facts);
 /** Whether a rescue may lose acknowledged writes. */
 bool remedy_needs_force(const struct shard_facts *facts);
-/** Whether the shard has a survivor, and codes that allow a rescue. */
+/** Whether the shard has a survivor. */
 bool remedy_can_rescue(const struct shard_facts *facts);
 
 #endif

@@ -7,11 +7,7 @@
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/watch.h"
 
-#include <pwd.h>
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
-#include <unistd.h>
 
 /* One run of apply or undo. */
 struct apply {
@@ -28,17 +24,6 @@ struct apply {
 };
 
 /* ---------------------------------------------------------------- arguments */
-
-/* "root@build7", cut to fit a descriptor. */
-static void name_author(char author[HOST_ID_BYTES_MAX + 1])
-{
-    const struct passwd *user = getpwuid(geteuid());
-    const char *name = user ? user->pw_name : getenv("USER");
-    char host[256] = "";
-    if (gethostname(host, sizeof host - 1) != 0)
-        host[0] = 0;
-    snprintf(author, HOST_ID_BYTES_MAX + 1, "%s%s%s", name ? name : "?", host[0] ? "@" : "", host);
-}
 
 static enum exit_code validate_flags(struct apply *apply)
 {
@@ -115,19 +100,7 @@ static enum exit_code check_problems(struct apply *apply, const struct shards *s
 {
     struct problems problems;
     const enum exit_code code = proposal_check(apply->admin, shards, proposal, &problems);
-    if (code || problems.count == 0)
-        return code;
-    for (unsigned i = 1; i < problems.count; i++)
-        call_warn(apply->admin->call, "%s", problems.texts[i]);
-    return call_fail(apply->admin->call, problems.code, "%s; nothing was changed", problems.texts[0]);
-}
-
-static void hand_over_history(const struct admin *admin, const struct shards *shards, const struct proposal *proposal)
-{
-    const struct config *next[SHARD_COUNT_MAX];
-    for (unsigned i = 0; i < proposal->plan_count; i++)
-        next[i] = &proposal->plans[i].wanted;
-    past_hand_over(admin, shards, next, proposal->plan_count, proposal->hosts, proposal->host_count);
+    return code ? code : problems_fail(apply->admin, &problems, "nothing was changed");
 }
 
 static enum exit_code carry_out(struct apply *apply, struct shards *shards, struct proposal *proposal)
@@ -139,11 +112,11 @@ static enum exit_code carry_out(struct apply *apply, struct shards *shards, stru
     if (code)
         return code;
     char author[HOST_ID_BYTES_MAX + 1];
-    name_author(author);
+    admin_name_author(author);
     proposal_sign(proposal, author, apply->reason, clock_wall_ns());
     if (!apply->admin->call->flags.quiet && !apply->admin->call->flags.json)
         proposal_print(shards, proposal, stderr);
-    hand_over_history(apply->admin, shards, proposal);
+    proposal_hand_over_history(apply->admin, shards, proposal);
     runs.bytes_per_s = apply->bytes_per_s;
     for (unsigned i = 0; i < proposal->plan_count; i++)
         runs_add(&runs, &shards->at[proposal->plans[i].base.shard], &proposal->plans[i]);

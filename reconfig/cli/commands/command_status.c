@@ -168,8 +168,8 @@ static bool are_members_alike(struct config_health a, struct config_health b)
 /* Whether two shards would be printed alike, apart from their numbers. */
 static bool reads_the_same(const struct cluster_view *view, const struct shard *a, const struct shard *b)
 {
-    if (a->pool != b->pool || !a->has_current || !b->has_current || a->has_pending || b->has_pending || a->error ||
-        b->error)
+    if (a->pool != b->pool || !a->has_current || !b->has_current || a->has_pending || b->has_pending ||
+        a->error != b->error || strcmp(a->detail, b->detail) != 0)
         return false;
     return configs_are_alike(&a->current, &b->current) &&
            are_members_alike(health_of(view, a).current, health_of(view, b).current);
@@ -319,6 +319,9 @@ static enum exit_code show_status(const struct admin *admin, struct cluster_view
 {
     struct drift drift;
     settle_view(admin, view);
+    const enum exit_code code = view_ask_lost(admin, view);
+    if (code)
+        return code;
     find_drift(admin, view, &drift);
     if (admin->call->flags.json)
         print_json_status(admin, view, &drift);

@@ -15,6 +15,7 @@ extern const struct command command_pause;
 extern const struct command command_plan;
 extern const struct command command_progress;
 extern const struct command command_repair;
+extern const struct command command_rescue;
 extern const struct command command_resume;
 extern const struct command command_scrub;
 extern const struct command command_secure;

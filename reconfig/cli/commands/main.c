@@ -1,25 +1,11 @@
 /* areg-reconfig: the admin's program. It contains no protocol code; the client engine carries out all changes. */
 #include "reconfig/cli/commands/commands.h"
 
-static const struct command *const commands[] = {&command_status,
-                                                 &command_plan,
-                                                 &command_advise,
-                                                 &command_apply,
-                                                 &command_progress,
-                                                 &command_resume,
-                                                 &command_pause,
-                                                 &command_throttle,
-                                                 &command_ok_to_stop,
-                                                 &command_scrub,
-                                                 &command_repair,
-                                                 &command_history,
-                                                 &command_undo,
-                                                 &command_host,
-                                                 &command_keygen,
-                                                 &command_allow,
-                                                 &command_secure,
-                                                 &command_seeds,
-                                                 NULL};
+static const struct command *const commands[] = {
+    &command_status, &command_plan,   &command_advise,   &command_apply,      &command_progress,
+    &command_resume, &command_pause,  &command_throttle, &command_ok_to_stop, &command_scrub,
+    &command_repair, &command_rescue, &command_history,  &command_undo,       &command_host,
+    &command_keygen, &command_allow,  &command_secure,   &command_seeds,      NULL};
 static const char *const unsupported_commands[] = {"init", NULL};
 
 static const struct program program = {
@@ -32,7 +18,7 @@ static const struct program program = {
         "exit codes: 0 ok, 1 error, 2 usage or settings, 3 not found, 4 unavailable, 5 conflict (the configuration\n"
         "            changed after the plan was made), 6 outcome unknown, 7 denied, 8 version mismatch,\n"
         "            9 refused as unsafe;\n"
-        "            status, scrub, repair: 10 degraded, 11 at risk, 12 unavailable\n\n"
+        "            status, scrub, repair, rescue: 10 degraded, 11 at risk, 12 unavailable\n\n"
         "examples:\n"
         "  export AREG_SEEDS=tcp://127.0.0.1:7601,tcp://127.0.0.1:7602\n"
         "  areg-reconfig status\n"

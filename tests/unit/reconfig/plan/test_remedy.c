@@ -96,7 +96,8 @@ static void a_pending_change_is_completed_first(void **state)
 {
     (void)state;
     CHECK_ROW("repl:3", "a+ b+ c0", "a+ d+ c0", "", "resume");
-    CHECK_ROW("repl:3", "a+ b+ cx", "a+ b+ d+", "moving lost", "wait");
+    CHECK_ROW("repl:3", "a+ b+ c-", "a+ b+ d+", "moving lost", "wait");
+    CHECK_ROW("repl:3", "a+ b+ c-", "a+ b+ d+", "stuck", "start c");
     CHECK_ROW("repl:3", "a+ b+ cx", "a+ b+ d+", "stuck", "lost");
     CHECK_ROW("repl:3", "a+ b+ cx", "a+ bF dF", "stuck", "room b d");
 }
@@ -105,6 +106,7 @@ static void without_a_quorum_a_rescue_uses_force_only_if_it_must(void **state)
 {
     (void)state;
     CHECK_ROW("rs:5,3", "a~ b~ c+ d0 ex", "", "lost", "rescue d=itself e=other");
+    CHECK_ROW("grid:2x2", "a+ b0 c+ d0", "", "", "rescue b=itself d=itself --force");
     CHECK_ROW("repl:3", "a+ b0 c0", "", "", "rescue b=itself c=itself --force");
     CHECK_ROW("rs:7,5", "a+ b+ c+ d+ e0 f0 g0", "", "", "rescue e=itself f=itself g=itself --force");
     CHECK_ROW("repl:3", "a+ b+ c+", "a+ dx ex", "", "rescue d=other e=other --force");
@@ -130,13 +132,11 @@ static void a_restored_shard_is_renewed_before_its_lost_values_are_given_up(void
     CHECK_ROW("rs:5,3", "a+ b+ c+ d+ e+", "", "lost", "lost");
 }
 
-static void without_survivors_or_a_code_for_rescue_only_a_backup_is_left(void **state)
+static void without_survivors_only_a_backup_is_left(void **state)
 {
     (void)state;
     CHECK_ROW("repl:3", "ax b0 cd", "", "", "start over");
-    CHECK_ROW("grid:2x2", "a+ bx c+ dx", "", "", "start over");
-    CHECK_ROW("grid:2x2", "a+ bf c+ dx", "", "", "accept b");
-    CHECK_ROW("grid:2x2", "a+ b+ c+ d+", "", "restored", "none");
+    CHECK_ROW("repl:3", "ax b0 cf", "", "", "accept c");
 }
 
 int main(void)
@@ -148,7 +148,7 @@ int main(void)
         cmocka_unit_test(without_a_quorum_a_rescue_uses_force_only_if_it_must),
         cmocka_unit_test(old_copies_are_accepted_only_if_data_would_be_lost_otherwise),
         cmocka_unit_test(a_restored_shard_is_renewed_before_its_lost_values_are_given_up),
-        cmocka_unit_test(without_survivors_or_a_code_for_rescue_only_a_backup_is_left),
+        cmocka_unit_test(without_survivors_only_a_backup_is_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

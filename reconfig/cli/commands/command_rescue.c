@@ -1,0 +1,357 @@
+/* areg-reconfig rescue: change shards that have lost more members than their code tolerates, or were restored. */
+#include "core/minmax.h"
+#include "core/os/clock.h"
+#include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/health.h"
+#include "reconfig/cli/moves.h"
+#include "reconfig/cli/next_step.h"
+#include "reconfig/cli/triage.h"
+#include "reconfig/cli/watch.h"
+#include "reconfig/cli/workers.h"
+#include "reconfig/plan/rescue_plan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A rescue expects to find no quorum. This is time enough for the seeds to name the latest configurations. */
+#define LOOK_NS UINT64_C(1500000000)
+
+#define REASON "rescue"
+#define REASON_FORCED "rescue --force"
+
+/* One run of the command. */
+struct rescuer {
+    struct admin *admin;
+    struct change change;
+    struct cluster_view view;
+    struct triage triage;
+    struct proposal proposal;
+    bool is_unchecked;    /* the proposal must be checked again */
+    struct runs finishes; /* complete the changes that are pending or half proposed */
+    struct runs changes;
+    struct pace pace;
+    bool has_warned_of_force;
+};
+
+/* ---------------------------------------------------------------- looking and planning */
+
+static enum exit_code ask_hosts(struct rescuer *rescuer)
+{
+    const enum exit_code code = view_ask(rescuer->admin, VIEW_MEMBERS, &rescuer->view);
+    if (!code)
+        hosts_take_facts(rescuer->view.hosts, rescuer->view.host_count);
+    return code;
+}
+
+static enum exit_code look(struct rescuer *rescuer)
+{
+    struct admin *admin = rescuer->admin;
+    struct shards *shards = &rescuer->view.shards;
+    enum exit_code code = shards_look_for(admin, u64_min(LOOK_NS, admin_timeout_ns(admin)), shards);
+    if (!code)
+        code = shards_check_access(admin, shards);
+    for (unsigned i = 0; i < shards->count && !code; i++)
+        if (!shards->at[i].has_current)
+            code = admin_fail(admin, AREG_ENOMEM); /* A look finds at least c0. */
+    if (!code)
+        code = ask_hosts(rescuer);
+    return code ? code : hosts_check_admin(admin, rescuer->view.hosts, rescuer->view.host_count);
+}
+
+static bool has_waiting_host(const struct cluster_view *view)
+{
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (view->hosts[i].facts.is_waiting)
+            return true;
+    return false;
+}
+
+/* A host that waits for other members stores no new keys, and shows none, until the rescue has released it. */
+static enum exit_code check_proposal(struct rescuer *rescuer, const char *consequence)
+{
+    struct problems problems;
+    const enum exit_code code = proposal_check(rescuer->admin, &rescuer->view.shards, &rescuer->proposal, &problems);
+    rescuer->is_unchecked = problems.lacks_key && rescuer->finishes.count == 0 && has_waiting_host(&rescuer->view);
+    if (code || rescuer->is_unchecked)
+        return code;
+    if (problems.lacks_key)
+        call_warn(rescuer->admin->call, "without a majority, allow add cannot work: list the key in each survivor's "
+                                        "allow file (allow add --file FILE), and send SIGHUP");
+    return problems_fail(rescuer->admin, &problems, consequence);
+}
+
+/* Plan against the last configuration, with the addresses of the setting `moved`. */
+static enum change_verdict plan_shard(const struct rescuer *rescuer, const struct shard *shard, struct plan *plan,
+                                      char why[CHANGE_WHY_BYTES])
+{
+    const struct shard_facts facts = shard_facts_of(&rescuer->view, shard, STANDING_GONE);
+    struct config_facts last = shard->has_pending ? facts.pending : facts.current;
+    const struct config *base = last.config;
+    struct config moved = *base;
+    moves_apply(rescuer->admin, &moved);
+    last.config = &moved;
+    const enum change_verdict verdict = rescue_plan(&rescuer->change, &last, rescuer->admin->cluster, plan, why);
+    plan->base = *base;
+    return verdict;
+}
+
+/* Plan the chosen shards. `consequence` ends the message of a failure. */
+static enum exit_code plan(struct rescuer *rescuer, const char *consequence)
+{
+    const struct shards *shards = &rescuer->view.shards;
+    struct proposal *proposal = &rescuer->proposal;
+    proposal_fini(proposal);
+    *proposal = (struct proposal){.is_rescue = true,
+                                  .is_forced = rescuer->triage.may_force,
+                                  .plans = calloc(shards->count, sizeof *proposal->plans)};
+    if (!proposal->plans)
+        return admin_fail(rescuer->admin, AREG_ENOMEM);
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        const struct treatment *treatment = &rescuer->triage.treatments[shard->shard];
+        if (!treatment->is_chosen)
+            continue;
+        char why[CHANGE_WHY_BYTES];
+        const enum change_verdict verdict = plan_shard(rescuer, shard, &proposal->plans[proposal->plan_count], why);
+        if (verdict == CHANGE_REFUSED)
+            return call_fail(rescuer->admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s; %s", shard->pool->name,
+                             shard->shard, why, consequence);
+        proposal->plan_count += verdict == CHANGE_POSSIBLE || treatment->must_renew;
+    }
+    if (proposal->plan_count == 0)
+        return EXIT_CODE_OK;
+    plan_id_print(proposal->plans, proposal->plan_count, proposal->id);
+    return check_proposal(rescuer, consequence);
+}
+
+/* ---------------------------------------------------------------- warnings */
+
+static void warn_of_force(struct rescuer *rescuer)
+{
+    const struct call *call = rescuer->admin->call;
+    if (rescuer->has_warned_of_force)
+        return;
+    rescuer->has_warned_of_force = true;
+    call_warn(call, "warning: with --force, acknowledged writes may be missing, and tokens of locks and queues may "
+                    "repeat; restart all clients afterwards");
+    if (rescuer->admin->client->keyring)
+        call_warn(call, "warning: removed keys may be valid again; check: areg-reconfig allow list");
+    if (rescuer->change.host_count > 0)
+        call_warn(call, "warning: the named hosts must stay off: never start them with their old directories");
+}
+
+static void warn(struct rescuer *rescuer)
+{
+    for (unsigned i = 0; i < rescuer->view.shards.count; i++)
+        if (rescuer->triage.treatments[i].is_chosen && rescuer->triage.treatments[i].uses_force)
+            warn_of_force(rescuer);
+    if (rescuer->triage.on_lost != ON_LOST_KEEP)
+        call_warn(rescuer->admin->call,
+                  "warning: lost registers %s; this can break a lock, a log or a queue that uses one of them",
+                  rescuer->triage.on_lost == ON_LOST_DELETE ? "are deleted" : "return to older values");
+}
+
+static void warn_if_forced(struct rescuer *rescuer, const struct runs *runs)
+{
+    for (unsigned i = 0; i < runs->count; i++)
+        if (runs->at[i].is_forced)
+            warn_of_force(rescuer);
+}
+
+/* ---------------------------------------------------------------- running */
+
+static void add_run(const struct rescuer *rescuer, struct runs *runs, struct shard *shard, const struct plan *plan)
+{
+    runs_add(runs, shard, plan);
+    runs->at[runs->count - 1].rescue = &rescuer->triage.treatments[shard->shard].rescue;
+}
+
+/* The commands resume and throttle need a quorum. */
+static void set_pace(const struct rescuer *rescuer, const struct shard *shard)
+{
+    struct workers workers;
+    const struct shard_health health = shard_health(shard, rescuer->view.hosts, rescuer->view.host_count, NULL, 0);
+    if (!shard->has_pending || (health.change != CHANGE_PAUSED && !rescuer->pace.sets_rate))
+        return;
+    const enum areg_error error = workers_set_pace(rescuer->admin, shard, &rescuer->pace, &workers);
+    (void)error; /* Workers that stay paused end the run with their own message. */
+}
+
+/* Returns whether the plans are outdated. */
+static bool finish_pending(struct rescuer *rescuer)
+{
+    struct shards *shards = &rescuer->view.shards;
+    double register_count = 0;
+    bool is_outdated = rescuer->is_unchecked;
+    for (struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        if (!rescuer->triage.treatments[shard->shard].is_chosen)
+            continue;
+        set_pace(rescuer, shard);
+        add_run(rescuer, &rescuer->finishes, shard, NULL);
+        if (shard->has_pending)
+            register_count += shard_share(shard, rescuer->view.hosts, rescuer->view.host_count, FIGURE_REGISTER_COUNT);
+    }
+    watch_carry_out(&rescuer->finishes, register_count);
+    warn_if_forced(rescuer, &rescuer->finishes);
+    for (const struct run *run = rescuer->finishes.at; run < rescuer->finishes.at + rescuer->finishes.count; run++) {
+        const struct shard *shard = run->shard;
+        struct treatment *treatment = &rescuer->triage.treatments[shard->shard];
+        const bool has_finalized = shard->current.index != run->before.index;
+        treatment->is_chosen = run->error == AREG_OK && !rescuer->finishes.was_interrupted;
+        /* The transfer of an interrupted rescue was forced from its start, so it has renewed every register. */
+        if (has_finalized && run->is_forced && strcmp(shard->current.reason, REASON_FORCED) == 0)
+            treatment->must_renew = treatment->rescue.must_force = false;
+        is_outdated |= has_finalized || shard->has_pending || !treatment->is_chosen;
+    }
+    return is_outdated;
+}
+
+static void change(struct rescuer *rescuer)
+{
+    const struct call *call = rescuer->admin->call;
+    struct shards *shards = &rescuer->view.shards;
+    struct proposal *proposal = &rescuer->proposal;
+    char author[HOST_ID_BYTES_MAX + 1];
+    admin_name_author(author);
+    proposal_sign(proposal, author, REASON, clock_wall_ns());
+    for (struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
+        if (rescuer->triage.treatments[plan->base.shard].uses_force)
+            memcpy(plan->wanted.reason, REASON_FORCED, sizeof REASON_FORCED);
+        add_run(rescuer, &rescuer->changes, &shards->at[plan->base.shard], plan);
+    }
+    if (!call->flags.quiet && !call->flags.json)
+        proposal_print(shards, proposal, stderr);
+    proposal_hand_over_history(rescuer->admin, shards, proposal);
+    watch_carry_out(&rescuer->changes, proposal->register_count);
+    warn_if_forced(rescuer, &rescuer->changes);
+}
+
+/* Each shard's result is that of its last run. */
+static enum exit_code report(struct rescuer *rescuer)
+{
+    const struct call *call = rescuer->admin->call;
+    struct runs *results = &rescuer->finishes;
+    bool has_changed = false;
+    for (struct run *result = results->at; result < results->at + results->count; result++) {
+        const struct config before = result->before;
+        for (unsigned i = 0; i < rescuer->changes.count; i++)
+            if (rescuer->changes.at[i].shard == result->shard)
+                *result = rescuer->changes.at[i];
+        result->before = before;
+        if (results->was_interrupted && result->error == AREG_OK && result->shard->current.index == before.index)
+            run_skip(result);
+        has_changed |= result->shard->current.index != before.index;
+    }
+    const struct proposal *proposal = rescuer->proposal.plan_count > 0 ? &rescuer->proposal : NULL;
+    const enum exit_code code = watch_report(&rescuer->view.shards, results, proposal);
+    if (code)
+        return code;
+    if (rescuer->triage.hopeless_count > 0)
+        return EXIT_CODE_UNAVAILABLE;
+    if (results->was_interrupted)
+        call_warn(call, "interrupted; to complete the rescue, repeat the command");
+    else if (!has_changed && !call->flags.json)
+        puts("nothing is left to rescue");
+    return results->was_interrupted ? EXIT_CODE_UNKNOWN_OUTCOME : EXIT_CODE_OK;
+}
+
+static enum exit_code carry_out(struct rescuer *rescuer)
+{
+    const unsigned shard_count = rescuer->view.shards.count;
+    rescuer->triage.treatments = calloc(shard_count, sizeof *rescuer->triage.treatments);
+    enum exit_code code =
+        rescuer->triage.treatments ? triage_run(&rescuer->triage) : admin_fail(rescuer->admin, AREG_ENOMEM);
+    if (!code)
+        code = plan(rescuer, "nothing was changed");
+    if (!code)
+        code = runs_init(&rescuer->finishes, rescuer->admin, shard_count);
+    if (!code)
+        code = runs_init(&rescuer->changes, rescuer->admin, shard_count);
+    if (code)
+        return code;
+    rescuer->changes.bytes_per_s = rescuer->pace.bytes_per_s;
+    warn(rescuer);
+    if (finish_pending(rescuer)) {
+        code = rescuer->finishes.was_interrupted ? EXIT_CODE_OK : ask_hosts(rescuer);
+        if (!code)
+            code = plan(rescuer, "no data is lost; for the next step, run: areg-reconfig status");
+    }
+    if (code)
+        return code;
+    if (rescuer->proposal.plan_count > 0)
+        change(rescuer);
+    return report(rescuer);
+}
+
+/* ---------------------------------------------------------------- the command */
+
+static enum exit_code read_words(struct rescuer *rescuer, const char *code, const char *on_lost)
+{
+    const struct call *call = rescuer->admin->call;
+    char why[CHANGE_WHY_BYTES];
+    if (on_lost && strcmp(on_lost, "delete") != 0 && strcmp(on_lost, "older") != 0)
+        return call_fail_usage(call, "--on-lost takes delete or older, not \"%s\"", on_lost);
+    if (on_lost)
+        rescuer->triage.on_lost = strcmp(on_lost, "delete") == 0 ? ON_LOST_DELETE : ON_LOST_OLDER;
+    if (call->word_count == 0 && !on_lost && !rescuer->triage.may_force)
+        return call_fail_usage(call, "name the lost hosts; areg-reconfig status shows the command");
+    if (rescue_parse(call->words, call->word_count, code, &rescuer->change, why) != AREG_OK)
+        return call_fail_usage(call, "%s", why);
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code run_rescue(struct call *call)
+{
+    struct rescuer rescuer = {.admin = call->own};
+    const char *code_text = NULL;
+    const char *on_lost = NULL;
+    const char *rate = NULL;
+    rescuer.triage = (struct triage){.admin = rescuer.admin, .view = &rescuer.view, .change = &rescuer.change};
+    const struct flag flags[] = {
+        {"code", 0, FLAG_TEXT, &code_text, "CODE", "the new code, as in repl:3 (default: unchanged)", 0, 0},
+        {"force", 0, FLAG_SWITCH, &rescuer.triage.may_force, NULL, "go on although acknowledged writes may be missing",
+         0, 0},
+        {"on-lost", 0, FLAG_TEXT, &on_lost, "ACTION",
+         "older: give lost registers their newest readable values; delete: delete them", 0, 0},
+        {"rate", 0, FLAG_TEXT, &rate, "RATE",
+         "limit each host's transfer rate, as in \"20 MiB/s\", or none (default: as in a pending change)", 0, 0},
+        {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
+        return code;
+    rescuer.pace = (struct pace){.sets_paused = true, .sets_rate = rate != NULL};
+    code = read_words(&rescuer, code_text, on_lost);
+    if (!code)
+        code = admin_parse_rate(rescuer.admin, "--rate", rate, &rescuer.pace.bytes_per_s);
+    if (!code)
+        code = look(&rescuer);
+    if (!code)
+        code = carry_out(&rescuer);
+    runs_fini(&rescuer.changes);
+    runs_fini(&rescuer.finishes);
+    proposal_fini(&rescuer.proposal);
+    free(rescuer.triage.treatments);
+    view_drop(&rescuer.view);
+    return code;
+}
+
+const struct command command_rescue = {
+    .name = "rescue",
+    .synopsis = "rescue [FLAG...] [OLD=NEW@ADDRESS | OLD=OLD | OLD]...",
+    .summary = "replace more lost hosts than the code tolerates",
+    .text =
+        "Replace the named hosts in all shards, with the data of the other members, which must all answer. OLD=OLD\n"
+        "rebuilds a host that runs with an empty directory; a bare OLD removes it, and needs --code. A shard is\n"
+        "unavailable until it is finalized. After an interruption, repeat the command.\n\n"
+        "If a majority and at least k members survive, reads never return an outdated value. Otherwise --force is\n"
+        "needed. Without names, --force renews the shards after a restore of their directories.\n\n"
+        "Registers with fewer than k fragments are lost. They are listed, and the change stays pending until you\n"
+        "repeat the command with --on-lost. Without names, --on-lost ends any change that waits for lost registers.\n\n"
+        "Exit code: 0 finalized, 3 a host is not a member, 4 a member is neither up nor named, 6 interrupted, 7 no\n"
+        "admin's key, 9 refused as unsafe, 12 some registers are lost.",
+    .examples = "  areg-reconfig rescue s3=s6@tcp://10.0.0.6:7600 s4=s7@tcp://10.0.0.7:7600\n"
+                "  areg-reconfig rescue s3=s3 s4=s4 --on-lost older\n"
+                "  areg-reconfig rescue s3 s4 --code repl:3\n",
+    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_rescue,
+};

@@ -1,0 +1,107 @@
+#include "reconfig/cli/lost.h"
+
+#include "core/key.h"
+#include "core/key_page.h"
+#include "core/text/escape.h"
+#include "core/text/json.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+static enum areg_error add_page(struct lost_keys *lost, uint32_t shard, struct slice page)
+{
+    struct listed_key listed;
+    size_t count = lost->count;
+    for (struct bytes_reader reader = bytes_reader_on(page.at, page.bytes); key_page_get(&reader, &listed) == AREG_OK;)
+        count++;
+    struct lost_key *keys = realloc(lost->at, (count + 1) * sizeof *keys);
+    if (!keys)
+        return AREG_ENOMEM;
+    lost->at = keys;
+    for (struct bytes_reader reader = bytes_reader_on(page.at, page.bytes);
+         key_page_get(&reader, &listed) == AREG_OK;) {
+        keys[lost->count] = (struct lost_key){shard, slice_copy(listed.key)};
+        if (!keys[lost->count].key.owner)
+            return AREG_ENOMEM;
+        lost->count++;
+    }
+    return AREG_OK;
+}
+
+static int compare(const void *a, const void *b)
+{
+    const struct lost_key *first = a;
+    const struct lost_key *second = b;
+    if (first->shard != second->shard)
+        return first->shard < second->shard ? -1 : 1;
+    return key_compare(first->key, second->key);
+}
+
+/* Two workers list the same key if its part was given to another one. */
+static void sort_from(struct lost_keys *lost, size_t first)
+{
+    size_t count = first + 1;
+    qsort(lost->at + first, lost->count - first, sizeof *lost->at, compare);
+    for (size_t i = count; i < lost->count; i++)
+        if (compare(&lost->at[i], &lost->at[count - 1]) == 0)
+            slice_unref(&lost->at[i].key);
+        else
+            lost->at[count++] = lost->at[i];
+    lost->count = count;
+}
+
+enum areg_error lost_keys_add(struct lost_keys *lost, const struct admin *admin, struct shard *shard,
+                              const struct host_asked *hosts, unsigned host_count)
+{
+    const struct request request = {.kind = MESSAGE_LIST_LOST, .shard = shard->shard, .config = shard->pending.id};
+    const size_t first = lost->count;
+    struct direct direct = {.client = admin->client};
+    for (unsigned i = 0; i < shard->pending.member_count; i++) {
+        const struct host_asked *host = hosts_find(hosts, host_count, &shard->pending.members[i].id);
+        if (member_state(&shard->pending, i, host) != MEMBER_UP || host_is_older(host))
+            continue;
+        direct_add_host(&direct, host->address, DIRECT_USUAL);
+        direct_add(&direct, direct.host_count - 1, &request, NULL);
+    }
+    enum areg_error error = direct_run(&direct, admin_answer_ns(admin));
+    for (unsigned i = 0; i < direct.request_count && !error; i++) {
+        const struct direct_request *asked = &direct.requests[i];
+        if (asked->error || asked->reply.status != REPLY_OK)
+            continue;
+        lost->has_more |= asked->reply.keys.has_more;
+        error = add_page(lost, shard->shard, asked->reply.payload);
+    }
+    direct_fini(&direct);
+    shard->has_lost = lost->count > first;
+    if (shard->has_lost)
+        sort_from(lost, first);
+    return error;
+}
+
+void lost_keys_fini(struct lost_keys *lost)
+{
+    for (size_t i = 0; i < lost->count; i++)
+        slice_unref(&lost->at[i].key);
+    free(lost->at);
+    *lost = (struct lost_keys){0};
+}
+
+void lost_keys_print(FILE *to, const struct lost_keys *lost)
+{
+    for (size_t i = 0; i < lost->count; i++) {
+        fputs("lost: \"", to);
+        escape_print_bytes(to, lost->at[i].key.at, lost->at[i].key.bytes);
+        fputs("\"\n", to);
+    }
+}
+
+void lost_keys_print_json(FILE *to, const struct lost_keys *lost)
+{
+    fputc('[', to);
+    for (size_t i = 0; i < lost->count; i++) {
+        fprintf(to, "%s{\"shard\":%" PRIu32 ",", i > 0 ? "," : "", lost->at[i].shard);
+        json_print_member(to, "key", lost->at[i].key.at, lost->at[i].key.bytes);
+        fputs(",\"state\":\"lost\"}", to);
+    }
+    fputc(']', to);
+}

@@ -1,0 +1,34 @@
+/* The lost registers that hold up pending changes, as the workers list them. */
+#ifndef RECONFIG_CLI_LOST_H
+#define RECONFIG_CLI_LOST_H
+
+#include "reconfig/cli/shards.h"
+
+#include <stdio.h>
+
+struct lost_key {
+    uint32_t shard;
+    struct slice key; /* counted */
+};
+
+/** Zero it first. */
+struct lost_keys {
+    size_t count;
+    struct lost_key *at; /* by shard and key, each once */
+    bool has_more;       /* a worker lists only so many */
+};
+
+/**
+ * Add the keys of a shard with a pending change, and set its `has_lost`. `hosts` has the status of its members.
+ * Only admins get keys, and only from hosts since 0.2.0. Hosts that do not answer are no error.
+ */
+enum areg_error lost_keys_add(struct lost_keys *lost, const struct admin *admin, struct shard *shard,
+                              const struct host_asked *hosts, unsigned host_count) MUST_USE;
+void lost_keys_fini(struct lost_keys *lost);
+
+/** A line `lost: "KEY"` for each. */
+void lost_keys_print(FILE *to, const struct lost_keys *lost);
+/** An array in the form of FIGURE_REPAIR_KEYS. */
+void lost_keys_print_json(FILE *to, const struct lost_keys *lost);
+
+#endif

@@ -1,0 +1,193 @@
+#include "reconfig/cli/triage.h"
+
+#include "core/text/suggest.h"
+#include "reconfig/cli/findings.h"
+#include "reconfig/cli/next_step.h"
+#include "reconfig/cli/proposal.h"
+
+#include <stdarg.h>
+
+static enum exit_code refuse(const struct triage *triage, const struct shard *shard, enum exit_code code,
+                             const char *format, ...) __attribute__((format(printf, 4, 5)));
+static enum exit_code refuse(const struct triage *triage, const struct shard *shard, enum exit_code code,
+                             const char *format, ...)
+{
+    char why[2 * CHANGE_WHY_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(why, sizeof why, format, arguments);
+    va_end(arguments);
+    return call_fail(triage->admin->call, code, "pool %s, shard %u: %s; nothing was changed", shard->pool->name,
+                     shard->shard, why);
+}
+
+/* ---------------------------------------------------------------- names */
+
+static bool is_named(const struct triage *triage, const struct host_id *id)
+{
+    for (unsigned i = 0; i < triage->change->host_count; i++)
+        if (host_id_equal(&triage->change->hosts[i].out, id))
+            return true;
+    return false;
+}
+
+/* Whether a selected shard has this host as a member, or shows that an earlier run has replaced or removed it. */
+static bool is_known(const struct triage *triage, const struct host_change *host)
+{
+    const struct shards *shards = &triage->view->shards;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
+        const bool is_done = host->kind == HOST_REMOVE
+                                 ? triage->change->has_code && code_equal(last->code, triage->change->code)
+                                 : shard_count_memberships(shard, &host->in) > 0;
+        if (shard->is_selected && (is_done || shard_count_memberships(shard, &host->out) > 0))
+            return true;
+    }
+    return false;
+}
+
+static enum exit_code check_names(const struct triage *triage)
+{
+    const char *names[HOST_COUNT_MAX + 1] = {0};
+    for (unsigned i = 0; i < triage->view->host_count && i < HOST_COUNT_MAX; i++)
+        names[i] = triage->view->hosts[i].id.text;
+    for (unsigned i = 0; i < triage->change->host_count; i++) {
+        const struct host_change *host = &triage->change->hosts[i];
+        const char *near = text_suggest(host->out.text, names);
+        if (!is_known(triage, host))
+            return call_fail(triage->admin->call, EXIT_CODE_NOT_FOUND, "%s is not a member%s%s%s; nothing was changed",
+                             host->out.text, near ? " (did you mean " : "", near ? near : "", near ? "?)" : "");
+    }
+    return EXIT_CODE_OK;
+}
+
+/* ---------------------------------------------------------------- choosing shards */
+
+static bool has_named_member(const struct triage *triage, const struct shard *shard)
+{
+    for (unsigned i = 0; i < triage->change->host_count; i++)
+        if (shard_count_memberships(shard, &triage->change->hosts[i].out) > 0)
+            return true;
+    return false;
+}
+
+static void choose(const struct triage *triage, const struct shard *shard, struct treatment *treatment)
+{
+    const struct shard_facts facts = shard_facts_of(triage->view, shard, STANDING_GONE);
+    const bool gives_up_lost = triage->on_lost != ON_LOST_KEEP;
+    treatment->rescue.must_force = triage->may_force && facts.is_restored;
+    treatment->must_renew = treatment->rescue.must_force || (gives_up_lost && facts.has_lost && !shard->has_pending);
+    treatment->is_chosen = treatment->must_renew || has_named_member(triage, shard) ||
+                           (shard->has_pending && (gives_up_lost || triage->change->host_count == 0));
+}
+
+/*
+ * Hosts do not report every restore, nor lost values that nobody has read. So if no shard shows a need, a rescue
+ * without names takes all of them.
+ */
+static void choose_all(const struct triage *triage)
+{
+    const struct shards *shards = &triage->view->shards;
+    bool has_chosen = triage->change->host_count > 0;
+    for (unsigned i = 0; i < shards->count; i++) {
+        struct treatment *treatment = &triage->treatments[i];
+        if (shards->at[i].is_selected)
+            choose(triage, &shards->at[i], treatment);
+        has_chosen |= triage->may_force ? treatment->rescue.must_force : treatment->is_chosen;
+    }
+    for (unsigned i = 0; i < shards->count && !has_chosen; i++)
+        triage->treatments[i] = (struct treatment){
+            .is_chosen = shards->at[i].is_selected, .must_renew = true, .rescue.must_force = triage->may_force};
+}
+
+/* ---------------------------------------------------------------- checking one shard */
+
+static enum exit_code check_members(const struct triage *triage, const struct shard *shard,
+                                    const struct config_facts *facts)
+{
+    for (unsigned i = 0; facts->config && i < facts->config->member_count; i++) {
+        const struct host_id *id = &facts->config->members[i].id;
+        const struct host_asked *host = hosts_find(triage->view->hosts, triage->view->host_count, id);
+        const enum member_state state = member_state(facts->config, i, host);
+        const bool is_survivor = voters_has(remedy_survivors(facts), i);
+        const bool stays = !shard->has_pending || config_member_index(&shard->pending, id) >= 0;
+        const char *successor = state == MEMBER_SILENT ? id->text : "NEW@ADDRESS";
+        char text[STATE_TEXT_BYTES];
+        if (state == MEMBER_DENIED)
+            return refuse(triage, shard, EXIT_CODE_DENIED,
+                          "%s runs, and may have its data (%s): correct the key, or "
+                          "stop the host",
+                          id->text, findings_state_text(state, host, text));
+        if (!is_survivor && !is_named(triage, id))
+            return refuse(triage, shard, EXIT_CODE_UNAVAILABLE,
+                          "every member must serve or be named, and %s is not named (%s): bring it back, or add "
+                          "%s%s%s to the command",
+                          id->text, findings_state_text(state, host, text), id->text, stays ? "=" : "",
+                          stays ? successor : "");
+        if (is_survivor && host_is_older(host))
+            return refuse(triage, shard, EXIT_CODE_REFUSED, PROPOSAL_OLDER_FORMAT, id->text);
+    }
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code refuse_without_force(const struct triage *triage, const struct shard *shard,
+                                           const struct shard_facts *facts)
+{
+    if (facts->is_restored)
+        return refuse(triage, shard, EXIT_CODE_REFUSED,
+                      "it was restored from copies, which lack later writes; to go on without these, add --force");
+    const bool is_pending =
+        shard->has_pending && !code_is_quorum(shard->pending.code, QUORUM_WRITE, remedy_survivors(&facts->pending));
+    const struct config_facts *worst = is_pending ? &facts->pending : &facts->current;
+    return refuse(triage, shard, EXIT_CODE_REFUSED,
+                  "only %u of the %u members of c%u survive, so acknowledged writes may be missing: bring back more "
+                  "hosts, or add --force to go on with what is left",
+                  voters_count(remedy_survivors(worst)), worst->config->member_count, worst->config->index);
+}
+
+static void pass_over(struct triage *triage, const struct shard *shard, struct treatment *treatment)
+{
+    call_warn(triage->admin->call,
+              "pool %s, shard %u cannot be rescued: no member that runs has its data; for the "
+              "next step, run: areg-reconfig status --pool %s",
+              shard->pool->name, shard->shard, shard->pool->name);
+    treatment->is_chosen = false;
+    triage->hopeless_count++;
+}
+
+static enum exit_code check_shard(struct triage *triage, const struct shard *shard, struct treatment *treatment)
+{
+    const struct shard_facts facts = shard_facts_of(triage->view, shard, STANDING_GONE);
+    if (!remedy_can_rescue(&facts)) {
+        pass_over(triage, shard, treatment);
+        return EXIT_CODE_OK;
+    }
+    enum exit_code code = check_members(triage, shard, &facts.current);
+    if (!code)
+        code = check_members(triage, shard, &facts.pending);
+    if (code)
+        return code;
+    treatment->uses_force = treatment->rescue.must_force || remedy_needs_force(&facts);
+    if (treatment->uses_force && !triage->may_force)
+        return refuse_without_force(triage, shard, &facts);
+    return EXIT_CODE_OK;
+}
+
+enum exit_code triage_run(struct triage *triage)
+{
+    const struct shards *shards = &triage->view->shards;
+    enum exit_code code = check_names(triage);
+    if (!code)
+        choose_all(triage);
+    for (unsigned i = 0; i < shards->count && !code; i++) {
+        struct rescue *rescue = &triage->treatments[i].rescue;
+        if (!triage->treatments[i].is_chosen)
+            continue;
+        code = check_shard(triage, &shards->at[i], &triage->treatments[i]);
+        rescue->may_force = triage->may_force;
+        rescue->on_lost = triage->on_lost;
+        for (unsigned j = 0; j < triage->change->host_count; j++)
+            rescue->hosts[rescue->host_count++] = triage->change->hosts[j].out;
+    }
+    return code;
+}

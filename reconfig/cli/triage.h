@@ -1,0 +1,30 @@
+/* Decides which shards a rescue changes, and refuses one that cannot work or would lose data without consent. */
+#ifndef RECONFIG_CLI_TRIAGE_H
+#define RECONFIG_CLI_TRIAGE_H
+
+#include "core/rescue.h"
+#include "reconfig/cli/view.h"
+#include "reconfig/plan/change.h"
+
+/** What a rescue does in one shard. */
+struct treatment {
+    bool is_chosen;
+    bool must_renew; /* it gets a new configuration, even if no host is left to replace */
+    bool uses_force;
+    struct rescue rescue;
+};
+
+struct triage {
+    const struct admin *admin;
+    const struct cluster_view *view; /* after hosts_take_facts() */
+    const struct change *change;     /* by rescue_parse() */
+    bool may_force;
+    enum on_lost on_lost;
+    struct treatment *treatments; /* one for each shard, zeroed */
+    unsigned hopeless_count;      /* shards that were passed over with a warning, because no rescue can help them */
+};
+
+/** Fill in the treatments. Nothing has been changed if this fails. */
+enum exit_code triage_run(struct triage *triage) MUST_USE;
+
+#endif
