@@ -382,6 +382,7 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
     await_signals(program, awaited);
+    relaunch_forbid();
     service_stop(program->service);
     host_close(&program->host);
     log_write(&program->log, LOG_INFO, "stopped");

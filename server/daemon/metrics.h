@@ -147,11 +147,11 @@ static const struct metric METRICS[] = {
     GAUGE("writer.commit_max_us", "us", writer.commits_us.max, "the longest commit"),
     COUNTER("writer.full", "", writer.full_count, "requests that reached the writer and were refused for lack of "
         "space. This may stay 0 on a full host, since writes ask before: watch `replica.full`"),
-    COUNTER("writer.lost", "", writer.lost_count, "requests without an answer: their register's record is damaged"),
+    COUNTER("writer.lost", "", writer.lost_count, "requests refused because their register's record is corrupt"),
     COUNTER("writer.failed_batches", "", writer.failed_count, "batches dropped for lack of memory; clients retry"),
     COUNTER("service.reads", "", service.read_count, "requests answered without the writer"),
     COUNTER(FIGURE_GETS, "", service.get_count, "reads of registers; part of `service.reads`"),
-    COUNTER("service.reads_failed", "", service.read_failed_count, "unanswered reads: a damaged record, or no memory"),
+    COUNTER("service.reads_failed", "", service.read_failed_count, "failed reads: a corrupt record, or no memory"),
     COUNTER("service.writes", "", service.write_count, "requests handed to the writer"),
     COUNTER("service.settles", "", service.settle_count, "requests to take a helping step for a reader or a writer"),
     COUNTER("service.busy", "", service.busy_count,

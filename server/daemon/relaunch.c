@@ -24,6 +24,7 @@ static struct {
     int kept_fd;
     int fd_count_max;
     int parent_signal; /* for the end of the parent; threads do not inherit it */
+    atomic_bool is_forbidden;
     atomic_flag has_begun;
 } launch = {.cause = CAUSE_NAME "=", .has_begun = ATOMIC_FLAG_INIT};
 
@@ -53,6 +54,11 @@ const char *relaunch_cause(void)
     return getenv(CAUSE_NAME);
 }
 
+void relaunch_forbid(void)
+{
+    atomic_store(&launch.is_forbidden, true);
+}
+
 /* Libraries leave some descriptors inheritable, and these would keep the port or the store's lock. */
 static void mark_descriptors(void)
 {
@@ -73,7 +79,8 @@ void relaunch_damaged(const char *why)
     while (atomic_flag_test_and_set(&launch.has_begun))
         pause(); /* Another thread ends this one. */
     memcpy(launch.cause + strlen(CAUSE_NAME "="), why, strnlen(why, STORE_WHY_BYTES - 1));
-    if (launch.variables) {
+    const bool is_forbidden = atomic_load(&launch.is_forbidden);
+    if (launch.variables && !is_forbidden) {
         mark_descriptors();
         prctl(PR_SET_PDEATHSIG, launch.parent_signal);
         execve(launch.program, launch.argv, launch.variables);
@@ -81,6 +88,7 @@ void relaunch_damaged(const char *why)
     }
     say("aregd: ");
     say(why);
-    say(". The host stops, since it cannot restart itself\n");
+    say(is_forbidden ? ". The host will be fenced at its next start\n"
+                     : ". The host stops, since it cannot restart itself\n");
     _exit(1);
 }

@@ -126,6 +126,7 @@ static void print_warnings(const struct copy *copy, FILE *out)
     fputs("\nNext steps:\n"
           "  1. Stop all clients, accept the directories of all restored hosts, and start the hosts.\n"
           "  2. Run: areg-reconfig rescue --force\n"
+          "     If some hosts are off or empty, \"areg-reconfig status\" shows the command instead.\n"
           "  3. Start the clients. Keep the copies until \"areg-reconfig status\" shows a healthy cluster.\n",
           out);
 }

@@ -163,14 +163,14 @@ static enum areg_error answer_status(struct service *service, struct store_txn *
 static void note_troubles(struct service *service, const struct request *request, const struct reply *reply)
 {
     struct troubles *troubles = &service->host->troubles;
-    if (reply->status != REPLY_OK)
-        return;
-    if (request->kind == MESSAGE_GET_TAG && reply->tag.is_full && request->get_tag.fragment_bytes > 0)
+    service->figures.read_failed_count += reply->status == REPLY_CORRUPT;
+    if (reply->status == REPLY_OK && request->kind == MESSAGE_GET_TAG && reply->tag.is_full &&
+        request->get_tag.fragment_bytes > 0)
         troubles_note_no_room(troubles, service->now_ns, service->host->store, request->get_tag.fragment_bytes);
     struct request note;
     if (!replica_damage_note(request, reply, &note))
         return;
-    troubles_note_damage(troubles, service->now_ns, request);
+    troubles_note_mark(troubles, service->now_ns, &note);
     work_queue_offer_note(service->jobs, &note); /* or else the next read or scrub does */
 }
 
@@ -197,7 +197,7 @@ static void answer_read(struct service *service, struct peer *from, const struct
     }
     if (error == AREG_EIO)
         host_fail(service->host, "reading from the store", error);
-    /* A corrupt record, or no memory. Send no reply: for this register the host then appears to be down. */
+    /* Most likely there is no memory. Send no reply: the client retries. */
     service->figures.read_failed_count++;
     complain(service, "a request could not be answered", error);
 }

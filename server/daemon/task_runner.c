@@ -40,6 +40,7 @@ struct task_runner {
     atomic_bool checks_index;
     pthread_mutex_t lock;      /* for the rest */
     bool is_asked[TASK_COUNT]; /* and its lane has not passed that on yet */
+    bool is_in_doubt;          /* from the beginning of an urgent scrub to the end of the repairs after it */
     struct task_status status;
 };
 
@@ -71,11 +72,21 @@ void task_runner_ask(struct task_runner *runner, enum task_id id)
     nudge(&runner->lanes[tasks_lane_of(id)]);
 }
 
+/* The entry after the named shards stands for all others. */
+static void show_catching_up(struct task_status *status)
+{
+    status->shard_count = status->named_count + 1;
+    for (unsigned i = 0; i < status->shard_count; i++)
+        status->shards[i].is_catching_up = true;
+}
+
 void task_runner_status(struct task_runner *runner, struct task_status *status)
 {
     pthread_mutex_lock(&runner->lock);
     *status = runner->status;
     status->is_asked |= runner->is_asked[TASK_REPAIR];
+    if (runner->is_in_doubt)
+        show_catching_up(status);
     if (runner->is_asked[TASK_SCRUB])
         status->scrub.figures = (struct scrub_figures){.is_running = true, .ended_s = status->scrub.figures.ended_s};
     pthread_mutex_unlock(&runner->lock);
@@ -157,7 +168,7 @@ static bool take_effect(const struct task_effect *effect, void *arg)
         if (!work_queue_offer_note(runner->with.jobs, &effect->note))
             return false;
         if (effect->note.kind == MESSAGE_MARK && effect->note.mark.is_damaged)
-            troubles_note_damage(&host->troubles, clock_now_ns(), &effect->note);
+            troubles_note_mark(&host->troubles, clock_now_ns(), &effect->note);
         break;
     case TASK_EFFECT_REPLY:
         end_request(runner, effect->answer.token, &effect->answer.reply);
@@ -216,6 +227,8 @@ static void publish(struct lane *lane)
         tasks_ask(runner->tasks, id);
     }
     tasks_status(runner->tasks, lane->id, &runner->status);
+    runner->is_in_doubt &= runner->is_asked[TASK_REPAIR] || runner->status.is_asked;
+    runner->is_in_doubt |= runner->status.scrub.figures.is_urgent;
     pthread_mutex_unlock(&runner->lock);
 }
 
@@ -292,6 +305,12 @@ static enum areg_error start(struct task_runner *runner, const char *address)
     if (error != AREG_OK)
         return error;
     runner->client->direct = take_outcome;
+    if (!store_fragments_match(host->store))
+        log_write(host->log, LOG_ERROR,
+                  "%s/fragments is missing, cut off, replaced or damaged. This host now checks all its fragments, and "
+                  "rebuilds the bad ones from the other members. Stop no other host until \"areg-reconfig status\" "
+                  "shows a healthy cluster",
+                  host->data);
     for (struct lane *lane = runner->lanes; lane < runner->lanes + TASK_LANE_COUNT; lane++) {
         load(lane); /* already the first status shows the stored figures */
         publish(lane);

@@ -70,6 +70,19 @@ void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const stru
               key_print(request->key, key), request->shard);
 }
 
+void troubles_note_mark(struct troubles *troubles, uint64_t now_ns, const struct request *note)
+{
+    char key[KEY_TEXT_BYTES];
+    if (!tag_is_zero(note->mark.tag)) {
+        troubles_note_damage(troubles, now_ns, note);
+        return;
+    }
+    log_about(troubles->log, &troubles->damaged, now_ns, note->key, LOG_ERROR,
+              "the record of register \"%s\" in shard %" PRIu32
+              " is corrupt, so this host does not serve that register. Check the disk, then run: areg-reconfig status",
+              key_print(note->key, key), note->shard);
+}
+
 enum { EXAMPLES_TEXT_BYTES = EXAMPLE_COUNT_MAX * (KEY_TEXT_BYTES + 16) };
 
 /* ', such as "a", "b"', or nothing. */
@@ -91,7 +104,8 @@ static void tell_lacks(const struct troubles *troubles, const struct host_id *se
     char keys[EXAMPLES_TEXT_BYTES];
     if (counts[LACK_LOST] > 0)
         log_write(troubles->log, LOG_ERROR,
-                  "shard %" PRIu32 ": registers that cannot be read, because too few fragments are intact: %" PRIu64
+                  "shard %" PRIu32
+                  ": registers that cannot be read, because too few fragments or records are intact: %" PRIu64
                   "%s. Start the members that are down. If all are up, write these registers anew, or delete them",
                   news->shard, counts[LACK_LOST], print_examples(&news->lacks, LACK_LOST, keys));
     if (counts[LACK_BAD_RECORD] > 0)

@@ -30,6 +30,8 @@ void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct st
 void troubles_watch_room(struct troubles *troubles, struct store *store);
 
 void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const struct request *request);
+/** The same for a MESSAGE_MARK of damage, which may also be that of a whole record. */
+void troubles_note_mark(struct troubles *troubles, uint64_t now_ns, const struct request *note);
 /** Log what the host `self` has rebuilt, and what it could not. */
 void troubles_note_repairs(struct troubles *troubles, uint64_t now_ns, const struct host_id *self,
                            const struct mender_news *news);

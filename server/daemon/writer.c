@@ -50,6 +50,7 @@ struct attempt {
     enum effort effort;
     uint64_t now_ns;
     unsigned full_count;
+    unsigned corrupt_count;
     uint64_t refused_bytes;   /* the largest fragment that found no room */
     unsigned stored_count;    /* values */
     struct job_item *damaged; /* the request whose corrupt record made the attempt fail */
@@ -136,6 +137,12 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
         return error;
     if (reply.status == REPLY_FULL)
         count_full(attempt, request);
+    struct request note;
+    if (replica_damage_note(request, &reply, &note)) {
+        attempt->corrupt_count++;
+        troubles_note_mark(&host->troubles, attempt->now_ns, &note);
+        work_queue_offer_note(writer->with.jobs, &note); /* or else the next request or scrub does */
+    }
     if (request->kind == MESSAGE_REGISTER && reply.status == REPLY_DENIED)
         troubles_note_other_incarnation(&host->troubles, attempt->now_ns, &request->registration);
     attempt->stored_count += reply.status == REPLY_OK && is_value(request);
@@ -223,7 +230,7 @@ static void note_fullness(struct writer *writer, const struct attempt *attempt)
 static enum areg_error handle_batch(struct writer *writer, struct attempt *attempt)
 {
     for (;;) {
-        attempt->full_count = attempt->stored_count = 0;
+        attempt->full_count = attempt->corrupt_count = attempt->stored_count = 0;
         attempt->refused_bytes = 0;
         attempt->damaged = NULL;
         if (attempt->effort == EFFORT_NONE) {
@@ -263,7 +270,7 @@ static void count_batch(struct writer *writer, const struct attempt *attempt, en
     writer->figures.sweep_count += attempt->jobs == NULL;
     writer->figures.message_count += message_count;
     writer->figures.full_count += attempt->full_count;
-    writer->figures.lost_count += lost_count;
+    writer->figures.lost_count += lost_count + attempt->corrupt_count;
     writer->figures.failed_count += error == AREG_ENOMEM;
     pthread_mutex_unlock(&writer->lock);
 }

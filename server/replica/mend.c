@@ -5,21 +5,27 @@
 #include "core/plant.h"
 #include "server/replica/engine.h"
 
-bool replica_damage_note(const struct request *request, const struct reply *reply, struct request *note)
+static const struct entry *find_damaged(const struct request *request, const struct reply *reply)
 {
     if (request->kind != MESSAGE_GET_DATA || reply->status != REPLY_OK)
+        return NULL;
+    for (unsigned i = reply->data.entry_count; i-- > 0;)
+        if (reply->data.entries[i].flags & ENTRY_DAMAGED)
+            return &reply->data.entries[i];
+    return NULL;
+}
+
+bool replica_damage_note(const struct request *request, const struct reply *reply, struct request *note)
+{
+    const struct entry *damaged = find_damaged(request, reply);
+    if (!damaged && reply->status != REPLY_CORRUPT)
         return false;
-    for (unsigned i = reply->data.entry_count; i-- > 0;) {
-        if (!(reply->data.entries[i].flags & ENTRY_DAMAGED))
-            continue;
-        *note = (struct request){.kind = MESSAGE_MARK,
-                                 .shard = request->shard,
-                                 .config = request->config,
-                                 .key = request->key,
-                                 .mark = {.tag = reply->data.entries[i].tag, .is_damaged = true}};
-        return true;
-    }
-    return false;
+    *note = (struct request){.kind = MESSAGE_MARK,
+                             .shard = request->shard,
+                             .config = request->config,
+                             .key = request->key,
+                             .mark = {.tag = damaged ? damaged->tag : TAG_ZERO, .is_damaged = true}};
+    return true;
 }
 
 static struct stored_entry *find_entry(struct stored_register *held, struct tag tag)

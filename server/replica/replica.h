@@ -92,7 +92,10 @@ bool replica_has_changed_configs(const struct replica *replica);
  */
 bool replica_has_news_for_worker(const struct replica *replica);
 
-/** If a reply shows a damaged fragment, make the note that the driver hands to the writer. Its key is the request's. */
+/**
+ * If a reply shows a damaged fragment or a corrupt record, make the note that the driver hands to the writer. Its key
+ * is the request's, and its tag is zero for a record.
+ */
 bool replica_damage_note(const struct request *request, const struct reply *reply, struct request *note);
 /** What the mender should look at. Lent for the life of the replica. After a commit, wake the mender if there is any.
  */

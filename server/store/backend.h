@@ -90,6 +90,7 @@ struct store {
     const struct backend *backend;
     _Atomic uint64_t quota_bytes;
     _Atomic uint64_t reserve_bytes;
+    bool has_other_fragments; /* see store_fragments_match() */
 };
 
 /** The store's counters, kept so that no scan is needed. One small record, written by every commit that changes it. */
@@ -117,6 +118,7 @@ enum areg_error store_state_settle(struct store *store) MUST_USE;
 /** Keys of TABLE_FRAGMENTS: big-endian, so that they are only ever appended. */
 enum { FRAGMENT_KEY_BYTES = 8 };
 struct slice fragment_key(uint64_t number, uint8_t at[FRAGMENT_KEY_BYTES]);
+uint64_t fragment_number(struct slice key);
 
 /** In a write transaction of the memory store, flip one bit of a fragment: see store_memory_rot(). */
 enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice key, struct tag tag,

@@ -58,6 +58,14 @@ struct slice fragment_key(uint64_t number, uint8_t at[FRAGMENT_KEY_BYTES])
     return slice_borrow(at, FRAGMENT_KEY_BYTES);
 }
 
+uint64_t fragment_number(struct slice key)
+{
+    uint64_t number = 0;
+    for (size_t i = 0; i < key.bytes; i++)
+        number = number << 8 | key.at[i];
+    return number;
+}
+
 /* ---------------------------------------------------------------- get */
 
 /** Decode a record, and recover its register's key from it and `table_key`. */
@@ -170,6 +178,11 @@ enum areg_error store_fragment_verify(struct store_txn *txn, uint32_t slot, stru
     if (error)
         return error;
     return checksum == entry->entry.fragment_checksum ? AREG_OK : AREG_ECORRUPT;
+}
+
+bool store_fragments_match(const struct store *store)
+{
+    return !store->has_other_fragments;
 }
 
 void store_fragments_probe(struct store_txn *txn, struct fragment_probe *probes, unsigned count)
@@ -411,9 +424,7 @@ static enum areg_error orphans_delete(struct store_txn *txn, struct inventory *i
         enum areg_error error = txn->store->backend->seek(txn, TABLE_FRAGMENTS, fragment_key(number, at), &key, &value);
         if (error)
             return error == AREG_ENOTFOUND ? AREG_OK : error;
-        number = 0;
-        for (size_t i = 0; i < key.bytes; i++)
-            number = number << 8 | key.at[i];
+        number = fragment_number(key);
         while (next < inventory->place_count && inventory->places[next] < number)
             next++;
         if (next == inventory->place_count || inventory->places[next] != number)

@@ -50,6 +50,8 @@ enum areg_error store_memory_open(struct store **store, const struct store_optio
 void store_close(struct store *store);
 /** Change the limits of an open store (thread-safe). */
 void store_set_quota(struct store *store, uint64_t quota_bytes, uint64_t reserve_bytes);
+/** False if the file of fragments seemed missing, cut off or replaced when the store was opened. Thread-safe. */
+bool store_fragments_match(const struct store *store);
 
 /* ---------------------------------------------------------------- damage of the index */
 

@@ -136,15 +136,27 @@ static struct slice slice_of_value(MDB_val value)
     return slice_borrow(value.mv_data, value.mv_size);
 }
 
+/** The host cannot vote without its own records and those of its configurations, so their damage is that of the index.
+ */
+static enum areg_error record_check(struct store_txn *txn, enum table table, struct slice key, struct slice record)
+{
+    if (table != TABLE_HOST || !index_host_record_is_corrupt(key, record))
+        return AREG_OK;
+    guard_report(&lmdb_store_of(txn)->guard, INDEX_HOST_RECORD_PROBLEM);
+    return AREG_ECORRUPT;
+}
+
 static enum areg_error lmdb_get(struct store_txn *txn, enum table table, struct slice key, struct slice *value)
 {
     MDB_val from = value_of(key);
     MDB_val found;
     guard_enter(&lmdb_store_of(txn)->guard);
     const int code = mdb_get(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &from, &found);
-    if (code == MDB_SUCCESS)
-        *value = slice_of_value(found);
-    return guarded_error_of(txn, code);
+    const enum areg_error error = guarded_error_of(txn, code);
+    if (error)
+        return error;
+    *value = slice_of_value(found);
+    return record_check(txn, table, key, *value);
 }
 
 /** Before each change, and before the commit: the last record that was put is complete now, and has not moved yet. */
@@ -235,7 +247,8 @@ static enum areg_error lmdb_seek(struct store_txn *txn, enum table table, struct
             code = MDB_CORRUPTED;
     }
     mdb_cursor_close(cursor);
-    return guarded_error_of(txn, code);
+    const enum areg_error error = guarded_error_of(txn, code);
+    return error ? error : record_check(txn, table, *key, *value);
 }
 
 /* ---------------------------------------------------------------- fragments */
@@ -753,6 +766,7 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
         error = map_watch(store, txn, summary.state_offset);
         if (error == AREG_OK)
             error = fragments_claim(store, txn);
+        store->base.has_other_fragments = error == AREG_OK && !index_samples_match(txn, &summary);
         lmdb_abort(txn);
     }
     if (error == AREG_ECORRUPT)

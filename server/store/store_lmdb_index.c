@@ -60,11 +60,21 @@ struct census {
     uint64_t fragment_bytes;
     bool has_bad_register;
     bool is_sum_void[INDEX_SEAL_SUM_COUNT];
+    uint64_t end_block;  /* of the last fragment in the file */
+    uint64_t last_place; /* of that fragment */
+    struct fragment_probe samples[INDEX_SAMPLE_COUNT];
 };
 
 static bool key_is(struct slice key, const char *name)
 {
     return slice_equal(key, slice_borrow(name, strlen(name)));
+}
+
+bool index_host_record_is_corrupt(struct slice key, struct slice record)
+{
+    struct slice body;
+    return !key_is(key, INDEX_REGISTERS_NAME) && !key_is(key, INDEX_FRAGMENTS_NAME) &&
+           record_unseal(record, &body) != AREG_OK;
 }
 
 static enum areg_error visit_tree(struct pages *pages, const struct pages_record *record, struct census *census)
@@ -90,8 +100,7 @@ static enum areg_error visit_host(struct pages *pages, const struct pages_record
         census->state_offset = record->value_offset;
     }
     if (error == AREG_ECORRUPT)
-        return pages_refuse(pages, "%s is corrupt",
-                            is_state ? "the state of the store" : "a record of the host or of a configuration");
+        return pages_refuse(pages, is_state ? "the state of the store is corrupt" : INDEX_HOST_RECORD_PROBLEM);
     if (error)
         return error;
     if (record->key.bytes != 1 || record->key.at[0] != HOST_KEY_SUMS) {
@@ -107,6 +116,21 @@ static enum areg_error visit_host(struct pages *pages, const struct pages_record
     return AREG_OK;
 }
 
+static void take_sample(struct census *census, const struct stored_entry *stored)
+{
+    struct fragment_probe *const samples = census->samples;
+    const struct fragment_probe sample = {
+        .place = stored->place, .fragment_bytes = stored->fragment_bytes, .checksum = stored->entry.fragment_checksum};
+    if (stored->place == PLACE_INLINE || (stored->entry.flags & ENTRY_DAMAGED))
+        return;
+    if (samples[INDEX_SAMPLE_OLDEST].place == 0 || sample.place < samples[INDEX_SAMPLE_OLDEST].place)
+        samples[INDEX_SAMPLE_OLDEST] = sample;
+    if (sample.place > samples[INDEX_SAMPLE_NEWEST].place)
+        samples[INDEX_SAMPLE_NEWEST] = sample;
+    if (sample.place == census->last_place)
+        samples[INDEX_SAMPLE_LAST] = sample;
+}
+
 static enum areg_error visit_register(struct pages *pages, const struct pages_record *record, void *arg)
 {
     (void)pages;
@@ -120,8 +144,10 @@ static enum areg_error visit_register(struct pages *pages, const struct pages_re
         return AREG_OK;
     }
     census->entry_count += found.entry_count;
-    for (uint32_t i = 0; i < found.entry_count; i++)
+    for (uint32_t i = 0; i < found.entry_count; i++) {
         census->fragment_bytes += found.entries[i].fragment_bytes;
+        take_sample(census, &found.entries[i]);
+    }
     return AREG_OK;
 }
 
@@ -136,6 +162,12 @@ static enum areg_error visit_fragment(struct pages *pages, const struct pages_re
         slice_compare(record->key, fragment_key(census->state.fragment_next, next)) >= 0 ||
         extents_decode(record->value, extents, &extent_count) != AREG_OK)
         return pages_refuse(pages, "a record in the table of fragments is corrupt");
+    for (uint32_t i = 0; i < extent_count; i++) {
+        if (extents[i].block + extents[i].count > census->end_block) {
+            census->end_block = extents[i].block + extents[i].count;
+            census->last_place = fragment_number(record->key);
+        }
+    }
     return AREG_OK;
 }
 
@@ -168,10 +200,24 @@ enum areg_error index_check(struct pages *pages, struct index_summary *summary)
     /* The first commit makes the tables, the second one the state. */
     if (census.tree_count != TABLE_COUNT - 1 || (census.state_offset == 0 && pages->newer.commit > 1))
         return pages_refuse(pages, "a table or the state of the store is missing");
-    error = pages_walk(pages, &census.trees[TABLE_REGISTERS], visit_register, &census);
+    error = pages_walk(pages, &census.trees[TABLE_FRAGMENTS], visit_fragment, &census);
     if (error == AREG_OK)
-        error = pages_walk(pages, &census.trees[TABLE_FRAGMENTS], visit_fragment, &census);
+        error = pages_walk(pages, &census.trees[TABLE_REGISTERS], visit_register, &census);
     *summary = (struct index_summary){.sums = census.has_sums ? census.sums : census.found_sums,
                                       .state_offset = census.state_offset};
+    memcpy(summary->samples, census.samples, sizeof summary->samples);
     return error ? error : census_judge(pages, &census);
+}
+
+bool index_samples_match(struct store_txn *txn, const struct index_summary *summary)
+{
+    for (unsigned i = 0; i < INDEX_SAMPLE_COUNT; i++) {
+        const struct fragment_probe *const sample = &summary->samples[i];
+        uint32_t checksum;
+        if (sample->place != 0 &&
+            (txn->store->backend->fragment_checksum(txn, sample->place, sample->fragment_bytes, &checksum) != AREG_OK ||
+             checksum != sample->checksum))
+            return false;
+    }
+    return true;
 }

@@ -32,12 +32,25 @@ void index_sums_remove(struct index_sums *sums, uint64_t key_hash, struct slice 
 enum { INDEX_SUMS_RECORD_BYTES = RECORD_SEAL_BYTES + 2 * 8 + INDEX_SEAL_SUM_COUNT * 4 };
 void index_sums_encode(const struct index_sums *sums, uint64_t commit, uint8_t to[INDEX_SUMS_RECORD_BYTES]);
 
+/*
+ * Fragments that show whether the file "fragments" belongs to the index. A file that is cut off lacks the last one, and
+ * an older copy the newest. The oldest is missing from a file that was lost, and has been written to since.
+ */
+enum index_sample { INDEX_SAMPLE_OLDEST, INDEX_SAMPLE_NEWEST, INDEX_SAMPLE_LAST, INDEX_SAMPLE_COUNT };
+
 struct index_summary {
     struct index_sums sums;
+    struct fragment_probe samples[INDEX_SAMPLE_COUNT]; /* not marked as damaged; place 0: there is none */
     uint64_t state_offset; /* of the state record in the file; 0: the store's creation was interrupted before it */
 };
 
 /** Read all that `pages` has, after pages_init(). AREG_ECORRUPT with `pages->problem`, AREG_EVERSION, AREG_ENOMEM. */
 enum areg_error index_check(struct pages *pages, struct index_summary *summary) MUST_USE;
+/** Whether the samples are intact, in a transaction that sees the commit of the summary. */
+bool index_samples_match(struct store_txn *txn, const struct index_summary *summary);
+
+/** Whether a record of TABLE_HOST fails its seal. LMDB's own records of the other tables have none. */
+bool index_host_record_is_corrupt(struct slice key, struct slice record);
+#define INDEX_HOST_RECORD_PROBLEM "a record of the host or of a configuration is corrupt"
 
 #endif

@@ -49,8 +49,7 @@ struct ward {
     struct lacks left;                  /* by the last survey, and by repairs since */
     struct lacks failed;                /* so far in the running survey */
     struct lacks stray; /* by repairs of suspects meanwhile; the survey may or may not come to the same registers */
-    uint64_t watch_ns;  /* of the next look at the examples of `left`; 0: the first */
-    uint64_t watch_sum; /* of their tags, at the last look */
+    uint64_t watch_ns;  /* of the next look at the examples of `left` */
     uint64_t missing_since_ns;
     bool has_fetched_missing; /* since the last note_missing() */
     uint64_t rebuilt_count;   /* since the last news */
@@ -252,7 +251,6 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     if (is_whole) {
         ward->left = ward->failed.examples.lack >= ward->stray.examples.lack ? ward->failed : ward->stray;
         ward->is_catching_up &= ward->survey.is_filling;
-        ward->watch_ns = 0;
     }
     /* The other members of a configuration that was never decided may be gone for good. */
     ward->is_unchecked &= !is_whole && ward->listing_failure_count < LISTING_DOUBLINGS_MAX;
@@ -269,7 +267,22 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
 
 /* ---------------------------------------------------------------- repairs */
 
-static void add_lack(struct lacks *lacks, enum lack lack, struct slice key)
+/* A number that changes when the register is written, also in a pending successor. */
+static uint64_t tag_sum_of(const struct mender *mender, const struct ward *ward, struct slice key,
+                           struct store_txn *txn)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < mender->ward_count; i++) {
+        const struct post *post = &mender->wards[i]->post;
+        struct stored_register held;
+        if (post->shard == ward->post.shard && store_register_get(txn, post->slot, key, &held) == AREG_OK &&
+            held.entry_count > 0)
+            sum += held.entries[held.entry_count - 1].entry.tag.z;
+    }
+    return sum;
+}
+
+static void add_lack(struct lacks *lacks, enum lack lack, struct slice key, uint64_t tag_sum)
 {
     struct examples *examples = &lacks->examples;
     lacks->counts[lack]++;
@@ -281,17 +294,18 @@ static void add_lack(struct lacks *lacks, enum lack lack, struct slice key)
     if (lack == LACK_DOUBT || lack < examples->lack || examples->count == EXAMPLE_COUNT_MAX || writer.failed)
         return;
     examples->used_bytes += writer.used_bytes;
+    examples->tag_sum += tag_sum;
     examples->count++;
 }
 
-static void note_failure(struct ward *ward, bool is_of_survey, enum lack lack, struct slice key)
+static void note_failure(struct ward *ward, bool is_of_survey, enum lack lack, struct slice key, uint64_t tag_sum)
 {
     if (is_of_survey) {
-        add_lack(&ward->failed, lack, key);
+        add_lack(&ward->failed, lack, key, tag_sum);
         return;
     }
-    add_lack(&ward->stray, lack, key);
-    add_lack(&ward->left, lack, key);
+    add_lack(&ward->stray, lack, key, tag_sum);
+    add_lack(&ward->left, lack, key, tag_sum);
 }
 
 /* There must be a free job. */
@@ -305,7 +319,7 @@ static void begin_repair(struct mender *mender, struct ward *ward, struct slice 
     }
     const struct slice copy = slice_copy(key);
     if (!copy.owner) {
-        note_failure(ward, is_of_survey, lack, key);
+        note_failure(ward, is_of_survey, lack, key, 0);
         return;
     }
     struct job *job = mender->jobs;
@@ -319,7 +333,7 @@ static void begin_repair(struct mender *mender, struct ward *ward, struct slice 
     mender->job_count++;
 }
 
-static void end_repair(struct mender *mender, struct job *job, uint64_t now_ns)
+static void end_repair(struct mender *mender, struct job *job, struct store_txn *txn, uint64_t now_ns)
 {
     const struct repair *repair = &job->repair;
     struct ward *ward = job->ward;
@@ -333,7 +347,7 @@ static void end_repair(struct mender *mender, struct job *job, uint64_t now_ns)
         ward->rest_ns += SECOND_NS / REST_FAILURES_PER_S + repair_busy_bytes(repair) * SECOND_NS / REST_BYTES_PER_S;
     }
     if (repair->lack != LACK_NOTHING) {
-        note_failure(ward, job->is_of_survey, repair->lack, repair->key);
+        note_failure(ward, job->is_of_survey, repair->lack, repair->key, tag_sum_of(mender, ward, repair->key, txn));
         survey_soon(mender, ward, now_ns + AGAIN_NS);
     }
     ward->repair_counts[job->first_lack]--;
@@ -409,31 +423,19 @@ static void take_suspects(struct mender *mender, struct store_txn *txn, uint64_t
     }
 }
 
-/* A number that changes when one of the ward's examples is written, also in a pending successor. */
-static uint64_t example_tags_sum(const struct mender *mender, const struct ward *ward, struct store_txn *txn)
-{
-    uint64_t sum = 0;
-    for (unsigned i = 0; i < mender->ward_count; i++) {
-        const struct post *post = &mender->wards[i]->post;
-        struct stored_register held;
-        struct slice key;
-        for (size_t cursor = 0; post->shard == ward->post.shard && examples_next(&ward->left.examples, &cursor, &key);)
-            if (store_register_get(txn, post->slot, key, &held) == AREG_OK && held.entry_count > 0)
-                sum += held.entries[held.entry_count - 1].entry.tag.z;
-    }
-    return sum;
-}
-
 /* An admin who has replaced the registers that the host names must not wait for the rest after a long survey. */
 static void watch_examples(struct mender *mender, struct ward *ward, struct store_txn *txn, uint64_t now_ns)
 {
-    if (ward->survey.state != SURVEY_OFF || ward->left.examples.lack < LACK_BAD_RECORD)
+    const struct examples *examples = &ward->left.examples;
+    if (ward->survey.state != SURVEY_OFF || examples->lack < LACK_BAD_RECORD)
         return;
     if (now_ns >= ward->watch_ns) {
-        const uint64_t sum = example_tags_sum(mender, ward, txn);
-        if (ward->watch_ns != 0 && sum != ward->watch_sum)
+        struct slice key;
+        uint64_t sum = 0;
+        for (size_t cursor = 0; examples_next(examples, &cursor, &key);)
+            sum += tag_sum_of(mender, ward, key, txn);
+        if (sum != examples->tag_sum)
             ward->due_ns = now_ns;
-        ward->watch_sum = sum;
         ward->watch_ns = now_ns + WATCH_NS;
     }
     task_wake_at(&mender->task, ward->watch_ns);
@@ -533,7 +535,7 @@ static void inspect(struct task *task, const struct task_turn *turn, struct stor
         struct repair *repair = &job->repair;
         repair_inspect(repair, txn, now_ns);
         if (repair->state == REPAIR_ENDED)
-            end_repair(mender, job, now_ns);
+            end_repair(mender, job, txn, now_ns);
         else if (repair->state != REPAIR_FREE && repair->step == REPAIR_STORE)
             task_wake_at(&mender->task, now_ns + POLL_NS);
     }

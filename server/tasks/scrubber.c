@@ -25,8 +25,8 @@ enum { BUSY_READ_BYTES_MIN = 64 << 10, BUSY_PUTS_PER_S = 50 };
 /* While it waits for the next scrub, it looks at the wall clock this often, since that clock may jump. */
 enum { WAIT_S_MAX = 60 };
 
-/* The stored progress: 1, is_running, the figures, the slot, the key. Later releases may append to it. */
-enum { PROGRESS_BYTES_MAX = 2 + 5 * 8 + 4 + 2 + AREG_KEY_BYTES_MAX };
+/* The stored progress: 1, is_running, the figures, the slot, the key, is_urgent. Later releases may append to it. */
+enum { PROGRESS_BYTES_MAX = 2 + 5 * 8 + 4 + 2 + AREG_KEY_BYTES_MAX + 1 };
 
 struct scrubber {
     struct task task;
@@ -67,6 +67,7 @@ static void save(struct scrubber *scrubber, uint64_t now_ns)
     bytes_put_u64(&writer, figures->damaged_count);
     bytes_put_u32(&writer, scrubber->slot);
     bytes_put_text(&writer, scrubber->after, scrubber->after_bytes);
+    bytes_put_u8(&writer, figures->is_urgent && !scrubber->is_ending);
     slice_unref(&scrubber->progress);
     scrubber->progress = slice_copy(slice_borrow(encoded, writer.used_bytes));
     if (scrubber->progress.owner)
@@ -91,6 +92,7 @@ static void load_progress(struct scrubber *scrubber, struct store_txn *txn)
     figures.damaged_count = bytes_get_u64(&reader);
     const uint32_t slot = bytes_get_u32(&reader);
     const struct slice after = bytes_get_text(&reader);
+    figures.is_urgent = reader.left_bytes > 0 && bytes_get_u8(&reader) != 0;
     if (reader.failed || version != 1 || after.bytes > sizeof scrubber->after)
         return;
     scrubber->figures = figures;
@@ -103,8 +105,11 @@ static void load_progress(struct scrubber *scrubber, struct store_txn *txn)
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
     struct scrubber *scrubber = (struct scrubber *)task;
-    if (!task->is_loaded)
+    if (!task->is_loaded) {
         load_progress(scrubber, txn);
+        if (!store_fragments_match(task->host->store))
+            scrubber->figures.is_urgent = task->is_asked = true;
+    }
     if (memcmp(&scrubber->pace, &input->scrub_pace, sizeof scrubber->pace) != 0)
         task->wake_ns = 0;
     scrubber->pace = input->scrub_pace;
@@ -233,7 +238,8 @@ static bool read_some(struct scrubber *scrubber, struct store_txn *txn, uint64_t
     }
     scrubber->figures.register_count += visit.register_count;
     scrubber->figures.bytes += visit.bytes;
-    scrubber->task.wake_ns = now_ns + (visit.register_count > 0 ? paced_ns(&visit) : STEP_NS);
+    const uint64_t pause_ns = visit.register_count > 0 ? paced_ns(&visit) : STEP_NS;
+    scrubber->task.wake_ns = now_ns + (scrubber->figures.is_urgent ? 0 : pause_ns);
     return has_more;
 }
 
@@ -253,8 +259,9 @@ static uint64_t wait_s_of(const struct scrubber *scrubber, uint64_t wall_s)
 
 static void begin(struct scrubber *scrubber, uint64_t wall_s)
 {
-    scrubber->figures =
-        (struct scrub_figures){.is_running = true, .began_s = wall_s, .ended_s = scrubber->figures.ended_s};
+    const struct scrub_figures last = scrubber->figures;
+    scrubber->figures = (struct scrub_figures){
+        .is_running = true, .is_urgent = last.is_urgent, .began_s = wall_s, .ended_s = last.ended_s};
     scrubber->task.is_asked = scrubber->is_ending = false;
     scrubber->slot = 0;
     scrubber->after_bytes = 0;
@@ -270,7 +277,7 @@ static void await_end(struct scrubber *scrubber, struct store_txn *txn, uint64_t
     if (store_meta_get(txn, REPLICA_SCRUB_NAME, &stored) == AREG_OK && slice_equal(stored, scrubber->progress) &&
         task_emit(&scrubber->task, &ended) &&
         task_emit(&scrubber->task, &(struct task_effect){.kind = TASK_EFFECT_ASK, .asked = TASK_REPAIR}))
-        scrubber->figures.is_running = scrubber->is_ending = false;
+        scrubber->figures.is_running = scrubber->figures.is_urgent = scrubber->is_ending = false;
     else if (now_ns >= scrubber->save_ns)
         save(scrubber, now_ns);
 }
@@ -304,7 +311,8 @@ static void step(struct task *task, const struct task_turn *turn, struct store_t
 static void fill_status(const struct task *task, struct task_status *status)
 {
     const struct scrub_figures *figures = &((const struct scrubber *)task)->figures;
-    const struct scrub_figures asked = {.is_running = true, .ended_s = figures->ended_s};
+    const struct scrub_figures asked = {
+        .is_running = true, .is_urgent = figures->is_urgent, .ended_s = figures->ended_s};
     status->scrub.figures = task->is_asked ? asked : *figures;
 }
 

@@ -18,6 +18,7 @@ enum { SCRUB_REGISTERS_PER_S = 2000 };
 /** Of the running scrub, or else of the last one. */
 struct scrub_figures {
     bool is_running;
+    bool is_urgent;   /* the file of fragments did not match the index, so all are in doubt until this scrub ends */
     uint64_t began_s; /* since 1970; 0: never */
     uint64_t ended_s; /* the last whole one; 0: none */
     uint64_t register_count;
@@ -51,6 +52,7 @@ enum { EXAMPLE_COUNT_MAX = 8, REPORTED_SHARD_COUNT_MAX = 16 };
 struct examples {
     enum lack lack;
     unsigned count;
+    uint64_t tag_sum; /* of the host's newest tags when they were found, to notice writes */
     size_t used_bytes;
     uint8_t keys[2 + AREG_KEY_BYTES_MAX];
 };

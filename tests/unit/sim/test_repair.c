@@ -198,6 +198,54 @@ static void a_lost_value_is_reported_across_restarts_until_it_is_written_anew(vo
     }
 }
 
+static void a_write_to_a_lost_register_starts_a_survey_within_a_second(void **state)
+{
+    (void)state;
+    struct calm calm;
+    begin(&calm, "repl:3", SIM_POOL_PLAIN, 1);
+    put_all(&calm);
+    for (uint32_t host = 0; host < 3; host++)
+        rot(&calm, host, 0);
+    ask_scrub(&calm, 0);
+    calm_idle(&calm, SECOND);
+    for (uint64_t count = status_of(&calm, 0).counters.compared_count;
+         status_of(&calm, 0).counters.compared_count == count;)
+        assert_true(sim_step(calm.sim, UINT64_MAX));
+    calm_idle(&calm, 500 * MS); /* The next regular survey is 2.5 s away. */
+    assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 0, VALUE_BYTES)->error, AREG_OK);
+    calm_idle(&calm, 1100 * MS);
+    assert_int_equal(lacks_of(&calm, 0).counts[LACK_LOST], 0);
+    calm_fini(&calm);
+}
+
+static void a_corrupt_record_is_counted_after_one_read_and_as_lost_if_too_few_are_intact(void **state)
+{
+    (void)state;
+    for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
+        struct calm calm;
+        begin(&calm, "rs:5,3", pool, 2);
+        put_all(&calm);
+        calm.sim->losses.has_struck = true;
+        assert_true(disaster_corrupt_record(calm.sim, 0, 0, 1) && disaster_corrupt_record(calm.sim, 1, 0, 1));
+        assert_int_equal(calm_do(&calm, 0, CLIENT_GET, 1, 0)->error, AREG_OK);
+        calm_idle(&calm, 20 * MS);
+        const uint64_t packet_count = calm.report.packet_count;
+        for (uint64_t until_ns = calm.sim->now_ns + 10 * SECOND; sim_step(calm.sim, until_ns);)
+            assert_int_equal(lacks_of(&calm, 0).counts[LACK_BAD_RECORD], 1);
+        assert_in_range(calm.report.packet_count - packet_count, 1, 2000); /* The host does not chase itself. */
+
+        assert_true(disaster_corrupt_record(calm.sim, 2, 0, 1));
+        calm_idle(&calm, 5 * SECOND);
+        for (uint32_t host = 0; host < 3; host++)
+            assert_int_equal(lacks_of(&calm, host).counts[LACK_LOST], 1);
+        assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 1, VALUE_BYTES)->error, AREG_OK);
+        calm_idle(&calm, 4 * SECOND);
+        for (uint32_t host = 0; host < 5; host++)
+            assert_int_equal(status_of(&calm, host).shard_count, 0);
+        calm_fini(&calm);
+    }
+}
+
 static void a_value_that_needs_a_member_that_is_down_counts_as_lost_until_it_returns(void **state)
 {
     (void)state;
@@ -395,6 +443,8 @@ int main(void)
         cmocka_unit_test(a_scrub_rebuilds_what_has_rotted_and_nothing_else),
         cmocka_unit_test(a_read_that_meets_damage_has_that_register_repaired),
         cmocka_unit_test(a_lost_value_is_reported_across_restarts_until_it_is_written_anew),
+        cmocka_unit_test(a_write_to_a_lost_register_starts_a_survey_within_a_second),
+        cmocka_unit_test(a_corrupt_record_is_counted_after_one_read_and_as_lost_if_too_few_are_intact),
         cmocka_unit_test(a_value_that_needs_a_member_that_is_down_counts_as_lost_until_it_returns),
         cmocka_unit_test(marks_do_not_lose_a_value_that_the_disks_can_read_again),
         cmocka_unit_test(a_full_host_fetches_nothing_until_it_has_room_but_mends_damage),

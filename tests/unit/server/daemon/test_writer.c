@@ -195,6 +195,17 @@ uint64_t replica_uncommitted_damage(const struct replica *replica)
     return 0;
 }
 
+bool replica_damage_note(const struct request *request, const struct reply *reply, struct request *note)
+{
+    (void)request, (void)reply, (void)note;
+    return false;
+}
+
+void troubles_note_mark(struct troubles *troubles, uint64_t now_ns, const struct request *note)
+{
+    (void)troubles, (void)now_ns, (void)note;
+}
+
 void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct store *store, uint64_t fragment_bytes)
 {
     (void)troubles, (void)now_ns, (void)store, (void)fragment_bytes;

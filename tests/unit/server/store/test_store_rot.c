@@ -115,6 +115,44 @@ static void after_such_a_deletion_a_check_puts_the_sums_into_use_again(void **st
     assert_int_equal(store_index_verify(bench->store), AREG_ECORRUPT);
 }
 
+static void a_rotten_record_of_the_host_is_damage_of_the_index(void **state)
+{
+    struct bench *const bench = *state;
+    struct slice value;
+    struct store_txn *txn = bench_begin(bench, STORE_WRITE);
+    assert_int_equal(store_meta_put(txn, "rotten", text("value")), AREG_OK);
+    bench_commit(txn);
+    rot(bench, "rotten", 0);
+    txn = bench_begin(bench, STORE_READ);
+    assert_int_equal(store_meta_get(txn, "rotten", &value), AREG_ECORRUPT);
+    store_abort(txn);
+    close(file_open(bench, "damaged"));
+}
+
+static bool matches_after_zeroing(struct bench *bench, off_t offset)
+{
+    uint8_t intact[16];
+    const int file = file_open(bench, "fragments");
+    assert_int_equal(pread(file, intact, sizeof intact, offset), sizeof intact);
+    assert_int_equal(pwrite(file, (uint8_t[sizeof intact]){0}, sizeof intact, offset), sizeof intact);
+    bench_reopen(bench);
+    assert_int_equal(pwrite(file, intact, sizeof intact, offset), sizeof intact);
+    close(file);
+    return store_fragments_match(bench->store);
+}
+
+static void the_start_verifies_the_oldest_the_newest_and_the_last_fragment(void **state)
+{
+    struct bench *const bench = *state;
+    static const char *const keys[] = {"deleted", "oldest", "other", "last"};
+    for (unsigned i = 0; i < 4; i++)
+        put(bench, keys[i], LARGE_BYTES);
+    delete_register(bench, "deleted");
+    put(bench, "newest", LARGE_BYTES); /* in the first blocks */
+    for (off_t i = 0; i < 4; i++)
+        assert_int_equal(matches_after_zeroing(bench, i * LARGE_BYTES), i == 2);
+}
+
 #define ON_DISK(claim) cmocka_unit_test_setup_teardown(claim, bench_set_up_lmdb, bench_tear_down)
 
 int main(void)
@@ -122,6 +160,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_DISK(deleting_corrupt_registers_frees_their_space_and_keeps_the_index_valid),
         ON_DISK(after_such_a_deletion_a_check_puts_the_sums_into_use_again),
+        ON_DISK(a_rotten_record_of_the_host_is_damage_of_the_index),
+        ON_DISK(the_start_verifies_the_oldest_the_newest_and_the_last_fragment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
