@@ -1,5 +1,6 @@
 #include "client/lib/members.h"
 
+#include "client/engine/moved.h"
 #include "client/lib/direct.h"
 #include "core/os/clock.h"
 
@@ -42,6 +43,9 @@ void found_hosts_fini(struct found_hosts *hosts)
 static struct found_host *meet(struct search *search, const struct host_id *id, const char *address)
 {
     struct found_hosts *hosts = search->hosts;
+    hub_lock(search->client);
+    address = client_address_of(search->client->engine, id, address);
+    hub_unlock(search->client);
     for (unsigned i = 0; i < hosts->count; i++)
         if (host_id_equal(&hosts->at[i].id, id) && strcmp(hosts->at[i].address, address) == 0)
             return &hosts->at[i];
