@@ -4,6 +4,7 @@
 #include "reconfig/cli/print.h"
 
 #include <stdio.h>
+#include <string.h>
 
 /** The inputs and findings of one check. */
 struct reach {
@@ -53,7 +54,8 @@ static void name_missing(const struct reach *reach, unsigned from_index, char *w
     for (unsigned i = 0; i < 2; i++)
         for (unsigned j = 0; j < reach->configs[i]->member_count; j++) {
             const struct member *to = &reach->configs[i]->members[j];
-            const bool is_repeated = i > 0 && config_member_index(pending, &to->id) >= 0;
+            const int later = i > 0 ? config_member_index(pending, &to->id) : -1;
+            const bool is_repeated = later >= 0 && strcmp(pending->members[later].address, to->address) == 0;
             const bool matters = voters_has(reach->deaf, from_index) || (i == 0 && voters_has(reach->unheard, j));
             if (is_repeated || !matters || hears(reach, from, to))
                 continue;

@@ -528,8 +528,12 @@ class Aregd:
 
     def start(self):
         """Returns when it is ready."""
+        self.await_ready(self.begin())
+
+    def begin(self) -> int:
+        """Start it without waiting; returns the argument of await_ready()."""
         read_fd, write_fd = os.pipe()
-        with open(self.log_path, "ab") as log, open(read_fd, "rb") as ready:
+        with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 [*self._arguments, "--ready-fd", str(write_fd)],
                 stdin=subprocess.DEVNULL,
@@ -539,7 +543,11 @@ class Aregd:
                 pass_fds=[write_fd],
                 preexec_fn=lambda: _end_with_parent(signal.SIGKILL),  # it may be stopped
             )
-            os.close(write_fd)
+        os.close(write_fd)
+        return read_fd
+
+    def await_ready(self, read_fd: int) -> None:
+        with open(read_fd, "rb") as ready:
             line = ready.readline()
         if line != b"ready\n":
             self.kill()

@@ -34,12 +34,14 @@ class Hosts:
     def words(self, *ids: str) -> list[str]:
         return [f"{host}@{self.cluster.addresses[host]}" for host in ids or self.running]
 
-    def start(self, host: str, *flags: str, data: str = "") -> None:
+    def begin(self, host: str, *flags: str, data: str = "") -> int:
         folder = self.cluster.dir
         keys = harness.key_flags(folder, host) if self.cluster.is_secure else []
         address = self.cluster.addresses[host]
         aregd = harness.Aregd(folder / "genesis.conf", host, folder / (data or host), address, *flags, *keys)
-        self.running[host] = self.stack.enter_context(aregd)
+        self.running[host] = aregd
+        self.stack.callback(aregd.kill)
+        return aregd.begin()
 
     def restart(self, addresses: dict[str, str], has_setting: bool) -> None:
         """Stop these hosts, and start them at these addresses."""
@@ -48,8 +50,9 @@ class Hosts:
         for host in addresses:
             self.running[host].process.wait()
         self.cluster.addresses = self.cluster.addresses | addresses
-        for host in addresses:
-            self.start(host, *(["--moved", ",".join(self.words())] if has_setting else []))
+        flags = ["--moved", ",".join(self.words())] if has_setting else []
+        for host, ready in {host: self.begin(host, *flags) for host in addresses}.items():
+            self.running[host].await_ready(ready)
 
     def move_all(self, has_setting: bool = True) -> None:
         self.restart({host: new_address() for host in self.running}, has_setting)
@@ -66,18 +69,14 @@ def document(result: Result) -> Any:
 
 
 class Moved(unittest.TestCase):
-    def check_values(self, cluster: harness.Clients, *prefix: str) -> None:
-        for key in ("k0", "k1", "meta/k0"):
-            result = harness.run([*prefix, cluster.program("areg"), "get", key], cluster.seeds)
-            self.assertEqual(harness.must(result).stdout, VALUES[key])
-
     def check_stored(self, hosts: Hosts) -> None:
         """A client with new seeds and no setting finds the values, and the configurations have the new addresses."""
         hosts.cluster.seeds = hosts.cluster.where()
         for shard in document(hosts.cluster.reconfig("status", "--json"))["shards"]:
             for member in shard["config"]["members"]:
                 self.assertEqual(member["address"], hosts.cluster.addresses[member["id"]])
-        self.check_values(hosts.cluster)
+        for key, value in VALUES.items():
+            self.assertEqual(harness.must(hosts.cluster.areg("get", key)).stdout, value)
 
     def check_refused(self, result: Result, code: int, text: str) -> None:
         self.assertEqual(result.returncode, code, result)
@@ -87,24 +86,27 @@ class Moved(unittest.TestCase):
         with five_hosts() as hosts:
             cluster = hosts.cluster
             hosts.move_all()
-            self.check_values(cluster, "env", f"AREG_MOVED={','.join(hosts.words())}")
+            variable = f"AREG_MOVED={','.join(hosts.words())}"
+            listed = document(harness.run(["env", variable, cluster.program("areg"), "ping", "--json"], cluster.seeds))
+            self.assertEqual({host["id"]: host["address"] for host in listed["hosts"]}, cluster.addresses)
             settings = cluster.dir / "moved.conf"
             settings.write_text(f"moved = {json.dumps(hosts.words())};\n")
-            harness.must(cluster.areg("ls", "--config", settings))
+            self.assertEqual(harness.must(cluster.areg("get", "k0", "--config", settings)).stdout, VALUES["k0"])
 
             results = document(cluster.reconfig("host", "move", *hosts.words(), "--json"))["results"]
             self.assertEqual([(each["outcome"], each["bytes"]) for each in results], [("finalized", 0)] * 4)
             self.assertEqual(sum(each["registers"] for each in results), len(VALUES))
-            self.assertEqual(document(cluster.reconfig("host", "move", *hosts.words(), "--json"))["results"], [])
             hosts.restart(cluster.addresses, has_setting=False)
             self.check_stored(hosts)
+            self.assertEqual(document(cluster.reconfig("host", "move", *hosts.words(), "--json"))["results"], [])
 
     def test_one_host_moves_without_the_setting_if_it_has_its_id_and_its_data(self) -> None:
         with five_hosts(meta="decided = true;") as hosts:
             cluster = hosts.cluster
             hosts.running["s2"].stop()
             cluster.addresses["s2"] = address = new_address()
-            hosts.start("s2", data="empty")
+            ready = hosts.begin("s2", data="empty")
+            hosts.running["s2"].await_ready(ready)
             self.check_refused(cluster.reconfig("host", "move", f"s2@{address}"), 9, "its data is gone")
             hosts.restart({"s2": address}, has_setting=False)
             self.check_refused(cluster.reconfig("host", "move", f"s4@{address}"), 4, "is s2, not s4")
