@@ -17,7 +17,7 @@ static enum areg_error abd_put_data(const struct seat *seat, struct slice key, c
         effect->is_stale = true;
         return AREG_OK;
     }
-    if (list_room_for(seat, &held, entry, fragment) == STORE_ROOM_NONE) {
+    if (list_room_for(seat, key, &held, entry, fragment) == STORE_ROOM_NONE) {
         effect->is_refused = true;
         return AREG_OK;
     }

@@ -1,6 +1,7 @@
 #include "server/dap/claim.h"
 
 #include "core/plant.h"
+#include "server/dap/list.h"
 
 static struct tag newest_listed(const struct stored_register *held)
 {
@@ -32,7 +33,8 @@ enum areg_error claim_promise(const struct seat *seat, const struct request *req
         tag_compare(newest_listed(&held), claim->newest_max) > 0)
         return AREG_OK;
     /* Clients add one byte to the size of the fragment, so that an empty value is checked, too. */
-    if (claim->needed_bytes > 0 && store_room_for(seat->txn, &held, claim->needed_bytes - 1) < STORE_ROOM_TO_REPLACE) {
+    if (claim->needed_bytes > 0 && list_room_for_version(seat, request->key, &held, TAG_ABOVE_ALL,
+                                                         claim->needed_bytes - 1) < STORE_ROOM_TO_REPLACE) {
         reply->status = REPLY_FULL;
         return AREG_OK;
     }

@@ -5,6 +5,7 @@
 #include "codec/checksum.h"
 #include "codec/codec.h"
 #include "core/ablation.h"
+#include "core/lineage.h"
 #include "server/dap/claim.h"
 
 #include <string.h>
@@ -119,10 +120,39 @@ bool list_fragment_fits(const struct seat *seat, const struct entry *entry, stru
            checksum_fragment(fragment) == entry->fragment_checksum;
 }
 
-enum store_room list_room_for(const struct seat *seat, const struct stored_register *held, const struct entry *entry,
-                              struct slice fragment)
+/* The register in the predecessor of a pending configuration, with the sizes that its fragments would have here. */
+static bool find_in_predecessor(const struct seat *seat, struct slice key, struct stored_register *former)
 {
-    return entry->flags & ENTRY_TOMBSTONE ? STORE_ROOM_FREE : store_room_for(seat->txn, held, fragment.bytes);
+    uint32_t slot;
+    struct link link;
+    if (store_config_find(seat->txn, seat->config->parent, &slot) != AREG_OK ||
+        store_link_get(seat->txn, slot, &link) != AREG_OK || link.status == LINK_FINALIZED ||
+        store_register_get(seat->txn, slot, key, former) != AREG_OK)
+        return false;
+    for (unsigned i = 0; i < former->entry_count; i++)
+        former->entries[i].fragment_bytes =
+            (uint32_t)codec_fragment_bytes(former->entries[i].entry.value_bytes, seat->config->code.k);
+    return true;
+}
+
+enum store_room list_room_for_version(const struct seat *seat, struct slice key, const struct stored_register *held,
+                                      struct tag version, uint64_t fragment_bytes)
+{
+    struct stored_register former;
+    const enum store_room room = store_room_for(seat->txn, held, fragment_bytes);
+    /* The transfer puts the predecessor's versions. It must stay within quota and reserve. */
+    if (room >= STORE_ROOM_TO_REPLACE || !seat->config->is_decided || !find_in_predecessor(seat, key, &former) ||
+        tag_compare(version, list_newest(&former)) <= 0)
+        return room;
+    return store_room_for(seat->txn, &former, fragment_bytes) == STORE_ROOM_TO_REPLACE ? STORE_ROOM_TO_REPLACE : room;
+}
+
+enum store_room list_room_for(const struct seat *seat, struct slice key, const struct stored_register *held,
+                              const struct entry *entry, struct slice fragment)
+{
+    if (entry->flags & ENTRY_TOMBSTONE)
+        return STORE_ROOM_FREE;
+    return list_room_for_version(seat, key, held, lineage_version(entry->lineage, entry->tag), fragment.bytes);
 }
 
 bool list_is_full(const struct seat *seat, struct slice key, uint64_t fragment_bytes)

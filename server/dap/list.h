@@ -12,9 +12,15 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
 /** Whether an entry is one that a client may put. */
 bool list_entry_fits(const struct entry *entry);
 bool list_fragment_fits(const struct seat *seat, const struct entry *entry, struct slice fragment);
-/** store_room_for(), except that a delete is always accepted, because it eventually frees space. */
-enum store_room list_room_for(const struct seat *seat, const struct stored_register *held, const struct entry *entry,
-                              struct slice fragment);
+/**
+ * Like store_room_for(). In a pending, decided configuration, a new version may also replace the value that this host
+ * stores for the predecessor.
+ */
+enum store_room list_room_for_version(const struct seat *seat, struct slice key, const struct stored_register *held,
+                                      struct tag version, uint64_t fragment_bytes);
+/** The room for a put-data. A delete is always accepted, because it eventually frees space. */
+enum store_room list_room_for(const struct seat *seat, struct slice key, const struct stored_register *held,
+                              const struct entry *entry, struct slice fragment);
 /** Whether a write with a fragment of this size must not begin. */
 bool list_is_full(const struct seat *seat, struct slice key, uint64_t fragment_bytes);
 /** Insert an entry, and trim the list as TREAS does. */

@@ -118,7 +118,7 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
         effect->is_stale = true;
         return AREG_OK;
     }
-    const enum store_room room = list_room_for(seat, &list, entry, fragment);
+    const enum store_room room = list_room_for(seat, key, &list, entry, fragment);
     if (room == STORE_ROOM_NONE) {
         effect->is_refused = true;
         return AREG_OK;

@@ -5,6 +5,7 @@ import ctypes
 import importlib
 import os
 import pathlib
+import signal
 import sys
 import unittest
 from collections.abc import Callable
@@ -39,6 +40,7 @@ class Full(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(harness.Clients("full", secure=False))
         self.stack = self.enterContext(contextlib.ExitStack())
+        self.hosts: list[harness.Aregd] = []
 
     def start(self, *flags: str, **options: object) -> Any:
         pools = [pool(name, *shape) for name, shape in PLAIN_CODES.items()]
@@ -50,7 +52,7 @@ class Full(unittest.TestCase):
         for host, address in self.cluster.addresses.items():
             (self.cluster.dir / host).mkdir(exist_ok=True)
             aregd = harness.Aregd(genesis, host, self.cluster.dir / host, address, "--sync", "none", *flags)
-            self.stack.enter_context(aregd)
+            self.hosts.append(self.stack.enter_context(aregd))
         return self.stack.enter_context(areg.Client(self.cluster.seeds, timeout=20, **options))
 
     def mount_disks(self) -> None:
@@ -63,7 +65,7 @@ class Full(unittest.TestCase):
             self.stack.callback(harness.run, ["umount", str(disk)])
 
     def fill_with_logs(self, client: Any) -> None:
-        for size in (200_000, 20_000, 3000):
+        for size in (200_000, 20_000):
             for prefix in DECIDED:
                 with self.assertRaises(areg.Full):
                     for _ in range(5000):
@@ -102,6 +104,9 @@ class Full(unittest.TestCase):
         for prefix in PREFIXES:
             del client[f"{prefix}value"]
 
+    def stores(self) -> list[dict[str, Any]]:
+        return [host["status"]["store"] for host in self.cluster.status().values()]
+
     def await_room(self, client: Any) -> None:
         def has_room() -> bool:
             with contextlib.suppress(areg.Full):
@@ -116,6 +121,28 @@ class Full(unittest.TestCase):
         client = self.start("--quota", str(QUOTA_BYTES), values=str(ring))
         self.empty(client, lambda: self.fill_with_logs(client))
         self.await_room(client)
+
+    def test_a_change_that_lacks_room_ends_after_a_trim(self) -> None:
+        settings = self.cluster.dir / "aregd.conf"
+        settings.write_text("")
+        client = self.start("-c", str(settings))
+        log, queue = client.log("log"), client.queue("queue")
+        queue.push(bytes(50_000))
+        log.extend([bytes(200_000)] * 30)
+        with client.lock("lock", lease=60) as lock:
+            settings.write_text("storage.quota = 1 MiB;")
+            for host in self.hosts:
+                host.process.send_signal(signal.SIGHUP)
+            harness.wait_until(lambda: all(store["is_full"] for store in self.stores()), 20, "the hosts are full")
+            used_bytes = self.stores()[0]["used_bytes"]
+            change = self.cluster.reconfig("apply", "--pool", "default", "recode", "repl:4", "--force", "--timeout", 500)
+            self.assertEqual(change.returncode, 6, change.stderr)
+            lock.renew()
+        queue.take().finish()
+        self.assertLess(self.stores()[0]["used_bytes"], used_bytes + 200_000)
+        log.trim(log.tail().last + 1)
+        harness.must(self.cluster.reconfig("resume"))
+        harness.wait_until(lambda: not any(store["is_full"] for store in self.stores()), 20, "there is room again")
 
     def test_on_disks_that_the_hosts_have_filled(self) -> None:
         self.mount_disks()
