@@ -196,6 +196,8 @@ void store_fragments_probe(struct store_txn *txn, struct fragment_probe *probes,
 
 /* ---------------------------------------------------------------- put */
 
+enum { SHRINK_FACTOR = 3 };
+
 /** The plan of a store_register_put(), made before the first change. */
 struct register_change {
     bool was_there;
@@ -203,6 +205,7 @@ struct register_change {
     struct stored_register after;  /* with places and payloads */
     uint64_t fragment_next;
     size_t record_bytes;
+    size_t old_record_bytes;
     uint8_t old_record[REGISTER_RECORD_BYTES_MAX]; /* a copy, because the table's own is only lent */
     uint8_t record[REGISTER_RECORD_BYTES_MAX];
 };
@@ -213,6 +216,7 @@ static enum areg_error change_begin(struct register_change *change, struct store
     struct slice record;
     struct slice key;
     change->before.entry_count = 0;
+    change->old_record_bytes = 0;
     change->fragment_next = txn->state.fragment_next;
     const enum areg_error error =
         txn->store->backend->get(txn, TABLE_REGISTERS, register_key_slice(table_key), &record);
@@ -222,6 +226,7 @@ static enum areg_error change_begin(struct register_change *change, struct store
     if (record.bytes > sizeof change->old_record)
         return AREG_ECORRUPT;
     memcpy(change->old_record, record.at, record.bytes);
+    change->old_record_bytes = record.bytes;
     return register_validate(register_key_slice(table_key), slice_borrow(change->old_record, record.bytes), &key,
                              &change->before);
 }
@@ -334,6 +339,9 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
 
     uint8_t *room;
     txn->failed = change_fragments(txn, &change);
+    /* LMDB merges nearly empty pages only at a deletion. Without one, deleted small values would free no page. */
+    if (txn->failed == AREG_OK && change.record_bytes < change.old_record_bytes / SHRINK_FACTOR)
+        txn->failed = txn->store->backend->del(txn, TABLE_REGISTERS, register_key_slice(&table_key));
     if (txn->failed == AREG_OK)
         txn->failed =
             txn->store->backend->put(txn, TABLE_REGISTERS, register_key_slice(&table_key), change.record_bytes, &room);

@@ -135,7 +135,7 @@ class Full(unittest.TestCase):
                 host.process.send_signal(signal.SIGHUP)
             harness.wait_until(lambda: all(store["is_full"] for store in self.stores()), 20, "the hosts are full")
             used_bytes = self.stores()[0]["used_bytes"]
-            change = self.cluster.reconfig("apply", "--pool", "default", "recode", "repl:4", "--force", "--timeout", 500)
+            change = self.cluster.reconfig("apply", "--pool=default", "recode", "repl:4", "--force", "--timeout", 500)
             self.assertEqual(change.returncode, 6, change.stderr)
             lock.renew()
         queue.take().finish()
@@ -143,6 +143,13 @@ class Full(unittest.TestCase):
         log.trim(log.tail().last + 1)
         harness.must(self.cluster.reconfig("resume"))
         harness.wait_until(lambda: not any(store["is_full"] for store in self.stores()), 20, "there is room again")
+
+    def test_small_values_free_their_pages(self) -> None:
+        client = self.start("--quota", str(QUOTA_BYTES))
+        lines = b"".join(b"repl/%d\t%1000d\n" % (i, i) for i in range(4000))
+        self.assertIn(b"full", self.cluster.areg("put", "--stdin", stdin=lines).stderr)
+        harness.must(self.cluster.areg("del", "--prefix", "repl/", "--yes"))
+        self.await_room(client)
 
     def test_on_disks_that_the_hosts_have_filled(self) -> None:
         self.mount_disks()
