@@ -91,13 +91,28 @@ class RottenRecords(unittest.TestCase):
             wait_until(lambda: figures(cluster, "s1")["store"]["register_count"] == 1, 10, "the record is deleted")
             must(cluster.reconfig("scrub", "s1"))
 
-    def test_a_register_without_an_intact_record_is_lost(self) -> None:
+    def test_registers_without_an_intact_record_are_lost_until_deleted_also_during_a_change(self) -> None:
         with Cluster(3, "repl:3", name="records", sync="none") as cluster:
             put_everywhere(cluster, "key")
             for host in cluster.ids:
                 rot(cluster, host, FIRST_SLOT + b"key")
             self.assertIn(b'lost: "key"', cluster.reconfig("scrub").stdout)
             self.assertEqual([lack_count(cluster, host, "lost") for host in cluster.ids], [1, 1, 1])
+
+            self.assertNotEqual(cluster.reconfig("apply", "delta", 4, "--timeout", 500).returncode, 0)
+            must(cluster.areg("put", "later", "value"))
+            wait_until(lambda: all(figures(cluster, host)["store"]["register_count"] == 2 for host in cluster.ids), 10,
+                       "all hosts store it")
+            for host in cluster.ids:
+                rot(cluster, host, struct.pack(">I", 2) + b"later")
+            cluster.stop("s1")
+            cluster.start_hosts("s1")
+            wait_until(lambda: lack_count(cluster, "s1", "lost") == 2, 10, "s1 counts both registers")
+            for key in "key", "later":
+                must(cluster.areg("del", key))
+            wait_until(lambda: lack_count(cluster, "s1", "lost") == 0, 10, "s1 counts none")
+            must(cluster.reconfig("resume"))
+            await_exit_code(cluster, 0)
 
     def test_a_rotten_record_of_a_configuration_fences_its_host_at_the_first_request(self) -> None:
         with Cluster(3, "repl:3", name="final", sync="none") as cluster:
