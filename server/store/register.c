@@ -445,7 +445,7 @@ static enum areg_error orphans_delete(struct store_txn *txn, struct inventory *i
 /*
  * The entries and fragments of a corrupt record are unknown. So when the store's last such record goes, all others
  * are counted, and the fragments without a record are deleted. The count begins at the deleted key and stops at the
- * next corrupt record, so deleting many of them reads each intact record only a few times.
+ * next corrupt record, so deleting many of them in the order of their keys reads each intact record only twice.
  */
 static enum areg_error corrupt_record_delete(struct store_txn *txn, const struct register_key *table_key)
 {
