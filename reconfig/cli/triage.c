@@ -77,7 +77,8 @@ static void choose(const struct triage *triage, const struct shard *shard, struc
     const bool gives_up_lost = triage->on_lost != ON_LOST_KEEP;
     treatment->rescue.must_force = triage->may_force && facts.is_restored;
     treatment->must_renew = treatment->rescue.must_force || (gives_up_lost && facts.has_lost && !shard->has_pending);
-    treatment->is_chosen = treatment->must_renew || has_named_member(triage, shard) ||
+    treatment->has_named = has_named_member(triage, shard);
+    treatment->is_chosen = treatment->must_renew || treatment->has_named ||
                            (shard->has_pending && (gives_up_lost || triage->change->host_count == 0));
 }
 

@@ -9,6 +9,7 @@
 /** What a rescue does in one shard. */
 struct treatment {
     bool is_chosen;
+    bool has_named;  /* only such shards get a new code */
     bool must_renew; /* it gets a new configuration, even if no host is left to replace */
     bool uses_force;
     struct rescue rescue;

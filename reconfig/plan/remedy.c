@@ -158,7 +158,7 @@ static struct remedy choose_at_rest(const struct shard_facts *facts)
 static bool lacks_room(const struct shard_facts *facts)
 {
     const struct config_facts *pending = &facts->pending;
-    return facts->transfer == TRANSFER_FACT_STUCK && pending->config && has_quorum(pending) &&
+    return facts->transfer == TRANSFER_FACT_STUCK && !facts->has_lost && pending->config && has_quorum(pending) &&
            !code_is_quorum(pending->config->code, QUORUM_WRITE, voters_minus(remedy_survivors(pending), pending->full));
 }
 

@@ -556,7 +556,7 @@ void host_tell_fenced(const struct host *host, const char *why)
                  "start it again",
                  host->data);
     log_write(host->log, LOG_ERROR,
-              "this host is fenced, and serves nothing: %s. To rebuild its data from the other hosts, stop it, move %s "
+              "this host is fenced, and serves nothing: %s. If areg-reconfig status advises it, stop it, move %s "
               "away, start it again, and run: areg-reconfig apply replace %s %s%s",
               why, host->data, id, id, accept);
 }

@@ -135,11 +135,12 @@ static void begin_requests(struct task_runner *runner)
 static void tell_lost_data(struct host *host, uint32_t shard)
 {
     atomic_store(&host->has_lost_data, true);
-    log_write(host->log, LOG_ERROR,
-              "this host has lost its data: shard %" PRIu32
-              " has another incarnation of %s as its member, so this one does not serve it. To rebuild the data, "
-              "run: areg-reconfig apply replace %s %s",
-              shard, host->id.text, host->id.text, host->id.text);
+    log_write(
+        host->log, LOG_ERROR,
+        "this host has lost its data: shard %" PRIu32
+        " has another incarnation of %s as its member, so this one does not serve it. If the other members have no "
+        "quorum, see areg-reconfig status. To rebuild the data, run: areg-reconfig apply replace %s %s",
+        shard, host->id.text, host->id.text, host->id.text);
 }
 
 /* Damage in the index stops the host (store_on_damage). */

@@ -111,7 +111,7 @@ static void tell_lacks(const struct troubles *troubles, const struct host_id *se
     if (counts[LACK_BAD_RECORD] > 0)
         log_write(troubles->log, LOG_ERROR,
                   "shard %" PRIu32 ": registers with a corrupt record, for which this host does not answer: %" PRIu64
-                  "%s. Check the disk, then run: areg-reconfig apply replace %s %s",
+                  "%s. Check the disk. If the shard has a quorum, run: areg-reconfig apply replace %s %s",
                   news->shard, counts[LACK_BAD_RECORD], print_examples(&news->lacks, LACK_BAD_RECORD, keys), self->text,
                   self->text);
     if (counts[LACK_MISSING] + counts[LACK_DAMAGED] > 0)
@@ -156,7 +156,7 @@ void troubles_note_other_incarnation(struct troubles *troubles, uint64_t now_ns,
     const struct slice subject = slice_borrow(&peer->incarnation, sizeof peer->incarnation);
     log_about(troubles->log, &troubles->other_incarnations, now_ns, subject, LOG_WARN,
               "%s was refused: it has another data directory (incarnation %016" PRIx64
-              ") than the member of this name, so it does not serve. If its data is gone, run: areg-reconfig "
-              "apply replace %s %s",
+              ") than the member of this name, so it does not serve. If its data is gone, and the others have a "
+              "quorum, run: areg-reconfig apply replace %s %s",
               peer->host.text, peer->incarnation, peer->host.text, peer->host.text);
 }

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import struct
 import unittest
 from typing import Any
 
@@ -109,6 +110,12 @@ class DisasterTest(unittest.TestCase):
                 for place in places:
                     stored.seek(place)
                     stored.write(bytes([marker[-1] ^ 0x10]))
+
+    def corrupt_record(self, key: str, host: str) -> None:
+        z, writer = json.loads(must(self.cluster.areg("stat", key, "--json")).stdout)["tag"].split(".")
+        self.cluster.stop(host)
+        self.rot(struct.pack("<QQ", int(z), int(writer, 16)), host, file="data.mdb")
+        self.cluster.start_hosts(host)
 
     def lose_value(self, key: str, *holders: str) -> None:
         """Write a value, and damage it on the hosts that store parts of it unencoded."""

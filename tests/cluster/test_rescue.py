@@ -1,11 +1,14 @@
 """areg-reconfig rescue, and changes that meet lost registers. test_recover.py has more cases."""
 
+import contextlib
 import json
 import os
+import shutil
 import signal
 import time
 
 import harness
+import test_upgrade
 from disasters import LARGE, DisasterTest, slow, value_of
 from harness import must
 
@@ -130,6 +133,37 @@ class Rescues(DisasterTest):
                 self.admin(0, *self.advised(self.await_status("rescue .* --force")))
                 self.assert_recovered()
 
+    @slow
+    def test_a_rescue_of_several_pools_is_killed_at_any_point_and_repeated(self) -> None:
+        choices = harness.seeded_random()
+        stack = self.enterContext(contextlib.ExitStack())
+        self.cluster = stack.enter_context(harness.Clients("killed"))
+        addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(5)}
+        pools = [
+            '{ name = "kept"; prefix = "kept/"; code = "repl:3"; on = [ "s1", "s2", "s4" ]; decided = true; }',
+            '{ name = "apart"; prefix = "apart/"; code = "repl:3"; on = [ "s1", "s2", "s3" ]; }',
+        ]
+        hosts = harness.start_genesis(stack, self.cluster, addresses, shards=12, more_pools=pools)
+        self.values = {}
+        self.put({f"{pool}{i}": value_of(f"{i}") for pool in ("", "kept/", "apart/") for i in range(300)})
+        self.admin(0, "repair")
+        for host in ("s4", "s5"):
+            hosts[host].kill()
+            shutil.rmtree(self.cluster.dir / host)
+            hosts[host].start()
+        words = self.advised(self.await_status("run: areg-reconfig rescue s4=s4 s5=s5\n"))
+        for _ in range(4):
+            rescue = self.cluster.reconfig_begin(*words, "--rate", "2 kB/s")
+            for _ in range(choices.randrange(1, 4)):
+                rescue.stdout.readline()
+            rescue.send_signal(choices.choice([signal.SIGINT, signal.SIGKILL]))
+            self.assertIn(harness.finish(rescue, 10).returncode, (0, 6, -signal.SIGINT, -signal.SIGKILL))
+        self.admin(0, *words, "--rate", "none")
+        shards = json.loads(must(self.cluster.reconfig("status", "--json")).stdout)["shards"]
+        self.assertEqual({(shard["pool"], shard["config"]["index"]) for shard in shards},
+                         {("default", 1), ("kept", 1), ("apart", 0)})  # fmt: skip
+        self.assert_recovered()
+
     def begin_slow_change(self, *words: str) -> None:
         self.put({f"large{i}": value_of(f"large{i}", LARGE) for i in range(40)})
         change = self.cluster.reconfig_begin("apply", *words, "--rate", "10 kB/s")
@@ -183,6 +217,27 @@ class Timeouts(DisasterTest):
         self.assertIn("rescue --on-lost", self.admin(6, "apply", "delta", 2, "--timeout", "1s"))
         self.admin(0, "rescue", "--on-lost", "delete")
         self.assertEqual(self.cluster.shard()["config"]["index"], 1)
+        self.assert_recovered()
+
+
+class FormerRelease(DisasterTest):
+    @slow
+    def test_its_workers_cannot_hang_a_command_and_its_hosts_are_rescued_after_an_upgrade(self) -> None:
+        installed = self.enterContext(harness.Workspace("installed")).dir
+        shutil.copy2(harness.program("areg-lab"), installed)
+        shutil.copy2(test_upgrade.build_release(test_upgrade.RELEASE) / "aregd", installed)
+        for name in ("areg", "areg-reconfig"):
+            (installed / name).symlink_to(harness.program(name))
+        self.start(bin_dir=installed)
+        self.corrupt_record("k1", "s1")
+        self.destroy("s5")
+        text = self.admin(6, "apply", "replace", "s5", *self.cluster.add_hosts("s6"), "--timeout", "2s")
+        self.assertIn("no progress within the timeout", text)
+        self.assertIn("s1 runs an older release", self.admin(9, "rescue", "s5"))
+        self.cluster.stop()
+        shutil.copy2(harness.program("aregd"), installed)
+        self.cluster.start_hosts("s1", "s2", "s3", "s4", "s6")
+        self.admin(0, "rescue", "s5")
         self.assert_recovered()
 
 

@@ -5,6 +5,7 @@
 #include "core/text/json.h"
 #include "reconfig/cli/census.h"
 #include "reconfig/cli/findings.h"
+#include "reconfig/cli/next_step.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/reconfig/cli/reported.h"
 
@@ -20,6 +21,9 @@ static void check_text(const struct cluster_view *view, const struct census *cen
     findings_print_warnings(to, &cluster, view);
     census_print(to, view, census, true);
     census_print_scrubs(to, view);
+    struct next_step next;
+    next_step_take(view, NULL, &next);
+    next_step_print(to, &next);
     fclose(to);
     for (size_t i = 0; i < bytes; i++)
         CHECK(text[i] == '\n' || (unsigned char)text[i] >= ' ');

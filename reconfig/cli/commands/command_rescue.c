@@ -90,7 +90,9 @@ static enum change_verdict plan_shard(const struct rescuer *rescuer, const struc
     struct config moved = *base;
     moves_apply(rescuer->admin, &moved);
     last.config = &moved;
-    const enum change_verdict verdict = rescue_plan(&rescuer->change, &last, rescuer->admin->cluster, plan, why);
+    struct change change = rescuer->change;
+    change.has_code &= rescuer->triage.treatments[shard->shard].has_named;
+    const enum change_verdict verdict = rescue_plan(&change, &last, rescuer->admin->cluster, plan, why);
     plan->base = *base;
     return verdict;
 }
@@ -113,8 +115,11 @@ static enum exit_code plan(struct rescuer *rescuer, const char *consequence)
         char why[CHANGE_WHY_BYTES];
         const enum change_verdict verdict = plan_shard(rescuer, shard, &proposal->plans[proposal->plan_count], why);
         if (verdict == CHANGE_REFUSED)
-            return call_fail(rescuer->admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s; %s", shard->pool->name,
-                             shard->shard, why, consequence);
+            return call_fail(rescuer->admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s; %s%s", shard->pool->name,
+                             shard->shard, why, consequence,
+                             rescuer->admin->cluster->pool_count > 1 && !rescuer->admin->pool
+                                 ? "; with --pool, each pool can have its own words"
+                                 : "");
         proposal->plan_count += verdict == CHANGE_POSSIBLE || treatment->must_renew;
     }
     if (proposal->plan_count == 0)
@@ -205,7 +210,7 @@ static bool finish_pending(struct rescuer *rescuer)
     return is_outdated;
 }
 
-static void change(struct rescuer *rescuer)
+static void make_changes(struct rescuer *rescuer)
 {
     const struct call *call = rescuer->admin->call;
     struct shards *shards = &rescuer->view.shards;
@@ -278,7 +283,7 @@ static enum exit_code carry_out(struct rescuer *rescuer)
     if (code)
         return code;
     if (rescuer->proposal.plan_count > 0)
-        change(rescuer);
+        make_changes(rescuer);
     return report(rescuer);
 }
 
