@@ -212,8 +212,9 @@ struct mend {
 };
 
 struct roll_call {
-    uint32_t gone;  /* one bit for each member */
-    bool is_forced; /* the survivors take the place of a majority, and fence the gone members */
+    uint32_t gone;   /* one bit for each member */
+    bool is_forced;  /* the survivors take the place of a majority */
+    uint32_t fenced; /* the gone members that they fence */
 };
 
 struct read_history {

@@ -314,8 +314,11 @@ static void decide_roll_call(struct ask *ask, uint64_t now_ns)
     const uint64_t until_ns = ask->question->begun_ns + ASK_PATIENCE_NS;
     bool waits = !code_is_quorum(ask->config->code, QUORUM_DECIDE, ask->replied);
     bool is_starting = false;
+    ask->question->strangers = (struct voters){0};
     for (unsigned i = 0; i < ask->config->member_count; i++) {
         const struct ask_member *member = &ask->members[i];
+        if (member->status == REPLY_UNKNOWN_CONFIG)
+            voters_add(&ask->question->strangers, i);
         if (voters_has(voters_union(ask->replied, ask->gone), i))
             continue;
         waits |= member->status == REPLY_OK && !voters_has(ask->absent, i);

@@ -32,6 +32,7 @@ struct config_question {
     struct voters named;        /* ROLL_CALL: members that need not answer */
     struct roll_call roll_call; /* ROLL_CALL: to send */
     struct voters present;      /* ROLL_CALL: the result */
+    struct voters strangers;    /* ROLL_CALL: members that run, but do not know the configuration */
 
     /* TRANSFER. */
     struct slice order;      /* of a rescue; counted, borrowed; empty: none */

@@ -466,12 +466,30 @@ static void refuse_without_force(struct client *client, struct operation *operat
     reconfigure_end(client, operation, AREG_EINVAL);
 }
 
+/*
+ * Force fences the gone members, except those that the rescue may still need. After a restore, a host may lack this
+ * configuration, and yet be a survivor of its predecessor, or a member of its successor.
+ */
+static struct voters members_to_fence(const struct reconfiguration *reconfiguration)
+{
+    const struct rescue_order *order = &reconfiguration->order;
+    const struct config *config = &reconfiguration->current->config;
+    struct voters fenced = voters_minus(order->gone, reconfiguration->question.strangers);
+    for (unsigned i = 0; i < config->member_count && reconfiguration->earlier; i++) {
+        const int before = config_member_index(&reconfiguration->earlier->config, &config->members[i].id);
+        if (before >= 0 && !voters_has(order->earlier_gone, (unsigned)before))
+            voters_remove(&fenced, i);
+    }
+    return order->is_forced ? fenced : (struct voters){0};
+}
+
 static void excuse(struct client *client, struct operation *operation, enum step step, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     struct config_question *question = &reconfiguration->question;
     reconfiguration->order.gone = question->named = voters_minus(question->named, question->present);
-    question->roll_call = (struct roll_call){reconfiguration->order.gone.bits, reconfiguration->order.is_forced};
+    question->roll_call = (struct roll_call){reconfiguration->order.gone.bits, reconfiguration->order.is_forced,
+                                             members_to_fence(reconfiguration).bits};
     begin(client, operation, step, now_ns);
 }
 

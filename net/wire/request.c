@@ -158,7 +158,8 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_WRITE_HISTORY] = {.payload_bytes_max = HISTORY_PAGE_BYTES_MAX},
     [MESSAGE_RESCUE] = {.body = BODY(
         FIELD(roll_call.gone, "the members that are gone are not a 32-bit number"),
-        FIELD(roll_call.is_forced, "`is forced` is not a boolean"))},
+        FIELD(roll_call.is_forced, "`is forced` is not a boolean"),
+        FIELD(roll_call.fenced, "the members to be fenced are not a 32-bit number"))},
 };
 // clang-format on
 

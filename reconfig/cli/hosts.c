@@ -332,7 +332,7 @@ enum member_state member_state(const struct config *config, unsigned member_inde
     if (host->facts.is_fenced)
         return MEMBER_FENCED;
     const enum reply_status status = probed_status(config, host);
-    if (status == REPLY_BUSY || host->facts.is_waiting)
+    if (status == REPLY_BUSY || (host->facts.is_waiting && status != REPLY_UNKNOWN_CONFIG))
         return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
     if ((member->incarnation == 0 || member->incarnation == host->hello.incarnation) && status != REPLY_UNKNOWN_CONFIG)
         return MEMBER_UP;

@@ -37,6 +37,7 @@ struct group {
     bool is_open;       /* the host has been judged for it */
     bool is_forced;     /* by a rescue: the survivors stand for a deciding quorum */
     bool has_successor; /* on the disk, at the last fence_follow() */
+    bool must_register; /* likewise */
     struct vote vote;
 };
 
@@ -167,10 +168,12 @@ bool fence_admits(const struct fence *fence, const struct request *request)
         return true;
     /*
      * The members that it waits for may have left for good. These requests are no votes, and let it get out of that.
-     * A stored successor is decided, however old the directory is.
+     * A stored successor is decided, however old the directory is. And a host that lacks the data of a configuration
+     * says so, or an admin would take it for a survivor.
      */
     const struct group *group = find_group(fence, request->config);
-    if (admission == ADMIT_NO_VOTE || (admission == ADMIT_IF_SUCCESSOR && group && group->has_successor))
+    const bool lacks_data = request->kind == MESSAGE_READ_CONFIG && (!group || group->must_register);
+    if (admission == ADMIT_NO_VOTE || lacks_data || (admission == ADMIT_IF_SUCCESSOR && group && group->has_successor))
         return fence->state == FENCE_NONE || fence->patience_end_ns == UINT64_MAX;
     if (fence->state == FENCE_WAITING)
         return false;
@@ -249,6 +252,7 @@ static unsigned follow_groups(struct fence *fence, const struct config_snapshot 
                      ? fence->groups[known]
                      : (struct group){.slot = entry->slot, .is_open = fence->state == FENCE_NONE};
         group->has_successor = entry->next == LINK_PENDING;
+        group->must_register = entry->must_register;
         contacts_add_entry(fence->contacts, entry, &group->members);
     }
     return count;
@@ -468,6 +472,9 @@ static struct registration member_directory(struct store_txn *txn, uint32_t slot
 static void fence_gone(struct fence *fence, uint64_t now_ns, const struct registration *gone)
 {
     struct heard *heard = hearsay_find(&fence->hearsay, gone);
+    for (unsigned i = 0; i < fence->hearsay.count && gone->incarnation == 0 && !heard; i++)
+        if (host_id_equal(&fence->hearsay.items[i].of.host, &gone->host))
+            heard = &fence->hearsay.items[i]; /* Its registration with genesis did not need this host. */
     if (!heard && gone->incarnation != 0)
         heard = hearsay_add(&fence->hearsay, gone);
     if (!heard || heard->latest.run == GONE_RUN)
@@ -489,8 +496,8 @@ void fence_excuse(struct fence *fence, struct store_txn *txn, uint64_t now_ns, c
     group->is_forced = request->roll_call.is_forced;
     if (config_id_equal(final->id, request->config))
         final->gone = gone;
-    for (unsigned i = 0; i < group->members.code.n && group->is_forced; i++) {
-        if (!voters_has(gone, i) || group->members.contacts[i] == CONTACT_SELF)
+    for (unsigned i = 0; i < group->members.code.n; i++) {
+        if (!voters_has((struct voters){request->roll_call.fenced}, i) || group->members.contacts[i] == CONTACT_SELF)
             continue;
         const struct registration directory = member_directory(txn, group->slot, i);
         fence_gone(fence, now_ns, &directory);

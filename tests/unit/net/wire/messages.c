@@ -229,7 +229,9 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->payload = random_payload(source, ALLOW_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_RESCUE:
-        request->roll_call = (struct roll_call){(uint32_t)random_number(source, UINT32_MAX), random_bool(source)};
+        request->roll_call.gone = (uint32_t)random_number(source, UINT32_MAX);
+        request->roll_call.is_forced = random_bool(source);
+        request->roll_call.fenced = (uint32_t)random_number(source, UINT32_MAX);
         break;
     case MESSAGE_SCRUB:
         request->scrub.reads_fragments = random_bool(source);
@@ -508,6 +510,7 @@ static void assert_request_body_equal(const struct request *actual, const struct
     case MESSAGE_RESCUE:
         assert_int_equal(actual->roll_call.gone, expected->roll_call.gone);
         assert_int_equal(actual->roll_call.is_forced, expected->roll_call.is_forced);
+        assert_int_equal(actual->roll_call.fenced, expected->roll_call.fenced);
         break;
     case MESSAGE_SCRUB:
         assert_int_equal(actual->scrub.reads_fragments, expected->scrub.reads_fragments);
