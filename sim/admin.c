@@ -3,9 +3,15 @@
 #include "reconfig/plan/remedy.h"
 #include "sim/inside.h"
 
+#include <string.h>
+
+#define REASON_FORCED "rescue --force"
+
 /* The --timeout of a command, and the time after which a command without faults must have ended. */
 #define TIMEOUT_NS (10 * SECOND)
 #define COMMAND_NS (60 * SECOND)
+/* Then `apply` and `resume` end if some registers cannot be moved. */
+#define STUCK_NS (2 * SECOND)
 /* A read of a lost register must end within this time. */
 #define PROMPT_NS (5 * SECOND)
 /* Enough for a scrub of a few registers, and for the repairs that follow. */
@@ -19,7 +25,10 @@ struct admin {
     uint32_t process;
     struct sim_view view;
     struct shard_facts facts;
-    bool is_interrupted; /* the next command */
+    enum on_lost on_lost;      /* for the next rescue, after the last one has listed lost registers */
+    bool prefers_older;        /* to writing lost registers anew, where status offers both */
+    bool is_interrupted;       /* the next command */
+    bool is_otherwise_healthy; /* status has once named no step */
 };
 
 static const char *const step_names[] = {
@@ -71,12 +80,14 @@ static enum standing find_standing(struct sim *sim, const struct config *config,
         return STANDING_FENCED;
     if (member->incarnation != 0 && member->incarnation != host->incarnation)
         return STANDING_EMPTY;
-    if (!heartbeats_serves(sim, host_index) || !fence_admits(host->heartbeat.fence, &probe))
+    if (!fence_admits(host->heartbeat.fence, &probe))
         return STANDING_STARTING;
     struct store_txn *txn = host_begin(host, STORE_READ);
     CHECK(replica_read(host->replica, txn, &probe, &reply) == AREG_OK);
     store_abort(txn);
-    return reply.status == REPLY_UNKNOWN_CONFIG ? STANDING_EMPTY : STANDING_SERVES;
+    if (reply.status == REPLY_UNKNOWN_CONFIG)
+        return STANDING_EMPTY;
+    return heartbeats_serves(sim, host_index) ? STANDING_SERVES : STANDING_STARTING;
 }
 
 static enum transfer_fact find_transfer(const struct sim_host *host, uint32_t number)
@@ -85,6 +96,17 @@ static enum transfer_fact find_transfer(const struct sim_host *host, uint32_t nu
     if ((progress->parts_given & ~progress->parts_moved) == 0)
         return TRANSFER_FACT_IDLE;
     return progress->stuck_count > 0 ? TRANSFER_FACT_STUCK : TRANSFER_FACT_MOVING;
+}
+
+/* As aregd reports it: a configuration from before --accept-data is not retired yet. */
+static bool is_restored(const struct sim *sim, uint32_t host_index)
+{
+    const struct config_snapshot *configs = sim->hosts[host_index].snapshot;
+    for (uint32_t i = 0; i < configs->joined_count; i++)
+        if (configs->joined[i].slot <= sim->disaster.accepted_slots[host_index] &&
+            configs->joined[i].next != LINK_FINALIZED)
+            return true;
+    return false;
 }
 
 static void ask_members(struct admin *admin, uint32_t number, struct config_facts *facts)
@@ -98,6 +120,8 @@ static void ask_members(struct admin *admin, uint32_t number, struct config_fact
     for (unsigned i = 0; i < config->config.member_count; i++) {
         const struct sim_host *host = &sim->hosts[config->hosts[i]];
         facts->standings[i] = find_standing(sim, &config->config, i);
+        if (voters_has(remedy_survivors(facts), i))
+            admin->facts.is_restored |= is_restored(sim, config->hosts[i]);
         if (facts->standings[i] != STANDING_SERVES)
             continue;
         status = (struct task_status){0};
@@ -129,7 +153,9 @@ static struct remedy run_status(struct admin *admin)
 {
     struct sim *sim = admin->sim;
     admin->view = sequence_view_of(sim, find_reachable(sim));
-    admin->facts = (struct shard_facts){.is_restored = sim->disaster.is_restored};
+    /* Copies that were not accepted, and that nobody has fenced, are known only to the admin who has started them. */
+    admin->facts = (struct shard_facts){.is_restored = admin->is_otherwise_healthy && sim->losses.set_back &&
+                                                       sim->disaster.forced_count == 0};
     ask_members(admin, admin->view.current, &admin->facts.current);
     ask_members(admin, admin->view.pending, &admin->facts.pending);
     const struct remedy remedy = remedy_of(&admin->facts);
@@ -182,6 +208,14 @@ static void await_change(struct sim *sim, const struct sim_change *change, uint6
         ;
 }
 
+static bool is_stuck(const struct sim *sim, const struct sim_change *change)
+{
+    struct reconfigure_progress progress;
+    return !change->has_ended && !change->is_lost &&
+           client_reconfigure_progress(sim->clients[change->client_index].engine, change->engine_id, &progress) &&
+           progress.stuck_count > 0;
+}
+
 /* One reconfiguration of the running command. AREG_ECANCELED: the command has died. */
 static enum areg_error reconfigure(struct admin *admin, struct change_request request)
 {
@@ -194,7 +228,11 @@ static enum areg_error reconfigure(struct admin *admin, struct change_request re
         await_change(sim, change, draw_between(sim, 0, 30 * sim->weather.delay_max_ns + 60 * MS));
         interrupt(admin, request.rescue);
     }
-    await_change(sim, change, COMMAND_NS);
+    for (uint64_t waited_ns = 0; waited_ns < COMMAND_NS; waited_ns += SECOND) {
+        await_change(sim, change, SECOND);
+        if (!request.rescue && waited_ns >= STUCK_NS && is_stuck(sim, change))
+            reconfigurer_cancel(sim, sim->changes.items[change_index]);
+    }
     if (!change->has_ended && !change->is_lost && sim->nemesis.is_over)
         broken(sim, "liveness", "a command of the admin did not end within %llu s without faults",
                (unsigned long long)(COMMAND_NS / SECOND));
@@ -275,8 +313,13 @@ static enum areg_error change(struct admin *admin, const struct remedy *remedy, 
 {
     const uint32_t last = admin->view.pending != CONFIG_NONE ? admin->view.pending : admin->view.current;
     const struct wish wish = plan(admin, last, remedy);
-    return reconfigure(
-        admin, (struct change_request){.goal = RECONFIGURE_CHANGE, .wish = &wish, .expected = last, .rescue = rescue});
+    char reason[32];
+    snprintf(reason, sizeof reason, REASON_FORCED " %u", admin->sim->changes.count);
+    return reconfigure(admin, (struct change_request){.goal = RECONFIGURE_CHANGE,
+                                                      .wish = &wish,
+                                                      .reason = rescue && rescue->may_force ? reason : NULL,
+                                                      .expected = last,
+                                                      .rescue = rescue});
 }
 
 /* Whether the last configuration still has one of the remedy's hosts as a member that does not serve. */
@@ -292,12 +335,15 @@ static bool has_casualty(struct admin *admin, const struct remedy *remedy)
 }
 
 /* As --force demands, the named hosts are switched off, other commands are ended, and all clients are restarted. */
-static enum areg_error run_rescue(struct admin *admin, const struct remedy *remedy, enum on_lost on_lost)
+static void run_rescue(struct admin *admin, const struct remedy *remedy, enum on_lost on_lost)
 {
     struct sim *sim = admin->sim;
     struct disaster *disaster = &sim->disaster;
-    struct rescue rescue = {.host_count = remedy->host_count, .may_force = remedy->needs_force, .on_lost = on_lost};
-    const uint32_t forced_count = disaster->forced_count;
+    struct rescue rescue = {.host_count = remedy->host_count,
+                            .may_force = remedy->needs_force,
+                            .must_force = admin->facts.is_restored,
+                            .on_lost = on_lost};
+    const uint32_t index = admin->facts.current.config->index + 1;
     disaster->named = 0;
     for (unsigned i = 0; i < remedy->host_count; i++) {
         const uint32_t host_index = host_of(sim, &remedy->hosts[i].id);
@@ -313,14 +359,18 @@ static enum areg_error run_rescue(struct admin *admin, const struct remedy *reme
     sim->report->disasters.forced += rescue.may_force;
     sim->report->disasters.with_on_lost += on_lost != ON_LOST_KEEP;
     enum areg_error error = finish(admin, &rescue);
-    disaster->is_restored &= disaster->forced_count == forced_count;
-    if (error == AREG_OK &&
-        (admin->view.pending != CONFIG_NONE || disaster->is_restored || has_casualty(admin, remedy)))
+    /* The transfer of an interrupted rescue was forced from its start. */
+    const struct config *last = &sim->sequence.configs[admin->view.current]->config;
+    if (last->index >= index && strncmp(last->reason, REASON_FORCED, strlen(REASON_FORCED)) == 0)
+        rescue.must_force = false;
+    const bool must_renew =
+        rescue.must_force || (on_lost != ON_LOST_KEEP && admin->facts.has_lost && !admin->facts.pending.config);
+    if (error == AREG_OK && (admin->view.pending != CONFIG_NONE || must_renew || has_casualty(admin, remedy)))
         error = change(admin, remedy, &rescue);
-    disaster->is_restored &= disaster->forced_count == forced_count;
     if (rescue.may_force)
         process_crash_all(sim, 0);
-    return error;
+    if (error == AREG_ECORRUPT || error == AREG_OK)
+        admin->on_lost = error == AREG_OK ? ON_LOST_KEEP : on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : ON_LOST_DELETE;
 }
 
 /* areg get, put or del. AREG_ECANCELED: the process has died. */
@@ -342,9 +392,9 @@ static enum areg_error run_access(struct sim *sim, enum client_op_kind kind, uin
 static void replace_lost(struct admin *admin, const struct remedy *remedy)
 {
     struct sim *sim = admin->sim;
-    if (remedy->needs_rescue) {
-        if (run_rescue(admin, remedy, ON_LOST_OLDER) == AREG_ECORRUPT)
-            (void)run_rescue(admin, remedy, ON_LOST_DELETE);
+    if (remedy->needs_rescue || (admin->prefers_older && admin->on_lost != ON_LOST_DELETE)) {
+        const struct remedy rescue = remedy->needs_rescue ? *remedy : remedy_rescue(&admin->facts);
+        run_rescue(admin, &rescue, admin->on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : admin->on_lost);
         return;
     }
     for (uint32_t i = 0; i < sim->options.key_count && !sim->is_broken; i++) {
@@ -362,9 +412,7 @@ static void replace_lost(struct admin *admin, const struct remedy *remedy)
 static void accept_data(struct sim *sim, uint32_t host_index)
 {
     host_crash(sim, host_index);
-    (void)heartbeats_accept_disk(sim, host_index);
-    sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
-    sim->disaster.is_restored = true;
+    disaster_accept(sim, host_index);
     host_start(sim, host_index);
 }
 
@@ -381,7 +429,7 @@ static void take_step(struct admin *admin, const struct remedy *remedy)
             accept_data(sim, host_of(sim, &remedy->hosts[i].id));
         break;
     case REMEDY_RESCUE:
-        (void)run_rescue(admin, remedy, ON_LOST_KEEP);
+        run_rescue(admin, remedy, admin->on_lost);
         break;
     case REMEDY_RESUME:
         (void)finish(admin, NULL);
@@ -418,7 +466,8 @@ static void check_start_over(const struct admin *admin)
 
 bool admin_recover(struct sim *sim)
 {
-    struct admin admin = {.sim = sim, .process = sim->options.client_count};
+    struct admin admin = {
+        .sim = sim, .process = sim->options.client_count, .prefers_older = random_below(&sim->random, 2)};
     const uint64_t stormy_count = draw_between(sim, 0, STORMY_STEP_COUNT_MAX);
     enum remedy_step before = REMEDY_RESCUE;
     sim_pass(sim, draw_scale(sim, 1 * MS, 3 * SECOND));
@@ -436,11 +485,23 @@ bool admin_recover(struct sim *sim)
         process_crash(sim, admin.process);
         take_step(&admin, &remedy);
         before = remedy.step;
+        admin.is_otherwise_healthy |= remedy.step == REMEDY_NONE;
         sim_pass(sim, draw_scale(sim, 1 * MS, 200 * MS));
     }
     broken(sim, "remedy", "the cluster is not healthy after %d steps without faults; status still says: %s",
            CALM_STEP_COUNT_MAX, step_names[before]);
     return false;
+}
+
+/* Whether a host has recorded the incarnation of this member of genesis. A copy may be older than that. */
+static bool has_recorded(const struct sim *sim, uint32_t host_index, int member_index)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    uint64_t incarnations[MEMBER_COUNT_MAX];
+    struct store_txn *txn = host_begin(host, STORE_READ);
+    CHECK(store_incarnations_get(txn, host->configs[0].slot, incarnations) == AREG_OK);
+    store_abort(txn);
+    return incarnations[member_index] != 0;
 }
 
 /* Whether the host will greet a survivor: a member that its disk lists beside it, and that has been one since. */
@@ -453,8 +514,11 @@ static bool meets_survivor(const struct sim *sim, uint32_t host_index)
             config->config.index + 2 != sim->disaster.forced_count ||
             sim->sequence.numbers[config->config.index] != number)
             continue;
+        if (sequence_has_forgotten(sim, number, (unsigned)sequence_member(config, host_index)))
+            continue;
         for (unsigned i = 0; i < config->config.member_count; i++)
-            if (find_reachable(sim) >> config->hosts[i] & 1 && !sequence_has_forgotten(sim, number, i))
+            if (find_reachable(sim) >> config->hosts[i] & 1 && !sequence_has_forgotten(sim, number, i) &&
+                (number > 0 || has_recorded(sim, config->hosts[i], sequence_member(config, host_index))))
                 return true;
     }
     return false;
@@ -463,9 +527,11 @@ static bool meets_survivor(const struct sim *sim, uint32_t host_index)
 void admin_bring_back(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->host_count && !sim->is_broken; i++) {
-        if (!(disaster_absent(sim) >> i & 1) || sim->hosts[i].is_lost)
+        if (heartbeats_is_fenced(sim, i)) /* It is no member, or the cluster would not be healthy. */
+            disaster_switch_off(sim, i);
+        else if (!(disaster_absent(sim) >> i & 1) || sim->hosts[i].is_lost)
             continue;
-        if (sim->losses.lapse != LAPSE_ALL)
+        else if (sim->losses.lapse != LAPSE_ALL)
             disaster_return(sim, i);
         else if (losses_is_abandoned(sim, i) && meets_survivor(sim, i))
             losses_check_return(sim, i);

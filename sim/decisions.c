@@ -59,6 +59,9 @@ static void add_version(struct sim *sim, uint32_t client_index, uint32_t key_ind
             return;
         }
         facts->prior = op->has_base ? op->base : listed_before(entry->lineage);
+        facts->is_over_lost = tag_equal(lineage_horizon(entry->lineage), tag_before(facts->version));
+        if (facts->is_over_lost && (op->has_base || !losses_may_be_lost(sim, key_index)))
+            accuse(sim, "D2", key_index, facts->version, "ignores the value before it, without a cause");
         op->sent.last = facts->version;
         if (tag_is_zero(op->sent.first))
             op->sent.first = facts->version;
@@ -187,7 +190,7 @@ static void check_link(struct sim *sim, uint32_t key_index, uint32_t place)
     const struct sim_op *op = &sim->ops[later->op_index];
     const bool is_omitted =
         earlier->is_decided && later->is_decided && !op->has_base && is_same_handle(op, &sim->ops[earlier->op_index]);
-    if (!tag_equal(later->prior, earlier->version) && !is_omitted)
+    if (!tag_equal(later->prior, earlier->version) && !is_omitted && !later->is_over_lost)
         broken(sim, "D2", "%s: version " TAG_FORMAT " was built on " TAG_FORMAT ", but " TAG_FORMAT " took effect, too",
                sim->keys[key_index].text, TAG_ARGUMENTS(later->version), TAG_ARGUMENTS(later->prior),
                TAG_ARGUMENTS(earlier->version));
@@ -335,7 +338,7 @@ static void check_unknown(struct sim *sim, const struct sim_op *op)
     if (tag_is_zero(op->sent.first) && tag_is_zero(op->sent.plain))
         broken(sim, "outcome", "a write has an unknown outcome, but has never sent its value");
     else if (!is_cut_short && sim->report->fault_counts[FAULT_FULL] == 0 && !is_crowded_out(sim, op) &&
-             !has_unfinished_base(sim, op))
+             !has_unfinished_base(sim, op) && !losses_may_be_lost(sim, op->key_index))
         accuse(sim, "outcome", op->key_index, op->sent.last, "has an unknown outcome, without a cause");
 }
 

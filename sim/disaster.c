@@ -234,10 +234,17 @@ static uint64_t copy_disks(struct sim *sim)
     return hosts;
 }
 
+void disaster_accept(struct sim *sim, uint32_t host_index)
+{
+    (void)heartbeats_accept_disk(sim, host_index);
+    sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
+    sim->disaster.accepted_slots[host_index] = sim->hosts[host_index].slot_max;
+}
+
 void disaster_restore(struct sim *sim, uint64_t hosts, uint64_t accepted)
 {
     losses_allow_restore(sim);
-    sim->losses.has_struck = sim->disaster.is_restored = true;
+    sim->losses.has_struck = true;
     sim->losses.set_back |= hosts & ~accepted;
     for (uint32_t i = 0; i < sim->host_count; i++) {
         if (!(hosts >> i & 1))
@@ -246,10 +253,11 @@ void disaster_restore(struct sim *sim, uint64_t hosts, uint64_t accepted)
         if (host_is_up(sim, i))
             host_crash(sim, i);
         heartbeats_restore_disk(sim, i);
-        if (accepted >> i & 1)
-            heartbeats_accept_disk(sim, i);
     }
     sequence_rewind(sim);
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (accepted >> i & 1)
+            disaster_accept(sim, i);
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (hosts >> i & 1)
             host_start(sim, i);

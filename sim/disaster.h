@@ -15,12 +15,12 @@ struct sim;
 
 /** Sets of hosts are bitmaps. */
 struct disaster {
-    bool has_begun;        /* copies may have been made; only temporary faults occur from now on */
-    uint64_t resting_keys; /* clients no longer write these: bitmap of the key's index modulo 64 */
-    uint64_t off;          /* hosts that stay down, with or without their disks */
-    uint64_t cut_off;      /* hosts that run, and that only clients reach */
-    bool is_restored;      /* the admin has brought back copies, and has not forced a rescue since */
-    uint64_t named;        /* by the last rescue */
+    bool has_begun;                        /* copies may have been made; only temporary faults occur from now on */
+    uint64_t resting_keys;                 /* clients no longer write these: bitmap of the key's index modulo 64 */
+    uint64_t off;                          /* hosts that stay down, with or without their disks */
+    uint64_t cut_off;                      /* hosts that run, and that only clients reach */
+    uint32_t accepted_slots[SIM_HOST_MAX]; /* the last slot that each host had at --accept-data; 0: none */
+    uint64_t named;                        /* by the last rescue */
     uint32_t forced_count; /* configurations up to the one that the last forced rescue has finalized; 0: none */
 };
 
@@ -44,6 +44,8 @@ void disaster_switch_off(struct sim *sim, uint32_t host_index);
 /** Damage all fragments of a register on one member, or its record. False: the host has no such data. */
 bool disaster_damage_fragments(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index);
 bool disaster_corrupt_record(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index);
+/** aregd --accept-data, for a host that is down. */
+void disaster_accept(struct sim *sim, uint32_t host_index);
 /** Stop these hosts, and start them from their copies. */
 void disaster_restore(struct sim *sim, uint64_t hosts, uint64_t accepted);
 

@@ -256,6 +256,19 @@ bool heartbeats_intercept(struct sim *sim, const struct caller *from, const stru
     return true;
 }
 
+void heartbeats_take_roll_call(struct sim *sim, uint32_t host_index, struct store_txn *txn,
+                               const struct request *request, struct reply *reply)
+{
+    struct sim_heartbeat *state = state_of(sim, host_index);
+    if (!state->engine)
+        return;
+    heartbeat_take_roll_call(state->engine, local_now(sim, host_index), txn, request, reply);
+    if (reply->status == REPLY_OK)
+        numbers_note_roll_call(sim, host_index, request);
+    state->wake_ns = sim->now_ns;
+    sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_FENCE_WAKE, .a = host_index, .b = ++state->timer_count});
+}
+
 bool heartbeats_admits_note(struct sim *sim, uint32_t host_index, const struct request *note)
 {
     struct sim_heartbeat *state = state_of(sim, host_index);

@@ -60,6 +60,9 @@ bool heartbeats_serves(const struct sim *sim, uint32_t host_index);
 bool heartbeats_is_fenced(const struct sim *sim, uint32_t host_index);
 /** Refuse a request that the fence does not admit. Returns whether it was refused. */
 bool heartbeats_intercept(struct sim *sim, const struct caller *from, const struct request *request);
+/** Pass the replica's reply to a roll call through the heartbeat. */
+void heartbeats_take_roll_call(struct sim *sim, uint32_t host_index, struct store_txn *txn,
+                               const struct request *request, struct reply *reply);
 bool heartbeats_admits_note(struct sim *sim, uint32_t host_index, const struct request *note);
 /** The host's writer calls these three as aregd's does: for each request, and around each commit. */
 void heartbeats_note_write(struct sim *sim, uint32_t host_index, const struct request *request, struct reply *reply);
@@ -88,6 +91,8 @@ uint64_t numbers_own_count(struct store_txn *txn);
 bool numbers_expose(struct sim *sim, uint32_t from_index, uint32_t to_index);
 /** The fence of a host or copy has begun with this disk. */
 void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn *txn, bool is_new);
+/** The host has taken this roll call, and no longer waits for the members that are gone. */
+void numbers_note_roll_call(struct sim *sim, uint32_t host_index, const struct request *request);
 /** After each event of a fence: it is right about being fenced, and admits votes only as the rules allow. */
 void numbers_watch_fence(struct sim *sim, uint32_t host_index);
 /** A host sends these numbers; `txn` reads its disk. It tells only those of commits that are done. */

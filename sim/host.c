@@ -185,6 +185,8 @@ static void answer_read(struct sim *sim, const struct request *request, const st
     }
     struct store_txn *txn = host_begin(host, STORE_READ);
     CHECK(replica_read(host->replica, txn, request, &reply) == AREG_OK);
+    if (request->kind == MESSAGE_RESCUE)
+        heartbeats_take_roll_call(sim, host_index, txn, request, &reply);
     watch_told(sim, host_index, watch_answer(sim, host_index, txn, request, &reply));
     connection_answer(sim, to, &reply);
     if (request->kind == MESSAGE_GET_DATA)
@@ -611,6 +613,7 @@ void host_renew(struct sim *sim, uint32_t host_index)
     host->is_lost = false;
     host->incarnation += SIM_HOST_MAX;
     sim->disaster.off &= ~(UINT64_C(1) << host_index);
+    sim->disaster.accepted_slots[host_index] = 0;
     sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
     host_start(sim, host_index);
 }

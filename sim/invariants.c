@@ -286,11 +286,8 @@ struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index
     struct voters holders = {0};
     for (unsigned i = 0; i < config->config.member_count; i++) {
         const uint32_t host_index = config->hosts[i];
-        const struct sim_host *host = &sim->hosts[host_index];
-        const bool was_corrupt = number < host->config_room && host->configs[number].registers &&
-                                 host->configs[number].registers[key_index].was_corrupt;
         /* A host that lost its disk or its record may have had the tag. */
-        if (sequence_has_forgotten(sim, number, i) || was_corrupt ||
+        if (sequence_has_forgotten(sim, number, i) || sequence_was_corrupt(sim, host_index, number, key_index) ||
             (host_register(sim, host_index, number, key_index, &found) && may_have_had(sim, number, &found, tag)))
             voters_add(&holders, i);
     }

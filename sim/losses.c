@@ -56,6 +56,7 @@ void losses_allow_restore(struct sim *sim)
 
 void losses_allow_rescue(struct sim *sim, const struct rescue *rescue)
 {
+    sim->losses.has_struck = true;
     if (rescue->on_lost != ON_LOST_KEEP)
         begin_lapse(sim, LAPSE_VALUES);
     if (!rescue->may_force)
@@ -114,6 +115,7 @@ struct finding {
     struct tag kept_version;
     struct tag newest; /* on any disk that is left; also a tag that was trimmed or confirmed */
     struct tag newest_version;
+    bool is_doubtful;
 };
 
 static struct finding find_in(struct sim *sim, uint32_t number, uint32_t key_index, uint64_t absent)
@@ -122,7 +124,11 @@ static struct finding find_in(struct sim *sim, uint32_t number, uint32_t key_ind
     const struct sim_config *config = sim->sequence.configs[number];
     struct finding finding = {0};
     struct tag confirmed = TAG_ZERO;
+    struct voters silent = {0};
     for (unsigned i = 0; i < config->config.member_count; i++) {
+        if (!has_disk(sim, number, i) || absent >> config->hosts[i] & 1 ||
+            sequence_was_corrupt(sim, config->hosts[i], number, key_index))
+            voters_add(&silent, i);
         if (!has_disk(sim, number, i) || !host_register(sim, config->hosts[i], number, key_index, &found))
             continue;
         confirmed = tag_max(confirmed, found.confirmed);
@@ -141,6 +147,7 @@ static struct finding find_in(struct sim *sim, uint32_t number, uint32_t key_ind
     }
     if (tag_compare(confirmed, finding.kept) > 0) /* Hosts are about to drop it. */
         finding.kept = finding.kept_version = TAG_ZERO;
+    finding.is_doubtful = code_is_quorum(config->config.code, QUORUM_WRITE, silent);
     return finding;
 }
 
@@ -161,6 +168,7 @@ static void find_remnant(struct sim *sim, uint32_t key_index, struct sim_view vi
         }
     }
     remnant->version = finding.kept_version;
+    remnant->is_doubtful = finding.is_doubtful;
     remnant->is_at_rest = !tag_is_zero(remnant->version) && !has_newer;
 }
 
@@ -215,9 +223,10 @@ void losses_watch_read(struct sim *sim, const struct sim_op *op)
 void losses_give_up(struct sim *sim, uint32_t key_index)
 {
     struct remnant *remnant = &sim->losses.remnants[key_index];
-    if (remnant->is_at_rest)
+    if (remnant->is_at_rest && !remnant->is_doubtful)
         broken(sim, "survival", "%s: the admin is told to replace " TAG_FORMAT ", which had k fragments at rest",
                sim->keys[key_index].text, TAG_ARGUMENTS(remnant->version));
+    remnant->is_at_rest = false;
     sim->report->disasters.registers_replaced++;
 }
 

@@ -23,6 +23,7 @@ enum lapse {
 struct remnant {
     struct tag version; /* zero: there is none */
     bool is_at_rest;    /* no host has or gets anything newer from a client */
+    bool is_doubtful;   /* a whole write quorum has lost its records, so only --on-lost older can keep it */
     bool is_damaged;    /* the disaster has damaged fragments or records of the register */
     struct tag forced;  /* the largest version that had completed when force was first allowed */
 };

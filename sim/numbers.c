@@ -73,6 +73,14 @@ void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn 
     }
 }
 
+void numbers_note_roll_call(struct sim *sim, uint32_t host_index, const struct request *request)
+{
+    const uint32_t number = sequence_find(sim, request->config);
+    for (unsigned i = 0; number != CONFIG_NONE && i < sim->sequence.configs[number]->config.member_count; i++)
+        if (request->roll_call.gone >> i & 1)
+            sim->hosts[host_index].heartbeat.answered |= UINT64_C(1) << sim->sequence.configs[number]->hosts[i];
+}
+
 static bool is_judged(const struct sim *sim, uint32_t host_index, const struct sim_config *config)
 {
     const struct sim_host *host = &sim->hosts[host_index];
@@ -148,7 +156,7 @@ void numbers_watch_vote(struct sim *sim, uint32_t host_index, const struct reque
             (is_committed && stored_of(sim, other, host_index).latest.count >= shadow->vote_count))
             voters_add(&knowing, i);
     }
-    if (!code_is_quorum(config->config.code, QUORUM_DECIDE, knowing))
+    if (!code_is_quorum(config->config.code, QUORUM_DECIDE, knowing) && sim->losses.lapse != LAPSE_ALL)
         broken(sim, "fence", "host %s answers a %s in c%u, but too few members have stored the number of this vote",
                host_name(sim, host_index), trace_message_name(request->kind), config->config.index);
 }
@@ -157,7 +165,8 @@ void numbers_watch_vote(struct sim *sim, uint32_t host_index, const struct reque
 static uint64_t telling_ns(const struct sim *sim)
 {
     const uint64_t calm_ns = SECOND + 2 * sim->weather.delay_max_ns;
-    if (sim->weather.delay == DELAY_LOGNORMAL || sim->holds) /* A scenario may hold commits. */
+    /* A scenario may hold commits, and a disaster may cut hosts off. */
+    if (sim->weather.delay == DELAY_LOGNORMAL || sim->holds || sim->options.has_disaster)
         return 0;
     if (!(sim->nemesis.enabled & FAULTS_SLOW))
         return calm_ns;

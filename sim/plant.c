@@ -90,6 +90,11 @@ static const struct plant_info plants[] = {
                                .needs_roles = true, .needs_restores = true},
     [PLANT_ALLOW_UNSTORED] = {"allow-unstored", "a host shows an allow-list that it has not stored yet",
                               .needs_roles = true, .needs_restores = true},
+    [PLANT_RESCUE_OPEN_SURVIVOR] = {"rescue-open-survivor",
+                                    "a rescue reads a survivor that does not store the successor",
+                                    .needs_disaster = true},
+    [PLANT_RESCUE_OLDER_VALUE] = {"rescue-older-value", "a rescue moves an older value in place of a lost one",
+                                  .needs_disaster = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");

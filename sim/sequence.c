@@ -125,6 +125,12 @@ static const struct config_shadow *shadow_of(const struct sim *sim, uint32_t hos
     return number < host->config_room && host->configs[number].slot ? &host->configs[number] : NULL;
 }
 
+bool sequence_was_corrupt(const struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index)
+{
+    const struct config_shadow *shadow = shadow_of(sim, host_index, number);
+    return shadow && shadow->registers[key_index].was_corrupt;
+}
+
 /* Whether the members are a deciding quorum. The engines share code_is_quorum(), so also test the intersection: the
  * other members must form neither a deciding quorum nor a read quorum. */
 static bool decide(const struct sim_config *config, struct voters members)
@@ -442,7 +448,9 @@ static void watch_link(struct sim *sim, uint32_t host_index, uint32_t number, st
     if (is_as_before)
         return;
     const uint32_t next = link.status == LINK_NONE ? CONFIG_NONE : sequence_number(sim, link.descriptor);
-    const uint32_t index_min = shadow->next == CONFIG_NONE ? index_of(sim, number) + 1 : index_of(sim, shadow->next);
+    /* A rival that an interrupted rescue has filled is retired by the configuration with its own index. */
+    const uint32_t index_min =
+        shadow->next == CONFIG_NONE ? index_of(sim, number) + is_in_sequence(sim, number) : index_of(sim, shadow->next);
     if (link.status < shadow->link) {
         broken(sim, "I2", "host %s reverted the successor of %s to an earlier state", host_name(sim, host_index),
                describe(sim, number).text);

@@ -61,6 +61,8 @@ uint32_t sequence_find(const struct sim *sim, struct config_id id);
 int sequence_member(const struct sim_config *config, uint32_t host_index);
 /** Whether a member has lost the disk that it had in this configuration, and so must not serve it. */
 bool sequence_has_forgotten(const struct sim *sim, uint32_t number, unsigned member_index);
+/** Whether the host's record of a register is corrupt in this configuration, or has been. */
+bool sequence_was_corrupt(const struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index);
 /** Whether operations may still need the configuration. This ends when a deciding quorum of its members has recorded it
  * as retired, and a deciding quorum of the successor has recorded the successor as finalized. */
 bool sequence_is_live(const struct sim *sim, uint32_t number);

@@ -234,6 +234,7 @@ struct plant_info {
     bool needs_decided;         /* it shows only in a decided pool */
     bool needs_roles;           /* it shows only in a run with roles */
     bool needs_restores;        /* it shows only in a run with FAULT_RESTORE */
+    bool needs_disaster;        /* it shows only in a run with a disaster */
 };
 
 const struct plant_info *plant_info(enum plant plant);

@@ -6,6 +6,7 @@
 
 #include "client/dap/excuse.h"
 #include "codec/checksum.h"
+#include "core/plant.h"
 
 /*
  * A source that has a predecessor in the order was never finalized. It must not show a successor, or hosts would take
@@ -18,6 +19,8 @@ void salvage_set_options(const struct operation *operation, struct ask_options *
     options->is_forced = operation->order.is_forced || (operation->kind == CLIENT_MOVE && operation->move.takes_older);
     if (operation->earlier)
         options->link = is_earlier ? operation->source->descriptor : (struct slice){0};
+    if (PLANTED(PLANT_RESCUE_OPEN_SURVIVOR))
+        options->link = (struct slice){0};
 }
 
 /* In a decided configuration, any value counts before that of the predecessor. */
@@ -38,7 +41,7 @@ struct view *salvage_keep(struct operation *operation)
     operation->move.newest = tag_max(operation->move.newest, newest);
     if (ask->state == ASK_FAILED)
         operation_note_lost(operation);
-    const bool may_take_older = operation->order.on_lost == ON_LOST_OLDER;
+    const bool may_take_older = operation->order.on_lost == ON_LOST_OLDER || PLANTED(PLANT_RESCUE_OLDER_VALUE);
     if (ask->state == ASK_FAILED && may_take_older && !ask->is_forced) {
         operation->move.takes_older = operation->move.needs_value = true;
         return operation->view;

@@ -298,6 +298,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
     campaign.sim.restores =
         plant_info(plant)->needs_restores || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
+    campaign.sim.has_disaster |= plant_info(plant)->needs_disaster;
     campaign.jobs = 1;
     campaign.broken_max = 1;
     campaign.shows_progress = false;
@@ -426,6 +427,7 @@ static int settle_and_run(struct sim_flags *flags)
         options.roles = SIM_ROLES_ON;
     if (plant_info(plant)->needs_restores)
         options.restores = SIM_RESTORES_ON;
+    options.has_disaster |= plant_info(plant)->needs_disaster;
     const bool is_many = flags->seed_count || flags->run_ns || flags->state;
     if ((is_many || flags->lists_plants) && (flags->logs || flags->diff || flags->history))
         return program_fail_usage("--log, --diff and --history are for a single run");

@@ -68,16 +68,19 @@ struct message_pattern {
 };
 
 enum step_kind {
-    STEP_SUBMIT,          /* op */
-    STEP_CANCEL,          /* op */
-    STEP_DELIVER,         /* messages */
-    STEP_DROP,            /* messages */
-    STEP_DUPLICATE,       /* messages */
-    STEP_CRASH,           /* processes, hosts */
-    STEP_RESTART,         /* hosts */
-    STEP_LOSE_DISK,       /* hosts */
-    STEP_COPY_DISK,       /* hosts */
-    STEP_START_COPY,      /* hosts */
+    STEP_SUBMIT,         /* op */
+    STEP_CANCEL,         /* op */
+    STEP_DELIVER,        /* messages */
+    STEP_DROP,           /* messages */
+    STEP_DUPLICATE,      /* messages */
+    STEP_CRASH,          /* processes, hosts */
+    STEP_RESTART,        /* hosts */
+    STEP_LOSE_DISK,      /* hosts */
+    STEP_COPY_DISK,      /* hosts */
+    STEP_START_COPY,     /* hosts */
+    STEP_RESTORE,        /* hosts */
+    STEP_CORRUPT_RECORD, /* hosts, config, key */
+    STEP_DAMAGE_FRAGMENTS,
     STEP_PAUSE,           /* processes, hosts, time_ns */
     STEP_ADVANCE,         /* time_ns */
     STEP_HOLD_COMMITS,    /* hosts */
@@ -151,6 +154,10 @@ struct script_op {
     uint64_t timeout_ns;            /* UINT64_MAX: none */
     /* RECONFIGURE */
     enum reconfigure_goal goal;
+    bool is_rescue;
+    struct host_list named; /* of a rescue, like the next two fields */
+    bool has_force;
+    enum on_lost on_lost;
     struct code code; /* CHANGE only, like the following fields */
     bool is_decided;
     unsigned delta;
@@ -165,7 +172,7 @@ struct script {
     bool is_decided;
     bool has_decided_change;
     bool has_roles;
-    bool has_copies; /* of disks: hosts then run the fence */
+    bool has_copies; /* of disks, or a rescue: hosts then run the fence */
     unsigned delta;
     unsigned host_count; /* members of c0 plus spare hosts */
     uint64_t caught_by;  /* bits of enum plant: the bugs that must make the scenario fail */

@@ -9,10 +9,10 @@ static const struct {
     int outcome;
     const char *name;
 } outcomes[] = {
-    {OUTCOME_PENDING, "pending"},   {AREG_OK, "ok"},        {AREG_EMAYBE, "maybe"},
-    {AREG_EUNAVAIL, "unavailable"}, {AREG_ESTALE, "stale"}, {AREG_ENOTFOUND, "not-found"},
-    {AREG_ECANCELED, "canceled"},   {AREG_EFULL, "full"},   {AREG_ECORRUPT, "corrupt"},
-    {AREG_EACCES, "denied"},
+    {OUTCOME_PENDING, "pending"},   {AREG_OK, "ok"},          {AREG_EMAYBE, "maybe"},
+    {AREG_EUNAVAIL, "unavailable"}, {AREG_ESTALE, "stale"},   {AREG_ENOTFOUND, "not-found"},
+    {AREG_ECANCELED, "canceled"},   {AREG_EFULL, "full"},     {AREG_ECORRUPT, "corrupt"},
+    {AREG_EACCES, "denied"},        {AREG_EINVAL, "refused"},
 };
 enum { OUTCOME_COUNT = sizeof outcomes / sizeof outcomes[0] };
 

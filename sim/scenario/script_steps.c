@@ -113,6 +113,23 @@ static bool parse_change(struct script_reader *reader, struct script_op *op)
     return !words_accept(reader, "after") || words_config(reader, &op->after);
 }
 
+/* without s4 s5 force on-lost older */
+static bool parse_rescue(struct script_reader *reader, struct script_op *op)
+{
+    static const char *const names[] = {"delete", "older", NULL};
+    unsigned which;
+    op->is_rescue = reader->script->has_copies = true;
+    if (words_accept(reader, "without") && !words_hosts(reader, false, &op->named))
+        return false;
+    op->has_force = words_accept(reader, "force");
+    if (!words_accept(reader, "on-lost"))
+        return true;
+    if (!words_one_of(reader, "choice for lost values", names, &which))
+        return false;
+    op->on_lost = which == 0 ? ON_LOST_DELETE : ON_LOST_OLDER;
+    return true;
+}
+
 /* A reconfiguration, such as: change to rs:5,3 on all */
 static bool parse_reconfiguration(struct script_reader *reader, struct script_op *op)
 {
@@ -123,7 +140,9 @@ static bool parse_reconfiguration(struct script_reader *reader, struct script_op
         return false;
     op->kind = CLIENT_RECONFIGURE;
     op->goal = goals[which];
-    return op->goal != RECONFIGURE_CHANGE || parse_change(reader, op);
+    if (op->goal == RECONFIGURE_CHANGE && !parse_change(reader, op))
+        return false;
+    return op->goal == RECONFIGURE_LOOK || !words_accept(reader, "rescue") || parse_rescue(reader, op);
 }
 
 /* w1 = put k "a" */
@@ -320,6 +339,25 @@ static bool parse_start(struct script_reader *reader, struct step *step)
            words_end(reader);
 }
 
+static bool parse_restore(struct script_reader *reader, struct step *step)
+{
+    step->kind = STEP_RESTORE;
+    return words_hosts(reader, false, &step->hosts) && words_end(reader);
+}
+
+/* damage record of k on s1 s2 in c1 */
+static bool parse_damage(struct script_reader *reader, struct step *step)
+{
+    static const char *const names[] = {"record", "fragments", NULL};
+    unsigned which;
+    if (!words_one_of(reader, "part of a register", names, &which) || !words_require(reader, "of") ||
+        !words_key(reader, &step->key) || !words_require(reader, "on") || !words_hosts(reader, false, &step->hosts))
+        return false;
+    step->kind = which == 0 ? STEP_CORRUPT_RECORD : STEP_DAMAGE_FRAGMENTS;
+    step->config = CONFIG_GENESIS;
+    return (!words_accept(reader, "in") || words_config(reader, &step->config)) && words_end(reader);
+}
+
 static bool parse_advance(struct script_reader *reader, struct step *step)
 {
     step->kind = STEP_ADVANCE;
@@ -429,6 +467,7 @@ static const struct {
     {"lose", parse_lose},           {"copy", parse_copy},
     {"start", parse_start},         {"run", parse_run},
     {"forge", parse_forge},         {"mislead", parse_mislead},
+    {"restore", parse_restore},     {"damage", parse_damage},
     {"admin", parse_admin},         {"expect", script_parse_expect},
 };
 enum { SENTENCE_COUNT = sizeof sentences / sizeof sentences[0] };

@@ -27,7 +27,14 @@ static uint32_t submit_change(struct stage *stage, const struct script_op *op)
     for (unsigned i = 0; i < wish.count; i++)
         wish.hosts[i] = op->hosts.hosts[i];
     const bool is_change = op->goal == RECONFIGURE_CHANGE;
+    struct rescue rescue = {.host_count = op->named.count,
+                            .may_force = op->has_force,
+                            .must_force = op->has_force && op->named.count == 0,
+                            .on_lost = op->on_lost};
+    for (unsigned i = 0; i < rescue.host_count; i++)
+        rescue.hosts[i] = stage->sim->hosts[op->named.hosts[i]].id;
     const struct change_request request = {.goal = op->goal,
+                                           .rescue = op->is_rescue ? &rescue : NULL,
                                            .wish = &wish,
                                            .reason = op->name,
                                            .expected = stage_config(stage, is_change ? op->after : CONFIG_LAST),
@@ -159,6 +166,32 @@ static bool play_copy(struct stage *stage, const struct step *step, uint32_t hos
     return stage_is_well(stage);
 }
 
+static bool play_restore(struct stage *stage, const struct step *step)
+{
+    uint64_t hosts = 0;
+    for (unsigned i = 0; i < step->hosts.count; i++) {
+        const uint32_t host_index = step->hosts.hosts[i];
+        const struct sim_host *host = &stage->sim->hosts[host_index];
+        if (host_is_up(stage->sim, host_index) || !host->heartbeat.copy || host->heartbeat.copy_life || host->is_lost)
+            return stage_fail(stage, "%s must be down, and its disk copied", host->id.text);
+        hosts |= UINT64_C(1) << host_index;
+    }
+    disaster_restore(stage->sim, hosts, hosts);
+    stage_greet(stage, hosts << script_named_count(stage->script));
+    return stage_is_well(stage);
+}
+
+static bool play_damage(struct stage *stage, const struct step *step, uint32_t host_index)
+{
+    struct sim *sim = stage->sim;
+    const uint32_t number = stage_config(stage, step->config);
+    const bool is_done = number != CONFIG_NONE && (step->kind == STEP_CORRUPT_RECORD
+                                                       ? disaster_corrupt_record(sim, host_index, number, step->key)
+                                                       : disaster_damage_fragments(sim, host_index, number, step->key));
+    return is_done || stage_fail(stage, "%s has nothing of %s to damage", host_name(sim, host_index),
+                                 stage->script->keys[step->key]);
+}
+
 static bool play_pause(struct stage *stage, const struct step *step)
 {
     const uint64_t until_ns = stage->sim->now_ns + step->time_ns;
@@ -238,6 +271,11 @@ bool stage_play_process(struct stage *stage, const struct step *step)
     case STEP_COPY_DISK:
     case STEP_START_COPY:
         return stage_each_host(stage, step, play_copy);
+    case STEP_RESTORE:
+        return play_restore(stage, step);
+    case STEP_CORRUPT_RECORD:
+    case STEP_DAMAGE_FRAGMENTS:
+        return stage_each_host(stage, step, play_damage);
     case STEP_PAUSE:
         return play_pause(stage, step);
     case STEP_REMOVE_ADMIN:
