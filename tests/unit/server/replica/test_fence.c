@@ -204,12 +204,25 @@ static void a_decided_change_can_be_finished_without_a_quorum_of_the_old_members
     struct described next;
     describe_next(&next, &genesis[0].config, "repl:3", (const unsigned[]){4, 5, 6}, 1);
     assert_int_equal(write_one(&s1->host, request_with(MESSAGE_WRITE_CONFIG, &genesis[0], &next)), REPLY_OK);
+    write_one(&s1->host, request_of(MESSAGE_REGISTERED, &genesis[1]));
     restart(s1);
     assert_false(admits(s1, MESSAGE_WRITE_CONFIG, &genesis[0]));
     pass(s1, FENCE_PATIENCE_NS);
     assert_true(admits(s1, MESSAGE_READ_CONFIG, &genesis[0]) && admits(s1, MESSAGE_WRITE_CONFIG, &genesis[0]));
     assert_false(admits(s1, MESSAGE_GET_DATA, &genesis[0]) || admits(s1, MESSAGE_PREPARE, &genesis[0]));
     assert_false(admits(s1, MESSAGE_READ_CONFIG, &genesis[1]) || admits(s1, MESSAGE_WRITE_CONFIG, &genesis[1]));
+}
+
+static void a_waiting_host_tells_which_configurations_it_lacks(void **state)
+{
+    (void)state;
+    struct described unknown;
+    describe_next(&unknown, &genesis[0].config, "repl:3", (const unsigned[]){1, 2, 3}, 1);
+    restart(s1);
+    pass(s1, FENCE_PATIENCE_NS);
+    assert_true(admits(s1, MESSAGE_READ_CONFIG, &unknown));
+    assert_true(admits(s1, MESSAGE_READ_CONFIG, &genesis[0])); /* It has not registered there. */
+    assert_false(admits(s1, MESSAGE_WRITE_CONFIG, &genesis[0]));
 }
 
 static void a_number_that_was_passed_on_fences_a_copy(void **state)
@@ -398,6 +411,7 @@ int main(void)
         WITH_SITES(a_stopping_host_waits_until_a_member_has_asked_for_its_new_run),
         WITH_SITES(a_configuration_without_a_quorum_stays_closed_beside_the_others),
         WITH_SITES(a_decided_change_can_be_finished_without_a_quorum_of_the_old_members),
+        WITH_SITES(a_waiting_host_tells_which_configurations_it_lacks),
         WITH_SITES(a_number_that_was_passed_on_fences_a_copy),
         WITH_SITES(only_hosts_are_believed),
         WITH_SITES(a_witness_keeps_its_number_when_it_hears_a_larger_one_of_another_run),
