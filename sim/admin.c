@@ -152,7 +152,7 @@ static void log_members(struct sim *sim, const char *name, const struct config_f
 static struct remedy run_status(struct admin *admin)
 {
     struct sim *sim = admin->sim;
-    admin->view = sequence_view_of(sim, find_reachable(sim));
+    admin->view = disaster_view_of(sim, find_reachable(sim));
     /* Copies that were not accepted, and that nobody has fenced, are known only to the admin who has started them. */
     admin->facts = (struct shard_facts){.is_restored = admin->is_otherwise_healthy && sim->losses.set_back &&
                                                        sim->disaster.forced_count == 0};

@@ -32,7 +32,34 @@ bool disaster_is_named(const struct sim *sim, const struct rescue *rescue, uint3
     return false;
 }
 
-/* Between 1 and `count_max` members, as a bitmap of hosts. */
+/* The pending successor that one of these hosts stores; CONFIG_NONE: there is none. */
+static uint32_t find_successor(const struct sim *sim, uint32_t number, uint64_t hosts)
+{
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        const struct sim_host *host = &sim->hosts[i];
+        if (hosts >> i & 1 && number < host->config_room && host->configs[number].link == LINK_PENDING)
+            return host->configs[number].next;
+    }
+    return CONFIG_NONE;
+}
+
+struct sim_view disaster_view_of(const struct sim *sim, uint64_t hosts)
+{
+    struct sim_view view = {0};
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        const uint32_t final = sim->hosts[i].final;
+        if (hosts >> i & 1 && final != CONFIG_NONE &&
+            sim->sequence.configs[final]->config.index > sim->sequence.configs[view.current]->config.index)
+            view.current = final;
+    }
+    view.pending = find_successor(sim, view.current, hosts);
+    /* Only a finalized configuration has a successor. */
+    while (view.pending != CONFIG_NONE && find_successor(sim, view.pending, hosts) != CONFIG_NONE)
+        view = (struct sim_view){view.pending, find_successor(sim, view.pending, hosts)};
+    return view;
+}
+
+/* Random members, as a bitmap of hosts. */
 static uint64_t draw_members(struct sim *sim, const struct sim_config *config, unsigned count_min, unsigned count_max)
 {
     uint64_t hosts = 0;

@@ -30,6 +30,14 @@ bool disaster_allows(const struct sim *sim, enum fault fault);
 void disaster_shape(const struct sim *sim, struct op_request *request);
 bool disaster_is_named(const struct sim *sim, const struct rescue *rescue, uint32_t host_index);
 
+/** The end of the sequence as some hosts store it. */
+struct sim_view {
+    uint32_t current;
+    uint32_t pending; /* CONFIG_NONE: there is none */
+};
+/** `hosts` is a bitmap. */
+struct sim_view disaster_view_of(const struct sim *sim, uint64_t hosts);
+
 /** Let some time pass under load, and strike, often in the middle of a change. */
 void disaster_strike(struct sim *sim);
 /** End all other faults. */

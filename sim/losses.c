@@ -180,7 +180,7 @@ static bool can_rescue(const struct sim *sim, uint32_t number)
 void losses_find_remnants(struct sim *sim, uint64_t absent)
 {
     struct losses *losses = &sim->losses;
-    const struct sim_view view = sequence_view_of(sim, ~absent);
+    const struct sim_view view = disaster_view_of(sim, ~absent);
     losses->struck_ns = sim->now_ns;
     if (!can_rescue(sim, view.current) || !can_rescue(sim, view.pending))
         return;

@@ -168,32 +168,6 @@ bool sequence_is_live(const struct sim *sim, uint32_t number)
     return config->config.index + 1 == sequence->base && !is_known(sim, base, false);
 }
 
-/* The pending successor that one of these hosts stores; CONFIG_NONE: there is none. */
-static uint32_t find_successor(const struct sim *sim, uint32_t number, uint64_t hosts)
-{
-    for (uint32_t i = 0; i < sim->host_count; i++) {
-        const struct config_shadow *shadow = hosts >> i & 1 ? shadow_of(sim, i, number) : NULL;
-        if (shadow && shadow->link == LINK_PENDING)
-            return shadow->next;
-    }
-    return CONFIG_NONE;
-}
-
-struct sim_view sequence_view_of(const struct sim *sim, uint64_t hosts)
-{
-    struct sim_view view = {0};
-    for (uint32_t i = 0; i < sim->host_count; i++) {
-        const uint32_t final = sim->hosts[i].final;
-        if (hosts >> i & 1 && final != CONFIG_NONE && index_of(sim, final) > index_of(sim, view.current))
-            view.current = final;
-    }
-    view.pending = find_successor(sim, view.current, hosts);
-    /* Only a finalized configuration has a successor. */
-    while (view.pending != CONFIG_NONE && find_successor(sim, view.pending, hosts) != CONFIG_NONE)
-        view = (struct sim_view){view.pending, find_successor(sim, view.pending, hosts)};
-    return view;
-}
-
 /* ---------------------------------------------------------------- names for messages */
 
 /* "c2 (r1.1: change 3)", for messages. */

@@ -67,13 +67,6 @@ bool sequence_was_corrupt(const struct sim *sim, uint32_t host_index, uint32_t n
  * as retired, and a deciding quorum of the successor has recorded the successor as finalized. */
 bool sequence_is_live(const struct sim *sim, uint32_t number);
 
-/** The end of the sequence as some hosts store it. */
-struct sim_view {
-    uint32_t current;
-    uint32_t pending; /* CONFIG_NONE: there is none */
-};
-/** `hosts` is a bitmap. */
-struct sim_view sequence_view_of(const struct sim *sim, uint64_t hosts);
 /** After a restore, or before a forced rescue: forget the past, and take the sequence from the disks as they are. */
 void sequence_rewind(struct sim *sim);
 
