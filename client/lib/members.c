@@ -127,9 +127,9 @@ static void learn(struct search *search, uint32_t shard, struct link next)
 static enum direct_verdict hear(struct direct *direct, struct direct_request *asked)
 {
     learn(direct->arg, asked->request.shard, asked->reply.next);
-    if (asked->reply.status != REPLY_BUSY || asked->request.kind == MESSAGE_HINT)
+    if (asked->reply.fence == FENCE_NONE || asked->request.kind == MESSAGE_HINT)
         return DIRECT_ACCEPT;
-    asked->request.kind = MESSAGE_HINT; /* which a host answers while it waits for a quorum */
+    asked->request.kind = MESSAGE_HINT; /* which a host also answers while it starts, or is fenced */
     return DIRECT_RETRY_SOON;
 }
 

@@ -132,6 +132,7 @@ class Full(unittest.TestCase):
         with client.lock("lock", lease=60) as lock:
             settings.write_text("storage.quota = 1 MiB;")
             for host in self.hosts:
+                assert host.process
                 host.process.send_signal(signal.SIGHUP)
             harness.wait_until(lambda: all(store["is_full"] for store in self.stores()), 20, "the hosts are full")
             used_bytes = self.stores()[0]["used_bytes"]

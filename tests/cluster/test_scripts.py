@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import json
+import shutil
 import subprocess
 import time
 import unittest
@@ -136,6 +137,23 @@ class Members(unittest.TestCase):
             cluster.kill("s1", "s2")
             cluster.seeds = cluster.where("s3")
             self.assertEqual(self.pinged(cluster), {"s2": False, "s3": True, "s4": True})
+
+    def test_a_fenced_host_names_the_members(self) -> None:
+        with harness.Cluster(3, "repl:3", "members-fenced", sync="none") as cluster:
+            harness.must(cluster.reconfig("apply", "replace", "s3", *cluster.add_hosts("s4")))
+            cluster.stop("s4")
+            shutil.copytree(cluster.dir / "s4", cluster.dir / "copy")
+            cluster.start_hosts("s4")
+            cluster.stop("s2")
+            harness.must(cluster.areg("put", "k", "v"))
+            cluster.stop("s4")
+            shutil.rmtree(cluster.dir / "s4")
+            (cluster.dir / "copy").rename(cluster.dir / "s4")
+            cluster.start_hosts("s4")
+            harness.wait_until(lambda: cluster.own_status("s4")["fence"]["state"] == "went_back", 10, "s4 is fenced")
+            cluster.kill("s1", "s3")
+            cluster.seeds = cluster.where("s4")
+            self.assertEqual(self.pinged(cluster), {"s1": False, "s2": False, "s4": True})
 
     def test_every_command_ends_at_its_timeout_without_a_quorum(self) -> None:
         keys = b"".join(b"%d\tv\n" % i for i in range(5000))
