@@ -130,10 +130,11 @@ class LostValues(unittest.TestCase):
         # Three of five fragments are data: parts of the value itself.
         parts = [bytes([letter]) * 10000 for letter in b"xyz"]
         harness.must(cluster.areg("put", key, "-", stdin=b"".join(parts)))
-        for host, part in zip(("s1", "s2", "s3"), parts):
-            cluster.stop(host)
+        hosts = "s1", "s2", "s3"
+        cluster.stop(*hosts)  # together, since each would rebuild its fragment at its start
+        for host, part in zip(hosts, parts):
             self.rot(cluster, host, part[:64])
-            cluster.start_hosts(host)
+        cluster.start_hosts(*hosts)
 
     def test_a_change_waits_for_a_register_whose_value_is_lost_names_it_and_ends_once_it_is_written_anew(self):
         for anew in (["put", "lost", "anew"], ["del", "lost"]):
