@@ -17,6 +17,11 @@ uint32_t checksum_fragment(struct slice fragment)
     return ~crc32_iscsi(at, (int)fragment.bytes, ~UINT32_C(0));
 }
 
+uint32_t checksum_crc32(uint32_t before, struct slice bytes)
+{
+    return bytes.bytes > 0 ? crc32_gzip_refl(before, bytes.at, bytes.bytes) : before;
+}
+
 uint64_t checksum_value(struct slice value)
 {
     return checksum_value_pieces(&value, 1);

@@ -583,6 +583,119 @@ AREG_API enum areg_error areg_log_tail(struct areg_client *client, const void *l
 AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *log, size_t log_bytes, uint64_t before,
                                        const struct areg_op_options *options) AREG_MUST_USE;
 
+/* ---------------------------------------------------------------- export and import */
+
+/*
+ * Blocking calls that copy registers to a file and back (docs/operate/backup.md). They share these rules:
+ *
+ * Values     They travel as they are stored, so encrypted values need no value keys.
+ * Structs    Later releases add fields at their ends. Set `struct_bytes` to the struct's size; 0 = its size in 0.2.0.
+ * Errors     Unlike elsewhere, a call that fails may have done a part of its work. Repeat it to continue.
+ *            areg_interrupt() gives AREG_ECANCELED; a file that cannot be used gives AREG_EIO. Writing to a closed pipe
+ *            raises SIGPIPE.
+ * Callbacks  They may make blocking calls on the same handle; areg_close() is ignored there.
+ */
+
+/** What an export or an import has done so far. Each part and each large record of a log counts as a register. */
+struct areg_backup_report {
+    size_t struct_bytes;
+    uint64_t id;               /* of the export: random */
+    uint64_t since_id;         /* of the export that it follows; 0: it is a full export */
+    uint64_t begin_ms;         /* when the export began, since 1970 */
+    uint64_t file_bytes;       /* written or read */
+    uint64_t total_bytes;      /* import: the size of the file; 0: unknown */
+    uint64_t value_count;      /* values exported or imported */
+    uint64_t value_bytes;      /* their size */
+    uint64_t deleted_count;    /* deletions exported or imported */
+    uint64_t unchanged_count;  /* registers that are as in the earlier export */
+    uint64_t kept_count;       /* import: registers that keep the cluster's value */
+    uint64_t resumed_count;    /* registers that an interrupted call had already copied */
+    uint64_t unreadable_count; /* these three count the problems of their kinds */
+    uint64_t damage_count;
+    uint64_t skipped_count;
+    uint64_t plain_count; /* import: values of a decided pool that are now in a plain one */
+    char detail[512];     /* why the call has failed */
+};
+
+/** Problems do not stop a call. Later releases may add kinds. */
+enum areg_problem_kind {
+    AREG_PROBLEM_UNREADABLE = 1, /* the export could not read this register; an import leaves it as it is */
+    AREG_PROBLEM_DAMAGED = 2,    /* the file is cut or damaged at `offset` */
+    AREG_PROBLEM_SKIPPED = 3,    /* this register or log was not imported */
+    AREG_PROBLEM_PLAIN_POOL = 4, /* this key of a decided pool has landed in a plain one; once for each pool */
+    AREG_PROBLEM_FILE_KEPT = 5,  /* the export has unreadable registers, so the file that it replaces was renamed */
+};
+
+struct areg_problem {
+    enum areg_problem_kind kind;
+    const void *key; /* NULL if it concerns the file */
+    size_t key_bytes;
+    uint64_t offset;
+    const char *detail; /* one readable line, without `key` */
+};
+
+/** Called about ten times a second. Return false to end the call with AREG_ECANCELED. `report` is lent. */
+typedef bool areg_progress_fn(const struct areg_backup_report *report, void *arg);
+/** `problem` is lent until the callback returns. */
+typedef void areg_problem_fn(const struct areg_problem *problem, void *arg);
+
+/** Options of an export; NULL or zeroed for the defaults. All pointers are borrowed, and may be NULL. */
+struct areg_export_options {
+    size_t struct_bytes;
+    uint32_t timeout_ms; /* for each operation */
+    int fd;              /* the output if `path` is NULL; it stays open */
+    const void *prefix;  /* export only the keys that begin with it */
+    size_t prefix_bytes;
+    const char *since; /* the path of an earlier export of the same prefix: export only what differs from it */
+    areg_progress_fn *progress;
+    areg_problem_fn *problem;
+    void *arg;
+};
+
+/**
+ * Write all registers to a file. Each register, and each log, is as of one moment during this call.
+ *
+ * @path    It is replaced when the export is complete. Until then the export is in `path`.partial, from which a later
+ *          call continues. A pipe or a device is written to directly. NULL: options->fd.
+ * @report  Set in any case; or NULL.
+ *
+ * Returns  AREG_ECORRUPT: the file is complete, except for the values of unreadable registers. AREG_EINVAL: `since` is
+ *          damaged, or has another prefix. AREG_EBUSY: another export is writing `path`. The errors of areg_list().
+ */
+AREG_API enum areg_error areg_export(struct areg_client *client, const char *path,
+                                     const struct areg_export_options *options,
+                                     struct areg_backup_report *report) AREG_MUST_USE;
+
+#define AREG_IMPORT_KEEP_EXISTING 1u /* write only registers that have no value, or a lost one */
+#define AREG_IMPORT_FORCE 2u         /* ignore earlier imports: allow any order, and begin at the file's beginning */
+
+/** Options of an import; NULL or zeroed for the defaults. */
+struct areg_import_options {
+    size_t struct_bytes;
+    uint32_t timeout_ms; /* for each operation */
+    int fd;              /* the input if `path` is NULL; it stays open */
+    uint64_t flags;
+    areg_progress_fn *progress;
+    areg_problem_fn *problem;
+    void *arg;
+};
+
+/**
+ * Write the registers of an export to the cluster. They get new tags, above those in the file. Other registers stay as
+ * they are, and a log is never set back.
+ *
+ * Returns  AREG_ECORRUPT: the file is cut or damaged; its intact records were imported. AREG_EVERSION: it is of a later
+ *          format. AREG_ESTALE: it is out of order, and nothing was written. If keys were skipped, the reason for the
+ *          first one: AREG_ESTALE (a log), AREG_EINVAL (no pool) or AREG_EACCES. The errors of areg_put(), with
+ *          AREG_EUNAVAIL in place of AREG_EMAYBE.
+ */
+AREG_API enum areg_error areg_import(struct areg_client *client, const char *path,
+                                     const struct areg_import_options *options,
+                                     struct areg_backup_report *report) AREG_MUST_USE;
+/** Verify an export without a cluster, and count its records. Errors as for the file in areg_import(). */
+AREG_API enum areg_error areg_import_check(const char *path, const struct areg_import_options *options,
+                                           struct areg_backup_report *report) AREG_MUST_USE;
+
 /* ---------------------------------------------------------------- counters */
 
 enum areg_counter {

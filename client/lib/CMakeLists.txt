@@ -1,5 +1,5 @@
 # All of the library as objects that unit tests can link, internals included; libareg.so is the same with a closed door.
-areg_folder(EXCEPT allocations.c bindings.c version.c
+areg_folder(SUBFOLDERS backup EXCEPT allocations.c bindings.c version.c
             LIBRARIES areg_client_engine areg_client_log areg_net_socket areg_core_cli)
 
 # An exception that a callback throws, and the cancellation of a thread, leave the handle in order on their way out.

@@ -25,9 +25,10 @@ struct ticket {
     outcome_fn *outcome; /* an internal callback; NULL: call the application's `done` */
     areg_done_fn *done;
     void *arg;
-    struct slice key; /* of a GET whose value is to be decrypted; counted */
-    bool is_stat;     /* the caller wants only tag and size, also if the engine runs a GET */
-    bool is_kept;     /* the operation has ended, and its outcome waits for areg_next() */
+    struct slice key;  /* of a GET whose value is to be decrypted; counted */
+    bool is_stat;      /* the caller wants only tag and size, also if the engine runs a GET */
+    bool is_as_stored; /* the value is neither encrypted nor decrypted */
+    bool is_kept;      /* the operation has ended, and its outcome waits for areg_next() */
     uint32_t generation;
     uint32_t next; /* number of the next ticket in the free list or the kept list */
 };

@@ -204,9 +204,10 @@ static enum areg_error validate(struct areg_client *client, const struct areg_re
 }
 
 /* The bytes to store for the value of a PUT, counted. Encryption takes the place of the copy. */
-static enum areg_error stored_value(struct areg_client *client, const struct client_op *op, struct slice *stored)
+static enum areg_error stored_value(struct areg_client *client, const struct client_op *op, const struct ticket *how,
+                                    struct slice *stored)
 {
-    if (client->encryption)
+    if (client->encryption && !how->is_as_stored)
         return encryption_seal(client->encryption, op->key, op->value, stored);
     *stored = op->value.owner ? slice_ref(op->value) : slice_copy(op->value);
     return stored->owner || op->value.bytes == 0 ? AREG_OK : AREG_ENOMEM;
@@ -230,7 +231,7 @@ static enum areg_error begin_put(struct areg_client *client, struct client_op op
                                  uint64_t *id)
 {
     struct slice stored;
-    enum areg_error error = stored_value(client, &op, &stored);
+    enum areg_error error = stored_value(client, &op, how, &stored);
     if (error)
         return error;
     op.value = stored;
@@ -262,7 +263,7 @@ enum areg_error ticket_begin_register(struct areg_client *client, struct client_
     enum areg_error error;
     if (op.kind == CLIENT_PUT)
         error = begin_put(client, op, &how, id);
-    else if (op.kind == CLIENT_GET && client->encryption)
+    else if (op.kind == CLIENT_GET && client->encryption && !how.is_as_stored)
         error = begin_decrypting_get(client, &op, how, id);
     else
         error = ticket_begin(client, &op, &how, id);

@@ -3,9 +3,10 @@
  */
 #include "client/cli/commands/cli.h"
 
-static const struct command *const commands[] = {&command_get, &command_put,  &command_del, &command_stat,
-                                                 &command_ls,  &command_ping, &command_log, NULL};
-static const char *const unsupported_commands[] = {"export", "import", "trace", NULL};
+static const struct command *const commands[] = {&command_get,    &command_put,  &command_del, &command_stat,
+                                                 &command_ls,     &command_ping, &command_log, &command_export,
+                                                 &command_import, NULL};
+static const char *const unsupported_commands[] = {"trace", NULL};
 
 static const struct program program = {
     .name = "areg",
@@ -20,7 +21,7 @@ static const struct program program = {
         "exit codes: 0 ok, 1 error, 2 usage or settings, 3 not found, 4 unavailable, 5 conflict (the register "
         "has another\n"
         "            tag than --base, or the log has changed), 6 outcome unknown, 7 access denied (by the hosts, or a\n"
-        "            key is missing or unusable), 8 version mismatch\n\n"
+        "            key is missing or unusable), 8 version mismatch, 12 export: unreadable registers\n\n"
         "examples:\n"
         "  export AREG_SEEDS=tcp://127.0.0.1:7601,tcp://127.0.0.1:7602\n"
         "  areg put greeting hello\n"

@@ -1,0 +1,383 @@
+/*
+ * areg export and areg import: run the library's calls, and print their progress, problems and outcome.
+ */
+#include "client/cli/commands/cli.h"
+
+#include "core/minmax.h"
+#include "core/os/clock.h"
+#include "core/text/escape.h"
+#include "core/text/json.h"
+#include "core/text/units.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#define NS_PER_S UINT64_C(1000000000)
+
+enum { LINE_BYTES = 512, PROGRESS_PAUSE_S_MAX = 30 };
+
+struct display {
+    struct call *call;
+    const char *file; /* its name in messages */
+    bool is_terminal;
+    bool has_open_line; /* of progress, on the terminal */
+    bool has_problem;
+    uint64_t progress_ns; /* when the next line of progress is due */
+};
+
+/* ---------------------------------------------------------------- signals */
+
+static volatile sig_atomic_t caught_signal;
+
+static void note_signal(int number)
+{
+    caught_signal = number;
+}
+
+/* The second signal ends the process at once. A closed pipe and a limit of the file's size are errors of the write. */
+static void catch_signals(void)
+{
+    const struct sigaction once = {.sa_handler = note_signal, .sa_flags = (int)SA_RESETHAND};
+    const struct sigaction ignore = {.sa_handler = SIG_IGN};
+    sigaction(SIGINT, &once, NULL);
+    sigaction(SIGTERM, &once, NULL);
+    sigaction(SIGPIPE, &ignore, NULL);
+    sigaction(SIGXFSZ, &ignore, NULL);
+}
+
+/* ---------------------------------------------------------------- progress and problems */
+
+static void add_count(char line[LINE_BYTES], uint64_t count, const char *what)
+{
+    if (count > 0)
+        snprintf(line + strlen(line), LINE_BYTES - strlen(line), ", %" PRIu64 " %s", count, what);
+}
+
+static const char *print_counts(const struct areg_backup_report *report, char line[LINE_BYTES])
+{
+    char size[UNITS_TEXT_BYTES];
+    snprintf(line, LINE_BYTES, "%" PRIu64 " value%s (%s)", report->value_count, report->value_count == 1 ? "" : "s",
+             units_print_bytes(report->value_bytes, size));
+    add_count(line, report->deleted_count, "deleted");
+    add_count(line, report->unchanged_count, "unchanged");
+    add_count(line, report->kept_count, "kept");
+    add_count(line, report->resumed_count, "continued from an interrupted run");
+    add_count(line, report->unreadable_count, "unreadable");
+    add_count(line, report->skipped_count, "skipped");
+    return line;
+}
+
+static void close_line(struct display *display)
+{
+    if (display->has_open_line)
+        fputs("\r\033[K", stderr);
+    display->has_open_line = false;
+}
+
+/* A terminal gets one line that changes. A log gets lines that become rarer. */
+static bool show_progress(const struct areg_backup_report *report, void *arg)
+{
+    struct display *display = arg;
+    const struct call *call = display->call;
+    const uint64_t now_ns = clock_now_ns();
+    if (call->flags.quiet || now_ns < display->progress_ns)
+        return !caught_signal;
+    const uint64_t elapsed_ns = now_ns - call->begin_ns;
+    char line[LINE_BYTES];
+    char rate[UNITS_TEXT_BYTES];
+    char share[16] = "";
+    units_print_bytes((uint64_t)((double)report->file_bytes * NS_PER_S / (double)elapsed_ns), rate);
+    if (report->total_bytes > 0)
+        snprintf(share, sizeof share, "%.0f %%, ", 100.0 * (double)report->file_bytes / (double)report->total_bytes);
+    print_counts(report, line);
+    if (display->is_terminal) {
+        fprintf(stderr, "\r%s%s/s, %.54s\033[K", share, rate, line);
+        display->has_open_line = true;
+    } else {
+        call_say(call, "%s%s/s, %s so far", share, rate, line);
+        display->progress_ns = now_ns + u64_min(elapsed_ns, PROGRESS_PAUSE_S_MAX * NS_PER_S);
+    }
+    return !caught_signal;
+}
+
+static const char *name_of(enum areg_problem_kind kind)
+{
+    static const char *const names[] = {
+        [AREG_PROBLEM_UNREADABLE] = "unreadable", [AREG_PROBLEM_DAMAGED] = "damaged",
+        [AREG_PROBLEM_SKIPPED] = "skipped",       [AREG_PROBLEM_PLAIN_POOL] = "plain_pool",
+        [AREG_PROBLEM_FILE_KEPT] = "file_kept",
+    };
+    return (size_t)kind < sizeof names / sizeof names[0] ? names[kind] : "other";
+}
+
+static void print_problem_json(struct display *display, const struct areg_problem *problem)
+{
+    printf("%s{\"kind\":\"%s\",", display->has_problem ? "," : "", name_of(problem->kind));
+    if (problem->key) {
+        cli_print_escaped_member("key", problem->key, problem->key_bytes);
+        putchar(',');
+    }
+    if (problem->kind == AREG_PROBLEM_DAMAGED)
+        printf("\"offset\":%" PRIu64 ",", problem->offset);
+    json_print_member(stdout, "message", problem->detail, strlen(problem->detail));
+    putchar('}');
+    display->has_problem = true;
+}
+
+static void show_problem(const struct areg_problem *problem, void *arg)
+{
+    struct display *display = arg;
+    close_line(display);
+    if (display->call->flags.json)
+        print_problem_json(display, problem);
+    if (!problem->key) {
+        call_warn(display->call, "%s: %s", display->file, problem->detail);
+        return;
+    }
+    fprintf(stderr, "areg: %s: %s: ", display->call->command->name,
+            problem->kind == AREG_PROBLEM_PLAIN_POOL ? "warning" : name_of(problem->kind));
+    escape_print_bytes(stderr, problem->key, problem->key_bytes);
+    fputs(": ", stderr);
+    escape_print_message(stderr, problem->detail);
+    fputc('\n', stderr);
+}
+
+/* ---------------------------------------------------------------- beginning and end */
+
+static struct display display_begin(struct call *call, const char *file)
+{
+    catch_signals();
+    if (call->flags.json)
+        fputs("{\"v\":1,\"problems\":[", stdout);
+    const bool is_terminal = isatty(STDERR_FILENO);
+    return (struct display){.call = call,
+                            .file = file,
+                            .is_terminal = is_terminal,
+                            .progress_ns = call->begin_ns + (is_terminal ? 0 : NS_PER_S / 2)};
+}
+
+static void print_id_json(const char *name, uint64_t id)
+{
+    if (id)
+        printf(",\"%s\":\"%016" PRIx64 "\"", name, id);
+    else
+        printf(",\"%s\":null", name);
+}
+
+static void print_report_json(const struct areg_backup_report *report, enum areg_error error)
+{
+    const struct {
+        const char *name;
+        uint64_t number;
+    } numbers[] = {
+        {"begin_ms", report->begin_ms},     {"file_bytes", report->file_bytes},
+        {"values", report->value_count},    {"value_bytes", report->value_bytes},
+        {"deleted", report->deleted_count}, {"unchanged", report->unchanged_count},
+        {"kept", report->kept_count},       {"resumed", report->resumed_count},
+        {"plain", report->plain_count},     {"unreadable", report->unreadable_count},
+        {"damaged", report->damage_count},  {"skipped", report->skipped_count},
+    };
+    putchar(']');
+    print_id_json("id", report->id);
+    print_id_json("since", report->since_id);
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+        printf(",\"%s\":%" PRIu64, numbers[i].name, numbers[i].number);
+    if (error) {
+        printf(",\"error\":\"%s\",", areg_error_name(error));
+        json_print_member(stdout, "message", report->detail, strlen(report->detail));
+    }
+    puts(error ? "}" : ",\"error\":null}");
+}
+
+static const char *print_summary(const struct areg_backup_report *report, char line[2 * LINE_BYTES])
+{
+    char counts[LINE_BYTES];
+    char since[32] = "full";
+    char time_text[32] = "an unknown time";
+    const time_t begin_s = (time_t)(report->begin_ms / 1000);
+    struct tm begin;
+    if (report->begin_ms > 0 && gmtime_r(&begin_s, &begin))
+        strftime(time_text, sizeof time_text, "%F %T UTC", &begin);
+    if (report->since_id)
+        snprintf(since, sizeof since, "since %016" PRIx64, report->since_id);
+    snprintf(line, 2 * (size_t)LINE_BYTES, "%s; export %016" PRIx64 " of %s%s%s", print_counts(report, counts),
+             report->id, time_text, report->begin_ms ? ", " : "", report->begin_ms ? since : "");
+    return line;
+}
+
+/* Whether the call has gone through the whole file, with or without problems. */
+static bool has_reached_end(const struct areg_backup_report *report, enum areg_error error)
+{
+    const bool is_skip = error == AREG_ESTALE || error == AREG_EINVAL || error == AREG_EACCES;
+    return report->id && (!error || error == AREG_ECORRUPT || (is_skip && report->skipped_count > 0));
+}
+
+static void display_end(struct display *display, const struct areg_backup_report *report, enum areg_error error)
+{
+    close_line(display);
+    if (display->call->flags.json)
+        print_report_json(report, error);
+    display->call->flags.json = false; /* an error must not print a second document */
+}
+
+/* End as a shell expects it after Ctrl-C: by the signal. */
+static enum exit_code leave(struct call *call, struct areg_client *client, enum areg_error error, enum exit_code code)
+{
+    if (client)
+        cli_close(call, client);
+    if (caught_signal && error == AREG_ECANCELED) {
+        fflush(stdout);
+        raise(caught_signal);
+    }
+    return code;
+}
+
+static bool is_worth_repeating(enum areg_error error)
+{
+    return error == AREG_EUNAVAIL || error == AREG_ECANCELED || error == AREG_EFULL;
+}
+
+/* ---------------------------------------------------------------- export */
+
+static enum exit_code fail_export(const struct call *call, const struct areg_backup_report *report,
+                                  enum areg_error error, const char *path)
+{
+    if (error == AREG_ECORRUPT)
+        return call_fail(call, EXIT_CODE_STOPPED, "%s. For their repair, see: areg-reconfig status", report->detail);
+    if (!path)
+        return call_fail_error(call, error, "%s; the output is incomplete", report->detail);
+    return call_fail_error(call, error, "%s; %s was not replaced%s", report->detail, path,
+                           is_worth_repeating(error) ? ". To continue, repeat the command" : "");
+}
+
+static enum exit_code run_export(struct call *call)
+{
+    const char *output = "-";
+    const char *since = NULL;
+    const struct flag flags[] = {
+        {"output", 'o', FLAG_TEXT, &output, "FILE", "write to FILE (default: -, which is stdout)", 0, 0},
+        {"since", 0, FLAG_TEXT, &since, "FILE", "export only what differs from this earlier export", 0, 0},
+        {0}};
+    enum exit_code code;
+    struct areg_client *client;
+    if (!call_parse(call, flags, &code))
+        return code;
+    const char *path = strcmp(output, "-") == 0 ? NULL : output;
+    if (!path && (call->flags.json || isatty(STDOUT_FILENO)))
+        return call_fail_usage(call, "%s; give -o FILE%s",
+                               call->flags.json ? "--json needs stdout"
+                                                : "an export is binary, and stdout is a terminal",
+                               call->flags.json ? "" : ", or use a pipe");
+    if (!call_open(call, &client, &code))
+        return code;
+    const char *prefix = call->word_count > 0 ? call->words[0] : "";
+    struct display display = display_begin(call, path ? path : "stdout");
+    const struct areg_export_options options = {
+        .struct_bytes = sizeof options,
+        .fd = STDOUT_FILENO,
+        .prefix = prefix,
+        .prefix_bytes = strlen(prefix),
+        .since = since && strcmp(since, "-") == 0 ? "/dev/stdin" : since,
+        .progress = show_progress,
+        .problem = show_problem,
+        .arg = &display,
+    };
+    struct areg_backup_report report = {.struct_bytes = sizeof report};
+    const enum areg_error error = areg_export(client, path, &options, &report);
+    char line[2 * LINE_BYTES];
+    display_end(&display, &report, error);
+    if (has_reached_end(&report, error))
+        call_say(call, "exported %s", print_summary(&report, line));
+    return leave(call, client, error, error ? fail_export(call, &report, error, path) : EXIT_CODE_OK);
+}
+
+const struct command command_export = {
+    .name = "export",
+    .synopsis = "export [FLAG...] [PREFIX] [-o FILE]",
+    .summary = "write the registers that begin with PREFIX to a file, as a backup",
+    .text = "Write the registers that begin with PREFIX (all without it) to a file, while the cluster is in use. Each\n"
+            "register, and each log, is as of one moment. Encrypted values stay encrypted, and need no value keys.\n\n"
+            "FILE is replaced when the export is complete. Until then the export is in FILE.partial; to continue an\n"
+            "interrupted export, repeat the command. --timeout is for each operation.\n\n"
+            "An unreadable register is named, does not stop the export, and gives exit code 12.",
+    .examples = "  areg export -o sunday.areg\n"
+                "  areg export --since sunday.areg -o monday.areg\n"
+                "  areg export users/ | areg import - --seeds tcp://other:7600\n",
+    .word_count_max = 1,
+    .run = run_export,
+};
+
+/* ---------------------------------------------------------------- import */
+
+static enum exit_code fail_import(const struct call *call, const struct areg_backup_report *report,
+                                  enum areg_error error, bool is_check)
+{
+    const char *remedy = error == AREG_EFULL ? "; the import is incomplete. Free some space, then repeat the command"
+                                             : "; the import is incomplete. To continue, repeat the command";
+    return call_fail_error(call, error, "%s%s", report->detail, is_worth_repeating(error) && !is_check ? remedy : "");
+}
+
+static enum exit_code run_import(struct call *call)
+{
+    bool is_check = false;
+    bool keeps_existing = false;
+    bool is_forced = false;
+    const struct flag flags[] = {
+        {"check", 0, FLAG_SWITCH, &is_check, NULL, "only verify the file; needs no cluster", 0, 0},
+        {"keep-existing", 0, FLAG_SWITCH, &keeps_existing, NULL,
+         "write only registers that have no value, or a lost one", 0, 0},
+        {"force", 0, FLAG_SWITCH, &is_forced, NULL,
+         "ignore earlier imports: allow any order, and begin at the file's beginning", 0, 0},
+        {0}};
+    enum exit_code code;
+    struct areg_client *client = NULL;
+    if (!call_parse(call, flags, &code))
+        return code;
+    const char *path = strcmp(call->words[0], "-") == 0 ? NULL : call->words[0];
+    if (!is_check && !call_open(call, &client, &code))
+        return code;
+    const bool is_json = call->flags.json;
+    struct display display = display_begin(call, path ? path : "stdin");
+    const struct areg_import_options options = {
+        .struct_bytes = sizeof options,
+        .fd = STDIN_FILENO,
+        .flags = (keeps_existing ? AREG_IMPORT_KEEP_EXISTING : 0) | (is_forced ? AREG_IMPORT_FORCE : 0),
+        .progress = show_progress,
+        .problem = show_problem,
+        .arg = &display,
+    };
+    struct areg_backup_report report = {.struct_bytes = sizeof report};
+    const enum areg_error error =
+        is_check ? areg_import_check(path, &options, &report) : areg_import(client, path, &options, &report);
+    char line[2 * LINE_BYTES];
+    display_end(&display, &report, error);
+    if (has_reached_end(&report, error) && is_check && !is_json)
+        printf("%s: %s\n", error ? "damaged; intact are" : "intact", print_summary(&report, line));
+    else if (has_reached_end(&report, error) && !is_check)
+        call_say(call, "imported %s", print_summary(&report, line));
+    return leave(call, client, error, error ? fail_import(call, &report, error, is_check) : EXIT_CODE_OK);
+}
+
+const struct command command_import = {
+    .name = "import",
+    .synopsis = "import [FLAG...] FILE|-",
+    .summary = "write the registers of an export to the cluster",
+    .text =
+        "Write the registers of an export to the cluster, which may have any code. They overwrite registers with\n"
+        "the same keys; all others stay. To continue an interrupted import, repeat the command. --timeout is for\n"
+        "each operation.\n\n"
+        "Import a full export first, then each one that was made --since the last; another order is refused (exit\n"
+        "code 5). A log is never set back: if the cluster's is further, the log is named and skipped (exit code 5).\n"
+        "Damage in the file is reported with its position, and all intact records are imported (exit code 1).",
+    .examples = "  areg import --check sunday.areg\n"
+                "  areg import sunday.areg && areg import monday.areg\n"
+                "  zstdcat sunday.areg.zst | areg import - --keep-existing\n",
+    .word_count_min = 1,
+    .word_count_max = 1,
+    .is_write = true,
+    .run = run_import,
+};

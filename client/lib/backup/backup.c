@@ -1,0 +1,311 @@
+#include "client/lib/backup/backup.h"
+
+#include "core/check.h"
+#include "core/key.h"
+#include "core/minmax.h"
+#include "core/os/clock.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { NS_PER_MS = 1000000, PROGRESS_MS = 100 };
+
+void key_copy_set(struct key_copy *copy, struct slice key)
+{
+    CHECK(key.bytes <= sizeof copy->at);
+    copy->bytes = key.bytes;
+    if (key.bytes > 0)
+        memcpy(copy->at, key.at, key.bytes);
+}
+
+/* ---------------------------------------------------------------- beginning and end */
+
+/*
+ * A `struct_bytes` of 0 stands for the size in release 0.2.0. When a struct grows, its former size must take the place
+ * of `own_bytes` for that case.
+ */
+static size_t size_of(const void *growing, size_t own_bytes)
+{
+    const size_t struct_bytes = *(const size_t *)growing;
+    return struct_bytes ? struct_bytes : own_bytes;
+}
+
+void backup_take_options(struct backup *backup, void *to, size_t to_bytes, const void *options)
+{
+    if (!options)
+        return;
+    const size_t given_bytes = size_of(options, to_bytes);
+    memcpy(to, options, u64_min(given_bytes, to_bytes));
+    for (size_t i = to_bytes; i < given_bytes && !backup->error; i++)
+        if (((const uint8_t *)options)[i] != 0)
+            backup_fail(backup, AREG_EINVAL, "an option needs a later release of the library");
+}
+
+bool backup_begin(struct backup *backup)
+{
+    backup->report.struct_bytes = sizeof backup->report;
+    backup->progress_ns = clock_now_ns() + (uint64_t)PROGRESS_MS * NS_PER_MS;
+    if (!backup->client)
+        return !backup->error;
+    backup->client->call_depth++;
+    const enum areg_error error = handle_may_block(backup->client);
+    return error ? backup_fail(backup, error, "%s", backup->client->detail) : !backup->error;
+}
+
+void backup_fini(struct backup *backup)
+{
+    if (backup->client && backup->progress_ns)
+        backup->client->call_depth--;
+}
+
+enum areg_error backup_end(struct backup *backup, struct areg_backup_report *report)
+{
+    if (report) {
+        const size_t room_bytes = size_of(report, sizeof *report);
+        backup->report.struct_bytes = report->struct_bytes;
+        memcpy(report, &backup->report, u64_min(room_bytes, sizeof *report));
+    }
+    if (!backup->client)
+        return backup->error;
+    if (handle_may_block(backup->client) == AREG_OK)
+        handle_rest(backup->client);
+    return handle_detail(backup->client, backup->error, backup->report.detail);
+}
+
+/* ---------------------------------------------------------------- failures and problems */
+
+bool backup_fail(struct backup *backup, enum areg_error error, const char *format, ...)
+{
+    CHECK(error != AREG_OK);
+    if (backup->error)
+        return false;
+    backup->error = error;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(backup->report.detail, sizeof backup->report.detail, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+bool backup_fail_io(struct backup *backup, const char *doing, const char *path)
+{
+    char text[128];
+    const int cause = errno;
+    backup_fail(backup, AREG_EIO, "cannot %s %s: %s", doing, path, strerror_r(cause, text, sizeof text));
+    errno = cause;
+    return false;
+}
+
+bool backup_fail_memory(struct backup *backup)
+{
+    return backup_fail(backup, AREG_ENOMEM, "%s", areg_strerror(AREG_ENOMEM));
+}
+
+struct areg_problem problem_of_key(enum areg_problem_kind kind, struct slice key)
+{
+    return (struct areg_problem){.kind = kind, .key = key.at, .key_bytes = key.bytes};
+}
+
+void backup_problem(struct backup *backup, struct areg_problem problem, const char *format, ...)
+{
+    backup->report.unreadable_count += problem.kind == AREG_PROBLEM_UNREADABLE;
+    backup->report.damage_count += problem.kind == AREG_PROBLEM_DAMAGED;
+    backup->report.skipped_count += problem.kind == AREG_PROBLEM_SKIPPED;
+    char detail[sizeof backup->report.detail];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(detail, sizeof detail, format, arguments);
+    va_end(arguments);
+    problem.detail = detail;
+    if (backup->problem)
+        backup->problem(&problem, backup->arg);
+}
+
+void backup_count(struct backup *backup, const struct export_record *record)
+{
+    struct areg_backup_report *report = &backup->report;
+    report->value_count += record->kind == EXPORT_PUT;
+    report->value_bytes += record->value.bytes;
+    report->unchanged_count += record->kind == EXPORT_SAME;
+    /* Every export repeats the tombstones that trims have left, so they are no news. */
+    const bool is_inside_log = (record->flags & EXPORT_IN_LOG) && memchr(record->key.at, 0, record->key.bytes);
+    report->deleted_count += record->kind == EXPORT_DEL && !is_inside_log;
+}
+
+/* ---------------------------------------------------------------- waiting */
+
+static bool may_go_on(struct backup *backup)
+{
+    if (backup->error || !backup->client)
+        return !backup->error;
+    const enum areg_error error = handle_may_block(backup->client); /* A callback may have forked. */
+    if (error)
+        return backup_fail(backup, error, "%s", backup->client->detail);
+    return !hub_take_interrupt(backup->client) || backup_fail(backup, AREG_ECANCELED, "interrupted");
+}
+
+bool backup_tick(struct backup *backup)
+{
+    if (!backup->error && backup->progress && clock_now_ns() >= backup->progress_ns) {
+        if (!backup->progress(&backup->report, backup->arg))
+            return backup_fail(backup, AREG_ECANCELED, "interrupted");
+        backup->progress_ns = clock_now_ns() + (uint64_t)PROGRESS_MS * NS_PER_MS;
+    }
+    return may_go_on(backup);
+}
+
+bool backup_wait(struct backup *backup)
+{
+    if (may_go_on(backup))
+        handle_run(backup->client, clock_now_ns() + (uint64_t)PROGRESS_MS * NS_PER_MS);
+    return backup_tick(backup);
+}
+
+bool backup_await_fd(struct backup *backup, int fd, short events)
+{
+    struct pollfd wanted = {.fd = fd, .events = events};
+    int wait_ms = 0;
+    while (backup_tick(backup) && poll(&wanted, 1, wait_ms) <= 0) {
+        /* Operations that nobody drives would time out. */
+        const bool is_driving = backup->client && ticket_under_way(backup->client) > 0;
+        if (is_driving && wait_ms > 0)
+            handle_run(backup->client, clock_now_ns() + NS_PER_MS);
+        wait_ms = is_driving ? 1 : PROGRESS_MS;
+    }
+    return !backup->error;
+}
+
+/* ---------------------------------------------------------------- listings */
+
+const struct cluster *backup_cluster(struct backup *backup)
+{
+    struct areg_client *client = backup->client;
+    const struct cluster *cluster = handle_await_cluster(client, handle_deadline_ns(client, backup->timeout_ms));
+    if (!cluster && may_go_on(backup)) {
+        const enum areg_error error = handle_no_cluster(client);
+        backup_fail(backup, error, "%s", client->detail);
+    }
+    return cluster;
+}
+
+bool backup_fail_listing(struct backup *backup, enum areg_error error)
+{
+    if (error == AREG_ECANCELED)
+        return backup_fail(backup, error, "interrupted");
+    return backup_fail(backup, error, "cannot list the keys: %s", backup->client->detail);
+}
+
+bool backup_list(struct backup *backup, struct listing_options options, struct listing **listing)
+{
+    listing_destroy(listing);
+    if (!may_go_on(backup))
+        return false;
+    options.lists_deleted = true;
+    options.timeout_ms = backup->timeout_ms;
+    const enum areg_error error = listing_create(listing, backup->client, &options);
+    return !error || backup_fail_listing(backup, error);
+}
+
+bool backup_next_key(struct backup *backup, struct listing *listing, struct listed_key *listed)
+{
+    if (!backup_tick(backup))
+        return false;
+    const enum areg_error error = listing_next(listing, listed);
+    return !error || (error != AREG_ENOTFOUND && backup_fail_listing(backup, error));
+}
+
+/* ---------------------------------------------------------------- operations */
+
+static void keep_outcome(struct areg_client *client, struct client_done *done, void *arg)
+{
+    (void)client;
+    struct access *access = arg;
+    access->id = 0;
+    access->error = done->error;
+    access->denial = done->denial;
+    access->end_ns = clock_now_ns();
+    access->tag = done->tag;
+    access->is_decided = done->is_decided;
+    access->value_bytes = done->value_bytes;
+    access->piece_count = done->piece_count;
+    memcpy(access->pieces, done->pieces, done->piece_count * sizeof done->pieces[0]);
+    done->piece_count = 0;
+    if (done->error)
+        memcpy(access->detail, done->detail, sizeof access->detail);
+}
+
+static void drop_pieces(struct access *access)
+{
+    while (access->piece_count > 0)
+        slice_unref(&access->pieces[--access->piece_count]);
+}
+
+void access_clear(struct access *access)
+{
+    if (access->id && !hub_is_inherited(access->client))
+        ticket_abandon(access->client, access->id);
+    drop_pieces(access);
+    access->id = 0;
+    access->error = AREG_OK;
+    access->detail[0] = '\0';
+}
+
+bool access_begin(struct backup *backup, struct access *access, struct client_op op)
+{
+    access_clear(access);
+    access->client = backup->client;
+    const struct ticket how = {.outcome = keep_outcome, .arg = access, .is_as_stored = true};
+    while (may_go_on(backup)) {
+        op.deadline_ns = handle_deadline_ns(backup->client, backup->timeout_ms);
+        const enum areg_error error = ticket_begin_register(backup->client, op, how, &access->id);
+        if (error != AREG_EBUSY || ticket_under_way(backup->client) == 0)
+            return !error || backup_fail(backup, error, "%s", backup->client->detail);
+        backup_wait(backup);
+    }
+    return false;
+}
+
+bool access_wait(struct backup *backup, struct access *access)
+{
+    while (access->id && backup_wait(backup))
+        continue;
+    return !backup->error;
+}
+
+bool access_run(struct backup *backup, struct access *access, struct client_op op)
+{
+    return access_begin(backup, access, op) && access_wait(backup, access);
+}
+
+bool access_join(struct backup *backup, struct access *access)
+{
+    struct slice whole = {0};
+    if (access->value_bytes > 0 && client_join(access->pieces, access->piece_count, access->value_bytes, &whole))
+        return backup_fail_memory(backup);
+    drop_pieces(access);
+    access->pieces[access->piece_count++] = whole;
+    return true;
+}
+
+bool access_is_out_of_reach(const struct access *access)
+{
+    return access->error == AREG_EINVAL || (access->error == AREG_EACCES && access->denial == DENIAL_PREFIX);
+}
+
+const char *access_why(const struct access *access)
+{
+    return access->detail[0] ? access->detail : areg_strerror(access->error);
+}
+
+bool access_fail(struct backup *backup, const struct access *access, const char *doing, struct slice key)
+{
+    char text[KEY_TEXT_BYTES];
+    /* The same call is safe to repeat, so an unknown outcome is like no outcome. */
+    const enum areg_error error = access->error == AREG_EMAYBE ? AREG_EUNAVAIL : access->error;
+    return backup_fail(backup, error, "cannot %s %s: %s%s%s", doing,
+                       key.bytes ? key_print(key, text) : "to the cluster", areg_strerror(error),
+                       access->detail[0] ? ": " : "", access->detail);
+}

@@ -1,0 +1,295 @@
+/*
+ * areg_export(): merges the listing of the cluster with the keys of the earlier export, reads each register, and writes
+ * its record. A listing only suggests keys: its tag may be that of an abandoned write. So only a read shows a value or
+ * a deletion. The one exception is a listed tag that equals the tag of an earlier read: every later complete write
+ * would be listed with a larger one.
+ */
+#include "client/lib/backup/export.h"
+
+#include "client/lib/backup/journal.h"
+#include "codec/checksum.h"
+#include "core/key.h"
+#include "core/os/clock.h"
+
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+
+/* ---------------------------------------------------------------- records */
+
+struct earlier export_take_earlier(struct exporter *exporter)
+{
+    const struct export_record *record = &exporter->earlier.record;
+    struct earlier earlier = {.is_listed = true, .kind = record->kind, .tag = record->tag, .flags = record->flags};
+    if (record->kind == EXPORT_PUT && (record->flags & EXPORT_DECIDED))
+        earlier.base = (struct export_base){true, checksum_crc32(0, record->value)};
+    else if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST)
+        earlier.base = record->base;
+    reader_advance(&exporter->earlier);
+    return earlier;
+}
+
+/* The tombstone of a plain pool is exported once, as a deletion, and then left out. */
+static bool is_unchanged(const struct earlier *earlier, struct tag tag)
+{
+    const bool is_dropped = earlier->kind == EXPORT_DEL && !(earlier->flags & EXPORT_DECIDED);
+    return earlier->is_listed && earlier->kind != EXPORT_LOST && !is_dropped && !tag_is_zero(tag) &&
+           tag_equal(earlier->tag, tag);
+}
+
+static uint32_t file_flags(const struct exporter *exporter)
+{
+    return exporter->backup->report.since_id ? EXPORT_INCREMENTAL : 0;
+}
+
+bool export_record(struct exporter *exporter, struct export_record record)
+{
+    record.flags |= file_flags(exporter);
+    return writer_put(&exporter->writer, &record, NULL, 0);
+}
+
+bool export_outcome(struct exporter *exporter, struct slice key, const struct access *access,
+                    const struct earlier *earlier, uint32_t flags)
+{
+    struct export_record record = {
+        .key = key,
+        .tag = access->tag,
+        .flags = flags | file_flags(exporter) | (access->is_decided ? EXPORT_DECIDED : 0),
+        .base = earlier->base,
+    };
+    if (access->error && access->error != AREG_ENOTFOUND) {
+        backup_problem(exporter->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, key), "%s", access_why(access));
+        record.kind = EXPORT_LOST;
+        record.tag = TAG_ZERO;
+    } else if (is_unchanged(earlier, access->tag)) {
+        record.kind = EXPORT_SAME;
+    } else if (!access->error) {
+        record.kind = EXPORT_PUT;
+        record.value.bytes = access->value_bytes;
+        return writer_put(&exporter->writer, &record, access->pieces, access->piece_count);
+    } else {
+        /* The tombstone of a decided pool bounds the tokens that its key has given out. */
+        const bool bounds_tokens = access->is_decided && !tag_is_zero(access->tag);
+        if (!bounds_tokens && !(flags & EXPORT_IN_LOG) && (!earlier->is_listed || earlier->kind == EXPORT_DEL))
+            return true;
+        record.kind = EXPORT_DEL;
+    }
+    return export_record(exporter, record);
+}
+
+/* ---------------------------------------------------------------- choosing the registers */
+
+static bool is_long_name_exported(struct exporter *exporter, struct slice name)
+{
+    if (!slice_equal(name, key_copy_slice(&exporter->long_name))) {
+        __attribute__((cleanup(access_clear))) struct access head = {0};
+        key_copy_set(&exporter->long_name, name);
+        exporter->is_long_name_exported = key_has_prefix(name, exporter->prefix) &&
+                                          read_alone(exporter->backup, &head, CLIENT_STAT, name) && head.is_decided &&
+                                          (head.error != AREG_ENOTFOUND || !tag_is_zero(head.tag));
+    }
+    return exporter->is_long_name_exported;
+}
+
+/* Whether the key is exported with its log. An inner register without a head is exported like any other register. */
+static bool is_left_to_log(struct exporter *exporter, struct slice key)
+{
+    const struct slice open_name = key_copy_slice(&exporter->open_name);
+    const bool is_below = open_name.bytes > 0 && is_below_name(key, open_name);
+    if (!is_below) {
+        key_copy_set(&exporter->open_name, is_log_name(key) && is_short_log_name(key) ? key : (struct slice){0});
+        exporter->open_number = exporter->reads.end;
+    }
+    struct slice name;
+    struct inner inner;
+    if (!inner_parse(key, &name, &inner))
+        return false;
+    if (is_below && exporter->open_number >= exporter->reads.first)
+        reads_at(&exporter->reads, exporter->open_number)->is_log = true;
+    return is_below || (!is_short_log_name(name) && is_long_name_exported(exporter, name));
+}
+
+/* Add the smaller of the next listed key and the next key of the earlier export. */
+static void add_next(struct exporter *exporter)
+{
+    const struct export_record *record = &exporter->earlier.record;
+    int order = exporter->has_listed ? -1 : 1;
+    if (exporter->has_listed && exporter->earlier.has_record)
+        order = key_compare(exporter->listed.key, unit_key(record));
+    struct listed_key listed = order <= 0 ? exporter->listed : (struct listed_key){.key = unit_key(record)};
+    if (order > 0 && (key_compare(listed.key, key_copy_slice(&exporter->last_key)) <= 0 ||
+                      !key_has_prefix(listed.key, exporter->prefix))) {
+        backup_fail(exporter->backup, AREG_EINVAL, "%s: its keys are out of order; make a full export",
+                    exporter->earlier.name);
+        return;
+    }
+    key_copy_set(&exporter->last_key, listed.key);
+    listed.key = key_copy_slice(&exporter->last_key);
+    exporter->is_paused = order >= 0 && (record->flags & EXPORT_IN_LOG) && is_log_name(listed.key);
+    const struct earlier earlier =
+        order >= 0 && !exporter->is_paused ? export_take_earlier(exporter) : (struct earlier){0};
+    if (!is_left_to_log(exporter, listed.key) && !(listed.is_tombstone && journal_owns(listed.key))) {
+        struct read *read = reads_add(&exporter->reads, &listed, !is_unchanged(&earlier, listed.tag));
+        read->earlier = earlier;
+        read->is_log = exporter->is_paused;
+    }
+    if (order <= 0)
+        exporter->has_listed = backup_next_key(exporter->backup, exporter->listing, &exporter->listed);
+}
+
+static bool fill_window(struct exporter *exporter)
+{
+    while (reads_have_room(&exporter->reads) && !exporter->is_paused && backup_tick(exporter->backup)) {
+        if (!exporter->has_listed && !exporter->earlier.has_record) {
+            exporter->open_name.bytes = 0;
+            break;
+        }
+        add_next(exporter);
+    }
+    return !exporter->backup->error;
+}
+
+/* ---------------------------------------------------------------- writing the registers */
+
+static bool refers_to_others(const struct log_part *head)
+{
+    for (unsigned place = 1; head->header.number == 0 && place <= head->header.count; place++)
+        if (log_part_entry(head, place).is_large)
+            return true;
+    return head->header.number > 0;
+}
+
+/* The listing is older than the read, so it may lack the first inner registers of a log. */
+static bool has_inner_registers(struct exporter *exporter, const struct read *read)
+{
+    const struct slice key = key_copy_slice(&read->key);
+    const struct access *access = &read->access;
+    if (!access->is_decided || !is_log_name(key))
+        return false;
+    __attribute__((cleanup(log_part_fini))) struct log_part head = {0};
+    const enum part_form form = part_decode(exporter->backup, key, access->pieces, access->piece_count, &head);
+    if (form == PART_DECODED && refers_to_others(&head))
+        return true;
+    return (form == PART_ENCRYPTED || !is_short_log_name(key)) &&
+           log_finder_finds(exporter->backup, &exporter->finder, key, access->end_ns);
+}
+
+static bool write_register(struct exporter *exporter, struct read *read)
+{
+    const struct slice key = key_copy_slice(&read->key);
+    /* If the window holds only keys below this name, inner registers may still follow. */
+    const bool is_open = exporter->open_name.bytes > 0 && exporter->open_number == exporter->reads.first;
+    if (read->is_log || is_open || (read->needs_value && has_inner_registers(exporter, read))) {
+        access_clear(&read->access);
+        return export_log(exporter, read);
+    }
+    if (read->needs_value)
+        return export_outcome(exporter, key, &read->access, &read->earlier, 0);
+    const struct export_record same = {.kind = EXPORT_SAME,
+                                       .key = key,
+                                       .tag = read->earlier.tag,
+                                       .flags = read->earlier.flags & EXPORT_DECIDED,
+                                       .base = read->earlier.base};
+    return export_record(exporter, same);
+}
+
+static bool write_registers(struct exporter *exporter)
+{
+    struct read *read;
+    while (fill_window(exporter) && (read = reads_first(&exporter->reads)) && write_register(exporter, read))
+        reads_drop_first(&exporter->reads);
+    return !exporter->backup->error;
+}
+
+/* ---------------------------------------------------------------- the call */
+
+static bool open_earlier(struct exporter *exporter, const char *since, const char *path)
+{
+    struct backup *backup = exporter->backup;
+    struct stat earlier;
+    struct stat output;
+    if (path && stat(since, &earlier) == 0 && stat(path, &output) == 0 && earlier.st_dev == output.st_dev &&
+        earlier.st_ino == output.st_ino)
+        return backup_fail(backup, AREG_EINVAL, "a restore needs %s, too; write the new export to another file", since);
+    if (!reader_open(&exporter->earlier, backup, READER_EARLIER, since, -1))
+        return false;
+    const struct slice prefix = key_copy_slice(&exporter->earlier.prefix);
+    char text[KEY_TEXT_BYTES];
+    if (!slice_equal(prefix, exporter->prefix))
+        return backup_fail(backup, AREG_EINVAL, "%s is an export of the prefix \"%s\"; give the same prefix", since,
+                           key_print(prefix, text));
+    backup->report.since_id = exporter->earlier.id;
+    return true;
+}
+
+static bool write_header(struct exporter *exporter)
+{
+    struct areg_backup_report *report = &exporter->backup->report;
+    while (report->id == 0)
+        if (getrandom(&report->id, sizeof report->id, 0) != sizeof report->id)
+            return backup_fail(exporter->backup, AREG_EIO, "getrandom() failed");
+    const struct export_record record = {
+        .kind = EXPORT_HEADER,
+        .key = exporter->prefix,
+        .header = {.version = EXPORT_VERSION, .since_id = report->since_id, .begin_ms = report->begin_ms},
+    };
+    return writer_put(&exporter->writer, &record, NULL, 0);
+}
+
+static bool run(struct exporter *exporter, const char *path, const struct areg_export_options *options)
+{
+    struct backup *backup = exporter->backup;
+    if (options->prefix_bytes > AREG_KEY_BYTES_MAX || (!options->prefix && options->prefix_bytes > 0))
+        return backup_fail(backup, AREG_EINVAL, "a prefix must have 0..1024 bytes");
+    exporter->finder.prefix = exporter->prefix = slice_borrow(options->prefix, options->prefix_bytes);
+    exporter->reads.backup = exporter->inner_reads.backup = backup;
+    exporter->reads.salvage = exporter->inner_reads.salvage = &exporter->salvage;
+    exporter->inner_reads.is_inside_log = true;
+    backup->report.begin_ms = clock_wall_ns() / 1000000;
+    struct writer *writer = &exporter->writer;
+    if ((options->since && !open_earlier(exporter, options->since, path)) ||
+        !writer_open(writer, backup, path, options->fd) ||
+        (writer->has_salvage && !reader_open(&exporter->salvage, backup, READER_SALVAGE, writer->salvage_path, -1)) ||
+        !backup_list(backup, (struct listing_options){.prefix = exporter->prefix}, &exporter->listing))
+        return false;
+    exporter->has_listed = backup_next_key(backup, exporter->listing, &exporter->listed);
+    if (!write_header(exporter) || !write_registers(exporter) || !writer_finish(writer))
+        return false;
+    return backup->report.unreadable_count == 0 ||
+           backup_fail(backup, AREG_ECORRUPT, "some registers are unreadable; the export has all others");
+}
+
+static void exporter_destroy(struct exporter **place)
+{
+    struct exporter *exporter = *place;
+    if (!exporter)
+        return;
+    reads_fini(&exporter->reads);
+    reads_fini(&exporter->inner_reads);
+    log_finder_fini(&exporter->finder);
+    listing_destroy(&exporter->listing);
+    reader_close(&exporter->earlier);
+    reader_close(&exporter->salvage);
+    writer_close(&exporter->writer);
+    free(exporter);
+    *place = NULL;
+}
+
+enum areg_error areg_export(struct areg_client *client, const char *path, const struct areg_export_options *options,
+                            struct areg_backup_report *report)
+{
+    struct areg_export_options chosen = {0};
+    __attribute__((cleanup(backup_fini))) struct backup backup = {.client = client};
+    backup_take_options(&backup, &chosen, sizeof chosen, options);
+    backup.timeout_ms = chosen.timeout_ms;
+    backup.progress = chosen.progress;
+    backup.problem = chosen.problem;
+    backup.arg = chosen.arg;
+    __attribute__((cleanup(exporter_destroy))) struct exporter *exporter = calloc(1, sizeof *exporter);
+    if (backup_begin(&backup) && (exporter || backup_fail_memory(&backup))) {
+        exporter->backup = &backup;
+        run(exporter, path, &chosen);
+    }
+    exporter_destroy(&exporter);
+    return backup_end(&backup, report);
+}

@@ -1,0 +1,45 @@
+/*
+ * The state of areg_export(), which export.c and export_log.c share.
+ */
+#ifndef CLIENT_LIB_BACKUP_EXPORT_H
+#define CLIENT_LIB_BACKUP_EXPORT_H
+
+#include "client/lib/backup/logs.h"
+#include "client/lib/backup/reads.h"
+#include "client/lib/backup/writer.h"
+
+struct exporter {
+    struct backup *backup;
+    struct slice prefix;
+    struct writer writer;
+    struct reader earlier;
+    struct reader salvage;
+    struct reads reads;
+    struct reads inner_reads;
+    struct log_finder finder;
+
+    struct listing *listing;
+    bool has_listed;
+    struct listed_key listed; /* the next key of the listing */
+    struct key_copy last_key; /* the one that was added to `reads` or skipped last */
+    bool is_paused;           /* the last read is a log that `earlier` is still at */
+
+    /* The last key that may be a log with a short name, as long as only keys below that name have followed. */
+    struct key_copy open_name; /* empty: there is none */
+    uint64_t open_number;      /* of its read */
+    /* The last long name that an inner register had. */
+    struct key_copy long_name;
+    bool is_long_name_exported;
+};
+
+/** Note what the present record of `earlier` has about its register, and go on to the next one. */
+struct earlier export_take_earlier(struct exporter *exporter);
+/** Write the record for the outcome of a read, if it needs one. `flags` may be EXPORT_IN_LOG. */
+bool export_outcome(struct exporter *exporter, struct slice key, const struct access *access,
+                    const struct earlier *earlier, uint32_t flags);
+/** Write a record without a value. */
+bool export_record(struct exporter *exporter, struct export_record record);
+/** Write a log: its inner registers, then its head. */
+bool export_log(struct exporter *exporter, const struct read *read);
+
+#endif

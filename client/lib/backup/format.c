@@ -1,0 +1,138 @@
+#include "client/lib/backup/format.h"
+
+#include "codec/checksum.h"
+#include "core/check.h"
+#include "net/wire/field.h"
+
+#include <string.h>
+
+/* Far above the tags that writes reach, and low enough for an import to write above it. */
+#define EXPORT_Z_MAX (TAG_Z_MAX / 4)
+
+enum { MSGPACK_BIN32 = 0xc6, MSGPACK_UINT32 = 0xce, MSGPACK_UINT64 = 0xcf, HEAD_CHECKED_BYTES = 29 };
+
+static const char *const kind_names[] = {
+    [EXPORT_HEADER] = "areg-export", [EXPORT_PUT] = "put",   [EXPORT_DEL] = "del",
+    [EXPORT_SAME] = "same",          [EXPORT_LOST] = "lost", [EXPORT_END] = "end",
+};
+
+/* ---------------------------------------------------------------- heads */
+
+/* Numbers of a fixed width, where msgpack-c would choose the shortest. */
+static void put_fixed(struct bytes_writer *writer, uint8_t type, uint64_t number)
+{
+    bytes_put_u8(writer, type);
+    for (unsigned i = type == MSGPACK_UINT64 ? 8 : 4; i-- > 0;)
+        bytes_put_u8(writer, (uint8_t)(number >> 8 * i));
+}
+
+static uint64_t get_fixed(struct bytes_reader *reader, uint8_t type)
+{
+    uint64_t number = 0;
+    const bool has_type = bytes_get_u8(reader) == type;
+    reader->failed |= !has_type;
+    for (unsigned i = type == MSGPACK_UINT64 ? 8 : 4; i-- > 0;)
+        number = number << 8 | bytes_get_u8(reader);
+    return number;
+}
+
+void export_head_put(uint8_t to[EXPORT_HEAD_BYTES], const struct export_head *head)
+{
+    struct bytes_writer writer = bytes_writer_on(to, EXPORT_HEAD_BYTES);
+    bytes_put_u8(&writer, EXPORT_HEAD_FIRST_BYTE);
+    put_fixed(&writer, MSGPACK_UINT64, head->id);
+    put_fixed(&writer, MSGPACK_UINT64, head->offset);
+    put_fixed(&writer, MSGPACK_UINT32, head->record_bytes);
+    put_fixed(&writer, MSGPACK_UINT32, head->record_checksum);
+    put_fixed(&writer, MSGPACK_UINT32, checksum_crc32(0, slice_borrow(to, HEAD_CHECKED_BYTES)));
+    CHECK(!writer.failed);
+}
+
+bool export_head_get(const uint8_t from[EXPORT_HEAD_BYTES], struct export_head *head)
+{
+    if (from[0] != EXPORT_HEAD_FIRST_BYTE)
+        return false;
+    struct bytes_reader reader = bytes_reader_on(from + 1, EXPORT_HEAD_BYTES - 1);
+    head->id = get_fixed(&reader, MSGPACK_UINT64);
+    head->offset = get_fixed(&reader, MSGPACK_UINT64);
+    head->record_bytes = (uint32_t)get_fixed(&reader, MSGPACK_UINT32);
+    head->record_checksum = (uint32_t)get_fixed(&reader, MSGPACK_UINT32);
+    const uint64_t checksum = get_fixed(&reader, MSGPACK_UINT32);
+    return !reader.failed && checksum == checksum_crc32(0, slice_borrow(from, HEAD_CHECKED_BYTES)) && head->id != 0 &&
+           head->offset <= INT64_MAX && head->record_bytes <= EXPORT_RECORD_BYTES_MAX;
+}
+
+/* ---------------------------------------------------------------- records */
+
+void export_record_put(struct bytes_writer *writer, const struct export_record *record)
+{
+    field_put_array(writer, record->kind == EXPORT_END ? 1 : record->kind == EXPORT_HEADER ? 5 : 6);
+    field_put_text(writer, kind_names[record->kind]);
+    if (record->kind == EXPORT_HEADER) {
+        field_put_number(writer, record->header.version);
+        field_put_bin(writer, record->key);
+        field_put_number(writer, record->header.since_id);
+        field_put_number(writer, record->header.begin_ms);
+    } else if (record->kind != EXPORT_END) {
+        field_put_bin(writer, record->key);
+        field_put_tag(writer, record->tag);
+        field_put_number(writer, record->flags);
+        if (record->base.is_known)
+            field_put_number(writer, record->base.checksum);
+        else
+            field_put_nil(writer);
+        if (record->kind == EXPORT_PUT)
+            put_fixed(writer, MSGPACK_BIN32, record->value.bytes);
+        else
+            field_put_nil(writer);
+    }
+}
+
+static const char malformed[] = "malformed";
+
+/* The version comes first, because a later one may define other fields. */
+static void get_header(struct field_reader *reader, struct export_record *record)
+{
+    record->header.version = field_get_number(reader, UINT64_MAX, malformed);
+    if (record->header.version != EXPORT_VERSION)
+        return;
+    record->key = field_get_bin(reader, 0, AREG_KEY_BYTES_MAX, malformed);
+    record->header.since_id = field_get_number(reader, UINT64_MAX, malformed);
+    record->header.begin_ms = field_get_number(reader, UINT64_MAX, malformed);
+}
+
+static void get_register(struct field_reader *reader, struct export_record *record)
+{
+    record->key = field_get_bin(reader, 1, AREG_KEY_BYTES_MAX, malformed);
+    record->tag = field_get_tag(reader, malformed);
+    if (record->tag.z >= EXPORT_Z_MAX)
+        field_fail(reader, malformed);
+    record->flags = (uint32_t)field_get_number(reader, UINT32_MAX, malformed);
+    record->base.is_known = !field_take_nil(reader);
+    if (record->base.is_known)
+        record->base.checksum = (uint32_t)field_get_number(reader, UINT32_MAX, malformed);
+    if (record->kind == EXPORT_PUT)
+        record->value = field_get_bin(reader, 0, AREG_VALUE_BYTES_MAX, malformed);
+    else
+        field_get_nil(reader, malformed);
+}
+
+bool export_record_get(struct slice bytes, struct export_record *record)
+{
+    struct field_reader reader = field_reader_on(bytes);
+    field_open_array(&reader, malformed);
+    const struct slice name = field_get_text(&reader, EXPORT_FIELDS_BYTES_MAX, malformed);
+    unsigned kind = EXPORT_HEADER;
+    while (kind <= EXPORT_END && !slice_equal(name, slice_borrow(kind_names[kind], strlen(kind_names[kind]))))
+        kind++;
+    if (kind > EXPORT_END)
+        return false;
+    *record = (struct export_record){.kind = kind};
+    if (kind == EXPORT_HEADER)
+        get_header(&reader, record);
+    else if (kind != EXPORT_END)
+        get_register(&reader, record);
+    field_close_array(&reader);
+    record->key.owner = record->value.owner = bytes.owner;
+    return !reader.why && reader.at == reader.end;
+}

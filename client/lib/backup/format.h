@@ -1,0 +1,64 @@
+/*
+ * The bytes of an export file (docs/reference/export-format.md): a sequence of frames, each with one record. Every
+ * later release must read what this one writes.
+ */
+#ifndef CLIENT_LIB_BACKUP_FORMAT_H
+#define CLIENT_LIB_BACKUP_FORMAT_H
+
+#include "core/bytes.h"
+#include "core/limits.h"
+#include "core/tag.h"
+
+enum {
+    EXPORT_VERSION = 1,
+    EXPORT_HEAD_BYTES = 34,
+    EXPORT_HEAD_FIRST_BYTE = 0x96,
+    /* A record that this release writes, without the bytes of its value. */
+    EXPORT_FIELDS_BYTES_MAX = AREG_KEY_BYTES_MAX + 64,
+    EXPORT_RECORD_BYTES_MAX = AREG_VALUE_BYTES_MAX + (64 << 10),
+};
+
+/** The part of a frame before its record. */
+struct export_head {
+    uint64_t id;     /* of the export; random, and not 0 */
+    uint64_t offset; /* of the frame in the file */
+    uint32_t record_bytes;
+    uint32_t record_checksum;
+};
+
+enum export_kind { EXPORT_HEADER, EXPORT_PUT, EXPORT_DEL, EXPORT_SAME, EXPORT_LOST, EXPORT_END };
+
+enum { EXPORT_DECIDED = 1, EXPORT_IN_LOG = 2, EXPORT_INCREMENTAL = 4 };
+
+struct export_header {
+    uint64_t version;
+    uint64_t since_id; /* 0: a full export */
+    uint64_t begin_ms;
+};
+
+/** The checksum of a register's value in the earlier export. */
+struct export_base {
+    bool is_known;
+    uint32_t checksum;
+};
+
+struct export_record {
+    enum export_kind kind;
+    struct slice key; /* HEADER: the prefix */
+    struct export_header header;
+    /* The kinds that describe a register. */
+    struct tag tag;
+    uint32_t flags;
+    struct export_base base;
+    struct slice value; /* PUT */
+};
+
+void export_head_put(uint8_t to[EXPORT_HEAD_BYTES], const struct export_head *head);
+/** False: these bytes are no intact head. */
+bool export_head_get(const uint8_t from[EXPORT_HEAD_BYTES], struct export_head *head);
+/** Write a record. Of its value only the size is used: the caller appends the bytes. */
+void export_record_put(struct bytes_writer *writer, const struct export_record *record);
+/** The record's slices point into `bytes`, and have the same owner. False: it is malformed. */
+bool export_record_get(struct slice bytes, struct export_record *record);
+
+#endif

@@ -1,0 +1,196 @@
+/*
+ * areg_import() and areg_import_check(): read a file, and write its registers in their order.
+ */
+#include "client/lib/backup/import.h"
+
+#include "core/minmax.h"
+#include "core/os/clock.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Entries of the journal stay for ever. So they become rarer: a new import repeats at most this share of the time. */
+#define JOURNAL_NS_MIN UINT64_C(250000000)
+enum { JOURNAL_TIME_SHARE = 16 };
+
+void import_note(struct importer *importer)
+{
+    const struct export_record *record = &importer->reader.record;
+    backup_count(importer->backup, record);
+    if (record->kind == EXPORT_LOST)
+        backup_problem(importer->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, record->key),
+                       "the export could not read it, so the file has no value for it");
+}
+
+/* ---------------------------------------------------------------- the journal */
+
+static bool add_to_journal(struct importer *importer, uint64_t offset)
+{
+    const struct journal_entry entry = {importer->reader.id, offset, importer->keeps_existing};
+    const bool is_added = journal_add(importer->backup, &importer->journal, entry);
+    const uint64_t now_ns = clock_now_ns();
+    importer->journal_ns = now_ns + JOURNAL_NS_MIN + (now_ns - importer->begin_ns) / JOURNAL_TIME_SHARE;
+    return is_added;
+}
+
+/* Nothing after a problem is noted as done, so that a new import meets the problem again. */
+static bool note_progress(struct importer *importer)
+{
+    const struct areg_backup_report *report = &importer->backup->report;
+    if (clock_now_ns() < importer->journal_ns || report->damage_count > 0 || report->skipped_count > 0)
+        return true;
+    return add_to_journal(importer, u64_min(writes_first_offset(&importer->writes), importer->reader.record_offset));
+}
+
+static bool check_order(struct importer *importer)
+{
+    const struct reader *reader = &importer->reader;
+    const struct journal_entry *last = &importer->journal.last;
+    const uint64_t since_id = reader->header.since_id;
+    const bool is_incremental = reader->has_header ? since_id != 0 : reader->record.flags & EXPORT_INCREMENTAL;
+    if (!is_incremental || importer->is_forced || last->id == reader->id ||
+        (last->id == since_id && last->offset == JOURNAL_COMPLETE))
+        return true;
+    if (importer->journal.prefix.bytes == 0)
+        return backup_fail(importer->backup, AREG_ESTALE,
+                           "this export is incremental, and its order cannot be checked: %s; nothing was written. If "
+                           "the export before it was imported last, use --force",
+                           reader->has_header ? "this client may not use all of its prefix" : "its header is damaged");
+    char state[64] = "none was imported here";
+    if (last->id)
+        snprintf(state, sizeof state, "the last import was %016" PRIx64 "%s", last->id,
+                 last->offset == JOURNAL_COMPLETE ? "" : ", and is incomplete");
+    return backup_fail(importer->backup, AREG_ESTALE,
+                       "out of order: this export follows the export %016" PRIx64 ", but %s; nothing was written. "
+                       "Import the files in their order, beginning with the full export, or use --force",
+                       since_id, state);
+}
+
+/* Skip what an interrupted import of the same file has written. */
+static bool resume(struct importer *importer)
+{
+    struct reader *reader = &importer->reader;
+    const struct journal_entry last = importer->journal.last;
+    if (importer->is_forced || last.id != reader->id || last.offset == JOURNAL_COMPLETE ||
+        last.keeps_existing != importer->keeps_existing)
+        return add_to_journal(importer, 0);
+    for (; reader->has_record && reader->record_offset < last.offset; reader_advance(reader)) {
+        if (reader->record.kind == EXPORT_LOST || reader->record.kind == EXPORT_SAME)
+            import_note(importer);
+        else
+            importer->backup->report.resumed_count++;
+    }
+    return !importer->backup->error;
+}
+
+/* ---------------------------------------------------------------- records */
+
+/* Whether the record's key is a log, in the file or in the cluster. */
+static bool is_log(struct importer *importer)
+{
+    const struct export_record *record = &importer->reader.record;
+    if (record->flags & EXPORT_IN_LOG)
+        return is_log_name(unit_key(record));
+    if (!(record->flags & EXPORT_DECIDED) || !is_log_name(record->key) || record->kind == EXPORT_SAME ||
+        record->kind == EXPORT_LOST)
+        return false;
+    __attribute__((cleanup(log_part_fini))) struct log_part head = {0};
+    return part_decode(importer->backup, record->key, &record->value, 1, &head) == PART_DECODED ||
+           log_finder_finds(importer->backup, &importer->finder, record->key, 0);
+}
+
+static bool import_next(struct importer *importer)
+{
+    struct reader *reader = &importer->reader;
+    if (is_log(importer))
+        return import_log(importer);
+    if (reader->record.kind == EXPORT_SAME || reader->record.kind == EXPORT_LOST)
+        import_note(importer);
+    else
+        writes_add(&importer->writes, &reader->record, reader->record_offset,
+                   importer->keeps_existing ? WRITE_UNLESS_READABLE : WRITE_ALWAYS, TAG_ZERO);
+    return !importer->backup->error && reader_advance(reader);
+}
+
+static bool import_all(struct importer *importer)
+{
+    struct backup *backup = importer->backup;
+    struct reader *reader = &importer->reader;
+    const uint64_t now_ms = clock_wall_ns() / 1000000;
+    importer->writes.age_us = reader->has_header ? 1000 * (now_ms - u64_min(now_ms, reader->header.begin_ms)) : 0;
+    importer->finder.prefix = key_copy_slice(&reader->prefix);
+    importer->begin_ns = clock_now_ns();
+    if ((reader->has_header && !journal_read(backup, &importer->journal, importer->finder.prefix)) ||
+        !check_order(importer) || !resume(importer))
+        return false;
+    while (reader->has_record && backup_tick(backup) && note_progress(importer) && import_next(importer))
+        continue;
+    return writes_finish(&importer->writes, UINT64_MAX) &&
+           (backup->report.damage_count > 0 || add_to_journal(importer, JOURNAL_COMPLETE));
+}
+
+/* ---------------------------------------------------------------- the calls */
+
+static bool run(struct importer *importer, const char *path, int fd)
+{
+    struct backup *backup = importer->backup;
+    struct areg_backup_report *report = &backup->report;
+    struct reader *reader = &importer->reader;
+    if (!reader_open(reader, backup, READER_IMPORT, path, fd))
+        return false;
+    report->id = reader->id;
+    report->since_id = reader->header.since_id;
+    report->begin_ms = reader->header.begin_ms;
+    report->total_bytes = reader->size_bytes;
+    if (backup->client && (reader->has_record || report->damage_count == 0))
+        import_all(importer);
+    for (; !backup->client && reader->has_record; reader_advance(reader))
+        import_note(importer);
+    if (report->damage_count > 0)
+        return backup_fail(backup, AREG_ECORRUPT, "%s is cut or damaged; %s", reader->name,
+                           backup->client ? "its intact records were imported" : "its intact records can be imported");
+    return report->skipped_count == 0 ||
+           backup_fail(backup, importer->writes.skip_error, "some keys were skipped; all others were imported");
+}
+
+static void importer_destroy(struct importer **place)
+{
+    struct importer *importer = *place;
+    if (!importer)
+        return;
+    writes_fini(&importer->writes);
+    log_finder_fini(&importer->finder);
+    reader_close(&importer->reader);
+    free(importer);
+    *place = NULL;
+}
+
+enum areg_error areg_import(struct areg_client *client, const char *path, const struct areg_import_options *options,
+                            struct areg_backup_report *report)
+{
+    struct areg_import_options chosen = {0};
+    __attribute__((cleanup(backup_fini))) struct backup backup = {.client = client};
+    backup_take_options(&backup, &chosen, sizeof chosen, options);
+    backup.timeout_ms = chosen.timeout_ms;
+    backup.progress = chosen.progress;
+    backup.problem = chosen.problem;
+    backup.arg = chosen.arg;
+    if (chosen.flags & ~(uint64_t)(AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE))
+        backup_fail(&backup, AREG_EINVAL, "a flag needs a later release of the library");
+    __attribute__((cleanup(importer_destroy))) struct importer *importer = calloc(1, sizeof *importer);
+    if (backup_begin(&backup) && (importer || backup_fail_memory(&backup))) {
+        importer->backup = importer->writes.backup = &backup;
+        importer->keeps_existing = chosen.flags & AREG_IMPORT_KEEP_EXISTING;
+        importer->is_forced = chosen.flags & AREG_IMPORT_FORCE;
+        run(importer, path, chosen.fd);
+    }
+    importer_destroy(&importer);
+    return backup_end(&backup, report);
+}
+
+enum areg_error areg_import_check(const char *path, const struct areg_import_options *options,
+                                  struct areg_backup_report *report)
+{
+    return areg_import(NULL, path, options, report);
+}

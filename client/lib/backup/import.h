@@ -1,0 +1,29 @@
+/*
+ * The state of areg_import(), which import.c and import_log.c share.
+ */
+#ifndef CLIENT_LIB_BACKUP_IMPORT_H
+#define CLIENT_LIB_BACKUP_IMPORT_H
+
+#include "client/lib/backup/journal.h"
+#include "client/lib/backup/logs.h"
+#include "client/lib/backup/reader.h"
+#include "client/lib/backup/writes.h"
+
+struct importer {
+    struct backup *backup;
+    bool keeps_existing;
+    bool is_forced;
+    struct reader reader;
+    struct writes writes;
+    struct log_finder finder;
+    struct journal journal;
+    uint64_t begin_ns;
+    uint64_t journal_ns; /* when the next entry is due */
+};
+
+/** Count the reader's record, which needs no write. */
+void import_note(struct importer *importer);
+/** Import the log that begins with the reader's record, and go on to the record after it. */
+bool import_log(struct importer *importer);
+
+#endif

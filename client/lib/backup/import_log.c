@@ -1,0 +1,312 @@
+/*
+ * Imports a log without ever setting the cluster's log back. The file has the inner registers first, and the head last.
+ * So the order of the writes is that of a log's own: create the missing inner registers, then put the head on the tag
+ * that was compared, then delete what this head has trimmed.
+ *
+ * A part that the cluster's head has not reached yet stops that log's appends, unless the file's head follows. So every
+ * reason to skip a log that the file continues must show before the first such part is written.
+ */
+#include "client/lib/backup/import.h"
+
+#include "client/lib/backup/reads.h"
+#include "codec/checksum.h"
+#include "core/key.h"
+
+#define SKIP_REMEDY "; to replace the cluster's log, remove it first with \"areg log del\""
+
+static const char has_later_parts[] =
+    "the cluster has later parts of this log, and an import never sets a log back; import it into another cluster";
+static const char is_ahead[] = "the cluster has later records or trims of this log" SKIP_REMEDY;
+static const char is_another[] = "the cluster has other records in a log of this name" SKIP_REMEDY;
+static const char is_encrypted[] = "the cluster's log differs, and is encrypted, so it may be the later one; "
+                                   "import with the value keys, which allow a comparison";
+static const char lacks_parts[] = "the cluster lacks parts of this log that an earlier export has; import that first";
+static const char is_in_use[] = "the cluster's log has changed during the import; stop its clients, and import again";
+
+/** A head, in the cluster or in the file. */
+struct head {
+    bool has_value;
+    struct slice value; /* borrowed */
+    enum part_form form;
+    struct log_part decoded;
+};
+
+struct log_import {
+    struct importer *importer;
+    struct backup *backup;
+    struct key_copy name_copy;
+    struct slice name;
+    struct inner_table table;
+    struct access access; /* of the cluster's head */
+    struct head present;
+    struct head wanted;
+    bool is_kept;
+    bool has_created;    /* the file has inner registers that the cluster lacked */
+    bool has_trimmed;    /* the cluster has deleted an inner register that the file had at some time */
+    const char *refusal; /* why the log is skipped; NULL: it is not */
+};
+
+static void log_import_fini(struct log_import *log)
+{
+    inner_table_fini(&log->table);
+    access_clear(&log->access);
+    log_part_fini(&log->present.decoded);
+    log_part_fini(&log->wanted.decoded);
+}
+
+static void head_init(struct log_import *log, struct head *head, struct slice value)
+{
+    head->has_value = true;
+    head->value = value;
+    head->form = part_decode(log->backup, log->name, &value, 1, &head->decoded);
+}
+
+static bool add_write(struct log_import *log, const struct export_record *record, enum write_rule rule, struct tag base)
+{
+    return writes_add(&log->importer->writes, record, log->importer->reader.record_offset, rule, base);
+}
+
+/* Wait for all writes. One that has met a conflict is a reason to skip the log. */
+static bool finish_writes(struct log_import *log)
+{
+    struct writes *writes = &log->importer->writes;
+    if (writes_finish(writes, UINT64_MAX) && writes->conflict_count > 0 && !log->refusal)
+        log->refusal = is_in_use;
+    writes->conflict_count = 0;
+    return !log->backup->error;
+}
+
+/* ---------------------------------------------------------------- inner registers */
+
+/* Whether a part with the same number has all records of the cluster's head. */
+static bool continues(const struct log_part *part, const struct log_part *present)
+{
+    return key_has_prefix(part->entries, present->entries);
+}
+
+static bool is_fork(struct log_import *log, const struct export_record *record, struct inner inner)
+{
+    const struct log_part *present = &log->present.decoded;
+    if (inner.id != present->header.log_id || inner.number != present->header.number)
+        return false;
+    __attribute__((cleanup(log_part_fini))) struct log_part part = {0};
+    return part_decode(log->backup, record->key, &record->value, 1, &part) == PART_DECODED &&
+           !continues(&part, present);
+}
+
+/* The cluster has this register, too. If its value is lost, the file's takes its place. */
+static bool compare_inner(struct log_import *log, const struct export_record *record)
+{
+    __attribute__((cleanup(access_clear))) struct access found = {0};
+    if (!read_alone(log->backup, &found, CLIENT_GET, record->key))
+        return false;
+    if (found.error == AREG_ENOTFOUND)
+        return !tag_is_zero(found.tag) || log->is_kept || log->refusal ||
+               add_write(log, record, WRITE_ON_BASE, TAG_ZERO);
+    if (found.error)
+        return add_write(log, record, WRITE_ALWAYS, TAG_ZERO);
+    if (access_join(log->backup, &found) && !slice_equal(found.pieces[0], record->value))
+        log->refusal = is_another;
+    log->backup->report.kept_count++;
+    return !log->backup->error;
+}
+
+static bool create_inner(struct log_import *log, const struct export_record *record, struct inner_row *row)
+{
+    if (log->present.form == PART_ENCRYPTED && log->has_trimmed)
+        log->refusal = is_encrypted;
+    else if (is_fork(log, record, row->inner))
+        log->refusal = is_another;
+    if (log->refusal)
+        return true;
+    row->is_revived = row->in_cluster == INNER_DELETED;
+    log->has_created = true;
+    return add_write(log, record, WRITE_ON_BASE, row->is_revived ? row->tag : TAG_ZERO);
+}
+
+static bool import_inner(struct log_import *log, const struct export_record *record, struct inner inner)
+{
+    struct inner_row *row = inner_table_get(log->backup, &log->table, inner);
+    if (!row)
+        return false;
+    row->in_file = record->kind == EXPORT_DEL ? INNER_DELETED : INNER_VALUE;
+    if (record->kind == EXPORT_DEL)
+        return true;
+    if (record->kind != EXPORT_PUT) {
+        import_note(log->importer);
+        const bool is_missing =
+            row->in_cluster == INNER_ABSENT || (row->in_cluster == INNER_DELETED && !log->present.has_value);
+        if (record->kind == EXPORT_SAME && is_missing && !log->importer->is_forced && !log->refusal)
+            log->refusal = lacks_parts;
+    }
+    if (row->in_cluster == INNER_DELETED && log->present.has_value) {
+        log->has_trimmed = true;
+        return true;
+    }
+    if (record->kind != EXPORT_PUT)
+        return true;
+    if (row->in_cluster == INNER_VALUE)
+        return compare_inner(log, record);
+    return log->is_kept || log->refusal || create_inner(log, record, row);
+}
+
+/* Delete what the file's head has trimmed; or, if the log is skipped, what this import has brought back. */
+static bool delete_inner(struct log_import *log, uint32_t flags, bool is_imported)
+{
+    for (size_t i = 0; i < log->table.count; i++) {
+        const struct inner_row *row = &log->table.rows[i];
+        const bool is_trimmed = row->in_file == INNER_DELETED && (row->in_cluster != INNER_DELETED || row->is_revived);
+        if (!(is_imported ? is_trimmed : row->is_revived))
+            continue;
+        struct key_copy key;
+        const struct export_record record = {
+            .kind = EXPORT_DEL, .key = inner_key(log->name, row->inner, &key), .flags = flags | EXPORT_IN_LOG};
+        if (!add_write(log, &record, WRITE_ALWAYS, TAG_ZERO))
+            return false;
+    }
+    return finish_writes(log);
+}
+
+/* ---------------------------------------------------------------- the head */
+
+/* The tombstones of a former log with the same name are no obstacle. */
+static const char *judge_parts(const struct log_import *log)
+{
+    const char *refusal = NULL;
+    for (size_t i = 0; i < log->table.count && log->table.rows[i].inner.number != INNER_RECORD; i++) {
+        const struct inner_row *row = &log->table.rows[i];
+        if (row->in_file != INNER_ABSENT)
+            continue;
+        if (log->wanted.form == PART_ENCRYPTED || row->inner.id == log->wanted.decoded.header.log_id)
+            return has_later_parts;
+        if (row->in_cluster == INNER_VALUE)
+            refusal = is_another;
+    }
+    return refusal;
+}
+
+static bool is_same_log(const struct log_import *log)
+{
+    return log->present.form == PART_DECODED && log->wanted.form == PART_DECODED &&
+           log->present.decoded.header.log_id == log->wanted.decoded.header.log_id;
+}
+
+static bool lacks_trimmed_register(const struct log_import *log)
+{
+    for (size_t i = 0; i < log->table.count; i++)
+        if (log->table.rows[i].in_file == INNER_VALUE && log->table.rows[i].in_cluster == INNER_DELETED)
+            return true;
+    return false;
+}
+
+/* Both heads have a value, and the values differ. */
+static const char *judge_heads(const struct log_import *log, struct export_base base)
+{
+    const struct log_part *present = &log->present.decoded;
+    const struct log_part *wanted = &log->wanted.decoded;
+    if (is_same_log(log)) {
+        if (log_part_last(present) > log_part_last(wanted))
+            return is_ahead;
+        if (present->header.number == wanted->header.number && !continues(wanted, present))
+            return is_another;
+        const bool is_trimmed_further = present->header.trimmed > wanted->header.trimmed;
+        return is_trimmed_further && log_part_last(present) == log_part_last(wanted) ? is_ahead : NULL;
+    }
+    /* The cluster still has the head that the export before this one had. */
+    if (base.is_known && base.checksum == checksum_crc32(0, log->present.value))
+        return NULL;
+    if (log->present.form == PART_ENCRYPTED || log->wanted.form == PART_ENCRYPTED)
+        return log->has_created || log->table.count == 0 ? NULL : is_encrypted;
+    if (log->wanted.form == PART_OTHER)
+        return NULL;
+    return log_part_last(present) > log_part_last(wanted) || lacks_trimmed_register(log) ? is_another : NULL;
+}
+
+/* The file has later records, and the cluster had a later trim. */
+static bool repeat_trim(struct log_import *log)
+{
+    const uint64_t trimmed = log->present.decoded.header.trimmed;
+    if (!is_same_log(log) || trimmed <= log->wanted.decoded.header.trimmed)
+        return true;
+    struct areg_client *client = log->backup->client;
+    const struct areg_op_options options = {.timeout_ms = log->backup->timeout_ms};
+    const enum areg_error error = areg_log_trim(client, log->name.at, log->name.bytes, trimmed + 1, &options);
+    char text[KEY_TEXT_BYTES];
+    return !error || backup_fail(log->backup, error == AREG_EMAYBE ? AREG_EUNAVAIL : error,
+                                 "cannot trim the log %s again: %s", key_print(log->name, text), client->detail);
+}
+
+static bool import_head(struct log_import *log, const struct export_record *record)
+{
+    if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST) {
+        import_note(log->importer);
+        return true;
+    }
+    if (record->kind == EXPORT_PUT)
+        head_init(log, &log->wanted, record->value);
+    const bool has_both = log->present.has_value && log->wanted.has_value;
+    const bool is_equal = has_both && slice_equal(log->present.value, record->value);
+    const char *refusal = judge_parts(log);
+    if (refusal || (!log->refusal && has_both && !is_equal))
+        log->refusal = refusal ? refusal : judge_heads(log, record->base);
+    if (log->is_kept || (is_equal && !log->refusal))
+        log->backup->report.kept_count++;
+    if (log->is_kept || is_equal || log->refusal)
+        return true;
+    const bool is_lost = log->access.error && log->access.error != AREG_ENOTFOUND;
+    return add_write(log, record, is_lost ? WRITE_ALWAYS : WRITE_ON_BASE, log->access.tag) && finish_writes(log) &&
+           (log->refusal || repeat_trim(log));
+}
+
+/* ---------------------------------------------------------------- the log */
+
+/* Also false if the log is out of this client's reach, and has been reported as skipped. */
+static bool read_present(struct log_import *log)
+{
+    struct access *access = &log->access;
+    if (!access_run(log->backup, access, (struct client_op){.kind = CLIENT_GET, .key = log->name}))
+        return false;
+    if (access_is_out_of_reach(access)) {
+        writes_skip(&log->importer->writes, access->error, log->name, access_why(access));
+        return false;
+    }
+    if (access->error && access->error != AREG_ENOTFOUND && !read_alone(log->backup, access, CLIENT_GET, log->name))
+        return false;
+    /* A head that only timed out may be a later one. */
+    if (access->error == AREG_EUNAVAIL)
+        return access_fail(log->backup, access, "read", log->name);
+    if (!access->error && access_join(log->backup, access))
+        head_init(log, &log->present, access->pieces[0]);
+    log->is_kept = log->importer->keeps_existing && log->present.has_value;
+    return inner_table_list(log->backup, &log->table, log->name);
+}
+
+bool import_log(struct importer *importer)
+{
+    struct reader *reader = &importer->reader;
+    const struct export_record *record = &reader->record;
+    __attribute__((cleanup(log_import_fini))) struct log_import log = {.importer = importer,
+                                                                       .backup = importer->backup};
+    key_copy_set(&log.name_copy, unit_key(record));
+    log.name = key_copy_slice(&log.name_copy);
+    const uint32_t flags = record->flags;
+    const bool is_reached = finish_writes(&log) && read_present(&log);
+    struct slice name;
+    struct inner inner;
+    while (!log.backup->error && reader->has_record && inner_parse(record->key, &name, &inner) &&
+           slice_equal(name, log.name))
+        if (!is_reached || import_inner(&log, record, inner))
+            reader_advance(reader);
+    const bool has_head = reader->has_record && slice_equal(record->key, log.name);
+    if (is_reached && finish_writes(&log)) {
+        inner_table_sort(&log.table);
+        if (has_head)
+            import_head(&log, record);
+        else if (!log.refusal)
+            log.refusal = "the head of this log is in the damaged part of the file; import an intact copy";
+        if (log.refusal && !log.is_kept && !log.backup->error)
+            writes_skip(&importer->writes, AREG_ESTALE, log.name, log.refusal);
+        delete_inner(&log, flags, !log.refusal && !log.is_kept && record->kind != EXPORT_LOST);
+    }
+    return !log.backup->error && (!has_head || reader_advance(reader));
+}

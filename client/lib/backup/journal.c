@@ -1,0 +1,88 @@
+#include "client/lib/backup/journal.h"
+
+#include "core/key.h"
+#include "core/minmax.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const char mark[] = "\0areg-import.";
+enum { MARK_BYTES = sizeof mark - 1, ENTRY_TEXT_BYTES = 16 + 1 + 16 + 1 + 1 };
+
+bool journal_owns(struct slice key)
+{
+    return key.bytes >= MARK_BYTES + ENTRY_TEXT_BYTES &&
+           memcmp(key.at + key.bytes - ENTRY_TEXT_BYTES - MARK_BYTES, mark, MARK_BYTES) == 0;
+}
+
+static bool try_prefix(struct journal *journal, const struct cluster *cluster, struct slice prefix)
+{
+    struct key_copy *own = &journal->prefix;
+    key_copy_set(own, slice_borrow(prefix.at, u64_min(prefix.bytes, AREG_LOG_NAME_BYTES_MAX)));
+    memcpy(own->at + own->bytes, mark, MARK_BYTES);
+    own->bytes += MARK_BYTES;
+    if (cluster_shard_of_key(cluster, key_copy_slice(own)) < 0)
+        own->bytes = 0;
+    return own->bytes > 0;
+}
+
+/* The journal lies below the export's prefix, because the client's key may be limited to that. */
+static bool choose_prefix(struct journal *journal, const struct cluster *cluster, struct slice prefix)
+{
+    bool is_found = try_prefix(journal, cluster, prefix);
+    for (unsigned i = 0; i < cluster->pool_count && !is_found; i++) {
+        const struct slice pool = slice_borrow(cluster->pools[i].prefix, strlen(cluster->pools[i].prefix));
+        is_found = key_has_prefix(pool, prefix) && try_prefix(journal, cluster, pool);
+    }
+    return is_found;
+}
+
+static void note_entry(struct journal *journal, const struct listed_key *listed)
+{
+    if (listed->key.bytes != journal->prefix.bytes + ENTRY_TEXT_BYTES ||
+        tag_compare(listed->tag, journal->last_tag) <= 0)
+        return;
+    char text[ENTRY_TEXT_BYTES + 1] = "";
+    memcpy(text, listed->key.at + journal->prefix.bytes, ENTRY_TEXT_BYTES);
+    journal->last_tag = listed->tag;
+    journal->last = (struct journal_entry){.id = strtoull(text, NULL, 16),
+                                           .offset = strtoull(text + 16 + 1, NULL, 16),
+                                           .keeps_existing = text[ENTRY_TEXT_BYTES - 1] == 'k'};
+}
+
+bool journal_read(struct backup *backup, struct journal *journal, struct slice prefix)
+{
+    const struct cluster *cluster = backup_cluster(backup);
+    if (!cluster || !choose_prefix(journal, cluster, prefix))
+        return !backup->error;
+    __attribute__((cleanup(listing_destroy))) struct listing *listing = NULL;
+    if (!backup_list(backup, (struct listing_options){.prefix = key_copy_slice(&journal->prefix)}, &listing))
+        return false;
+    struct listed_key listed;
+    enum areg_error error;
+    while ((error = listing_next(listing, &listed)) == AREG_OK)
+        note_entry(journal, &listed);
+    if (error == AREG_EACCES)
+        journal->prefix.bytes = 0;
+    return error == AREG_ENOTFOUND || error == AREG_EACCES || backup_fail_listing(backup, error);
+}
+
+bool journal_add(struct backup *backup, struct journal *journal, struct journal_entry entry)
+{
+    if (journal->prefix.bytes == 0 || backup->error)
+        return !backup->error;
+    struct key_copy key = journal->prefix;
+    key.bytes += (size_t)snprintf((char *)key.at + key.bytes, ENTRY_TEXT_BYTES + 1, "%016" PRIx64 ".%016" PRIx64 ".%c",
+                                  entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
+    __attribute__((cleanup(access_clear))) struct access access = {0};
+    const struct client_op op = {.kind = CLIENT_DEL, .key = key_copy_slice(&key), .tag_floor = journal->last_tag};
+    if (!access_run(backup, &access, op))
+        return false;
+    if (access.error)
+        return access_fail(backup, &access, "write", (struct slice){0});
+    journal->last = entry;
+    journal->last_tag = access.tag;
+    return true;
+}

@@ -1,0 +1,48 @@
+/*
+ * Reads the records of an export from a file or a pipe, and finds the next intact one after any damage. Values are not
+ * copied: they refer to the memory that they were read into.
+ */
+#ifndef CLIENT_LIB_BACKUP_READER_H
+#define CLIENT_LIB_BACKUP_READER_H
+
+#include "client/lib/backup/backup.h"
+
+enum reader_use {
+    READER_IMPORT,  /* damage is a problem */
+    READER_EARLIER, /* damage is a failure */
+    READER_SALVAGE, /* what an interrupted export has left: damage and errors are ignored */
+};
+
+struct reader {
+    struct backup *backup; /* NULL: not open */
+    enum reader_use use;
+    const char *name;
+    int fd;
+    bool owns_fd;
+    bool is_regular;
+    bool is_at_eof;
+    uint64_t size_bytes; /* 0: unknown */
+
+    struct slice unread; /* counted */
+    uint64_t position;   /* of `unread` in the file */
+    uint64_t next_offset;
+    uint64_t id; /* 0: no intact frame so far */
+
+    bool has_header;
+    struct export_header header;
+    struct key_copy prefix;
+    struct key_copy last_key; /* of the last intact record */
+
+    bool has_record;             /* false: the file has ended, or the call has failed */
+    struct export_record record; /* of a register; lent until reader_advance() */
+    uint64_t record_offset;
+};
+
+/** Open `path`, or else use `fd`; then read the header and the first record. `reader` must be zeroed. */
+bool reader_open(struct reader *reader, struct backup *backup, enum reader_use use, const char *path, int fd);
+/** Also for a zeroed or closed reader. */
+void reader_close(struct reader *reader);
+/** Go on to the next record. */
+bool reader_advance(struct reader *reader);
+
+#endif

@@ -1,0 +1,180 @@
+#include "client/lib/backup/writes.h"
+
+#include "core/minmax.h"
+
+/*
+ * A token is at most the tag of the write that gave it out, and above all earlier tags of its key. The source may have
+ * given out more tokens after the export, and so may an earlier import of the same file. So the tags of decided
+ * registers leap: by 2^32, and by one for each microsecond of the export's age, which is faster than writes raise them.
+ */
+#define TOKEN_GAP (UINT64_C(1) << 32)
+#define AGE_US_MAX (UINT64_C(1) << 48)
+
+static struct write *write_at(struct writes *writes, uint64_t number)
+{
+    return &writes->window[number % BACKUP_WINDOW_COUNT];
+}
+
+void writes_skip(struct writes *writes, enum areg_error error, struct slice key, const char *why)
+{
+    if (!writes->skip_error)
+        writes->skip_error = error;
+    backup_problem(writes->backup, problem_of_key(AREG_PROBLEM_SKIPPED, key), "%s", why);
+}
+
+/* ---------------------------------------------------------------- one write */
+
+static bool begin_write(struct writes *writes, struct write *write, const struct tag *base)
+{
+    const struct export_record *record = &write->record;
+    struct client_op op = {
+        .kind = record->kind == EXPORT_PUT ? CLIENT_PUT : CLIENT_DEL,
+        .key = record->key,
+        .value = record->value,
+        .is_conditional = base != NULL,
+        .expected_tag = base ? *base : TAG_ZERO,
+        .tag_floor = record->tag,
+    };
+    if (record->flags & EXPORT_DECIDED)
+        op.tag_floor.z += TOKEN_GAP + u64_min(writes->age_us, AGE_US_MAX);
+    return access_begin(writes->backup, &write->access, op);
+}
+
+static bool begin_first_step(struct writes *writes, struct write *write)
+{
+    if (write->rule != WRITE_UNLESS_READABLE)
+        return begin_write(writes, write, write->rule == WRITE_ON_BASE ? &write->base : NULL);
+    return access_begin(writes->backup, &write->access,
+                        (struct client_op){.kind = CLIENT_STAT, .key = write->record.key});
+}
+
+/* After the STAT of a write that keeps readable values. Any other error of the STAT stays as the write's outcome. */
+static bool begin_second_step(struct writes *writes, struct write *write)
+{
+    const struct tag found = write->access.tag;
+    write->is_kept = write->access.error == AREG_OK;
+    if (write->access.error == AREG_ENOTFOUND)
+        return begin_write(writes, write, &found);
+    return write->access.error != AREG_ECORRUPT || begin_write(writes, write, NULL);
+}
+
+static bool repeat(struct writes *writes, struct write *write)
+{
+    write->has_failed = true;
+    if (!begin_first_step(writes, write) || !access_wait(writes->backup, &write->access))
+        return false;
+    return write->rule != WRITE_UNLESS_READABLE ||
+           (begin_second_step(writes, write) && access_wait(writes->backup, &write->access));
+}
+
+static void warn_of_plain_pool(struct writes *writes, struct slice key)
+{
+    struct backup *backup = writes->backup;
+    backup->report.plain_count++;
+    const struct cluster *cluster = backup_cluster(backup);
+    if (!cluster)
+        return;
+    const struct pool *pool = cluster_pool_of_shard(cluster, (uint32_t)cluster_shard_of_key(cluster, key));
+    _Static_assert(POOL_COUNT_MAX <= 64, "one bit for each pool");
+    const uint64_t bit = UINT64_C(1) << (pool - cluster->pools);
+    if (!(writes->warned_pools & bit))
+        backup_problem(backup, problem_of_key(AREG_PROBLEM_PLAIN_POOL, key),
+                       "keys of a decided pool land in the plain pool %s, where locks, queues, counters and logs do "
+                       "not work; run: areg-reconfig apply --pool %s decided",
+                       pool->name, pool->name);
+    writes->warned_pools |= bit;
+}
+
+static bool end_write(struct writes *writes, struct write *write)
+{
+    struct backup *backup = writes->backup;
+    const struct access *access = &write->access;
+    if ((access->error == AREG_EUNAVAIL || access->error == AREG_EMAYBE) && !repeat(writes, write))
+        return false;
+    const bool is_stale = access->error == AREG_ESTALE;
+    if (write->is_kept || (is_stale && write->rule == WRITE_UNLESS_READABLE)) {
+        backup->report.kept_count++;
+    } else if (is_stale && !write->has_failed) {
+        writes->conflict_count++;
+    } else if (is_stale) {
+        /* The conflict may be with the first try. A new import compares the values. */
+        return backup_fail(backup, AREG_EUNAVAIL, "a write to a log has timed out, and its outcome is unknown");
+    } else if (access_is_out_of_reach(access)) {
+        writes_skip(writes, access->error, write->record.key, access_why(access));
+    } else if (access->error) {
+        return access_fail(backup, access, "write", write->record.key);
+    } else {
+        backup_count(backup, &write->record);
+        if (write->record.kind == EXPORT_PUT && (write->record.flags & EXPORT_DECIDED) && !access->is_decided)
+            warn_of_plain_pool(writes, write->record.key);
+    }
+    return !backup->error;
+}
+
+/* ---------------------------------------------------------------- the window */
+
+static void begin_second_steps(struct writes *writes)
+{
+    for (; writes->begun < writes->end; writes->begun++) {
+        struct write *write = write_at(writes, writes->begun);
+        if (write->rule == WRITE_UNLESS_READABLE && (write->access.id || !begin_second_step(writes, write)))
+            return;
+    }
+}
+
+static void drop_first(struct writes *writes)
+{
+    struct write *write = write_at(writes, writes->first++);
+    access_clear(&write->access);
+    slice_unref(&write->record.value);
+}
+
+static bool finish_first(struct writes *writes)
+{
+    struct write *write = write_at(writes, writes->first);
+    do
+        begin_second_steps(writes);
+    while (write->access.id && backup_wait(writes->backup));
+    if (writes->backup->error || !end_write(writes, write))
+        return false;
+    drop_first(writes);
+    return true;
+}
+
+uint64_t writes_first_offset(const struct writes *writes)
+{
+    return writes->first < writes->end ? writes->window[writes->first % BACKUP_WINDOW_COUNT].offset : UINT64_MAX;
+}
+
+bool writes_finish(struct writes *writes, uint64_t offset)
+{
+    while (writes_first_offset(writes) < offset && finish_first(writes))
+        continue;
+    return !writes->backup->error;
+}
+
+/* A value keeps the bytes around it in memory, so the window is limited by its span in the file. */
+bool writes_add(struct writes *writes, const struct export_record *record, uint64_t offset, enum write_rule rule,
+                struct tag base)
+{
+    const uint64_t end_offset = offset + record->value.bytes;
+    if (!writes_finish(writes, end_offset - u64_min(end_offset, BACKUP_WINDOW_BYTES)) ||
+        (writes->end - writes->first == BACKUP_WINDOW_COUNT && !finish_first(writes)))
+        return false;
+    struct write *write = write_at(writes, writes->end++);
+    key_copy_set(&write->key, record->key);
+    write->record = *record;
+    write->record.key = key_copy_slice(&write->key);
+    write->record.value = record->value.bytes > 0 ? slice_ref(record->value) : (struct slice){0};
+    write->offset = offset;
+    write->rule = rule;
+    write->base = base;
+    write->has_failed = write->is_kept = false;
+    return begin_first_step(writes, write);
+}
+
+void writes_fini(struct writes *writes)
+{
+    while (writes->first < writes->end)
+        drop_first(writes);
+}

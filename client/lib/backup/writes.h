@@ -1,0 +1,49 @@
+/*
+ * The writes of an import: a window of registers that are written concurrently, and end in their order.
+ */
+#ifndef CLIENT_LIB_BACKUP_WRITES_H
+#define CLIENT_LIB_BACKUP_WRITES_H
+
+#include "client/lib/backup/backup.h"
+
+enum write_rule {
+    WRITE_ALWAYS,
+    WRITE_UNLESS_READABLE, /* keep a value that the cluster can read */
+    WRITE_ON_BASE,         /* a conditional write */
+};
+
+struct write {
+    struct export_record record; /* a PUT or a DEL; its value is counted */
+    struct key_copy key;
+    uint64_t offset; /* of the record in the file */
+    enum write_rule rule;
+    struct tag base;
+    bool has_failed; /* once, and may have taken effect */
+    bool is_kept;
+    struct access access;
+};
+
+struct writes {
+    struct backup *backup;
+    uint64_t age_us; /* of the export */
+    uint64_t first;  /* these three count all writes that were ever added */
+    uint64_t begun;  /* the others wait for their STAT */
+    uint64_t end;
+    uint64_t conflict_count;    /* writes on a base that the register no longer had */
+    enum areg_error skip_error; /* why the first register or log was skipped */
+    uint64_t warned_pools;      /* one bit for each */
+    struct write window[BACKUP_WINDOW_COUNT];
+};
+
+/** Begin to write a record at this offset of the file. Waits for room. */
+bool writes_add(struct writes *writes, const struct export_record *record, uint64_t offset, enum write_rule rule,
+                struct tag base);
+/** Wait for the writes of records before this offset; UINT64_MAX: for all. */
+bool writes_finish(struct writes *writes, uint64_t offset);
+/** The offset of the first record that is still being written; UINT64_MAX: there is none. */
+uint64_t writes_first_offset(const struct writes *writes);
+/** Report a register or log that is not imported. */
+void writes_skip(struct writes *writes, enum areg_error error, struct slice key, const char *why);
+void writes_fini(struct writes *writes);
+
+#endif
