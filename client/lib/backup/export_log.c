@@ -2,10 +2,10 @@
  * Exports a log as of one moment, while it is appended to and trimmed. That moment is a read of the head. The file must
  * then have all inner registers that this head needs, and no part that was sealed for a later head.
  *
- * Inner registers never change, so they are exported first: "catch up" writes all that a listing shows, tombstones
- * included. That is right for every head that is read afterwards. If the head is still the same, the log is complete.
- * Otherwise "follow" adds the few registers that the new head needs. If a trim deletes one of them first, all is
- * repeated with a later head.
+ * The content of an inner register never changes, so they are exported first: "catch up" writes all that a listing
+ * shows, tombstones included. That is right for every head that is read afterwards. If the head is still the same, the
+ * log is complete. Otherwise "follow" adds the few registers that the new head needs. If a trim deletes one of them
+ * first, all is repeated with a later head.
  */
 #include "client/lib/backup/export.h"
 
@@ -19,6 +19,7 @@ struct log_export {
     struct exporter *exporter;
     struct backup *backup;
     struct slice name;
+    struct earlier earlier; /* of the head */
     struct inner_table table;
     struct access head;
     enum part_form form;
@@ -70,6 +71,7 @@ static bool write_row(struct log_export *log, struct inner_row *row, enum pass p
         .key = inner_key(log->name, row->inner, &key),
         .tag = row->tag,
         .flags = EXPORT_IN_LOG | (log->head.is_decided ? EXPORT_DECIDED : 0),
+        .base = log->earlier.base,
     };
     note_written(log, row, row->in_cluster);
     return export_record(log->exporter, record);
@@ -86,8 +88,8 @@ static bool write_read(struct log_export *log, struct inner_row *row, const stru
         return true;
     struct key_copy key;
     note_written(log, row, INNER_VALUE);
-    return export_outcome(log->exporter, inner_key(log->name, row->inner, &key), access, &(struct earlier){0},
-                          EXPORT_IN_LOG);
+    return export_outcome(log->exporter, inner_key(log->name, row->inner, &key), access,
+                          &(struct earlier){.base = log->earlier.base}, EXPORT_IN_LOG);
 }
 
 static void add_row(struct log_export *log, size_t index)
@@ -269,11 +271,11 @@ bool export_log(struct exporter *exporter, const struct read *read)
     __attribute__((cleanup(log_export_fini))) struct log_export log = {
         .exporter = exporter, .backup = exporter->backup, .name = key_copy_slice(&read->key)};
     const bool has_earlier_log = exporter->is_paused && exporter->reads.first + 1 == exporter->reads.end;
-    const struct earlier earlier = has_earlier_log ? take_earlier_log(&log) : read->earlier;
+    log.earlier = has_earlier_log ? take_earlier_log(&log) : read->earlier;
     if (!write_inner_registers(&log)) {
         log.head.error = AREG_EUNAVAIL;
         snprintf(log.head.detail, sizeof log.head.detail, "the log was trimmed faster than it could be read; %s",
                  log.form == PART_ENCRYPTED ? "export it with its value keys" : "pause its trims, and export again");
     }
-    return !log.backup->error && export_outcome(exporter, log.name, &log.head, &earlier, EXPORT_IN_LOG);
+    return !log.backup->error && export_outcome(exporter, log.name, &log.head, &log.earlier, EXPORT_IN_LOG);
 }

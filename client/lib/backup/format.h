@@ -36,7 +36,7 @@ struct export_header {
     uint64_t begin_ms;
 };
 
-/** The checksum of a register's value in the earlier export. */
+/** The checksum of a register's value in the earlier export; inside a log, of the head's value. */
 struct export_base {
     bool is_known;
     uint32_t checksum;

@@ -41,6 +41,7 @@ struct log_import {
     struct head present;
     struct head wanted;
     bool is_kept;
+    bool is_untouched;   /* the cluster has the head of the export before this one */
     bool has_created;    /* the file has inner registers that the cluster lacked */
     bool has_trimmed;    /* the cluster has deleted an inner register that the file had at some time */
     const char *refusal; /* why the log is skipped; NULL: it is not */
@@ -94,8 +95,24 @@ static bool is_fork(struct log_import *log, const struct export_record *record, 
            !continues(&part, present);
 }
 
+/* Whether two different values of an inner register have the same content, and were only encrypted anew. */
+static bool is_encrypted_anew(struct log_import *log, const struct export_record *record, struct inner inner,
+                              struct slice found)
+{
+    if (log->is_untouched || inner.number == INNER_RECORD)
+        return true; /* A record's id is random, and never used again. */
+    __attribute__((cleanup(log_part_fini))) struct log_part present = {0};
+    __attribute__((cleanup(log_part_fini))) struct log_part wanted = {0};
+    if (part_decode(log->backup, record->key, &found, 1, &present) == PART_ENCRYPTED ||
+        part_decode(log->backup, record->key, &record->value, 1, &wanted) == PART_ENCRYPTED)
+        log->refusal = is_encrypted;
+    else if (!slice_equal(present.entries, wanted.entries))
+        log->refusal = is_another;
+    return !log->refusal;
+}
+
 /* The cluster has this register, too. If its value is lost, the file's takes its place. */
-static bool compare_inner(struct log_import *log, const struct export_record *record)
+static bool compare_inner(struct log_import *log, const struct export_record *record, struct inner inner)
 {
     __attribute__((cleanup(access_clear))) struct access found = {0};
     if (!read_alone(log->backup, &found, CLIENT_GET, record->key))
@@ -105,15 +122,16 @@ static bool compare_inner(struct log_import *log, const struct export_record *re
                add_write(log, record, WRITE_ON_BASE, TAG_ZERO);
     if (found.error)
         return add_write(log, record, WRITE_ALWAYS, TAG_ZERO);
-    if (access_join(log->backup, &found) && !slice_equal(found.pieces[0], record->value))
-        log->refusal = is_another;
+    if (!log->is_kept && !log->refusal && access_join(log->backup, &found) &&
+        !slice_equal(found.pieces[0], record->value) && is_encrypted_anew(log, record, inner, found.pieces[0]))
+        return add_write(log, record, WRITE_ON_BASE, found.tag);
     log->backup->report.kept_count++;
     return !log->backup->error;
 }
 
 static bool create_inner(struct log_import *log, const struct export_record *record, struct inner_row *row)
 {
-    if (log->present.form == PART_ENCRYPTED && log->has_trimmed)
+    if (log->present.form == PART_ENCRYPTED && log->has_trimmed && !log->is_untouched)
         log->refusal = is_encrypted;
     else if (is_fork(log, record, row->inner))
         log->refusal = is_another;
@@ -146,7 +164,7 @@ static bool import_inner(struct log_import *log, const struct export_record *rec
     if (record->kind != EXPORT_PUT)
         return true;
     if (row->in_cluster == INNER_VALUE)
-        return compare_inner(log, record);
+        return compare_inner(log, record, inner);
     return log->is_kept || log->refusal || create_inner(log, record, row);
 }
 
@@ -200,7 +218,7 @@ static bool lacks_trimmed_register(const struct log_import *log)
 }
 
 /* Both heads have a value, and the values differ. */
-static const char *judge_heads(const struct log_import *log, struct export_base base)
+static const char *judge_heads(const struct log_import *log)
 {
     const struct log_part *present = &log->present.decoded;
     const struct log_part *wanted = &log->wanted.decoded;
@@ -212,8 +230,7 @@ static const char *judge_heads(const struct log_import *log, struct export_base 
         const bool is_trimmed_further = present->header.trimmed > wanted->header.trimmed;
         return is_trimmed_further && log_part_last(present) == log_part_last(wanted) ? is_ahead : NULL;
     }
-    /* The cluster still has the head that the export before this one had. */
-    if (base.is_known && base.checksum == checksum_crc32(0, log->present.value))
+    if (log->is_untouched)
         return NULL;
     if (log->present.form == PART_ENCRYPTED || log->wanted.form == PART_ENCRYPTED)
         return log->has_created || log->table.count == 0 ? NULL : is_encrypted;
@@ -248,7 +265,7 @@ static bool import_head(struct log_import *log, const struct export_record *reco
     const bool is_equal = has_both && slice_equal(log->present.value, record->value);
     const char *refusal = judge_parts(log);
     if (refusal || (!log->refusal && has_both && !is_equal))
-        log->refusal = refusal ? refusal : judge_heads(log, record->base);
+        log->refusal = refusal ? refusal : judge_heads(log);
     if (log->is_kept || (is_equal && !log->refusal))
         log->backup->report.kept_count++;
     if (log->is_kept || is_equal || log->refusal)
@@ -261,7 +278,7 @@ static bool import_head(struct log_import *log, const struct export_record *reco
 /* ---------------------------------------------------------------- the log */
 
 /* Also false if the log is out of this client's reach, and has been reported as skipped. */
-static bool read_present(struct log_import *log)
+static bool read_present(struct log_import *log, struct export_base base)
 {
     struct access *access = &log->access;
     if (!access_run(log->backup, access, (struct client_op){.kind = CLIENT_GET, .key = log->name}))
@@ -278,6 +295,8 @@ static bool read_present(struct log_import *log)
     if (!access->error && access_join(log->backup, access))
         head_init(log, &log->present, access->pieces[0]);
     log->is_kept = log->importer->keeps_existing && log->present.has_value;
+    log->is_untouched =
+        log->present.has_value && base.is_known && base.checksum == checksum_crc32(0, log->present.value);
     return inner_table_list(log->backup, &log->table, log->name);
 }
 
@@ -290,7 +309,7 @@ bool import_log(struct importer *importer)
     key_copy_set(&log.name_copy, unit_key(record));
     log.name = key_copy_slice(&log.name_copy);
     const uint32_t flags = record->flags;
-    const bool is_reached = finish_writes(&log) && read_present(&log);
+    const bool is_reached = finish_writes(&log) && read_present(&log, record->base);
     struct slice name;
     struct inner inner;
     while (!log.backup->error && reader->has_record && inner_parse(record->key, &name, &inner) &&
