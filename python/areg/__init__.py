@@ -12,6 +12,7 @@ Client waits for each operation, AsyncClient is for asyncio. Keys are bytes or t
 
 from ._aio import AsyncClient
 from ._aio_coordination import AsyncJob, AsyncLock, AsyncLog, AsyncQueue
+from ._backup import Problem, Report, check_export
 from ._calls import DELETE, LEAVE, Change, JobCounts, Record, Tail
 from ._client import Client, Pending
 from ._coordination import Job, Lock, Log, Queue
@@ -22,6 +23,7 @@ from ._errors import (
     Corrupt,
     Error,
     Full,
+    Incomplete,
     InvalidArgument,
     LeaseError,
     LocalFailure,
@@ -52,6 +54,7 @@ __all__ = [
     "Error",
     "Full",
     "Host",
+    "Incomplete",
     "InvalidArgument",
     "Job",
     "JobCounts",
@@ -67,8 +70,10 @@ __all__ = [
     "OtherVersion",
     "OutOfMemory",
     "Pending",
+    "Problem",
     "Queue",
     "Record",
+    "Report",
     "Size",
     "Stale",
     "Tag",
@@ -76,5 +81,6 @@ __all__ = [
     "TooBig",
     "Unavailable",
     "Value",
+    "check_export",
     "library_version",
 ]

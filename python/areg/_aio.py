@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 
 from . import _library as c
 from ._aio_coordination import AsyncCoordination
+from ._backup import File, Progress, Report, export_call, import_call
 from ._calls import Call, Data
 from ._client import Client, Handle, KeyFiles, outcome_of
 from ._errors import Busy, Canceled, Error, InvalidArgument, NotFound
@@ -141,6 +142,36 @@ class AsyncClient(AsyncCoordination):
     async def ping(self, *, timeout: float | None = None) -> list[c.Host]:
         """The status of every host."""
         return await asyncio.to_thread(self._with_own_client, lambda client: client.ping(timeout=timeout))
+
+    async def export_to(
+        self,
+        file: File,
+        prefix: str | bytes = b"",
+        *,
+        since: str | os.PathLike[str] | None = None,
+        progress: Progress = None,
+        timeout: float | None = None,
+    ) -> Report:
+        """Like Client.export_to(), but `progress` runs as a callback of the event loop."""
+        return await self._run(export_call(file, prefix, since, self._on_loop(progress), timeout))
+
+    async def import_from(
+        self,
+        file: File,
+        *,
+        keep_existing: bool = False,
+        force: bool = False,
+        progress: Progress = None,
+        timeout: float | None = None,
+    ) -> Report:
+        """Like Client.import_from(), but `progress` runs as a callback of the event loop."""
+        return await self._run(import_call(file, keep_existing, force, self._on_loop(progress), timeout))
+
+    def _on_loop(self, progress: Progress) -> Progress:
+        if progress is None:
+            return None
+        call = progress
+        return lambda report: self._loop.call_soon_threadsafe(call, report)
 
     def _with_own_client(self, call: Any) -> Any:
         secret, values = self._key_files

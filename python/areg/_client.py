@@ -12,6 +12,7 @@ from types import TracebackType
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from . import _library as c
+from ._backup import File, Progress, Report, export_call, import_call
 from ._calls import Call, Data
 from ._coordination import Coordination
 from ._errors import Error, InvalidArgument, NotFound
@@ -269,6 +270,43 @@ class Client(Coordination):
         """The status of every host."""
         with self._alone():
             return self._handle.ping(timeout)
+
+    def export_to(
+        self,
+        file: File,
+        prefix: str | bytes = b"",
+        *,
+        since: str | os.PathLike[str] | None = None,
+        progress: Progress = None,
+        timeout: float | None = None,
+    ) -> Report:
+        """
+        Write the registers that begin with a prefix to a file: a path, or a descriptor. Raises Incomplete if some are
+        unreadable; the file then has all others.
+
+        since     an earlier export: write only what differs from it
+        progress  called about ten times a second, possibly on another thread; an exception in it ends the call
+        timeout   for each operation
+        """
+        return self._run(export_call(file, prefix, since, progress, timeout))
+
+    def import_from(
+        self,
+        file: File,
+        *,
+        keep_existing: bool = False,
+        force: bool = False,
+        progress: Progress = None,
+        timeout: float | None = None,
+    ) -> Report:
+        """
+        Write the registers of an export to the cluster. Raises Stale if the file is out of order, and Incomplete if it
+        is damaged, if keys were skipped, or if the import has stopped. Repeat the call to continue.
+
+        keep_existing  write only registers that have no value, or a lost one
+        force          ignore earlier imports: allow any order, and begin at the file's beginning
+        """
+        return self._run(import_call(file, keep_existing, force, progress, timeout))
 
     # Many at once: begin them all, then ask for their results.
 

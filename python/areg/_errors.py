@@ -5,6 +5,7 @@ Exceptions, grouped by the operation's effect on the register.
       NoEffect      the operation has not changed anything, and never will: it may be repeated
       MaybeApplied  the write may take effect now, later, or never
       LeaseError    the block of a lock or a job has run, but its lease was lost or could not be ended
+      Incomplete    an export or an import has done only a part of its work
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from ._backup import Report
     from ._library import Tag
 
 
@@ -32,6 +34,20 @@ class LeaseError(Error):
     A `with` block has run, but releasing its lock or finishing its job failed. The block's effects stay.
     `__cause__` is the reason: Stale if another client has taken the lock or the job.
     """
+
+
+class Incomplete(Error):
+    """
+    An export lacks unreadable registers, a file is damaged, or an import has skipped keys or stopped halfway.
+    `report` has the counts and the problems, and `__cause__` is the reason.
+    """
+
+    def __init__(self, message: str, report: Report) -> None:
+        super().__init__(message)
+        self.report = report
+
+    def __reduce__(self) -> tuple[object, ...]:  # for pickle
+        return type(self), (str(self), self.report)
 
 
 class NoEffect(Error):

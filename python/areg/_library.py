@@ -143,10 +143,50 @@ class CReadOptions(ctypes.Structure):
     _fields_ = [("timeout_ms", c_uint32), ("wait_ms", c_uint32), ("tag", c_uint64)]
 
 
+class CBackupReport(ctypes.Structure):
+    _fields_ = [
+        ("struct_bytes", c_size_t),
+        ("id", c_uint64),
+        ("since_id", c_uint64),
+        ("begin_ms", c_uint64),
+        ("file_bytes", c_uint64),
+        ("total_bytes", c_uint64),
+        ("value_count", c_uint64),
+        ("value_bytes", c_uint64),
+        ("deleted_count", c_uint64),
+        ("unchanged_count", c_uint64),
+        ("kept_count", c_uint64),
+        ("resumed_count", c_uint64),
+        ("unreadable_count", c_uint64),
+        ("damage_count", c_uint64),
+        ("skipped_count", c_uint64),
+        ("plain_count", c_uint64),
+        ("detail", c_char * 512),
+    ]
+
+
+class CProblem(ctypes.Structure):
+    _fields_ = [("kind", c_int), ("key", c_void_p), ("key_bytes", c_size_t), ("offset", c_uint64), ("detail", c_char_p)]
+
+
 UPDATE_FN = ctypes.CFUNCTYPE(c_int, c_void_p, c_size_t, c_void_p, c_void_p)
 RECORD_FN = ctypes.CFUNCTYPE(c_bool, POINTER(CRecord), c_void_p)
 KEY_FN = ctypes.CFUNCTYPE(c_bool, POINTER(c_char), c_size_t, CTag, c_void_p)
 HOST_FN = ctypes.CFUNCTYPE(None, POINTER(CHost), c_void_p)
+PROGRESS_FN = ctypes.CFUNCTYPE(c_bool, POINTER(CBackupReport), c_void_p)
+PROBLEM_FN = ctypes.CFUNCTYPE(None, POINTER(CProblem), c_void_p)
+
+_BACKUP_BEGIN: list[tuple[str, Any]] = [("struct_bytes", c_size_t), ("timeout_ms", c_uint32), ("fd", c_int)]
+_BACKUP_END: list[tuple[str, Any]] = [("progress", PROGRESS_FN), ("problem", PROBLEM_FN), ("arg", c_void_p)]
+
+
+class CExportOptions(ctypes.Structure):
+    _fields_ = [*_BACKUP_BEGIN, ("prefix", c_char_p), ("prefix_bytes", c_size_t), ("since", c_char_p), *_BACKUP_END]
+
+
+class CImportOptions(ctypes.Structure):
+    _fields_ = [*_BACKUP_BEGIN, ("flags", c_uint64), *_BACKUP_END]
+
 
 _ON_KEY = [c_void_p, c_char_p, c_size_t]
 _OPTIONS, _LEASE, _NUMBER = POINTER(COpOptions), POINTER(CLeaseOptions), POINTER(c_uint64)
@@ -188,6 +228,9 @@ FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
     "areg_log_prev": (c_int, [*_ON_KEY, c_uint64, POINTER(CReadOptions), RECORD_FN, c_void_p]),
     "areg_log_tail": (c_int, [*_ON_KEY, _OPTIONS, _NUMBER, _NUMBER]),
     "areg_log_trim": (c_int, [*_ON_KEY, c_uint64, _OPTIONS]),
+    "areg_export": (c_int, [c_void_p, c_char_p, POINTER(CExportOptions), POINTER(CBackupReport)]),
+    "areg_import": (c_int, [c_void_p, c_char_p, POINTER(CImportOptions), POINTER(CBackupReport)]),
+    "areg_import_check": (c_int, [c_char_p, POINTER(CImportOptions), POINTER(CBackupReport)]),
 }
 
 
