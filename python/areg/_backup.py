@@ -133,7 +133,9 @@ def export_call(
     return _Copy(c.lib.areg_export, file, options, progress, timeout)
 
 
-def import_call(file: File, keep_existing: bool, force: bool, progress: Progress, timeout: float | None) -> Call[Report]:
+def import_call(
+    file: File, keep_existing: bool, force: bool, progress: Progress, timeout: float | None
+) -> Call[Report]:
     options = c.CImportOptions(flags=(_KEEP_EXISTING if keep_existing else 0) | (_FORCE if force else 0))
     return _Copy(c.lib.areg_import, file, options, progress, timeout)
 
