@@ -245,8 +245,9 @@ class NightWatch(unittest.TestCase):
 
     def quota_reached(self) -> None:
         self.set_quota("s2", "1 MiB")
-        log = self.await_log("s2", "the quota is reached")
+        self.await_log("s2", "settings reloaded")
         self.write_new_keys()
+        log = self.await_log("s2", "the quota is reached")
         status = self.await_status(11, r"warning: s2 is full: .* raise its storage\.quota")
         self.assertGreaterEqual(self.count_lacking("s2"), NEW_KEY_COUNT)
         self.mend("s2", Row("quota reached", status, log, "raise the quota", 0), lambda: self.set_quota("s2", "1 GiB"))
