@@ -41,11 +41,19 @@ static struct tag listed_before(struct slice lineage)
     return lineage_version(slice_borrow(lineage.at, lineage.bytes - LINEAGE_TAG_BYTES), TAG_ZERO);
 }
 
+/* The entry that the request stores; NULL: none. */
+static const struct entry *entry_of(const struct request *request)
+{
+    if (request->kind == MESSAGE_ADOPT)
+        return &request->adopt.entry;
+    return request->kind == MESSAGE_PUT_DATA ? &request->put_data.entry : NULL;
+}
+
 /* The first operation that sends a version is its write. */
 static void add_version(struct sim *sim, uint32_t client_index, uint32_t key_index, const struct request *request,
                         struct tag_facts *facts)
 {
-    const struct entry *entry = &request->put_data.entry;
+    const struct entry *entry = entry_of(request);
     for (uint32_t i = sim->op_count; i-- > 0;) {
         struct sim_op *op = &sim->ops[i];
         if (op->client_index != client_index || op->engine_id != request->op)
@@ -74,12 +82,12 @@ static void add_version(struct sim *sim, uint32_t client_index, uint32_t key_ind
 
 void decisions_sent(struct sim *sim, uint32_t client_index, const struct request *request)
 {
-    if (sim->options.pool == SIM_POOL_PLAIN || request->kind != MESSAGE_PUT_DATA)
+    if (sim->options.pool == SIM_POOL_PLAIN || !entry_of(request))
         return;
     const uint32_t key_index = host_key_index(sim, request->key);
     if (key_index == UINT32_MAX)
         return;
-    const struct entry *entry = &request->put_data.entry;
+    const struct entry *entry = entry_of(request);
     struct entry original = *entry;
     original.tag = lineage_version(entry->lineage, entry->tag);
     const struct tag_facts fresh = {.version = original.tag, .number = sequence_find(sim, request->config)};
@@ -157,13 +165,14 @@ void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_j
         watch_mend(sim, host, request, before);
         return;
     }
-    const bool is_stored = request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK;
+    const bool is_stored = item->status == REPLY_OK &&
+                           (request->kind == MESSAGE_PUT_DATA || (request->kind == MESSAGE_ADOPT && item->is_granted));
     if (before.is_closed && (is_stored || !tag_equal(state_in(host->txn, request).promised, before.promised)))
         broken(sim, "D4", "host %s accepted a %s in a configuration whose successor it stores", host->id.text,
                trace_message_name(request->kind));
-    if (is_stored && tag_compare(request->put_data.entry.tag, before.promised) < 0)
+    if (is_stored && tag_compare(entry_of(request)->tag, before.promised) < 0)
         broken(sim, "D1", "host %s accepted tag " TAG_FORMAT " after promising " TAG_FORMAT, host->id.text,
-               TAG_ARGUMENTS(request->put_data.entry.tag), TAG_ARGUMENTS(before.promised));
+               TAG_ARGUMENTS(entry_of(request)->tag), TAG_ARGUMENTS(before.promised));
 }
 
 void decisions_promised(struct sim *sim, uint32_t host_index, const struct host_job_item *item)

@@ -63,6 +63,8 @@ static const struct plant_info plants[] = {
     [PLANT_CAS_OPEN_PARENT] = {"cas-open-parent", "the old configuration is read without closing it",
                                .scenario = "scenario", .needs_decided = true},
     [PLANT_CAS_PLAIN_MOVE] = {"cas-plain-move", "a worker's put ignores promises", .needs_decided = true},
+    [PLANT_ADOPT_UNCLAIMED] = {"adopt-unclaimed", "a host adopts its fragment below its promise",
+                               .scenario = "scenario", .needs_decided = true},
     [PLANT_READER_WRITES_BACK] = {"reader-writes-back", "a reader writes back by itself, which hosts deny",
                                   .needs_roles = true},
     [PLANT_READER_UNSETTLED] = {"reader-unsettled", "a reader returns an incomplete value without a SETTLE",

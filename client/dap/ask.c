@@ -403,6 +403,7 @@ static enum areg_error fill_in(struct ask *ask, unsigned member_index, struct re
     if (voters_has(ask->adopters, member_index)) {
         request->kind = MESSAGE_ADOPT;
         request->adopt.entry = ask->value.entry;
+        request->adopt.entry.lineage = lineage_slice(&ask->value.lineage);
         return AREG_OK;
     }
     return ask->dap->request(ask, member_index, request);
@@ -604,19 +605,24 @@ static enum areg_error note_next(struct ask *ask, unsigned member_index, const s
     return known->owner ? AREG_OK : AREG_ENOMEM;
 }
 
+/* The member has not adopted its fragment. */
+static void send_fragment(struct ask *ask, unsigned member_index)
+{
+    voters_remove(&ask->adopters, member_index);
+    if (ask->value.present.bits || ask->value.entry.value_bytes == 0)
+        ask_want(ask, member_index);
+    else
+        ask_fail(ask, AREG_EBUSY);
+}
+
 /* Whether a reply that is OK answers the question itself. If not, the next request to this member is made due here. */
 static bool is_answer(struct ask *ask, uint64_t now_ns, unsigned member_index, const struct reply *reply)
 {
     struct ask_member *member = &ask->members[member_index];
     if (reply->kind == MESSAGE_ADOPT) {
-        if (reply->adopt.is_adopted)
-            return true;
-        voters_remove(&ask->adopters, member_index);
-        if (ask->value.present.bits || ask->value.entry.value_bytes == 0)
-            ask_want(ask, member_index);
-        else
-            ask_fail(ask, AREG_EBUSY);
-        return false;
+        if (!reply->adopt.is_adopted)
+            send_fragment(ask, member_index);
+        return reply->adopt.is_adopted;
     }
     if (ask->link.bytes == 0 || !keeps_next(ask, member_index))
         return true;
@@ -662,6 +668,8 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
         return error;
     if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->is_decided) {
         ask_fail(ask, AREG_ESTALE);
+    } else if (status == REPLY_INVALID && reply->kind == MESSAGE_ADOPT && ask->config->is_decided) {
+        send_fragment(ask, member_index); /* Release 0.1.0 adopts only in plain configurations. */
     } else if (status != REPLY_OK) {
         receive_refusal(ask, now_ns, member_index, status);
     } else if (is_answer(ask, now_ns, member_index, reply)) {

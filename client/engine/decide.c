@@ -72,6 +72,23 @@ static bool is_below_floor(const struct operation *operation)
     return operation->carried.view && tag_compare(found_version(operation), operation->decision.version_floor) < 0;
 }
 
+/* The members that can take their fragments of the found value from their own disks. A rescue may change its version.
+ */
+static struct voters adopters(const struct operation *operation)
+{
+    const struct decision *decision = &operation->decision;
+    if (operation->kind != CLIENT_MOVE || operation->has_order || !decision->is_inherited || decision->has_listed ||
+        decision->must_send || operation->corrupt.bits)
+        return (struct voters){0};
+    return move_adopters(&operation->source->config, &operation->target->config);
+}
+
+/* Whether the found value can be put without fetching anything. */
+static bool can_put_found(const struct operation *operation)
+{
+    return operation->decision.has_value || (adopters(operation).bits && !operation->move.needs_value);
+}
+
 /* Whether another operation seems to be between its claim and its put. */
 static bool has_rival(const struct decision *decision)
 {
@@ -106,7 +123,8 @@ static void inherit(struct client *client, struct operation *operation, uint64_t
     struct ask_options options = prepare(client, operation, DECISION_INHERIT, now_ns);
     if (!PLANTED(PLANT_CAS_OPEN_PARENT))
         options.link = operation->decision.view->descriptor;
-    const bool wants_value = operation->decision.wants_value || operation->kind == CLIENT_MOVE;
+    const bool wants_value =
+        operation->decision.wants_value || (operation->kind == CLIENT_MOVE && operation->move.needs_value);
     const enum areg_error error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
     operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
@@ -191,12 +209,12 @@ static void put(struct client *client, struct operation *operation, struct tag t
     enum areg_error error = carried_give(&operation->carried, decision->view, &value);
     value.entry.tag = tag;
     if (error == AREG_OK && operation->kind == CLIENT_MOVE)
-        error = ask_begin_move(&operation->ask, &options, &value, (struct voters){0}, now_ns);
+        error = ask_begin_move(&operation->ask, &options, &value, adopters(operation), now_ns);
     else if (error == AREG_OK)
         error = ask_begin_put_data(&operation->ask, &options, &value, holders, now_ns);
     coded_value_fini(&value);
     carried_fini(&operation->carried);
-    decision->is_inherited = decision->is_lost = false;
+    decision->is_inherited = decision->is_lost = decision->must_send = false;
     decision->newest = tag_max(decision->newest, tag);
     operation_replace_corrupt(operation);
     operation->ask.dead_min = dead_min;
@@ -279,7 +297,7 @@ static void complete_found(struct client *client, struct operation *operation, u
     /* Finishing another's put under its own tag needs no claim, and so disturbs no writer. */
     const bool can_help = !decision->is_inherited && !carried->is_complete && !is_below_floor(operation) &&
                           tag_compare(found_tag(operation), decision->promised) >= 0;
-    if (decision->has_value && holds_claim(operation)) {
+    if (can_put_found(operation) && holds_claim(operation)) {
         if (is_below_floor(operation))
             lineage_init_over_lost(&operation->carried.value.lineage, decision->ballot);
         put(client, operation, decision->ballot, (struct voters){0}, now_ns);
@@ -290,7 +308,7 @@ static void complete_found(struct client *client, struct operation *operation, u
         return;
     }
     decision->wants_value = true;
-    if (decision->is_inherited && !decision->has_value)
+    if (decision->is_inherited && !can_put_found(operation))
         inherit(client, operation, now_ns);
     else if (holds_claim(operation) || (decision->step == DECISION_INHERIT && !has_rival(decision)))
         claim(client, operation, now_ns);
@@ -357,6 +375,7 @@ static void keep_found(struct operation *operation)
     decision->newest = tag_max(decision->newest, tag_max(ask_newest_listed(ask), ask->tag));
     if (decision->step != DECISION_INHERIT) {
         decision->promised = ask->promised;
+        decision->has_listed |= !tag_is_zero(ask_newest_listed(ask));
         operation_note_corrupt(operation);
     }
     if (decision->step == DECISION_CLAIM) {
@@ -376,7 +395,8 @@ static void keep_found(struct operation *operation)
     /* A move, and a write that has to rule out its own put, need the value complete in the new configuration. */
     const bool must_move =
         operation->kind == CLIENT_MOVE || (operation_is_write(operation) && operation->write.may_have_effect);
-    carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move) && !is_below_floor(operation);
+    carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move) && !is_below_floor(operation) &&
+                           !decision->must_send;
     if (!operation->view->config.is_decided)
         lineage_init_root(&carried->value.lineage, found_tag(operation));
 }

@@ -159,6 +159,8 @@ struct decision {
     bool has_leapt;    /* `newest` was raised, because too few records are intact */
     bool wants_value;  /* get-data fetches the fragments */
     bool has_value;    /* `carried` has them */
+    bool has_listed;   /* a member has listed an entry, whose tag only a put with fragments can declare dead */
+    bool must_send;    /* of a move: a member could not adopt its fragment, and is still without it */
     bool will_write;   /* as far as is known, the operation's own value has yet to be put */
     unsigned denied_count;
     unsigned pause_count;
@@ -540,6 +542,8 @@ void move_begin(struct client *client, struct operation *operation, uint64_t now
 void move_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
 /** Members of the target that must be sent their fragments: they cannot make them from what they hold already. */
 struct voters move_receivers(const struct config *source, const struct config *target);
+/** Members of the target that hold the same fragment in the source: they copy it on their own disk. */
+struct voters move_adopters(const struct config *source, const struct config *target);
 
 enum areg_error reconfigure_submit(struct operation *operation, const struct client_op *op, uint64_t now_ns) MUST_USE;
 void reconfigure_begin(struct client *client, struct operation *operation, uint64_t now_ns);

@@ -15,12 +15,9 @@
 
 #include <stdlib.h>
 
-/* Members of the target that hold the same fragment in the source: they copy it on their own disk. */
-static struct voters adopters_of(const struct config *source, const struct config *target)
+struct voters move_adopters(const struct config *source, const struct config *target)
 {
     struct voters adopters = {0};
-    if (target->is_decided)
-        return adopters; /* The value gets a new tag there. */
     for (unsigned i = 0; i < target->member_count && !SWITCHED_OFF(ABLATION_ADOPT); i++) {
         const int before = config_member_index(source, &target->members[i].id);
         if (before < 0 || !code_same_fragment(source->code, (unsigned)before, target->code, i))
@@ -34,7 +31,7 @@ static struct voters adopters_of(const struct config *source, const struct confi
 
 struct voters move_receivers(const struct config *source, const struct config *target)
 {
-    return voters_minus(code_holders(target->code), adopters_of(source, target));
+    return voters_minus(code_holders(target->code), move_adopters(source, target));
 }
 
 static enum areg_error submit_registration(struct operation *operation, const struct client_op *op)
@@ -91,7 +88,8 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
     if (target->shard != source->shard || !config_id_equal(target->parent, source->id))
         return AREG_EINVAL;
     if (op->kind == CLIENT_MOVE) {
-        operation->move.needs_value = move_receivers(source, target).bits || (op->order && op->order->earlier.bytes);
+        operation->move.needs_value =
+            move_receivers(source, target).bits || (op->order && (op->order->earlier.bytes || target->is_decided));
         operation->move.worker = op->registration;
         operation->move.bytes = 0;
     }
@@ -157,7 +155,7 @@ static void put_carried(struct client *client, struct operation *operation, bool
     struct coded_value value;
     view_set(&operation->view, view_ref(operation->target));
     const struct ask_options options = operation_ask_options(client, operation, now_ns);
-    const struct voters adopters = adopters_of(&operation->source->config, &operation->target->config);
+    const struct voters adopters = move_adopters(&operation->source->config, &operation->target->config);
     const struct voters nobody = {0};
     enum areg_error error = carried_give(&operation->carried, operation->target, &value);
     operation->outcome.tag = value.entry.tag;
@@ -314,16 +312,18 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
     } else if (operation->has_order && ask->config && ask->error == AREG_ESTALE) {
         operation_close_ask(client, operation); /* The put was overtaken, and has taken the value with it. */
         move_begin(client, operation, now_ns);
+    } else if (ask->config && ask->error == AREG_EBUSY && operation->kind == CLIENT_MOVE &&
+               !operation->move.needs_value) {
+        operation_close_ask(client, operation); /* A member could not adopt its fragment. */
+        operation->move.needs_value = true;
+        operation->decision.must_send = true;
+        move_begin(client, operation, now_ns);
     } else if (operation->state == OP_DECIDING) {
         decide_proceed(client, operation, now_ns);
     } else if (ask->state == ASK_WAITING) {
         operation_settle(client, operation);
     } else if (operation->kind == CLIENT_REBUILD) {
         rebuild_end(client, operation);
-    } else if (ask->error == AREG_EBUSY && !operation->move.needs_value) {
-        operation_close_ask(client, operation);
-        operation->move.needs_value = true;
-        move_begin(client, operation, now_ns);
     } else if (operation->state == OP_GETTING_DATA && (ask->state == ASK_DONE || ask->error == AREG_ECORRUPT)) {
         after_get_data(client, operation, now_ns);
     } else if (ask->state == ASK_FAILED) {

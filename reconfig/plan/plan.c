@@ -9,13 +9,11 @@
 void plan_settle(struct plan *plan)
 {
     plan->coming = plan->keeping = plan->leaving = (struct voters){0};
-    /* A move into a decided configuration gives each value a new tag, so all its fragments are sent. */
-    const bool may_keep = !plan->wanted.is_decided;
     for (unsigned i = 0; i < plan->wanted.member_count; i++) {
         const int before = config_member_index(&plan->base, &plan->wanted.members[i].id);
         if (before < 0 || voters_has(plan->renewed, i))
             voters_add(&plan->coming, i);
-        else if (may_keep && code_same_fragment(plan->base.code, (unsigned)before, plan->wanted.code, i))
+        else if (code_same_fragment(plan->base.code, (unsigned)before, plan->wanted.code, i))
             voters_add(&plan->keeping, i);
     }
     plan->receiving = voters_minus(code_holders(plan->wanted.code), plan->keeping);

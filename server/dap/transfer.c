@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/plant.h"
 #include "core/rescue.h"
+#include "server/dap/claim.h"
 
 _Static_assert(TRANSFER_PART_COUNT == 32, "a bit for each part");
 
@@ -137,6 +138,27 @@ static bool is_same_value(const struct entry *a, const struct entry *b)
            (a->flags & ENTRY_TOMBSTONE) == (b->flags & ENTRY_TOMBSTONE);
 }
 
+/* In a decided configuration a value has the tag of its move. Before, it has any tag under which its version was put.
+ */
+static enum areg_error find_tag_before(const struct seat *parent, const struct request *request,
+                                       struct data_reply *data, struct tag *tag)
+{
+    const struct entry *asked = &request->adopt.entry;
+    struct slice nothing = {0};
+    *tag = asked->tag;
+    if (asked->lineage.bytes == 0)
+        return AREG_OK;
+    const struct tag version = lineage_version(asked->lineage, asked->tag);
+    const enum areg_error error =
+        dap_answer_of(parent->config->code)
+            ->get_data(parent, request->key, &(struct get_data){.want = WANT_TAGS}, data, &nothing);
+    *tag = version;
+    for (unsigned i = 0; error == AREG_OK && i < data->entry_count; i++)
+        if (tag_equal(lineage_version(data->entries[i].lineage, data->entries[i].tag), version))
+            *tag = data->entries[i].tag;
+    return error;
+}
+
 /*
  * Find the entry and its fragment in the previous configuration; `*from` is NULL if the entry is missing. A lost or
  * damaged fragment is left empty, and then fails fragment_fits().
@@ -146,12 +168,15 @@ static enum areg_error find_in_parent(const struct seat *parent, const struct re
 {
     const struct entry *asked = &request->adopt.entry;
     *from = NULL;
-    const enum areg_error error = look(parent, request->key, asked->tag, data, fragment, effect);
+    struct tag tag;
+    enum areg_error error = find_tag_before(parent, request, data, &tag);
+    if (error == AREG_OK)
+        error = look(parent, request->key, tag, data, fragment, effect);
     if (error == AREG_ECORRUPT)
         return AREG_OK; /* The register is corrupt there; the worker can still send the fragment. */
     if (error != AREG_OK)
         return error;
-    const struct entry *found = entry_of(data, asked->tag);
+    const struct entry *found = entry_of(data, tag);
     if (PLANTED(PLANT_ADOPT_OTHER_TAG) && data->entry_count > 0) {
         *from = &data->entries[data->entry_count - 1];
         return AREG_OK;
@@ -170,7 +195,12 @@ static enum areg_error adopt_from(const struct seat *seat, const struct seat *pa
     const struct entry *from;
     enum areg_error error = find_in_parent(parent, request, &data, &fragment, &from, effect);
     if (error == AREG_OK && from && answer->fragment_fits(seat, from, fragment)) {
-        error = answer->put_data(seat, request->key, from, fragment, &effect->put);
+        struct entry entry = *from;
+        if (seat->config->is_decided) {
+            entry.tag = request->adopt.entry.tag;
+            entry.lineage = request->adopt.entry.lineage;
+        }
+        error = answer->put_data(seat, request->key, &entry, fragment, &effect->put);
         reply->adopt.is_adopted = !effect->put.is_refused;
     }
     slice_unref(&fragment);
@@ -184,9 +214,13 @@ enum areg_error transfer_adopt(const struct seat *seat, const struct seat *paren
     struct slice fragment = {0};
     *effect = (struct adopt_effect){0};
     reply->adopt.is_adopted = false;
-    const enum areg_error error = look(seat, request->key, request->adopt.entry.tag, &data, &fragment, effect);
+    const struct request put = {.key = request->key, .put_data.entry = request->adopt.entry};
+    enum areg_error error =
+        seat->config->is_decided && !PLANTED(PLANT_ADOPT_UNCLAIMED) ? claim_guard_put(seat, &put, reply) : AREG_OK;
+    if (error == AREG_OK && reply->status == REPLY_OK)
+        error = look(seat, request->key, request->adopt.entry.tag, &data, &fragment, effect);
     slice_unref(&fragment);
-    if (error != AREG_OK)
+    if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
     const struct entry *held = entry_of(&data, request->adopt.entry.tag);
     if (held) {

@@ -331,8 +331,8 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
                              uint64_t now_ns, const struct request *request, struct reply *reply)
 {
     struct replica_counters *counters = &replica->counters->uncommitted;
-    if (membership->config.is_decided || request->adopt.entry.lineage.bytes > 0) {
-        counters->invalid++; /* It would store an entry without a claim. */
+    if (membership->config.is_decided != (request->adopt.entry.lineage.bytes > 0)) {
+        counters->invalid++;
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }

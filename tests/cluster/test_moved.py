@@ -12,7 +12,7 @@ import harness
 
 Result = subprocess.CompletedProcess[bytes]
 VALUES = {f"{pool}k{i}": bytes([i]) * (100 if i % 2 else 20000) for pool in ("", "meta/") for i in range(6)}
-META = '{ name = "meta"; prefix = "meta/"; code = "repl:3"; on = [ "s1", "s2", "s3" ]; %s }'
+META = '{ name = "meta"; prefix = "meta/"; code = "repl:3"; on = [ "s1", "s2", "s3" ]; decided = true; }'
 
 
 def new_address() -> str:
@@ -20,13 +20,13 @@ def new_address() -> str:
 
 
 class Hosts:
-    """Five hosts with two pools and some values. `cluster` keeps its seeds until a test renews them."""
+    """Five hosts with a plain and a decided pool, and some values. `cluster` keeps its first seeds."""
 
-    def __init__(self, stack: contextlib.ExitStack, cluster: harness.Clients, meta: str) -> None:
+    def __init__(self, stack: contextlib.ExitStack, cluster: harness.Clients) -> None:
         self.stack = stack
         self.cluster = cluster
         addresses = {f"s{i + 1}": new_address() for i in range(5)}
-        self.running = harness.start_genesis(stack, cluster, addresses, shards=3, more_pools=[META % meta])
+        self.running = harness.start_genesis(stack, cluster, addresses, shards=3, more_pools=[META])
         for key, value in VALUES.items():
             harness.must(cluster.areg("put", key, "-", stdin=value))
         harness.must(cluster.reconfig("repair"))  # A write waits only for a quorum.
@@ -59,9 +59,9 @@ class Hosts:
 
 
 @contextlib.contextmanager
-def five_hosts(meta: str = "") -> Iterator[Hosts]:
+def five_hosts() -> Iterator[Hosts]:
     with harness.Clients("moved") as cluster, contextlib.ExitStack() as stack:
-        yield Hosts(stack, cluster, meta)
+        yield Hosts(stack, cluster)
 
 
 def document(result: Result) -> Any:
@@ -101,7 +101,7 @@ class Moved(unittest.TestCase):
             self.assertEqual(document(cluster.reconfig("host", "move", *hosts.words(), "--json"))["results"], [])
 
     def test_one_host_moves_without_the_setting_if_it_has_its_id_and_its_data(self) -> None:
-        with five_hosts(meta="decided = true;") as hosts:
+        with five_hosts() as hosts:
             cluster = hosts.cluster
             hosts.running["s2"].stop()
             cluster.addresses["s2"] = address = new_address()

@@ -179,6 +179,22 @@ class Upgrade(Upgrades, unittest.TestCase):
             restart(self.old, *cluster.ids)
             self.assertEqual(harness.must(old.areg("get", "k")).stdout, b"value")
 
+    def test_in_a_decided_pool_new_hosts_reuse_their_fragments_and_old_ones_are_sent_theirs(self) -> None:
+        self.install(self.old)
+        with harness.Cluster(3, "repl:3", "upgrade-adopt", self.installed.dir, decided=True) as cluster:
+            new = cluster.with_programs(harness.BIN_DIR)
+            for key in range(20):
+                harness.must(new.areg("put", key, "value"))
+            harness.must(new.reconfig("repair"))
+            self.install(harness.BIN_DIR)
+            cluster.stop("s1", "s2")
+            cluster.start_hosts("s1", "s2")
+            puts = new.status()["s3"]["status"]["replica"]["puts"]
+            harness.must(new.reconfig("apply", "delta", 4))
+            counters = {host: row["status"]["replica"] for host, row in new.status().items()}
+            self.assertGreater(counters["s1"]["adoptions"], 0)
+            self.assertGreaterEqual(counters["s3"]["puts"] - puts, 20)
+
 
 def main(release):
     found = git("cat-file", "-e", f"{release}^{{commit}}")

@@ -227,15 +227,15 @@ static void words_and_hosts_are_no_names_of_plans(void **state)
     assert_true(plan_id_is_valid("p-abcdef0123"));
 }
 
-static void a_move_into_a_decided_configuration_sends_every_fragment(void **state)
+static void the_switch_to_a_decided_pool_sends_no_fragment(void **state)
 {
     (void)state;
     struct plan plan = plan_of("rs:5,3", "abcde", "rs:5,3", "abcde");
     plan.wanted.is_decided = true;
     plan_settle(&plan);
     assert_true(plan_is_switch(&plan));
-    assert_int_equal(plan.keeping.bits, 0);
-    assert_cost(plan, 2.0 / 3 + 4.0 / 3);
+    assert_int_equal(plan.keeping.bits, 0x1f);
+    assert_cost(plan, 0);
 }
 
 int main(void)
@@ -249,7 +249,7 @@ int main(void)
         cmocka_unit_test(a_name_tells_plans_apart_by_where_they_begin_and_what_they_lead_to),
         cmocka_unit_test(a_name_does_not_depend_on_author_reason_time_or_incarnations),
         cmocka_unit_test(words_and_hosts_are_no_names_of_plans),
-        cmocka_unit_test(a_move_into_a_decided_configuration_sends_every_fragment),
+        cmocka_unit_test(the_switch_to_a_decided_pool_sends_no_fragment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
