@@ -157,8 +157,9 @@ enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BY
     char index[PATH_MAX + sizeof "/data.mdb"];
     snprintf(index, sizeof index, "%s/data.mdb", path);
     if (access(index, F_OK) != 0) { /* opening would make a new store */
+        char text[128];
         snprintf(why, HOST_WHY_BYTES, "%.300s is not the data directory of a host: data.mdb: %s", path,
-                 strerror(errno));
+                 strerror_r(errno, text, sizeof text));
         return AREG_EINVAL;
     }
     struct store *store;
