@@ -132,6 +132,24 @@ static bool is_elsewhere_in(const struct config *config, const struct host_asked
     return position >= 0 && strcmp(config->members[position].address, host->address) != 0;
 }
 
+/* Whether the host at this address is that member, and not a successor with its id and an empty directory. */
+static bool has_data_at(const struct admin *admin, const struct shards *shards, const struct host_id *id,
+                        const char *address)
+{
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        const int position = shard->has_current ? config_member_index(&shard->current, id) : -1;
+        if (position < 0)
+            continue;
+        struct host_asked host = host_query(id, address, DIRECT_USUAL);
+        const bool is_asked = host_probe_add(&host, &shard->current) &&
+                              hosts_ask(admin->client, &host, 1, admin_answer_ns(admin)) == AREG_OK;
+        const enum member_state state = member_state(&shard->current, (unsigned)position, &host);
+        hosts_fini(&host, 1);
+        return is_asked && (state == MEMBER_UP || state == MEMBER_WAITING);
+    }
+    return false;
+}
+
 /* The setting `moved` has led us to the host, or a seed has answered with the id of a member that is down. */
 static const char *find_new_address(const struct admin *admin, const struct shards *shards,
                                     const struct host_asked *host)
@@ -143,8 +161,8 @@ static const char *find_new_address(const struct admin *admin, const struct shar
     for (unsigned i = 0; i < client_peer_count(engine) && !host_is_there(host); i++) {
         const struct client_peer_name name = client_peer_name(engine, i);
         const char *address = client_peer_address(engine, i);
-        const bool is_foreign = name.has_cluster && !config_id_equal(name.cluster, admin->cluster->digest);
-        if (host_id_equal(&name.host, &host->id) && !is_foreign && strcmp(address, host->address) != 0)
+        if (host_id_equal(&name.host, &host->id) && strcmp(address, host->address) != 0 &&
+            has_data_at(admin, shards, &host->id, address))
             return address;
     }
     return NULL;

@@ -58,6 +58,8 @@ areg_cluster_test(scrub_commands WAITS)
 areg_cluster_test(security_admin WAITS)
 areg_cluster_test(outcomes WAITS SECURE)
 areg_cluster_test(plan WAITS LABELS repeats)
+areg_cluster_test(recover WAITS LABELS repeats)
+areg_cluster_test(rescue WAITS LABELS repeats)
 areg_cluster_test(roles)
 # Neither has a cluster: they are about run directories that were made up.
 areg_cluster_test(report WAITS)

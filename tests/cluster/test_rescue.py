@@ -31,7 +31,7 @@ class Rescues(DisasterTest):
         self.start(3, "repl:3")
         self.empty("s2", "s3")
         for exit_code, words, why in (
-            (2, [], "name the lost hosts"),
+            (2, ["--code", "repl:1"], "name the lost hosts"),
             (2, ["s2=s2", "--on-lost", "del"], "takes delete or older"),
             (3, ["s2=s2", "S3=S3", "--force"], "did you mean s3?"),
             (4, ["s1=s1", "s2=s2", "--force"], "add s3=s3 to the command"),
