@@ -195,7 +195,9 @@ bool backup_fail_listing(struct backup *backup, enum areg_error error)
 {
     if (error == AREG_ECANCELED)
         return backup_fail(backup, error, "interrupted");
-    return backup_fail(backup, error, "cannot list the keys: %s", backup->client->detail);
+    /* For the call, AREG_ECORRUPT means that it has reached the end of the file. */
+    return backup_fail(backup, error == AREG_ECORRUPT ? AREG_EUNAVAIL : error, "cannot list the keys: %s",
+                       backup->client->detail);
 }
 
 bool backup_list(struct backup *backup, struct listing_options options, struct listing **listing)
@@ -303,8 +305,9 @@ const char *access_why(const struct access *access)
 bool access_fail(struct backup *backup, const struct access *access, const char *doing, struct slice key)
 {
     char text[KEY_TEXT_BYTES];
-    /* The same call is safe to repeat, so an unknown outcome is like no outcome. */
-    const enum areg_error error = access->error == AREG_EMAYBE ? AREG_EUNAVAIL : access->error;
+    /* The call is safe to repeat after an unknown outcome, and then also replaces a value that was lost meanwhile. */
+    const bool is_passing = access->error == AREG_EMAYBE || access->error == AREG_ECORRUPT;
+    const enum areg_error error = is_passing ? AREG_EUNAVAIL : access->error;
     return backup_fail(backup, error, "cannot %s %s: %s%s%s", doing,
                        key.bytes ? key_print(key, text) : "to the cluster", areg_strerror(error),
                        access->detail[0] ? ": " : "", access->detail);

@@ -3,6 +3,7 @@
  */
 #include "client/lib/backup/import.h"
 
+#include "core/key.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 
@@ -38,7 +39,8 @@ static bool add_to_journal(struct importer *importer, uint64_t offset)
 static bool note_progress(struct importer *importer)
 {
     const struct areg_backup_report *report = &importer->backup->report;
-    if (clock_now_ns() < importer->journal_ns || report->damage_count > 0 || report->skipped_count > 0)
+    if (clock_now_ns() < importer->journal_ns || importer->reader.record_offset <= importer->resume_offset ||
+        report->damage_count > 0 || report->skipped_count > 0)
         return true;
     return add_to_journal(importer, u64_min(writes_first_offset(&importer->writes), importer->reader.record_offset));
 }
@@ -67,21 +69,33 @@ static bool check_order(struct importer *importer)
                        since_id, state);
 }
 
-/* Skip what an interrupted import of the same file has written. */
-static bool resume(struct importer *importer)
+/* ---------------------------------------------------------------- continuing an interrupted import */
+
+static bool begin_or_resume(struct importer *importer)
 {
-    struct reader *reader = &importer->reader;
     const struct journal_entry last = importer->journal.last;
-    if (importer->is_forced || last.id != reader->id || last.offset == JOURNAL_COMPLETE ||
+    if (importer->is_forced || last.id != importer->reader.id || last.offset == JOURNAL_COMPLETE ||
         last.keeps_existing != importer->keeps_existing)
         return add_to_journal(importer, 0);
-    for (; reader->has_record && reader->record_offset < last.offset; reader_advance(reader)) {
-        if (reader->record.kind == EXPORT_LOST || reader->record.kind == EXPORT_SAME)
-            import_note(importer);
-        else
-            importer->backup->report.resumed_count++;
-    }
-    return !importer->backup->error;
+    if (!backup_list(importer->backup, (struct listing_options){.prefix = importer->finder.prefix}, &importer->listing))
+        return false;
+    const enum areg_error error = listing_next(importer->listing, &importer->listed);
+    importer->has_listed = !error;
+    importer->resume_offset = error ? 0 : last.offset;
+    return error != AREG_ECANCELED || backup_fail_listing(importer->backup, error);
+}
+
+/* The journal alone is not enough: after a failed import, somebody may have deleted its registers to start afresh. */
+static bool is_imported(struct importer *importer)
+{
+    const struct export_record *record = &importer->reader.record;
+    const struct listed_key *listed = &importer->listed;
+    if (importer->reader.record_offset >= importer->resume_offset)
+        return false;
+    while (importer->has_listed && key_compare(listed->key, record->key) < 0)
+        importer->has_listed = backup_next_key(importer->backup, importer->listing, &importer->listed);
+    return importer->has_listed && slice_equal(listed->key, record->key) &&
+           listed->is_tombstone == (record->kind == EXPORT_DEL);
 }
 
 /* ---------------------------------------------------------------- records */
@@ -107,6 +121,8 @@ static bool import_next(struct importer *importer)
         return import_log(importer);
     if (reader->record.kind == EXPORT_SAME || reader->record.kind == EXPORT_LOST)
         import_note(importer);
+    else if (is_imported(importer))
+        importer->backup->report.resumed_count++;
     else
         writes_add(&importer->writes, &reader->record, reader->record_offset,
                    importer->keeps_existing ? WRITE_UNLESS_READABLE : WRITE_ALWAYS, TAG_ZERO);
@@ -122,7 +138,7 @@ static bool import_all(struct importer *importer)
     importer->finder.prefix = key_copy_slice(&reader->prefix);
     importer->begin_ns = clock_now_ns();
     if ((reader->has_header && !journal_read(backup, &importer->journal, importer->finder.prefix)) ||
-        !check_order(importer) || !resume(importer))
+        !check_order(importer) || !begin_or_resume(importer))
         return false;
     while (reader->has_record && backup_tick(backup) && note_progress(importer) && import_next(importer))
         continue;
@@ -160,6 +176,7 @@ static void importer_destroy(struct importer **place)
     if (!importer)
         return;
     writes_fini(&importer->writes);
+    listing_destroy(&importer->listing);
     log_finder_fini(&importer->finder);
     reader_close(&importer->reader);
     free(importer);

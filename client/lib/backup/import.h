@@ -19,6 +19,11 @@ struct importer {
     struct journal journal;
     uint64_t begin_ns;
     uint64_t journal_ns; /* when the next entry is due */
+
+    uint64_t resume_offset;  /* an interrupted import has written the records before it */
+    struct listing *listing; /* of the cluster, beside these records */
+    bool has_listed;
+    struct listed_key listed;
 };
 
 /** Count the reader's record, which needs no write. */

@@ -215,10 +215,12 @@ static bool finds_directly(struct backup *backup, struct slice name)
     struct listed_key listed;
     if (!list_below(backup, name, &prefix, &listing))
         return false;
-    while (backup_next_key(backup, listing, &listed))
+    enum areg_error error;
+    while ((error = listing_next(listing, &listed)) == AREG_OK)
         if (is_inner(listed.key))
             return true;
-    return false;
+    /* A client that may not list these keys may not write the head either. */
+    return error != AREG_ENOTFOUND && error != AREG_EACCES && backup_fail_listing(backup, error);
 }
 
 static void restart(struct backup *backup, struct log_finder *finder, struct slice name)

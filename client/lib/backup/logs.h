@@ -41,7 +41,7 @@ enum part_form part_decode(struct backup *backup, struct slice key, const struct
 
 /* ---------------------------------------------------------------- the inner registers of one log */
 
-/** A register only ever moves on to a later state. */
+/** The life of an inner register. */
 enum inner_state { INNER_ABSENT, INNER_VALUE, INNER_DELETED };
 
 struct inner_row {

@@ -40,19 +40,29 @@ static bool begin_write(struct writes *writes, struct write *write, const struct
     return access_begin(writes->backup, &write->access, op);
 }
 
-static bool begin_first_step(struct writes *writes, struct write *write)
+static bool begin_read(struct writes *writes, struct write *write, enum client_op_kind kind)
 {
-    if (write->rule != WRITE_UNLESS_READABLE)
-        return begin_write(writes, write, write->rule == WRITE_ON_BASE ? &write->base : NULL);
-    return access_begin(writes->backup, &write->access,
-                        (struct client_op){.kind = CLIENT_STAT, .key = write->record.key});
+    return access_begin(writes->backup, &write->access, (struct client_op){.kind = kind, .key = write->record.key});
 }
 
-/* After the STAT of a write that keeps readable values. Any other error of the STAT stays as the write's outcome. */
+static bool begin_first_step(struct writes *writes, struct write *write)
+{
+    write->is_kept = false;
+    if (write->rule == WRITE_UNLESS_READABLE)
+        return begin_read(writes, write, CLIENT_STAT);
+    return begin_write(writes, write, write->rule == WRITE_ON_BASE ? &write->base : NULL);
+}
+
+/*
+ * After the STAT of a write that keeps readable values: only a GET shows whether the fragments are intact. Any other
+ * error of the STAT stays as the write's outcome.
+ */
 static bool begin_second_step(struct writes *writes, struct write *write)
 {
     const struct tag found = write->access.tag;
     write->is_kept = write->access.error == AREG_OK;
+    if (write->is_kept)
+        return begin_read(writes, write, CLIENT_GET);
     if (write->access.error == AREG_ENOTFOUND)
         return begin_write(writes, write, &found);
     return write->access.error != AREG_ECORRUPT || begin_write(writes, write, NULL);
@@ -65,6 +75,12 @@ static bool repeat(struct writes *writes, struct write *write)
         return false;
     return write->rule != WRITE_UNLESS_READABLE ||
            (begin_second_step(writes, write) && access_wait(writes->backup, &write->access));
+}
+
+static bool replace_lost(struct writes *writes, struct write *write)
+{
+    write->is_kept = false;
+    return begin_write(writes, write, NULL) && access_wait(writes->backup, &write->access);
 }
 
 static void warn_of_plain_pool(struct writes *writes, struct slice key)
@@ -91,8 +107,11 @@ static bool end_write(struct writes *writes, struct write *write)
     const struct access *access = &write->access;
     if ((access->error == AREG_EUNAVAIL || access->error == AREG_EMAYBE) && !repeat(writes, write))
         return false;
+    if (access->error == AREG_ECORRUPT && write->rule == WRITE_UNLESS_READABLE && !replace_lost(writes, write))
+        return false;
     const bool is_stale = access->error == AREG_ESTALE;
-    if (write->is_kept || (is_stale && write->rule == WRITE_UNLESS_READABLE)) {
+    const bool is_read = write->is_kept && (!access->error || access->error == AREG_ENOTFOUND);
+    if (is_read || (is_stale && write->rule == WRITE_UNLESS_READABLE)) {
         backup->report.kept_count++;
     } else if (is_stale && !write->has_failed) {
         writes->conflict_count++;
@@ -117,14 +136,21 @@ static void begin_second_steps(struct writes *writes)
 {
     for (; writes->begun < writes->end; writes->begun++) {
         struct write *write = write_at(writes, writes->begun);
-        if (write->rule == WRITE_UNLESS_READABLE && (write->access.id || !begin_second_step(writes, write)))
+        if (write->rule != WRITE_UNLESS_READABLE)
+            continue;
+        const uint32_t read_bytes = write->access.error ? 0 : write->access.value_bytes;
+        if (write->access.id || (writes->read_bytes > 0 && writes->read_bytes + read_bytes > BACKUP_WINDOW_BYTES))
             return;
+        write->read_bytes = read_bytes;
+        writes->read_bytes += read_bytes;
+        begin_second_step(writes, write);
     }
 }
 
 static void drop_first(struct writes *writes)
 {
     struct write *write = write_at(writes, writes->first++);
+    writes->read_bytes -= write->read_bytes;
     access_clear(&write->access);
     slice_unref(&write->record.value);
 }
@@ -169,7 +195,8 @@ bool writes_add(struct writes *writes, const struct export_record *record, uint6
     write->offset = offset;
     write->rule = rule;
     write->base = base;
-    write->has_failed = write->is_kept = false;
+    write->has_failed = false;
+    write->read_bytes = 0;
     return begin_first_step(writes, write);
 }
 

@@ -18,8 +18,9 @@ struct write {
     uint64_t offset; /* of the record in the file */
     enum write_rule rule;
     struct tag base;
-    bool has_failed; /* once, and may have taken effect */
-    bool is_kept;
+    bool has_failed;     /* once, and may have taken effect */
+    bool is_kept;        /* the cluster has a value, which the access reads */
+    uint32_t read_bytes; /* the size of that value */
     struct access access;
 };
 
@@ -29,6 +30,7 @@ struct writes {
     uint64_t first;  /* these three count all writes that were ever added */
     uint64_t begun;  /* the others wait for their STAT */
     uint64_t end;
+    uint64_t read_bytes;        /* of all writes in the window */
     uint64_t conflict_count;    /* writes on a base that the register no longer had */
     enum areg_error skip_error; /* why the first register or log was skipped */
     uint64_t warned_pools;      /* one bit for each */
