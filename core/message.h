@@ -120,6 +120,7 @@ struct list_keys {
     struct slice prefix;
     struct slice after; /* list keys that sort after this one; empty: from the start */
     uint32_t key_count_max;
+    bool wants_sizes; /* of the values; hosts before release 0.2.0 ignore it */
 };
 
 /** Round, then proposer; lexicographic. All zero: none. */

@@ -206,7 +206,8 @@ static enum areg_error submit_list(struct operation *operation, const struct cli
     operation->list.pages = NULL;
     operation->list.page_count = 0;
     operation->list.shows_deleted = op->lists_deleted || op->source.bytes > 0;
-    operation->list.keys = (struct list_keys){operation->key, slice_copy(op->after), op->key_count_max};
+    operation->list.keys =
+        (struct list_keys){operation->key, slice_copy(op->after), op->key_count_max, op->lists_deleted};
     return op->after.bytes == 0 || operation->list.keys.after.owner ? AREG_OK : AREG_ENOMEM;
 }
 

@@ -164,13 +164,14 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
 // clang-format on
 
 /*
- * Three kinds end with a field that depends on the others: the numbers of a HELLO, which 0.0.1 skips; the wanted tag or
- * nil; and the smallest dead tag, only in decided configurations.
+ * Four kinds end with a field that depends on the others: the numbers of a HELLO, which 0.0.1 skips; the wanted tag or
+ * nil; the smallest dead tag, only in decided configurations; and the wish for sizes in a listing, only if it is set.
  */
 static bool has_tail(const struct request *request)
 {
     return (request->kind == MESSAGE_HELLO && request->hello.numbers.bytes > 0) || request->kind == MESSAGE_GET_DATA ||
-           (request->kind == MESSAGE_PUT_DATA && request->put_data.entry.lineage.bytes > 0);
+           (request->kind == MESSAGE_PUT_DATA && request->put_data.entry.lineage.bytes > 0) ||
+           (request->kind == MESSAGE_LIST_KEYS && request->list_keys.wants_sizes);
 }
 
 static void put_tail(struct bytes_writer *writer, const struct request *request)
@@ -179,6 +180,8 @@ static void put_tail(struct bytes_writer *writer, const struct request *request)
         field_put_bin(writer, request->hello.numbers);
     else if (request->kind == MESSAGE_PUT_DATA)
         field_put_tag(writer, request->put_data.dead_min);
+    else if (request->kind == MESSAGE_LIST_KEYS)
+        field_put_bool(writer, true);
     else if (request->get_data.want == WANT_TAG)
         field_put_tag(writer, request->get_data.tag);
     else
@@ -192,6 +195,8 @@ static void get_tail(struct field_reader *reader, struct request *request)
             field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");
     else if (request->kind == MESSAGE_PUT_DATA && has_tail(request))
         request->put_data.dead_min = field_get_tag(reader, "the smallest dead tag is malformed");
+    else if (request->kind == MESSAGE_LIST_KEYS && field_has_more(reader))
+        request->list_keys.wants_sizes = field_get_bool(reader, "`wants sizes` is not a boolean");
     else if (request->kind == MESSAGE_GET_DATA && request->get_data.want == WANT_TAG)
         request->get_data.tag = field_get_tag(reader, "the wanted tag is malformed");
     else if (request->kind == MESSAGE_GET_DATA)

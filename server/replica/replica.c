@@ -145,6 +145,7 @@ static enum areg_error answer_hello(const struct replica *replica, const struct 
 struct key_listing {
     struct bytes_writer page;
     uint32_t room_count;
+    bool wants_sizes;
     bool has_more;
 };
 
@@ -160,6 +161,8 @@ static bool list_one_key(struct slice key, const struct stored_register *found, 
         listed.tag = lineage_version(newest->lineage, newest->tag);
         listed.stored_tag = newest->lineage.bytes ? newest->tag : TAG_ZERO;
         listed.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
+        listed.has_size = listing->wants_sizes;
+        listed.value_bytes = newest->value_bytes;
     }
     if (listing->room_count == 0 || !key_page_put(&listing->page, &listed)) {
         listing->has_more = true;
@@ -177,7 +180,8 @@ static enum areg_error answer_list_keys(const struct membership *membership, str
     if (!room)
         return AREG_ENOMEM;
     struct key_listing listing = {.page = bytes_writer_on(buffer_at(room), KEY_PAGE_BYTES_MAX),
-                                  .room_count = asked->key_count_max};
+                                  .room_count = asked->key_count_max,
+                                  .wants_sizes = asked->wants_sizes};
     const enum areg_error error =
         store_register_scan(txn, membership->slot, asked->prefix, asked->after, list_one_key, &listing);
     if (error != AREG_OK && error != AREG_ENOTFOUND) {
