@@ -101,6 +101,8 @@ static void draw_links(struct sim *sim)
         return;
     sim->piece_bytes = draw_scale(sim, 64 + value_bytes / 16, 64 + value_bytes);
     sim->room_bytes = value_bytes * draw_scale(sim, 1, 64);
+    if (sim->options.has_disaster)
+        sim->room_bytes = u64_max(sim->room_bytes, RESCUE_ORDER_BYTES_MAX);
 }
 
 void nemesis_init(struct sim *sim)

@@ -285,7 +285,7 @@ void reconfigurer_strike(struct sim *sim)
 bool reconfigurer_sends(struct sim *sim, uint32_t client_index, const struct request *request)
 {
     struct sim_client *client = &sim->clients[client_index];
-    if (sim->nemesis.is_over || sim->options.has_disaster || process_role(sim, client_index) != ROLE_RECONFIGURER)
+    if (sim->nemesis.is_over || process_role(sim, client_index) != ROLE_RECONFIGURER)
         return true;
     if (client->doomed_life == client->life)
         return false;
