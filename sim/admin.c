@@ -373,14 +373,27 @@ static void run_rescue(struct admin *admin, const struct remedy *remedy, enum on
         admin->on_lost = error == AREG_OK ? ON_LOST_KEEP : on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : ON_LOST_DELETE;
 }
 
-/* areg get, put or del. AREG_ECANCELED: the process has died. */
-static enum areg_error run_access(struct sim *sim, enum client_op_kind kind, uint32_t key_index)
+static bool has_gone_member(const struct config_facts *facts)
 {
+    for (unsigned i = 0; facts->config && i < facts->config->member_count; i++)
+        if (facts->standings[i] == STANDING_GONE)
+            return true;
+    return false;
+}
+
+/* areg get, put or del. A read waits for members that are gone, so then its timeout counts as AREG_ECORRUPT.
+ * AREG_ECANCELED: the process has died. */
+static enum areg_error run_access(const struct admin *admin, enum client_op_kind kind, uint32_t key_index)
+{
+    struct sim *sim = admin->sim;
     const struct op_request request = {.kind = kind, .key_index = key_index, .value_bytes = 8, .timeout_ns = PROMPT_NS};
     const uint32_t op_index = workload_submit(sim, 0, &request);
     while (!sim->is_broken && !sim->ops[op_index].has_ended && !sim->ops[op_index].is_lost && sim_step(sim, UINT64_MAX))
         ;
     const enum areg_error error = sim->ops[op_index].has_ended ? sim->ops[op_index].error : AREG_ECANCELED;
+    if (kind == CLIENT_GET && error == AREG_EUNAVAIL && sim->nemesis.is_over &&
+        (has_gone_member(&admin->facts.current) || has_gone_member(&admin->facts.pending)))
+        return AREG_ECORRUPT;
     const bool is_well =
         error == AREG_OK || (kind == CLIENT_GET && (error == AREG_ENOTFOUND || error == AREG_ECORRUPT));
     if (!is_well && sim->nemesis.is_over)
@@ -398,10 +411,10 @@ static void replace_lost(struct admin *admin, const struct remedy *remedy)
         return;
     }
     for (uint32_t i = 0; i < sim->options.key_count && !sim->is_broken; i++) {
-        if (run_access(sim, CLIENT_GET, i) != AREG_ECORRUPT)
+        if (run_access(admin, CLIENT_GET, i) != AREG_ECORRUPT)
             continue;
         losses_give_up(sim, i);
-        (void)run_access(sim, random_below(&sim->random, 2) ? CLIENT_PUT : CLIENT_DEL, i);
+        (void)run_access(admin, random_below(&sim->random, 2) ? CLIENT_PUT : CLIENT_DEL, i);
     }
     if (admin->view.pending != CONFIG_NONE)
         (void)finish(admin, NULL);

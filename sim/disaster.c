@@ -360,6 +360,9 @@ void disaster_strike(struct sim *sim)
         return;
     sim->losses.has_struck = true;
     sim->report->disasters.runs = 1;
+    const uint32_t last = sim->sequence.numbers[sim->sequence.count - 1];
+    const bool is_filled = sim->sequence.configs[last]->parts_moved == UINT32_MAX;
+    const uint32_t filled = is_filled ? last : sim->sequence.numbers[sim->sequence.base];
     if (random_below(&sim->random, 2))
         process_crash_all(sim, sim->options.client_count);
     if (harms & HARM_RESTORE)
@@ -368,7 +371,7 @@ void disaster_strike(struct sim *sim)
         damage(sim);
     if (harms & HARM_HOSTS)
         lose_hosts(sim, harms != HARM_HOSTS);
-    losses_find_remnants(sim, disaster_absent(sim));
+    losses_find_remnants(sim, disaster_absent(sim), filled);
 }
 
 void disaster_calm(struct sim *sim)

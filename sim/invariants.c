@@ -417,8 +417,9 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
         is_possible = op_is_write(op->kind) && sim->report->fault_counts[FAULT_FULL] > 0;
         break;
     case AREG_EMAYBE: /* decisions_ended() has the rule for decided configurations. */
-        is_possible = op_is_write(op->kind) &&
-                      (op->is_decided || op->is_limited || op->is_refused || sim->report->fault_counts[FAULT_FULL] > 0);
+        is_possible =
+            op_is_write(op->kind) && (op->is_decided || sim->losses.remnants[op->key_index].is_damaged ||
+                                      op->is_limited || op->is_refused || sim->report->fault_counts[FAULT_FULL] > 0);
         break;
     case AREG_EUNAVAIL:
     case AREG_ECANCELED:

@@ -104,7 +104,8 @@ static bool must_survive(struct sim *sim, uint32_t number, uint32_t key_index, s
     const struct code code = sim->sequence.configs[number]->config.code;
     const struct named *named = names_find(&sim->names, key_index, tag);
     const struct holding holding = find_holding(sim, number, key_index, tag, absent);
-    if (!named || !(named->is_completed || named->facts.is_chosen) || voters_count(holding.intact) < code.k)
+    if (!named || !(named->is_completed || named->facts.is_chosen) ||
+        voters_count(voters_common(holding.intact, code_holders(code))) < code.k)
         return false;
     return sim->losses.lapse == LAPSE_NONE || code_is_quorum(code, QUORUM_WRITE, holding.listing);
 }
@@ -172,18 +173,13 @@ static void find_remnant(struct sim *sim, uint32_t key_index, struct sim_view vi
     remnant->is_at_rest = !tag_is_zero(remnant->version) && !has_newer;
 }
 
-static bool can_rescue(const struct sim *sim, uint32_t number)
-{
-    return number == CONFIG_NONE || code_counts(sim->sequence.configs[number]->config.code);
-}
-
-void losses_find_remnants(struct sim *sim, uint64_t absent)
+void losses_find_remnants(struct sim *sim, uint64_t absent, uint32_t filled)
 {
     struct losses *losses = &sim->losses;
-    const struct sim_view view = disaster_view_of(sim, ~absent);
+    struct sim_view view = disaster_view_of(sim, ~absent);
+    if (view.pending == filled)
+        view = (struct sim_view){filled, CONFIG_NONE};
     losses->struck_ns = sim->now_ns;
-    if (!can_rescue(sim, view.current) || !can_rescue(sim, view.pending))
-        return;
     for (uint32_t i = 0; i < sim->options.key_count; i++)
         find_remnant(sim, i, view, absent);
 }

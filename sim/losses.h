@@ -50,8 +50,11 @@ void losses_allow_restore(struct sim *sim);
 /** An admin begins this rescue. */
 void losses_allow_rescue(struct sim *sim, const struct rescue *rescue);
 
-/** Right after the disaster: find the values that must survive, without counting on the `absent` hosts. */
-void losses_find_remnants(struct sim *sim, uint64_t absent);
+/**
+ * Right after the disaster: find the values that must survive, without counting on the `absent` hosts. `filled` is the
+ * last configuration whose transfer was complete before: its finalization may be on the way, and delete the source.
+ */
+void losses_find_remnants(struct sim *sim, uint64_t absent, uint32_t filled);
 /** A host handles this request of a client. */
 void losses_watch_request(struct sim *sim, const struct request *request);
 /** Check that some client has written the value of a read. */

@@ -200,7 +200,7 @@ void sim_pass(struct sim *sim, uint64_t time_ns)
 
 /* ---------------------------------------------------------------- creation */
 
-/* Runs with a disaster prefer the codes that can be rescued. */
+/* Runs with a disaster prefer the codes that can be rescued without force. */
 struct code draw_code(struct sim *sim)
 {
     struct code code;
@@ -209,7 +209,7 @@ struct code draw_code(struct sim *sim)
         count++;
     do
         CHECK(code_parse(code_sample((unsigned)random_below(&sim->random, count)), &code) == AREG_OK);
-    while (sim->options.has_disaster && !code_counts(code) && random_below(&sim->random, 8));
+    while (sim->options.has_disaster && code.k < 3 && random_below(&sim->random, code_counts(code) ? 2 : 6));
     return code;
 }
 

@@ -447,18 +447,34 @@ static void note_between_pages(struct task *task, struct job *job, uint64_t now_
         task_wake_at(task, job->note_ns);
 }
 
+/*
+ * Whether a rescue fills a later configuration of the same shard. Then this job's target has lost its quorum, and its
+ * moves would wait for ever in the places that the rescue needs.
+ */
+static bool is_overtaken(const struct transfers *all, const struct job *job)
+{
+    for (unsigned i = 0; i < all->job_count; i++) {
+        const struct job *other = all->jobs[i];
+        if (other->is_known && other->order.bytes > 0 && other->progress.stuck_count == 0 &&
+            other->target.shard == job->target.shard && other->target.slot > job->target.slot)
+            return true;
+    }
+    return false;
+}
+
 static void step_job(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
 {
     const struct transferred unrecorded = {.parts = job->unrecorded_parts};
     if (unrecorded.parts != 0 && note_progress(&all->task, job, now_ns, unrecorded))
         job->unrecorded_parts = 0;
-    if (job->has_new_order)
+    const bool must_yield = is_overtaken(all, job);
+    if (job->has_new_order || must_yield)
         cancel_running(all, job, client, now_ns);
     if (job->parts_at_work == 0) {
         slice_unref(&job->after);
         job->parts_at_work = job->progress.parts_given & ~job->progress.parts_moved;
     }
-    if (!job->is_known || job->is_superseded || job->progress.is_paused || job->parts_at_work == 0 ||
+    if (!job->is_known || job->is_superseded || must_yield || job->progress.is_paused || job->parts_at_work == 0 ||
         job->again_ns > now_ns)
         return;
     note_between_pages(&all->task, job, now_ns);
