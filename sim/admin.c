@@ -208,6 +208,18 @@ static void await_change(struct sim *sim, const struct sim_change *change, uint6
         ;
 }
 
+/* One member misses the new configuration for a while, so the others install it. */
+static void hide_successor(const struct admin *admin, uint32_t change_index)
+{
+    struct sim *sim = admin->sim;
+    const struct sim_config *config = sim->sequence.configs[admin->view.current];
+    const uint32_t host_index = config->hosts[random_below(&sim->random, config->config.member_count)];
+    disaster_await_step(sim, change_index, RECONFIGURE_INSTALLING);
+    disaster_cut_link(sim, admin->process, host_index, 1);
+    sim_pass(sim, 4 * sim->weather.delay_max_ns + 10 * MS);
+    disaster_cut_link(sim, admin->process, host_index, -1);
+}
+
 static bool is_stuck(const struct sim *sim, const struct sim_change *change)
 {
     struct reconfigure_progress progress;
@@ -227,6 +239,8 @@ static enum areg_error reconfigure(struct admin *admin, struct change_request re
     if (admin->is_interrupted && random_below(&sim->random, 2)) {
         await_change(sim, change, draw_between(sim, 0, 30 * sim->weather.delay_max_ns + 60 * MS));
         interrupt(admin, request.rescue);
+    } else if (request.goal == RECONFIGURE_CHANGE) {
+        hide_successor(admin, change_index);
     }
     for (uint64_t waited_ns = 0; waited_ns < COMMAND_NS; waited_ns += SECOND) {
         await_change(sim, change, SECOND);

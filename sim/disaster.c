@@ -5,7 +5,7 @@
 /* Under faults, hosts may need this long to register, and a change to reach a step. */
 #define PATIENCE_NS (10 * SECOND)
 
-enum harm { HARM_HOSTS = 1, HARM_RESTORE = 2, HARM_DAMAGE = 4 };
+enum harm { HARM_HOSTS = 1, HARM_RESTORE = 2, HARM_DAMAGE = 4, HARM_ALL = 7 };
 
 bool disaster_allows(const struct sim *sim, enum fault fault)
 {
@@ -76,7 +76,7 @@ static uint32_t draw_config(struct sim *sim)
 
 /* ---------------------------------------------------------------- lost hosts */
 
-static void cut_link(struct sim *sim, uint32_t client_index, uint32_t host_index, int change)
+void disaster_cut_link(struct sim *sim, uint32_t client_index, uint32_t host_index, int change)
 {
     struct sim_link *link = link_of(sim, client_index, host_index);
     for (int to_host = 0; to_host <= 1; to_host++)
@@ -91,10 +91,10 @@ static void cut_host(struct sim *sim, uint32_t host_index, int change)
     const uint32_t agent = agent_of_host(sim, host_index);
     for (uint32_t i = sim->options.client_count; i < sim->process_count; i++)
         if (i != agent)
-            cut_link(sim, i, host_index, change);
+            disaster_cut_link(sim, i, host_index, change);
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (i != host_index)
-            cut_link(sim, agent, i, change);
+            disaster_cut_link(sim, agent, i, change);
 }
 
 static void reconnect(struct sim *sim, uint32_t host_index)
@@ -154,7 +154,7 @@ static void lose_hosts(struct sim *sim, bool may_be_few)
     if (too_many >= code.n)
         return;
     const unsigned count_min = may_be_few ? 1 : too_many;
-    const uint64_t hosts = draw_members(sim, config, count_min, random_below(&sim->random, 3) ? too_many : code.n - 1u);
+    const uint64_t hosts = draw_members(sim, config, count_min, random_below(&sim->random, 4) ? too_many : code.n - 1u);
     const bool are_cut_off = random_below(&sim->random, 3) == 0;
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (hosts >> i & 1)
@@ -301,38 +301,56 @@ static void restore(struct sim *sim, uint64_t copied)
 
 /* ---------------------------------------------------------------- the strike */
 
-/* Begin a change, and go on until a little after it has reached a random step. */
-static void await_change(struct sim *sim)
+void disaster_await_step(struct sim *sim, uint32_t change_index, enum reconfigure_step step)
 {
     const uint64_t until_ns = sim->now_ns + PATIENCE_NS;
-    const uint64_t step = draw_between(sim, RECONFIGURE_PROPOSING, RECONFIGURE_FINALIZING);
-    const uint32_t change_index = reconfigurer_change(sim);
     const struct sim_change *change = sim->changes.items[change_index];
     struct reconfigure_progress progress;
     while (!sim->is_broken && !change->has_ended && !change->is_lost &&
            client_reconfigure_progress(sim->clients[change->client_index].engine, change->engine_id, &progress) &&
            progress.step < step && sim_step(sim, until_ns))
         ;
+}
+
+/* Begin a change, and go on until a little after it has reached a random step. */
+static void begin_change(struct sim *sim)
+{
+    const uint64_t step = draw_between(sim, RECONFIGURE_PROPOSING, RECONFIGURE_FINALIZING);
+    disaster_await_step(sim, reconfigurer_change(sim), (enum reconfigure_step)step);
     sim_pass(sim, draw_scale(sim, 10 * US, 8 * sim->weather.delay_max_ns));
 }
 
+/* Last writes that miss one member, and whose client dies before it confirms them. So hosts keep the older values. */
+static void leave_writes(struct sim *sim)
+{
+    const struct sim_config *config = sim->sequence.configs[draw_config(sim)];
+    const uint32_t missed = config->hosts[random_below(&sim->random, config->config.member_count)];
+    const uint64_t until_ns = sim->now_ns + SECOND;
+    process_crash(sim, 0);
+    disaster_cut_link(sim, 0, missed, 1);
+    const uint32_t life = sim->clients[0].life;
+    uint32_t last = UINT32_MAX;
+    for (uint32_t i = 0; i < sim->options.key_count && i < 8; i++)
+        if (sim->disaster.resting_keys >> i & 1)
+            last = workload_submit(
+                sim, 0,
+                &(struct op_request){.kind = CLIENT_PUT, .key_index = i, .value_bytes = 8, .timeout_ns = UINT64_MAX});
+    while (last != UINT32_MAX && !sim->ops[last].has_ended && sim->clients[0].life == life && !sim->is_broken &&
+           sim_step(sim, until_ns))
+        ;
+    process_crash(sim, 0);
+    disaster_cut_link(sim, 0, missed, -1);
+}
+
+/* Lost hosts alone are the most frequent, since their rescue must keep all guarantees. */
 static unsigned draw_harms(struct sim *sim)
 {
-    static const unsigned harms[] = {
-        HARM_HOSTS,
-        HARM_HOSTS,
-        HARM_HOSTS,
-        HARM_HOSTS,
-        HARM_DAMAGE,
-        HARM_DAMAGE,
-        HARM_RESTORE,
-        HARM_RESTORE,
-        HARM_HOSTS | HARM_DAMAGE,
-        HARM_HOSTS | HARM_DAMAGE,
-        HARM_HOSTS | HARM_RESTORE,
-        HARM_HOSTS | HARM_RESTORE | HARM_DAMAGE,
-    };
-    return harms[random_below(&sim->random, sizeof harms / sizeof harms[0])];
+    const uint64_t dice = random_below(&sim->random, 20);
+    if (dice < 9)
+        return HARM_HOSTS;
+    if (dice < 14)
+        return dice < 12 ? HARM_DAMAGE : HARM_RESTORE;
+    return dice < 17 ? HARM_HOSTS | HARM_DAMAGE : (unsigned)draw_between(sim, HARM_RESTORE, HARM_ALL);
 }
 
 static void await_registration(struct sim *sim)
@@ -352,8 +370,11 @@ void disaster_strike(struct sim *sim)
     sim->disaster.resting_keys = random_next(&sim->random);
     const uint64_t copied = harms & HARM_RESTORE ? copy_disks(sim) : 0;
     workload_allow(sim, sim->options.op_count / 8);
-    if (random_below(&sim->random, 3) == 0 && sim->sequence.config_count < CONFIG_COUNT_MAX / 2)
-        await_change(sim);
+    const uint64_t moment = random_below(&sim->random, 3);
+    if (moment == 0 && sim->sequence.config_count < CONFIG_COUNT_MAX / 2)
+        begin_change(sim);
+    else if (moment == 1)
+        leave_writes(sim);
     else
         sim_pass(sim, draw_scale(sim, 1 * MS, SECOND));
     if (sim->is_broken)

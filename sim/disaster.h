@@ -7,7 +7,7 @@
 #ifndef SIM_DISASTER_H
 #define SIM_DISASTER_H
 
-#include "core/rescue.h"
+#include "client/engine/client.h"
 #include "sim/sim.h"
 
 struct op_request;
@@ -38,6 +38,8 @@ struct sim_view {
 /** `hosts` is a bitmap. */
 struct sim_view disaster_view_of(const struct sim *sim, uint64_t hosts);
 
+/** Run until a reconfiguration has reached this step, or has ended; at most for some seconds. */
+void disaster_await_step(struct sim *sim, uint32_t change_index, enum reconfigure_step step);
 /** Let some time pass under load, and strike, often in the middle of a change. */
 void disaster_strike(struct sim *sim);
 /** End all other faults. */
@@ -46,6 +48,8 @@ void disaster_calm(struct sim *sim);
 uint64_t disaster_absent(const struct sim *sim);
 /** An absent host that still has its disk comes back. */
 void disaster_return(struct sim *sim, uint32_t host_index);
+/** Cut a link in both directions (`change` is 1), or mend it (-1). */
+void disaster_cut_link(struct sim *sim, uint32_t client_index, uint32_t host_index, int change);
 /** Stop a host for good. */
 void disaster_switch_off(struct sim *sim, uint32_t host_index);
 

@@ -200,6 +200,17 @@ void losses_watch_request(struct sim *sim, const struct request *request)
 
 /* ---------------------------------------------------------------- reads */
 
+void losses_watch_source(struct sim *sim, uint32_t number)
+{
+    const struct config *target = &sim->sequence.configs[number]->config;
+    const struct sim_config *source = sim->sequence.configs[sequence_find(sim, target->parent)];
+    if (source->gone.bits && code_counts(source->config.code) &&
+        !code_is_quorum(source->config.code, QUORUM_READ, voters_union(source->linked, source->gone)))
+        broken(sim, "I4",
+               "a rescue reports slices as moved into c%u, but only %u survivors store it as their successor",
+               target->index, voters_count(source->linked));
+}
+
 /* The put that has written the value of a read; NULL: there is none. */
 static const struct sim_op *find_put(const struct sim *sim, const struct sim_op *read)
 {

@@ -57,6 +57,8 @@ void losses_allow_rescue(struct sim *sim, const struct rescue *rescue);
 void losses_find_remnants(struct sim *sim, uint64_t absent, uint32_t filled);
 /** A host handles this request of a client. */
 void losses_watch_request(struct sim *sim, const struct request *request);
+/** A worker reports slices as moved into this configuration. In a rescue, check that all survivors were closed (I4). */
+void losses_watch_source(struct sim *sim, uint32_t number);
 /** Check that some client has written the value of a read. */
 void losses_watch_read(struct sim *sim, const struct sim_op *op);
 /** The admin is about to replace a lost value: check that it is not one that must survive. */

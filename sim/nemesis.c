@@ -128,6 +128,8 @@ void nemesis_init(struct sim *sim)
     if (fault_is_on(sim, FAULT_RECONFIG)) {
         nemesis->keeps_retired = sim->options.has_disaster || random_below(&sim->random, 2);
         nemesis->pace_ns[FAULT_RECONFIG] = draw_scale(sim, 20 * MS, 500 * MS);
+        if (sim->options.has_disaster && random_below(&sim->random, 2)) /* The first code is then mostly the last. */
+            nemesis->pace_ns[FAULT_RECONFIG] *= 100;
         schedule(sim, FAULT_RECONFIG);
     }
     if (fault_is_on(sim, FAULT_RESTORE)) {

@@ -76,9 +76,11 @@ void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn 
 void numbers_note_roll_call(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     const uint32_t number = sequence_find(sim, request->config);
-    for (unsigned i = 0; number != CONFIG_NONE && i < sim->sequence.configs[number]->config.member_count; i++)
+    struct sim_config *config = sim->sequence.configs[number];
+    config->gone.bits |= request->roll_call.gone;
+    for (unsigned i = 0; i < config->config.member_count; i++)
         if (request->roll_call.gone >> i & 1)
-            sim->hosts[host_index].heartbeat.answered |= UINT64_C(1) << sim->sequence.configs[number]->hosts[i];
+            sim->hosts[host_index].heartbeat.answered |= UINT64_C(1) << config->hosts[i];
 }
 
 static bool is_judged(const struct sim *sim, uint32_t host_index, const struct sim_config *config)

@@ -473,6 +473,7 @@ static void check_moved(struct sim *sim, uint32_t host_index, uint32_t number, u
     sim->sequence.configs[number]->parts_moved |= parts;
     trace(sim, TRACE_MOVED, host_index, number, parts, 0);
     check_arrival(sim, number, parts, "has slices reported as moved");
+    losses_watch_source(sim, number);
 }
 
 static void watch_transfer(struct sim *sim, uint32_t host_index, uint32_t number, struct store_txn *txn)

@@ -31,6 +31,7 @@ struct sim_config {
     /* The remaining fields accumulate everything seen on disks, including disks that were lost later. */
     struct voters joined;
     struct voters linked; /* members that stored a successor, pending or finalized */
+    struct voters gone;   /* members that a roll call has declared gone */
     uint32_t parts_moved; /* bitmap of parts that workers reported as moved into this configuration */
     uint32_t chosen;      /* the successor that a deciding quorum accepted, or CONFIG_NONE */
     bool is_finalized;    /* at least one host has recorded it as finalized */
