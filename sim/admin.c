@@ -25,10 +25,9 @@ struct admin {
     uint32_t process;
     struct sim_view view;
     struct shard_facts facts;
-    enum on_lost on_lost;      /* for the next rescue, after the last one has listed lost registers */
-    bool prefers_older;        /* to writing lost registers anew, where status offers both */
-    bool is_interrupted;       /* the next command */
-    bool is_otherwise_healthy; /* status has once named no step */
+    enum on_lost on_lost; /* for the next rescue, after the last one has listed lost registers */
+    bool prefers_older;   /* to writing lost registers anew, where status offers both */
+    bool is_interrupted;  /* the next command */
 };
 
 static const char *const step_names[] = {
@@ -153,9 +152,7 @@ static struct remedy run_status(struct admin *admin)
 {
     struct sim *sim = admin->sim;
     admin->view = disaster_view_of(sim, find_reachable(sim));
-    /* Copies that were not accepted, and that nobody has fenced, are known only to the admin who has started them. */
-    admin->facts = (struct shard_facts){.is_restored = admin->is_otherwise_healthy && sim->losses.set_back &&
-                                                       sim->disaster.forced_count == 0};
+    admin->facts = (struct shard_facts){0};
     ask_members(admin, admin->view.current, &admin->facts.current);
     ask_members(admin, admin->view.pending, &admin->facts.pending);
     const struct remedy remedy = remedy_of(&admin->facts);
@@ -277,6 +274,7 @@ static void renew(struct sim *sim, uint32_t host_index)
     trace_note(sim, "%s starts with an empty disk", host_name(sim, host_index));
     disaster_switch_off(sim, host_index);
     sim->hosts[host_index].is_lost = true;
+    sim->losses.set_back &= ~(UINT64_C(1) << host_index);
     host_renew(sim, host_index);
 }
 
@@ -443,6 +441,15 @@ static void accept_data(struct sim *sim, uint32_t host_index)
     host_start(sim, host_index);
 }
 
+/* No host may have noticed some copies. Then only the admin, who has started them, knows that they need this step. */
+static void accept_unnoticed(struct sim *sim)
+{
+    const uint64_t hosts = sim->losses.set_back & find_reachable(sim);
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (hosts >> i & 1)
+            accept_data(sim, i);
+}
+
 static void take_step(struct admin *admin, const struct remedy *remedy)
 {
     struct sim *sim = admin->sim;
@@ -468,6 +475,7 @@ static void take_step(struct admin *admin, const struct remedy *remedy)
         replace_lost(admin, remedy);
         break;
     case REMEDY_NONE:
+        accept_unnoticed(sim);
         run_scrub(sim);
         break;
     case REMEDY_WAIT_FOR_TRANSFER:
@@ -503,7 +511,8 @@ bool admin_recover(struct sim *sim)
             disaster_calm(sim);
         admin.is_interrupted = i < stormy_count;
         const struct remedy remedy = run_status(&admin);
-        if (i > stormy_count && remedy.step == before && remedy.step == REMEDY_NONE)
+        if (i > stormy_count && remedy.step == before && remedy.step == REMEDY_NONE &&
+            !(sim->losses.set_back & find_reachable(sim)))
             return true;
         if (i > stormy_count && remedy.step == before && remedy.step == REMEDY_START_OVER) {
             check_start_over(&admin);
@@ -512,7 +521,6 @@ bool admin_recover(struct sim *sim)
         process_crash(sim, admin.process);
         take_step(&admin, &remedy);
         before = remedy.step;
-        admin.is_otherwise_healthy |= remedy.step == REMEDY_NONE;
         sim_pass(sim, draw_scale(sim, 1 * MS, 200 * MS));
     }
     broken(sim, "remedy", "the cluster is not healthy after %d steps without faults; status still says: %s",

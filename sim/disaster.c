@@ -142,6 +142,7 @@ static void lose_host(struct sim *sim, uint32_t host_index, bool is_cut_off)
     }
     disaster_switch_off(sim, host_index);
     host->is_lost = random_below(&sim->random, 3) > 0;
+    sim->losses.set_back &= ~((uint64_t)host->is_lost << host_index);
     trace_note(sim, "%s %s", host->id.text, host->is_lost ? "loses its disk" : "is switched off");
 }
 
@@ -265,6 +266,7 @@ void disaster_accept(struct sim *sim, uint32_t host_index)
 {
     (void)heartbeats_accept_disk(sim, host_index);
     sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
+    sim->losses.set_back &= ~(UINT64_C(1) << host_index);
     sim->disaster.accepted_slots[host_index] = sim->hosts[host_index].slot_max;
 }
 

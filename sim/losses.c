@@ -204,8 +204,9 @@ void losses_watch_source(struct sim *sim, uint32_t number)
 {
     const struct config *target = &sim->sequence.configs[number]->config;
     const struct sim_config *source = sim->sequence.configs[sequence_find(sim, target->parent)];
-    if (source->gone.bits && code_counts(source->config.code) &&
-        !code_is_quorum(source->config.code, QUORUM_READ, voters_union(source->linked, source->gone)))
+    const struct code code = source->config.code;
+    if (source->gone.bits && code_counts(code) && !code_is_quorum(code, QUORUM_READ, source->linked) &&
+        voters_count(voters_union(source->linked, source->gone)) < code.n)
         broken(sim, "I4",
                "a rescue reports slices as moved into c%u, but only %u survivors store it as their successor",
                target->index, voters_count(source->linked));
