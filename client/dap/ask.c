@@ -96,8 +96,10 @@ bool ask_is_patient(struct ask *ask, struct voters members, uint64_t now_ns)
     if (ask->quorum_ns == 0)
         ask->quorum_ns = now_ns;
     const uint64_t until_ns = ask->quorum_ns + ask->patience_ns;
-    const struct voters awaited =
-        voters_minus(voters_minus(members, ask->replied), voters_union(ask->absent, ask->gone));
+    struct voters awaited = voters_minus(voters_minus(members, ask->replied), voters_union(ask->absent, ask->gone));
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (ask->members[i].status != REPLY_OK && ask->members[i].status != REPLY_BUSY)
+            voters_remove(&awaited, i);
     if (ask->patience_ns == 0 || awaited.bits == 0 || now_ns >= until_ns)
         return false;
     ask_wake_at(ask, until_ns);

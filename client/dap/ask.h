@@ -335,7 +335,8 @@ struct voters ask_unconfirmed(const struct ask *ask);
 /* For the DAPs' own files. */
 void ask_finish(struct ask *ask);
 /** Whether to wait for more of these members although the quorum has answered. A member that is not connected may
- * connect soon, and is waited for, too, unless it has been absent for long. */
+ * connect soon, and is waited for, too, unless it has been absent for long. One that has refused is not, unless it was
+ * busy. */
 bool ask_is_patient(struct ask *ask, struct voters members, uint64_t now_ns);
 /** Call ask_finish(), unless ask_is_patient() still waits for members. */
 void ask_finish_patiently(struct ask *ask, uint64_t now_ns);

@@ -295,14 +295,12 @@ static void decide_transfer(struct ask *ask, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- deciding */
 
-/* Fail if so many members have recorded another incarnation that no quorum is left. */
+/* One member that has recorded another incarnation is proof. Those that accept may have lost their disks, too. */
 static void fail_if_denied(struct ask *ask)
 {
-    unsigned denied_count = 0;
-    for (unsigned i = 0; i < ask->config->member_count; i++)
-        denied_count += ask->members[i].status == REPLY_DENIED;
-    if (register_quorum(ask->config->code) + denied_count > ask->config->member_count - 1u)
-        ask_fail(ask, AREG_EACCES);
+    for (unsigned i = 0; i < ask->config->member_count && ask->state == ASK_WAITING; i++)
+        if (ask->members[i].status == REPLY_DENIED && ask->members[i].denial == DENIAL_NONE)
+            ask_fail(ask, AREG_EACCES);
 }
 
 /*
@@ -356,7 +354,8 @@ static enum areg_error question_decide(struct ask *ask, uint64_t now_ns)
     default:
         break;
     }
-    const struct voters awaited = ask->kind == ASK_PREPARE ? voters_of(ask) : voters_all(ask->config->member_count);
+    const struct voters awaited =
+        ask->kind == ASK_PREPARE || ask->kind == ASK_REGISTER ? voters_of(ask) : voters_all(ask->config->member_count);
     if (ask->state == ASK_WAITING && excuse_has_quorum(ask) && !ask_is_patient(ask, awaited, now_ns))
         ask_finish(ask);
     return AREG_OK;
@@ -375,7 +374,7 @@ enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *opti
 {
     CHECK(kind >= ASK_READ_CONFIG);
     const enum areg_error error = ask_begin_question(ask, options, &config_ask, kind, question, now_ns);
-    if (kind == ASK_FINALIZE)
+    if (kind == ASK_FINALIZE || kind == ASK_REGISTER)
         ask->patience_ns = ASK_PATIENCE_NS;
     return error;
 }

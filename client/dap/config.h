@@ -56,7 +56,7 @@ struct config_question {
 /**
  * `kind` is ASK_READ_CONFIG or a later kind. JOIN and GREET need all members. REGISTER needs enough other members that
  * the record survives the tolerated loss of disks. ROLL_CALL needs a QUORUM_WRITE, or all members that are not named.
- * The other kinds need a QUORUM_DECIDE. The ask fails with AREG_EACCES  if too many members have recorded another
+ * The other kinds need a QUORUM_DECIDE. The ask fails with AREG_EACCES  if a member has recorded another
  * incarnation (REGISTER); AREG_EBUSY   if another proposer has a larger ballot; AREG_EINVAL  if a member refuses to
  * join, or has the wrong id or cluster; AREG_ECORRUPT if a rescue's workers have only stuck registers left.
  */

@@ -29,19 +29,24 @@ static bool waits_for_others(struct ask *ask, uint64_t now_ns)
     return true;
 }
 
+static bool is_enough_with_excused(struct ask *ask, uint64_t now_ns)
+{
+    return !excuse_has_quorum(ask) && ask->dap->is_quorum(ask, voters_union(ask->replied, excused_of(ask))) &&
+           !waits_for_others(ask, now_ns);
+}
+
 void excuse_members(struct ask *ask, uint64_t now_ns)
 {
     ask->is_excusing = false;
     if (excused_of(ask).bits == 0 && !ask->is_forced)
         return;
     if (ask->kind == ASK_PUT_DATA) {
-        if (!ask->dap->is_quorum(ask, voters_minus(voters_all(ask->config->member_count), ask->corrupt)))
+        if (!ask->dap->is_quorum(ask, voters_minus(voters_all(ask->config->member_count), ask->corrupt)) ||
+            is_enough_with_excused(ask, now_ns))
             ask_fail(ask, AREG_ECORRUPT);
         return;
     }
-    ask->is_excusing = !excuse_has_quorum(ask) &&
-                       ask->dap->is_quorum(ask, voters_union(ask->replied, excused_of(ask))) &&
-                       !waits_for_others(ask, now_ns);
+    ask->is_excusing = is_enough_with_excused(ask, now_ns);
 }
 
 bool excuse_has_quorum(const struct ask *ask)
@@ -60,8 +65,10 @@ bool excuse_meets_all_writes(const struct ask *ask)
 struct voters excuse_hopes(const struct ask *ask)
 {
     struct voters hopes = voters_minus(ask_missing(ask), excused_of(ask));
-    for (unsigned i = 0; i < ask->config->member_count && ask->is_impatient; i++)
-        if (voters_has(ask->absent, i) || ask->members[i].status != REPLY_OK)
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        const enum reply_status status = ask->members[i].status;
+        if (status == REPLY_UNKNOWN_CONFIG || (ask->is_impatient && (voters_has(ask->absent, i) || status != REPLY_OK)))
             voters_remove(&hopes, i);
+    }
     return hopes;
 }

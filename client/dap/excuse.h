@@ -7,7 +7,8 @@
 
 #include "client/dap/ask.h"
 
-/** Set `is_excusing` by the replies so far. A put-data fails with AREG_ECORRUPT if corrupt records leave no quorum. */
+/** Set `is_excusing` by the replies so far. A put-data fails with AREG_ECORRUPT if it lacks the corrupt members for a
+ * quorum. */
 void excuse_members(struct ask *ask, uint64_t now_ns);
 /** Whether the replies so far are enough to go on. */
 bool excuse_has_quorum(const struct ask *ask);

@@ -336,6 +336,18 @@ static bool is_forgotten(const struct operation *operation)
     return !tag_is_zero(first) && tag_compare(first, lineage_horizon(found_lineage(operation))) <= 0;
 }
 
+/*
+ * A move that full hosts have refused leaves a value that nobody can complete. That is not needed if the predecessor
+ * has confirmed the same version.
+ */
+static bool may_be_complete_before(const struct operation *operation)
+{
+    const struct decision *decision = &operation->decision;
+    return decision->parent && !decision->is_inherited && decision->comparison == COMPARISON_NONE &&
+           operation->kind != CLIENT_MOVE && !(operation_is_write(operation) && operation->write.may_have_effect) &&
+           !tag_equal(found_version(operation), found_tag(operation));
+}
+
 static void choose_step(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
@@ -359,6 +371,9 @@ static void choose_step(struct client *client, struct operation *operation, uint
                (carried->is_complete &&
                 (!has_open_put || tag_compare(found_tag(operation), decision->attempts.last_tag) > 0))) {
         finish(client, operation, applied, now_ns);
+    } else if (may_be_complete_before(operation)) {
+        decision->comparison = COMPARISON_RUNS;
+        inherit(client, operation, now_ns);
     } else {
         complete_found(client, operation, now_ns);
     }
@@ -472,6 +487,20 @@ static void end_step(struct client *client, struct operation *operation, uint64_
         choose_step(client, operation, now_ns);
 }
 
+/* The value stays the one that was found here. Its tag is not complete, and must not be confirmed. */
+static void end_comparison(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct ask *ask = &operation->ask;
+    if (ask->state == ASK_DONE && ask->chosen >= 0 && ask->is_complete) {
+        const struct slice lineage = lineage_slice(&ask->candidates[ask->chosen].value.lineage);
+        operation->carried.is_complete = tag_equal(lineage_version(lineage, ask->tag), found_version(operation));
+        operation->carried.unconfirmed = (struct voters){0};
+    }
+    operation->decision.comparison = COMPARISON_DONE;
+    operation_close_ask(client, operation);
+    choose_step(client, operation, now_ns);
+}
+
 void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
@@ -481,6 +510,8 @@ void decide_proceed(struct client *client, struct operation *operation, uint64_t
         claim(client, operation, now_ns);
     else if (!ask->config)
         look(client, operation, now_ns);
+    else if (operation->decision.comparison == COMPARISON_RUNS)
+        end_comparison(client, operation, now_ns);
     else if (ask->state == ASK_FAILED && ask->error != AREG_ESTALE &&
              !(ask->error == AREG_ECORRUPT && goes_over_lost(operation)))
         operation_give_up(client, operation, ask->error);
@@ -537,6 +568,7 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
     view_set(&decision->parent, view_ref(parent));
     carried_fini(&operation->carried);
     decision->is_inherited = decision->is_granted = decision->is_lost = false;
+    decision->comparison = COMPARISON_NONE;
     decision->wants_value = operation->kind == CLIENT_GET;
     /* A reader's write begins with the claim, which the hosts deny before anything else happens. */
     const bool is_denied = operation_is_write(operation) && client->role == ROLE_READ;

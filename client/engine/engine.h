@@ -162,6 +162,7 @@ struct decision {
     bool has_listed;   /* a member has listed an entry, whose tag only a put with fragments can declare dead */
     bool must_send;    /* of a move: a member could not adopt its fragment, and is still without it */
     bool will_write;   /* as far as is known, the operation's own value has yet to be put */
+    enum { COMPARISON_NONE, COMPARISON_RUNS, COMPARISON_DONE } comparison; /* of a found value with the predecessor's */
     unsigned denied_count;
     unsigned pause_count;
     uint64_t step_ns;  /* when the step began */
@@ -244,7 +245,8 @@ struct operation {
         } list;
         /* MOVE, REBUILD. */
         struct {
-            bool needs_value;           /* MOVE: some member of the target cannot reuse a fragment that it has */
+            bool needs_value; /* MOVE: some member of the target cannot reuse a fragment that it has */
+            enum { TARGET_UNREAD, TARGET_DUE, TARGET_READ } target_check; /* MOVE: due if it has corrupt records */
             bool takes_older;           /* MOVE: the value is lost, and an older one is to replace it */
             struct tag newest;          /* MOVE in a rescue: above all tags of the survivors, or equal */
             struct registration worker; /* this host; empty id: unknown */

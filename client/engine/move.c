@@ -9,6 +9,7 @@
  */
 #include "client/engine/engine.h"
 
+#include "client/dap/excuse.h"
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/plant.h"
@@ -92,6 +93,7 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
             move_receivers(source, target).bits || (op->order && (op->order->earlier.bytes || target->is_decided));
         operation->move.worker = op->registration;
         operation->move.bytes = 0;
+        operation->move.target_check = TARGET_UNREAD;
     }
     return op->order ? submit_order(client, operation, op->order) : AREG_OK;
 }
@@ -154,6 +156,11 @@ static void put_carried(struct client *client, struct operation *operation, bool
 {
     struct coded_value value;
     view_set(&operation->view, view_ref(operation->target));
+    if (operation->move.target_check == TARGET_DUE) {
+        operation->lost_floor = TAG_ZERO;
+        ask_members(client, operation, OP_GETTING_DATA, now_ns);
+        return;
+    }
     const struct ask_options options = operation_ask_options(client, operation, now_ns);
     const struct voters adopters = move_adopters(&operation->source->config, &operation->target->config);
     const struct voters nobody = {0};
@@ -210,13 +217,21 @@ static void after_target(struct client *client, struct operation *operation, uin
 {
     const struct ask *ask = &operation->ask;
     const struct tag found = ask->chosen >= 0 ? ask->tag : TAG_ZERO;
+    const bool has_value = operation->carried.view && tag_is_zero(operation->lost_floor);
+    const struct tag tag = operation->carried.value.entry.tag;
     operation_note_corrupt(operation);
-    if (tag_compare(found, operation->lost_floor) < 0)
+    operation->move.target_check = TARGET_READ;
+    if (has_value && (ask->state == ASK_DONE ? tag_compare(found, tag) < 0
+                                             : excuse_meets_all_writes(ask) && tag_compare(ask->floor, tag) <= 0)) {
+        operation_close_ask(client, operation);
+        put_carried(client, operation, false, now_ns);
+    } else if (ask->state == ASK_FAILED || tag_compare(found, operation->lost_floor) < 0) {
         put_substitute(client, operation, now_ns);
-    else if (ask->is_complete)
+    } else if (ask->is_complete) {
         operation_end(client, operation, AREG_OK);
-    else
+    } else {
         put(client, operation, now_ns);
+    }
 }
 
 /* A rescue has read one of its sources. */
@@ -326,6 +341,12 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         rebuild_end(client, operation);
     } else if (operation->state == OP_GETTING_DATA && (ask->state == ASK_DONE || ask->error == AREG_ECORRUPT)) {
         after_get_data(client, operation, now_ns);
+    } else if (operation->state == OP_PUTTING && ask->error == AREG_ECORRUPT &&
+               operation->move.target_check == TARGET_UNREAD) {
+        operation_close_ask(client, operation); /* Only a put that follows a get may replace corrupt records. */
+        operation->move.needs_value = true;
+        operation->move.target_check = TARGET_DUE;
+        move_begin(client, operation, now_ns);
     } else if (ask->state == ASK_FAILED) {
         end_with_cost(client, operation, ask->error);
     } else if (operation->state == OP_LISTING) {

@@ -65,5 +65,6 @@ bool salvage_substitute(struct operation *operation)
         .entry = {.value_digest = checksum_value((struct slice){0}), .flags = ENTRY_TOMBSTONE}};
     if (operation->order.on_lost == ON_LOST_DELETE)
         carried_take(&operation->carried, operation->target, &tombstone);
-    return operation->carried.view != NULL;
+    return operation->carried.view &&
+           (operation->order.on_lost != ON_LOST_KEEP || operation->order.is_forced || operation->move.takes_older);
 }

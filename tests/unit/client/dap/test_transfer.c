@@ -234,7 +234,7 @@ static unsigned register_last(struct voters knowing)
         (struct config_question){.registration = {.host = asks.config.members[own].id, .incarnation = 4711}};
     script_begin_question(ASK_REGISTER);
     assert_int_equal(script_take().bits, voters_all(own).bits);
-    for (unsigned i = 0; i < own && ask->state == ASK_WAITING; i++) {
+    for (unsigned i = 0; i < own && ask->state == ASK_WAITING && ask->quorum_ns == 0; i++) {
         if (voters_has(knowing, i)) {
             script_refuse(i, REPLY_DENIED);
             continue;
@@ -242,6 +242,7 @@ static unsigned register_last(struct voters knowing)
         script_answer(i);
         count++;
     }
+    script_pass(ASK_PATIENCE_NS);
     assert_int_not_equal(ask->state, ASK_WAITING);
     return ask->state == ASK_DONE ? count : 0;
 }
@@ -270,6 +271,22 @@ static void an_incarnation_is_remembered_by_enough(void **state)
     }
 }
 
+static void emptied_members_do_not_outvote_one_that_has_its_data(void **state)
+{
+    (void)state;
+    script_open("rs:5,3");
+    script.question =
+        (struct config_question){.registration = {.host = asks.config.members[4].id, .incarnation = 4711}};
+    script_begin_question(ASK_REGISTER);
+    script_take();
+    for (unsigned i = 0; i < 3; i++)
+        script_answer(i);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_refuse(3, REPLY_DENIED);
+    assert_int_equal(ask->error, AREG_EACCES);
+    script_close();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +300,7 @@ int main(void)
         cmocka_unit_test(workers_are_polled_and_told_the_pace_once),
         cmocka_unit_test(progress_is_that_of_all_workers),
         cmocka_unit_test(an_incarnation_is_remembered_by_enough),
+        cmocka_unit_test(emptied_members_do_not_outvote_one_that_has_its_data),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

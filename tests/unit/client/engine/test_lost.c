@@ -207,6 +207,42 @@ static void a_dead_host_and_a_corrupt_record_do_not_stop_a_move(void **state)
     }
 }
 
+static void a_move_replaces_a_corrupt_record_that_the_target_needs_for_a_quorum(void **state)
+{
+    (void)state;
+    for (unsigned pool = 4; pool <= 5; pool++) {
+        open_written(pool);
+        const unsigned target = world_describe(0, "rs:5,3", "01235");
+        world_install(target, "012");
+        world_hold(target, "0", "k", tag_of(1), values[0]);
+        world_corrupt(target, "0", "k");
+        world.hosts[5].is_silent = true;
+        assert_int_equal(move(target, NULL), AREG_OK);
+        world_finalize(target, "01234");
+        assert_reads(1);
+        world_close();
+    }
+}
+
+static void a_move_that_has_reached_a_minority_does_not_hold_up_decided_reads(void **state)
+{
+    (void)state;
+    const struct tag version = open_written(3);
+    client_flush(world.client, world.now_ns);
+    world_settle();
+    for (unsigned host = 0; host < 3; host++)
+        test_host_pass(world_host(host), 2000 * MS);
+    const unsigned target = world_describe(0, "repl:3", "345");
+    world_install(target, "012");
+    for (unsigned host = 4; host <= 5; host++)
+        store_set_quota(world_host(host)->store, 1, 0);
+    assert_int_equal(move(target, NULL), AREG_EFULL);
+    assert_non_null(world_newest(target, 3, "k"));
+    assert_reads(1);
+    assert_true(tag_equal(world.done.tag, version));
+    world_close();
+}
+
 static void a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted(void **state)
 {
     (void)state;
@@ -316,6 +352,8 @@ int main(void)
         cmocka_unit_test(copies_of_different_ages_are_lost_until_they_are_written_or_deleted),
         cmocka_unit_test(a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it),
         cmocka_unit_test(a_dead_host_and_a_corrupt_record_do_not_stop_a_move),
+        cmocka_unit_test(a_move_replaces_a_corrupt_record_that_the_target_needs_for_a_quorum),
+        cmocka_unit_test(a_move_that_has_reached_a_minority_does_not_hold_up_decided_reads),
         cmocka_unit_test(a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted),
         cmocka_unit_test(a_rescue_replaces_a_lost_value_only_as_it_is_ordered),
         cmocka_unit_test(a_rescue_needs_no_fragments_of_a_tombstone),
