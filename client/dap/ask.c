@@ -243,7 +243,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->is_impatient = options->is_impatient;
     ask->is_forced = options->is_forced;
     ask->gone = options->gone;
-    ask->corrupt = ask->replaced = (struct voters){0};
+    ask->corrupt = ask->outdated = ask->replaced = (struct voters){0};
     ask->is_excusing = false;
     ask->excused_ns = 0;
     ask->role = options->role;
@@ -662,7 +662,7 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     member->is_awaited = false;
     member->retry_ns = UINT64_MAX;
     if (status == REPLY_CORRUPT)
-        voters_add(&ask->corrupt, member_index);
+        excuse_note_corrupt(ask, member_index);
     else if (status == REPLY_OK && reply->kind != link_kind(ask))
         voters_remove(&ask->corrupt, member_index);
     enum areg_error error = is_sound ? note_next(ask, member_index, reply) : AREG_OK;

@@ -35,6 +35,29 @@ static bool is_enough_with_excused(struct ask *ask, uint64_t now_ns)
            !waits_for_others(ask, now_ns);
 }
 
+void excuse_note_corrupt(struct ask *ask, unsigned member_index)
+{
+    if (voters_has(ask->corrupt, member_index))
+        return;
+    voters_add(&ask->corrupt, member_index);
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (ask->members[i].sent_count > 0)
+            voters_add(&ask->outdated, i);
+}
+
+/*
+ * An earlier reply may lack a write that has completed since, with the help of a record that is now corrupt. Returns
+ * whether there are such replies.
+ */
+static bool ask_outdated_again(struct ask *ask)
+{
+    const struct voters again = voters_common(ask->outdated, ask->replied);
+    ask->outdated = voters_minus(ask->outdated, again);
+    ask->replied = voters_minus(ask->replied, again);
+    ask->due = voters_union(ask->due, again);
+    return again.bits != 0;
+}
+
 void excuse_members(struct ask *ask, uint64_t now_ns)
 {
     ask->is_excusing = false;
@@ -46,7 +69,7 @@ void excuse_members(struct ask *ask, uint64_t now_ns)
             ask_fail(ask, AREG_ECORRUPT);
         return;
     }
-    ask->is_excusing = is_enough_with_excused(ask, now_ns);
+    ask->is_excusing = is_enough_with_excused(ask, now_ns) && !ask_outdated_again(ask);
 }
 
 bool excuse_has_quorum(const struct ask *ask)

@@ -7,6 +7,8 @@
 
 #include "client/dap/ask.h"
 
+/** A member has replied REPLY_CORRUPT. */
+void excuse_note_corrupt(struct ask *ask, unsigned member_index);
 /** Set `is_excusing` by the replies so far. A put-data fails with AREG_ECORRUPT if it lacks the corrupt members for a
  * quorum. */
 void excuse_members(struct ask *ask, uint64_t now_ns);

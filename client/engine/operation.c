@@ -296,7 +296,7 @@ void operation_note_corrupt(struct operation *operation)
     const struct ask *ask = &operation->ask;
     const struct code code = ask->config->code;
     const bool can_put = code_is_quorum(code, QUORUM_WRITE, voters_minus(voters_all(code.n), ask->corrupt));
-    operation->corrupt = ask->is_excusing || !can_put ? ask->corrupt : (struct voters){0};
+    operation->corrupt = ask->is_excusing || (!can_put && !code_counts(code)) ? ask->corrupt : (struct voters){0};
     operation->corrupt_index = operation->view->config.index;
 }
 

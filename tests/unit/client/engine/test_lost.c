@@ -155,6 +155,20 @@ static void a_corrupt_record_never_counts_as_empty(void **state)
     world_close();
 }
 
+static void a_slow_write_does_not_replace_corrupt_records_below_a_completed_tag(void **state)
+{
+    (void)state;
+    world_open("rs:5,3", "01234");
+    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .value = values[2]}, "k");
+    world_exchange((struct voters){0x18});
+    world_hold(0, "0123", "k", tag_of(7), values[1]);
+    world_corrupt(0, "012", "k");
+    assert_true(world_run(id, world.now_ns + 5000 * MS));
+    assert_int_equal(world.done.tag.z, 8);
+    assert_reads(2);
+    world_close();
+}
+
 static void copies_of_different_ages_are_lost_until_they_are_written_or_deleted(void **state)
 {
     (void)state;
@@ -349,6 +363,7 @@ int main(void)
         cmocka_unit_test(with_any_corrupt_records_a_read_is_right_or_fails_and_a_write_works),
         cmocka_unit_test(a_corrupt_record_stays_while_the_others_are_a_quorum),
         cmocka_unit_test(a_corrupt_record_never_counts_as_empty),
+        cmocka_unit_test(a_slow_write_does_not_replace_corrupt_records_below_a_completed_tag),
         cmocka_unit_test(copies_of_different_ages_are_lost_until_they_are_written_or_deleted),
         cmocka_unit_test(a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it),
         cmocka_unit_test(a_dead_host_and_a_corrupt_record_do_not_stop_a_move),
