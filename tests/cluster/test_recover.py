@@ -158,6 +158,7 @@ class Rows(DisasterTest):
         self.assertIn("next: bring back s2 s3\n", self.see())
         self.cluster.start_hosts("s2", "s3")
 
+    @slow
     @row("not serving: its data is gone")
     def test_an_empty_host_is_rebuilt(self) -> None:
         self.start()
