@@ -119,7 +119,7 @@ static void list_missing(const struct run *run, struct stall *stall)
 static bool progress_is_same(const struct reconfigure_progress *a, const struct reconfigure_progress *b)
 {
     return a->step == b->step && a->parts_moved == b->parts_moved && a->register_count == b->register_count &&
-           a->bytes == b->bytes && a->is_own == b->is_own && a->is_held == b->is_held;
+           a->is_own == b->is_own && a->is_held == b->is_held;
 }
 
 /* A copy of the run's shard, with the target configuration as the pending one. A rescue needs no old quorum. */
@@ -301,6 +301,9 @@ static void look_at_run(struct runs *runs, struct run *run)
     const uint64_t now_ns = clock_now_ns();
     if (!progress_is_same(&progress, &run->progress))
         runs->changed_ns = run->changed_ns = now_ns;
+    /* A worker that waits for its rate limit goes on reporting bytes, even when it has lost its quorum. */
+    if (progress.bytes != run->progress.bytes)
+        runs->changed_ns = now_ns;
     run->progress = progress;
     check_patience(runs, run, now_ns);
 }

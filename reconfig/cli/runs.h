@@ -31,7 +31,7 @@ struct run {
     enum areg_error error; /* AREG_ECANCELED: interrupted */
     char detail[512];
     struct reconfigure_progress progress; /* as last polled */
-    uint64_t changed_ns;                  /* when `progress` last changed */
+    uint64_t changed_ns;                  /* when `progress` last changed, apart from its bytes */
     uint64_t stored_count; /* registers on the new members at the last check; only with workers of older releases */
     bool needs_force;      /* a rescue has found too few survivors */
     bool is_forced;        /* a rescue has used force */
