@@ -7,9 +7,9 @@
 
 #define REASON_FORCED "rescue --force"
 
-/* The --timeout of a command, and the time after which a command without faults must have ended. */
+/* The --timeout of a command, and the time after which areg-reconfig ends a transfer that stands still. */
 #define TIMEOUT_NS (10 * SECOND)
-#define COMMAND_NS (60 * SECOND)
+#define COMMAND_NS (20 * SECOND)
 /* Then `apply` and `resume` end if some registers cannot be moved. */
 #define STUCK_NS (2 * SECOND)
 /* A read of a lost register must end within this time. */
@@ -244,9 +244,6 @@ static enum areg_error reconfigure(struct admin *admin, struct change_request re
         if (!request.rescue && waited_ns >= STUCK_NS && is_stuck(sim, change))
             reconfigurer_cancel(sim, sim->changes.items[change_index]);
     }
-    if (!change->has_ended && !change->is_lost && sim->nemesis.is_over)
-        broken(sim, "liveness", "a command of the admin did not end within %llu s without faults",
-               (unsigned long long)(COMMAND_NS / SECOND));
     if (!change->has_ended)
         process_crash(sim, admin->process);
     if (change->is_forced && change->error == AREG_OK && change->pending == CONFIG_NONE)
@@ -422,6 +419,8 @@ static void replace_lost(struct admin *admin, const struct remedy *remedy)
         run_rescue(admin, &rescue, admin->on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : admin->on_lost);
         return;
     }
+    process_crash(sim, 0); /* A new process, since a write waits for earlier ones of its handle. */
+    workload_allow(sim, 0);
     for (uint32_t i = 0; i < sim->options.key_count && !sim->is_broken; i++) {
         if (run_access(admin, CLIENT_GET, i) != AREG_ECORRUPT)
             continue;

@@ -372,10 +372,10 @@ void disaster_strike(struct sim *sim)
     sim->disaster.resting_keys = random_next(&sim->random);
     const uint64_t copied = harms & HARM_RESTORE ? copy_disks(sim) : 0;
     workload_allow(sim, sim->options.op_count / 8);
-    const uint64_t moment = random_below(&sim->random, 3);
+    const uint64_t moment = random_below(&sim->random, 4);
     if (moment == 0 && sim->sequence.config_count < CONFIG_COUNT_MAX / 2)
         begin_change(sim);
-    else if (moment == 1)
+    else if (moment < 3)
         leave_writes(sim);
     else
         sim_pass(sim, draw_scale(sim, 1 * MS, SECOND));

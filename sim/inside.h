@@ -438,6 +438,7 @@ struct sim_change {
     enum reconfigure_goal goal;
     uint32_t expected; /* CHANGE: number of the configuration that the plan is based on */
     bool is_limited;   /* it has a deadline, or was canceled */
+    bool is_rescue;
     bool has_ended;
     bool is_lost;         /* its process died */
     uint32_t begun_count; /* changes that had begun when it ended or was lost */

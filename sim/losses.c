@@ -62,9 +62,12 @@ void losses_allow_rescue(struct sim *sim, const struct rescue *rescue)
     if (!rescue->may_force)
         return;
     begin_lapse(sim, LAPSE_ALL);
-    for (uint32_t i = 0; i < sim->host_count; i++)
-        sim->losses.abandoned |=
-            (uint64_t)((!host_is_up(sim, i) || heartbeats_is_fenced(sim, i)) && disaster_is_named(sim, rescue, i)) << i;
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        /* In a run, a host that is down for a moment may be named because it is empty. */
+        const bool is_off = sim->options.has_disaster ? disaster_absent(sim) >> i & 1 : !host_is_up(sim, i);
+        if ((is_off || heartbeats_is_fenced(sim, i)) && disaster_is_named(sim, rescue, i))
+            sim->losses.abandoned |= UINT64_C(1) << i;
+    }
     sequence_rewind(sim);
 }
 

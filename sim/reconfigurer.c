@@ -203,6 +203,7 @@ static void submit(struct sim *sim, struct sim_change *change, uint32_t expected
                    uint64_t timeout_ns, const struct rescue *rescue)
 {
     change->expected = expected;
+    change->is_rescue = rescue != NULL;
     const uint32_t client_index = change->client_index;
     const uint32_t change_index = sim->changes.count - 1;
     const uint64_t now_ns = process_now(sim, client_index);
@@ -413,7 +414,8 @@ static void check_end(struct sim *sim, struct sim_change *change, const struct c
                change->floor);
     if (change->goal == RECONFIGURE_CHANGE && !sequence_has_reason(sim, change->wanted.reason))
         broken(sim, "outcome", "\"%s\" succeeded, but is not in the sequence", change->wanted.reason);
-    if (change->goal == RECONFIGURE_FINISH)
+    /* A rescue stores no empty vote, since its own proposal follows. */
+    if (change->goal == RECONFIGURE_FINISH && !change->is_rescue)
         watch_finished(sim, current, (uint32_t)(uintptr_t)done->context);
     if (found->index > sim->changes.floor)
         sim->changes.floor = found->index;

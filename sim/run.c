@@ -130,14 +130,21 @@ static void finish_configurations(struct sim *sim)
  * speed. */
 #define EMPTY_NS (600 * SECOND)
 
+/* A configuration that a lapse has cut off may have any index. A later change retires it. */
+static bool is_retired(const struct sim *sim, uint32_t number)
+{
+    if (sim->losses.first_op > 0)
+        return sim->sequence.configs[number]->config.index < sim->sequence.base;
+    return number != sim->sequence.numbers[sim->sequence.base];
+}
+
 /* A running host that still stores registers of a retired configuration, or PROCESS_NONE. */
 static uint32_t find_keeper(const struct sim *sim, uint32_t *number)
 {
-    const uint32_t base = sim->sequence.numbers[sim->sequence.base];
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const struct sim_host *host = &sim->hosts[i];
         for (*number = 0; *number < host->config_room && host_is_up(sim, i); (*number)++)
-            if (host->configs[*number].slot && *number != base && !host->configs[*number].is_empty)
+            if (host->configs[*number].slot && is_retired(sim, *number) && !host->configs[*number].is_empty)
                 return i;
     }
     return PROCESS_NONE;

@@ -1,0 +1,69 @@
+/* Runs with a disaster: an admin who follows status recovers, and the planted bugs of rescue are found. */
+#include "plant_find.h"
+#include "tests/unit/sim/history/search.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+/* Runs are short without other faults. */
+static void expect_found(enum plant plant, const char *code, unsigned seeds_needed)
+{
+    struct sim_options options = {.seed = search_seed(),
+                                  .has_disaster = true,
+                                  .has_faults = true,
+                                  .client_count = 1,
+                                  .key_count = 8,
+                                  .op_count = 100};
+    unsigned needed[PLANT_COUNT] = {0};
+    needed[plant] = seeds_needed;
+    assert_int_equal(code_parse(code, &options.code), AREG_OK);
+    assert_int_equal(plant_find_all(&options, needed), 0);
+}
+
+static void a_rescue_that_moves_an_older_value_is_found(void **state)
+{
+    (void)state;
+    expect_found(PLANT_RESCUE_OLDER_VALUE, "rs:5,3", 50);
+}
+
+/* It needs more survivors than a majority. */
+static void a_rescue_that_reads_an_open_survivor_is_found(void **state)
+{
+    (void)state;
+    expect_found(PLANT_RESCUE_OPEN_SURVIVOR, "rs:9,5", 15);
+}
+
+static void every_kind_of_disaster_occurs_and_ends_in_a_healthy_cluster(void **state)
+{
+    (void)state;
+    struct sim_disasters sum = {0};
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        const struct sim_options options = {
+            .seed = seed, .pool = SIM_POOL_ANY, .has_disaster = true, .client_count = 3, .op_count = 200};
+        struct sim_report report;
+        sim_run(&options, &report);
+        if (report.broken[0])
+            fail_msg("seed %llu: %s: %s", (unsigned long long)seed, report.broken, report.why);
+        sum.with_lost_hosts += report.disasters.with_lost_hosts;
+        sum.with_restore += report.disasters.with_restore;
+        sum.with_damage += report.disasters.with_damage;
+        sum.without_lapse += report.disasters.without_lapse;
+        sum.values_kept += report.disasters.values_kept;
+        sum.hosts_fenced += report.disasters.hosts_fenced;
+    }
+    assert_true(sum.with_lost_hosts > 0 && sum.with_restore > 0 && sum.with_damage > 0);
+    assert_true(sum.without_lapse > 0 && sum.values_kept > 0 && sum.hosts_fenced > 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_rescue_that_moves_an_older_value_is_found),
+        cmocka_unit_test(a_rescue_that_reads_an_open_survivor_is_found),
+        cmocka_unit_test(every_kind_of_disaster_occurs_and_ends_in_a_healthy_cluster),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
