@@ -297,9 +297,17 @@ bool access_is_out_of_reach(const struct access *access)
     return access->error == AREG_EINVAL || (access->error == AREG_EACCES && access->denial == DENIAL_PREFIX);
 }
 
+/* The usual sentences of these errors add that nothing was written, which is not true of the whole call. */
+static const char *sentence_of(enum areg_error error)
+{
+    if (error == AREG_EUNAVAIL || error == AREG_EMAYBE)
+        return "no quorum of hosts answered in time";
+    return error == AREG_EFULL ? "too many hosts are full" : areg_strerror(error);
+}
+
 const char *access_why(const struct access *access)
 {
-    return access->detail[0] ? access->detail : areg_strerror(access->error);
+    return access->detail[0] ? access->detail : sentence_of(access->error);
 }
 
 bool access_fail(struct backup *backup, const struct access *access, const char *doing, struct slice key)
@@ -309,6 +317,6 @@ bool access_fail(struct backup *backup, const struct access *access, const char 
     const bool is_passing = access->error == AREG_EMAYBE || access->error == AREG_ECORRUPT;
     const enum areg_error error = is_passing ? AREG_EUNAVAIL : access->error;
     return backup_fail(backup, error, "cannot %s %s: %s%s%s", doing,
-                       key.bytes ? key_print(key, text) : "to the cluster", areg_strerror(error),
+                       key.bytes ? key_print(key, text) : "to the cluster", sentence_of(access->error),
                        access->detail[0] ? ": " : "", access->detail);
 }

@@ -286,7 +286,9 @@ enum areg_error areg_export(struct areg_client *client, const char *path, const 
     backup.problem = chosen.problem;
     backup.arg = chosen.arg;
     __attribute__((cleanup(exporter_destroy))) struct exporter *exporter = calloc(1, sizeof *exporter);
-    if (backup_begin(&backup) && (exporter || backup_fail_memory(&backup))) {
+    if (!exporter)
+        backup_fail_memory(&backup);
+    if (exporter && backup_begin(&backup)) {
         exporter->backup = &backup;
         run(exporter, path, &chosen);
     }

@@ -196,7 +196,9 @@ enum areg_error areg_import(struct areg_client *client, const char *path, const 
     if (chosen.flags & ~(uint64_t)(AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE))
         backup_fail(&backup, AREG_EINVAL, "a flag needs a later release of the library");
     __attribute__((cleanup(importer_destroy))) struct importer *importer = calloc(1, sizeof *importer);
-    if (backup_begin(&backup) && (importer || backup_fail_memory(&backup))) {
+    if (!importer)
+        backup_fail_memory(&backup);
+    if (importer && backup_begin(&backup)) {
         importer->backup = importer->writes.backup = &backup;
         importer->keeps_existing = chosen.flags & AREG_IMPORT_KEEP_EXISTING;
         importer->is_forced = chosen.flags & AREG_IMPORT_FORCE;
