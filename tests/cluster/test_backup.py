@@ -12,7 +12,6 @@ import signal
 import socket
 import subprocess
 import sys
-import threading
 import unittest
 import warnings
 import zlib
@@ -399,40 +398,37 @@ class Logs(Case):
         self.assertIn(reason, problem.message)
 
     def export_busy_log(self, name: bytes, values: Any) -> None:
-        """The exporter and the importer have no value keys."""
-        moments = {(0, 0)}
-        is_done = threading.Event()
+        """The log changes whenever the export waits for its pipe. Export and import have no value keys."""
+        random = harness.seeded_random()
+        source, log = self.client(self.source, values).log(name), self.client(self.target, values).log(name)
+        positions: list[int] = []
+        moments = [(0, 0)]
 
-        def append_and_trim() -> None:
-            with areg.Client(self.source.seeds, values=values, timeout=30) as client:
-                log, positions, first = client.log(name), [], 0
-                while not is_done.is_set():
-                    positions.append(log.append(numbered(len(positions))))
-                    moments.add((first, len(positions)))
-                    if len(positions) - first == 25:
-                        first += 20
-                        moments.add((first, len(positions)))
-                        log.trim(positions[first])
+        def append() -> None:
+            last = source.extend([numbered(len(positions) + i) for i in range(10)])
+            positions.extend(range(last - 9, last + 1))
+            moments.append((moments[-1][0], len(positions)))
 
-        writer = threading.Thread(target=append_and_trim)
-        writer.start()
-        try:
-            files: list[Any] = [None]
-            for i in range(12):
-                count = len(moments)
-                harness.wait_until(lambda: len(moments) > count + i, 20, "appends")
-                files.append(self.export(str(i), self.decided, files[-1] if i % 4 else None))
-        finally:
-            is_done.set()
-            writer.join()
-        log = self.client(self.target, values).log(name)
-        for file in files[1:]:
-            # Only a new inner register shows that an encrypted log is later, unless the export is incremental.
-            (self.new if areg.check_export(file).since_id else self.client(self.target, values)).import_from(file)
+        def trim() -> None:
+            moments.append((random.randrange(moments[-1][0], len(positions)), len(positions)))
+            source.trim(positions[moments[-1][0]])
+
+        for i, trim_share in enumerate([0, 0.2]):
+            for _ in range(30):
+                append()
+            since = ["--since", self.dir / str(i - 1)] if i else []
+            process = self.source.areg_begin("export", self.decided.decode(), "-q", *since)
+            with open(self.dir / str(i), "wb") as file:
+                while file.write(process.stdout.read(100 << 10)):
+                    append()
+                    if random.random() < trim_share:
+                        trim()
+            self.assertEqual(process.wait(20), 0)
+            self.new.import_from(file.name)
             numbers = self.records(log)
             self.assertEqual(numbers, list(range(numbers[0], numbers[-1] + 1)))
             self.assertIn((numbers[0], numbers[-1] + 1), moments)
-        more = list(range(1000, 1030))
+        more = list(range(100_000, 100_030))
         for number in more:
             log.append(numbered(number))
         self.assertEqual(self.records(log), numbers + more)
