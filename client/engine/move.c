@@ -317,6 +317,19 @@ static void end_with_cost(struct client *client, struct operation *operation, en
     operation_end(client, operation, error);
 }
 
+/*
+ * Whether a rescue into a decided configuration no longer has the source's value. An overtaken put takes the value with
+ * it. And an abandoned write replaces it, but may be missing from the next quorum.
+ */
+static bool must_read_source_again(const struct operation *operation)
+{
+    const struct ask *ask = &operation->ask;
+    if (!operation->has_order || !ask->config)
+        return false;
+    return ask->error == AREG_ESTALE || (operation->state == OP_DECIDING && !operation->decision.is_inherited &&
+                                         ask->kind == ASK_GET_DATA && ask->state == ASK_DONE && ask->chosen < 0);
+}
+
 void move_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct ask *ask = &operation->ask;
@@ -324,8 +337,8 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         /* The change that this move belongs to has been finished by others: nothing is left to move. */
         operation->outcome.current = slice_ref(later_finalized(client, operation));
         operation_end(client, operation, AREG_ESTALE);
-    } else if (operation->has_order && ask->config && ask->error == AREG_ESTALE) {
-        operation_close_ask(client, operation); /* The put was overtaken, and has taken the value with it. */
+    } else if (must_read_source_again(operation)) {
+        operation_close_ask(client, operation);
         move_begin(client, operation, now_ns);
     } else if (ask->config && ask->error == AREG_EBUSY && operation->kind == CLIENT_MOVE &&
                !operation->move.needs_value) {
