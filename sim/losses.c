@@ -128,7 +128,7 @@ static struct finding find_in(struct sim *sim, uint32_t number, uint32_t key_ind
     const struct sim_config *config = sim->sequence.configs[number];
     struct finding finding = {0};
     struct tag confirmed = TAG_ZERO;
-    struct voters silent = {0};
+    struct voters silent = voters_minus(voters_all(config->config.code.n), code_deciders(config->config.code));
     for (unsigned i = 0; i < config->config.member_count; i++) {
         if (!has_disk(sim, number, i) || absent >> config->hosts[i] & 1 ||
             sequence_was_corrupt(sim, config->hosts[i], number, key_index))
