@@ -123,7 +123,7 @@ run_long() {
 }
 if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/build.sh release; then
     run_long secure env -u AREG_TEST_SECONDS AREG_TEST_SECURE=1 ctest --preset dev "${secure_options[@]}"
-    run_long disasters env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](recover|rescue)$'
+    run_long recovery env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](recover|rescue)$'
     run_long store_damage env AREG_TEST_ROUNDS=50000 \
         build/dev/tests/unit/server/store/test_server_store_store_damage
     run_long model tests/model/check.sh
