@@ -225,6 +225,12 @@ static bool is_stuck(const struct sim *sim, const struct sim_change *change)
            progress.stuck_count > 0;
 }
 
+/* Force may also finish another admin's change, whose registers were moved without it. */
+static bool is_made_by_force(const struct sim *sim, uint32_t number)
+{
+    return strncmp(sim->sequence.configs[number]->config.reason, REASON_FORCED, strlen(REASON_FORCED)) == 0;
+}
+
 /* One reconfiguration of the running command. AREG_ECANCELED: the command has died. */
 static enum areg_error reconfigure(struct admin *admin, struct change_request request)
 {
@@ -246,7 +252,8 @@ static enum areg_error reconfigure(struct admin *admin, struct change_request re
     }
     if (!change->has_ended)
         process_crash(sim, admin->process);
-    if (change->is_forced && change->error == AREG_OK && change->pending == CONFIG_NONE)
+    if (change->is_forced && change->error == AREG_OK && change->pending == CONFIG_NONE &&
+        is_made_by_force(sim, change->current))
         sim->disaster.forced_count = sim->sequence.configs[change->current]->config.index + 1;
     if (change->has_ended && change->current != CONFIG_NONE)
         admin->view = (struct sim_view){change->current, change->pending};
@@ -343,6 +350,13 @@ static bool has_casualty(struct admin *admin, const struct remedy *remedy)
     return false;
 }
 
+static void switch_off_unreachable(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (sim->disaster.cut_off >> i & 1)
+            disaster_switch_off(sim, i);
+}
+
 /* As --force demands, the named hosts are switched off, other commands are ended, and all clients are restarted. */
 static void run_rescue(struct admin *admin, const struct remedy *remedy, enum on_lost on_lost)
 {
@@ -359,18 +373,16 @@ static void run_rescue(struct admin *admin, const struct remedy *remedy, enum on
         rescue.hosts[i] = remedy->hosts[i].id;
         disaster->named |= UINT64_C(1) << host_index;
     }
-    for (uint32_t i = 0; i < sim->host_count && rescue.may_force; i++)
-        if (disaster->cut_off >> i & 1)
-            disaster_switch_off(sim, i);
-    if (rescue.may_force)
+    if (rescue.may_force) {
+        switch_off_unreachable(sim);
         process_crash_all(sim, admin->process);
+    }
     sim->report->disasters.rescues++;
     sim->report->disasters.forced += rescue.may_force;
     sim->report->disasters.with_on_lost += on_lost != ON_LOST_KEEP;
     enum areg_error error = finish(admin, &rescue);
     /* The transfer of an interrupted rescue was forced from its start. */
-    const struct config *last = &sim->sequence.configs[admin->view.current]->config;
-    if (last->index >= index && strncmp(last->reason, REASON_FORCED, strlen(REASON_FORCED)) == 0)
+    if (sim->sequence.configs[admin->view.current]->config.index >= index && is_made_by_force(sim, admin->view.current))
         rescue.must_force = false;
     const bool must_renew =
         rescue.must_force || (on_lost != ON_LOST_KEEP && admin->facts.has_lost && !admin->facts.pending.config);
@@ -390,8 +402,10 @@ static bool has_gone_member(const struct config_facts *facts)
     return false;
 }
 
-/* areg get, put or del. A read waits for members that are gone, so then its timeout counts as AREG_ECORRUPT.
- * AREG_ECANCELED: the process has died. */
+/*
+ * areg get, put or del. A read waits for members that are gone, so then its timeout counts as AREG_ECORRUPT.
+ * AREG_ECANCELED: the process has died.
+ */
 static enum areg_error run_access(const struct admin *admin, enum client_op_kind kind, uint32_t key_index)
 {
     struct sim *sim = admin->sim;
@@ -419,7 +433,8 @@ static void replace_lost(struct admin *admin, const struct remedy *remedy)
         run_rescue(admin, &rescue, admin->on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : admin->on_lost);
         return;
     }
-    process_crash(sim, 0); /* A new process, since a write waits for earlier ones of its handle. */
+    switch_off_unreachable(sim); /* The admin borrows a client, which must not read what is lost to the hosts. */
+    process_crash(sim, 0);       /* A new process, since a write waits for earlier ones of its handle. */
     workload_allow(sim, 0);
     for (uint32_t i = 0; i < sim->options.key_count && !sim->is_broken; i++) {
         if (run_access(admin, CLIENT_GET, i) != AREG_ECORRUPT)
@@ -488,7 +503,7 @@ static void take_step(struct admin *admin, const struct remedy *remedy)
 
 /* ---------------------------------------------------------------- recovery */
 
-/* By the simulator's own records: a code without a rescue, or no member with its data. */
+/* Only a new cluster helps, so no value may have been left. */
 static void check_start_over(const struct admin *admin)
 {
     struct sim *sim = admin->sim;
@@ -561,13 +576,12 @@ static bool meets_survivor(const struct sim *sim, uint32_t host_index)
 void admin_bring_back(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->host_count && !sim->is_broken; i++) {
-        if (heartbeats_is_fenced(sim, i)) /* It is no member, or the cluster would not be healthy. */
-            disaster_switch_off(sim, i);
-        else if (!(disaster_absent(sim) >> i & 1) || sim->hosts[i].is_lost)
+        const bool is_fenced = heartbeats_is_fenced(sim, i); /* Then it is no member, since the cluster is healthy. */
+        if (!is_fenced && (!(disaster_absent(sim) >> i & 1) || sim->hosts[i].is_lost))
             continue;
-        else if (sim->losses.lapse != LAPSE_ALL)
+        if (sim->losses.lapse != LAPSE_ALL)
             disaster_return(sim, i);
-        else if (losses_is_abandoned(sim, i) && meets_survivor(sim, i))
+        else if (!is_fenced && losses_is_abandoned(sim, i) && meets_survivor(sim, i))
             losses_check_return(sim, i);
         else
             disaster_switch_off(sim, i);

@@ -65,8 +65,10 @@ void losses_allow_rescue(struct sim *sim, const struct rescue *rescue)
     for (uint32_t i = 0; i < sim->host_count; i++) {
         /* In a run, a host that is down for a moment may be named because it is empty. */
         const bool is_off = sim->options.has_disaster ? disaster_absent(sim) >> i & 1 : !host_is_up(sim, i);
-        if ((is_off || heartbeats_is_fenced(sim, i)) && disaster_is_named(sim, rescue, i))
-            sim->losses.abandoned |= UINT64_C(1) << i;
+        const uint64_t named = (uint64_t)disaster_is_named(sim, rescue, i) << i;
+        sim->losses.named |= named;
+        if (is_off || heartbeats_is_fenced(sim, i))
+            sim->losses.abandoned |= named;
     }
     sequence_rewind(sim);
 }

@@ -35,6 +35,7 @@ struct losses {
     enum lapse lapse;
     uint32_t first_op;  /* the history begins anew with this operation */
     uint64_t abandoned; /* hosts that a forced rescue has left behind; their disks are not checked */
+    uint64_t named;     /* by a forced rescue, which may fence them */
     uint64_t set_back;  /* hosts that run on an old copy which was not accepted */
     struct remnant remnants[SIM_KEY_MAX];
 };

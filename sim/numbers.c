@@ -107,7 +107,7 @@ void numbers_watch_fence(struct sim *sim, uint32_t host_index)
     const bool is_fenced = fence_state(state->fence) == FENCE_WENT_BACK;
     if (losses_is_abandoned(sim, host_index))
         return;
-    if (is_fenced && !state->copy_life && !(sim->losses.set_back >> host_index & 1))
+    if (is_fenced && !state->copy_life && !((sim->losses.set_back | sim->losses.named) >> host_index & 1))
         broken(sim, "fence", "host %s is fenced, although its disk has never gone back", host->id.text);
     if (!is_fenced && state->has_stored_verdict)
         broken(sim, "fence", "the old copy of %s was fenced, and no longer is", host->id.text);
