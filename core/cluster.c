@@ -274,10 +274,12 @@ const struct pool *cluster_pool_of_shard(const struct cluster *cluster, uint32_t
     return NULL;
 }
 
-bool cluster_pool_may_hold(const struct pool *pool, struct slice key_prefix)
+bool cluster_pool_may_hold(const struct cluster *cluster, const struct pool *pool, struct slice key_prefix)
 {
     const struct slice prefix = slice_borrow(pool->prefix, strlen(pool->prefix));
-    return key_has_prefix(key_prefix, prefix) || key_has_prefix(prefix, key_prefix);
+    const int64_t shard = cluster_shard_of_key(cluster, key_prefix);
+    return key_has_prefix(prefix, key_prefix) ||
+           (shard >= 0 && cluster_pool_of_shard(cluster, (uint32_t)shard) == pool);
 }
 
 void cluster_genesis_config(const struct cluster *cluster, uint32_t shard, struct config *config)

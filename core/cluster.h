@@ -58,7 +58,7 @@ int64_t cluster_shard_of_key(const struct cluster *cluster, struct slice key);
 /** The pool that a shard belongs to; NULL if there is no such shard. */
 const struct pool *cluster_pool_of_shard(const struct cluster *cluster, uint32_t shard);
 /** Whether keys with this prefix may lie in this pool. */
-bool cluster_pool_may_hold(const struct pool *pool, struct slice key_prefix);
+bool cluster_pool_may_hold(const struct cluster *cluster, const struct pool *pool, struct slice key_prefix);
 /** c0 of a shard, with its id. */
 void cluster_genesis_config(const struct cluster *cluster, uint32_t shard, struct config *config);
 /** The position of a host; -1 if it is not in the map. */

@@ -647,6 +647,7 @@ struct areg_export_options {
     const void *prefix;  /* export only the keys that begin with it */
     size_t prefix_bytes;
     const char *since; /* the path of an earlier export of the same prefix: export only what differs from it */
+    const char *pool;  /* export only the pool of this name, so that the others may be down; not with `since` */
     areg_progress_fn *progress;
     areg_problem_fn *problem;
     void *arg;
@@ -660,7 +661,8 @@ struct areg_export_options {
  * @report  Set in any case; or NULL.
  *
  * Returns  AREG_ECORRUPT: the file is complete, except for the values of unreadable registers. AREG_EINVAL: `since` is
- *          damaged, or has another prefix. AREG_EBUSY: another export is writing `path`. The errors of areg_list().
+ *          damaged, or has another prefix; there is no such pool. AREG_EBUSY: another export is writing `path`. The
+ *          errors of areg_list().
  */
 AREG_API enum areg_error areg_export(struct areg_client *client, const char *path,
                                      const struct areg_export_options *options,

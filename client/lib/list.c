@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /*
  * The limit of keys on all pages together bounds the memory of a listing over many shards. The minimum per page takes
@@ -207,7 +208,8 @@ static enum areg_error add_streams(struct listing *listing, const struct cluster
     }
     for (unsigned i = 0; i < cluster->pool_count; i++) {
         const struct pool *pool = &cluster->pools[i];
-        if (!cluster_pool_may_hold(pool, options->prefix))
+        if (!cluster_pool_may_hold(cluster, pool, options->prefix) ||
+            (options->pool && strcmp(pool->name, options->pool) != 0))
             continue;
         for (uint32_t shard = 0; shard < pool->shard_count; shard++)
             listing->streams[listing->stream_count++] = (struct key_stream){

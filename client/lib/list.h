@@ -15,6 +15,7 @@ struct listing;
 struct listing_options {
     struct slice prefix;    /* borrowed until listing_destroy() */
     struct slice after;     /* copied; empty: from the first key */
+    const char *pool;       /* the name of the only pool to list; NULL: all */
     bool lists_deleted;     /* as in struct client_op */
     uint32_t timeout_ms;    /* for each page */
     uint32_t key_count_max; /* on the pages of all shards together; 0: the default */

@@ -149,11 +149,12 @@ class AsyncClient(AsyncCoordination):
         prefix: str | bytes = b"",
         *,
         since: str | os.PathLike[str] | None = None,
+        pool: str | None = None,
         progress: Progress = None,
         timeout: float | None = None,
     ) -> Report:
         """Like Client.export_to(), but `progress` runs as a callback of the event loop."""
-        return await self._run(export_call(file, prefix, since, self._on_loop(progress), timeout))
+        return await self._run(export_call(file, prefix, since, pool, self._on_loop(progress), timeout))
 
     async def import_from(
         self,

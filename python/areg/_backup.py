@@ -64,7 +64,7 @@ Progress = Optional[Callable[[Report], object]]
 def _path(path: str | os.PathLike[str]) -> bytes:
     encoded = os.fsencode(path)
     if b"\0" in encoded:
-        raise InvalidArgument("a path contains a zero byte")
+        raise InvalidArgument("a path or a name contains a zero byte")
     return encoded
 
 
@@ -126,10 +126,16 @@ class _Copy(Call[Report]):
 
 
 def export_call(
-    file: File, prefix: str | bytes, since: str | os.PathLike[str] | None, progress: Progress, timeout: float | None
+    file: File,
+    prefix: str | bytes,
+    since: str | os.PathLike[str] | None,
+    pool: str | None,
+    progress: Progress,
+    timeout: float | None,
 ) -> Call[Report]:
     name = c.key_bytes(prefix)
     options = c.CExportOptions(prefix=name, prefix_bytes=len(name), since=None if since is None else _path(since))
+    options.pool = None if pool is None else _path(pool)
     return _Copy(c.lib.areg_export, file, options, progress, timeout)
 
 

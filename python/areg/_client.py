@@ -277,6 +277,7 @@ class Client(Coordination):
         prefix: str | bytes = b"",
         *,
         since: str | os.PathLike[str] | None = None,
+        pool: str | None = None,
         progress: Progress = None,
         timeout: float | None = None,
     ) -> Report:
@@ -285,10 +286,11 @@ class Client(Coordination):
         unreadable; the file then has all others.
 
         since     an earlier export: write only what differs from it
+        pool      write only the pool of this name, so that the others may be down; not with `since`
         progress  called about ten times a second, possibly on another thread; an exception in it ends the call
         timeout   for each operation
         """
-        return self._run(export_call(file, prefix, since, progress, timeout))
+        return self._run(export_call(file, prefix, since, pool, progress, timeout))
 
     def import_from(
         self,

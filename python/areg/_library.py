@@ -181,7 +181,14 @@ _BACKUP_END: list[tuple[str, Any]] = [("progress", PROGRESS_FN), ("problem", PRO
 
 
 class CExportOptions(ctypes.Structure):
-    _fields_ = [*_BACKUP_BEGIN, ("prefix", c_char_p), ("prefix_bytes", c_size_t), ("since", c_char_p), *_BACKUP_END]
+    _fields_ = [
+        *_BACKUP_BEGIN,
+        ("prefix", c_char_p),
+        ("prefix_bytes", c_size_t),
+        ("since", c_char_p),
+        ("pool", c_char_p),
+        *_BACKUP_END,
+    ]
 
 
 class CImportOptions(ctypes.Structure):

@@ -258,7 +258,9 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
         print_hosts(to, "make room on", remedy, ": delete values, free disk space, or raise storage.quota\n");
         break;
     case REMEDY_START_OVER:
-        fputs("some shards cannot be rescued: export other pools, start a new cluster, and import your backups\n", to);
+        fputs("some shards cannot be rescued: start a new cluster, and import your backups\n"
+              "  first save each pool that still works: areg export --pool NAME -o FILE\n",
+              to);
         break;
     case REMEDY_ACCEPT_DATA:
         print_hosts(to, "the old copies on", remedy,

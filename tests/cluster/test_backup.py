@@ -73,13 +73,17 @@ def peak_memory_bytes(cluster: Any, *arguments: Any, seconds_max: int = 120) -> 
     return int(harness.must(harness.run(command, cluster.seeds, seconds_max=seconds_max)).stdout) << 10
 
 
+def free_addresses(*hosts: str) -> dict[str, str]:
+    ports: set[int] = set()
+    while len(ports) < len(hosts):
+        ports.add(harness.free_port())
+    return {host: f"tcp://127.0.0.1:{port}" for host, port in zip(hosts, ports)}
+
+
 def start_pools(stack: contextlib.ExitStack, code: str, host_count: int, shards: int, *flags: str) -> Any:
     """A cluster whose keys below "d/" are decided, and all others plain."""
     cluster = stack.enter_context(harness.Clients("backup"))
-    ports: set[int] = set()
-    while len(ports) < host_count:
-        ports.add(harness.free_port())
-    addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{port}" for i, port in enumerate(ports)}
+    addresses = free_addresses(*(f"s{i + 1}" for i in range(host_count)))
     decided = f'{{ name = "d"; prefix = "d/"; code = "{code}"; shards = 2; on = {json.dumps([*addresses])}; '
     pools = [decided + "decided = true; }"]
     harness.start_genesis(stack, cluster, addresses, *flags, code=code, shards=shards, more_pools=pools)
@@ -294,6 +298,24 @@ class Damage(Case):
             self.assertEqual((document["values"], document["problems"][0]["key"]), (1, "lost\n"))
             self.run_areg(cluster, 0, "import", "--keep-existing", self.dir / f"full.before-{document['id']}")
             self.assertEqual(content(client, b""), values)
+
+    def test_a_pool_is_exported_while_another_one_is_lost(self) -> None:
+        for alive, lost, key, other_key in ("d", "default", b"d/a", b"a"), ("default", "d", b"a", b"d/a"):
+            with contextlib.ExitStack() as stack:
+                cluster = stack.enter_context(harness.Clients("backup"))
+                pools = ['{ name = "d"; prefix = "d/"; code = "repl:1"; on = ["d"]; }']
+                addresses = free_addresses("default", "d")  # Each host has the name of its pool.
+                hosts = harness.start_genesis(
+                    stack, cluster, addresses, code="repl:1", on=["default"], more_pools=pools
+                )
+                put_all(client := self.client(cluster), {key: b"1", other_key: b"1"})
+                hosts[lost].kill()
+                self.run_areg(cluster, 4, "export", "-o", file := self.dir / alive, "--timeout", "100ms")
+                self.run_areg(cluster, 2, "export", "-o", file, "--pool", "typo")
+                self.run_areg(cluster, 0, "export", "-o", file, "--pool", alive)
+                self.assertEqual(kinds(file), {key: "put"})
+                self.assertEqual(client.export_to(file, pool=alive).value_count, 1)
+                self.assertEqual(client.export_to(file, key).value_count, 1)
 
 
 class Interruptions(Case):

@@ -12,6 +12,7 @@
 #include "core/os/clock.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 
@@ -222,6 +223,19 @@ static bool open_earlier(struct exporter *exporter, const char *since, const cha
     return true;
 }
 
+static bool check_pool(struct backup *backup, const struct areg_export_options *options)
+{
+    if (options->since)
+        return backup_fail(backup, AREG_EINVAL, "an export of one pool cannot be incremental");
+    const struct cluster *cluster = backup_cluster(backup);
+    for (unsigned i = 0; cluster && i < cluster->pool_count; i++)
+        if (strcmp(cluster->pools[i].name, options->pool) == 0)
+            return true;
+    char text[KEY_TEXT_BYTES];
+    return backup_fail(backup, AREG_EINVAL, "there is no pool \"%s\"",
+                       key_print(slice_borrow(options->pool, strlen(options->pool)), text));
+}
+
 static bool write_header(struct exporter *exporter)
 {
     struct areg_backup_report *report = &exporter->backup->report;
@@ -242,15 +256,18 @@ static bool run(struct exporter *exporter, const char *path, const struct areg_e
     if (options->prefix_bytes > AREG_KEY_BYTES_MAX || (!options->prefix && options->prefix_bytes > 0))
         return backup_fail(backup, AREG_EINVAL, "a prefix must have 0..1024 bytes");
     exporter->finder.prefix = exporter->prefix = slice_borrow(options->prefix, options->prefix_bytes);
+    exporter->finder.pool = options->pool;
     exporter->reads.backup = exporter->inner_reads.backup = backup;
     exporter->reads.salvage = exporter->inner_reads.salvage = &exporter->salvage;
     exporter->inner_reads.is_inside_log = true;
     backup->report.begin_ms = clock_wall_ns() / 1000000;
     struct writer *writer = &exporter->writer;
-    if ((options->since && !open_earlier(exporter, options->since, path)) ||
+    if ((options->pool && !check_pool(backup, options)) ||
+        (options->since && !open_earlier(exporter, options->since, path)) ||
         !writer_open(writer, backup, path, options->fd) ||
         (writer->has_salvage && !reader_open(&exporter->salvage, backup, READER_SALVAGE, writer->salvage_path, -1)) ||
-        !backup_list(backup, (struct listing_options){.prefix = exporter->prefix}, &exporter->listing))
+        !backup_list(backup, (struct listing_options){.prefix = exporter->prefix, .pool = options->pool},
+                     &exporter->listing))
         return false;
     exporter->has_listed = backup_next_key(backup, exporter->listing, &exporter->listed);
     if (!write_header(exporter) || !write_registers(exporter) || !writer_finish(writer))

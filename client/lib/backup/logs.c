@@ -226,7 +226,7 @@ static bool finds_directly(struct backup *backup, struct slice name)
 static void restart(struct backup *backup, struct log_finder *finder, struct slice name)
 {
     const struct listing_options options = {
-        .prefix = finder->prefix, .after = name, .key_count_max = 2 * BACKUP_WINDOW_COUNT};
+        .prefix = finder->prefix, .pool = finder->pool, .after = name, .key_count_max = 2 * BACKUP_WINDOW_COUNT};
     finder->begin_ns = clock_now_ns();
     if (!backup_list(backup, options, &finder->listing))
         return;

@@ -76,6 +76,7 @@ void inner_table_fini(struct inner_table *table);
 /** Tells for many names, in ascending order, whether they have inner registers: with one listing instead of many. */
 struct log_finder {
     struct slice prefix; /* of all names */
+    const char *pool;    /* of all names; NULL: any */
     bool is_direct;      /* the prefix cannot be listed, so each name gets its own listing */
     struct listing *listing;
     uint64_t begin_ns; /* of the listing */

@@ -392,14 +392,18 @@ static void the_keys_of_a_pool_spread_over_its_shards_alone(void **state)
 static void a_pool_may_hold_keys_below_and_above_its_prefix_and_no_others(void **state)
 {
     (void)state;
-    const struct cluster cluster = sample();
+    struct cluster cluster = sample();
+    settle(&cluster);
     static const char *const yes[] = {"", "m", "meta/", "meta/x"};
     static const char *const no[] = {"n", "meta.", "metal"};
-    for (unsigned i = 0; i < 4; i++)
-        assert_true(cluster_pool_may_hold(&cluster.pools[1], slice_borrow(yes[i], strlen(yes[i]))));
+    for (unsigned i = 0; i < 4; i++) {
+        const struct slice prefix = slice_borrow(yes[i], strlen(yes[i]));
+        assert_true(cluster_pool_may_hold(&cluster, &cluster.pools[1], prefix));
+        assert_int_equal(cluster_pool_may_hold(&cluster, &cluster.pools[0], prefix), i < 2);
+    }
     for (unsigned i = 0; i < 3; i++) {
-        assert_false(cluster_pool_may_hold(&cluster.pools[1], slice_borrow(no[i], strlen(no[i]))));
-        assert_true(cluster_pool_may_hold(&cluster.pools[0], slice_borrow(no[i], strlen(no[i]))));
+        assert_false(cluster_pool_may_hold(&cluster, &cluster.pools[1], slice_borrow(no[i], strlen(no[i]))));
+        assert_true(cluster_pool_may_hold(&cluster, &cluster.pools[0], slice_borrow(no[i], strlen(no[i]))));
     }
 }
 
