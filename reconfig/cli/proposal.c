@@ -418,6 +418,21 @@ static void note_moves(struct plan *plan, const struct host_asked *hosts, unsign
     plan_settle(plan);
 }
 
+/* Only a forced rescue raises the tags of a restored shard. After any other change, status no longer asks for it. */
+static void warn_of_restore(const struct admin *admin, const struct proposal *proposal)
+{
+    for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++)
+        for (unsigned i = 0; i < plan->base.member_count; i++)
+            if (host_is_restored(hosts_find(proposal->hosts, proposal->host_count, &plan->base.members[i].id),
+                                 &plan->base)) {
+                call_warn(admin->call,
+                          "warning: some shards were restored from copies, so tokens of locks and queues may repeat; "
+                          "after this change, run: areg-reconfig rescue --force%s%s",
+                          admin->pool ? " --pool " : "", admin->pool ? admin->pool->name : "");
+                return;
+            }
+}
+
 /* Estimate the bytes in each planned shard and the total number of registers, from the hosts' status. */
 static void estimate(const struct shards *shards, const struct host_asked *hosts, unsigned host_count,
                      struct proposal *proposal, double *shard_bytes)
@@ -458,6 +473,8 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     }
     proposal->hosts = hosts;
     proposal->host_count = host_count;
+    if (!error && !proposal->is_rescue)
+        warn_of_restore(admin, proposal);
     free(shard_bytes);
     allow_unref(list);
     return admin_fail(admin, error);

@@ -64,6 +64,15 @@ class Rescues(DisasterTest):
         del self.values["k1"]
         self.assert_recovered()
 
+    def test_another_change_of_a_restored_shard_names_the_rescue_that_it_still_needs(self) -> None:
+        self.start(3, "repl:3", decided=True)
+        self.cluster.stop()
+        self.accept("s1", "s2", "s3")
+        self.cluster.start_hosts()
+        self.assertIn("run: areg-reconfig rescue --force\n", self.admin(0, "apply", "replace", "s1", "s1"))
+        self.assertNotIn("restored", self.admin(0, "rescue", "--force"))
+        self.assertGreater(self.version("k1"), 2**32)
+
     @slow
     def test_a_lost_register_can_return_to_an_older_value(self) -> None:
         self.start(5, "repl:5")
