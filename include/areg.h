@@ -613,7 +613,7 @@ struct areg_backup_report {
     uint64_t unreadable_count; /* these three count the problems of their kinds */
     uint64_t damage_count;
     uint64_t skipped_count;
-    uint64_t plain_count; /* import: values of a decided pool that are now in a plain one */
+    uint64_t plain_count; /* import: registers of a decided pool that are now in a plain one */
     char detail[512];     /* why the call has failed */
 };
 

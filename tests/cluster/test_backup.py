@@ -218,6 +218,12 @@ class Registers(Case):
                 former, last = last, tokens(client)
                 self.assertTrue(all(map(int.__gt__, last, former)), (last, former))
 
+    def test_a_tombstone_of_a_decided_pool_is_enough_for_the_warning_in_a_plain_one(self) -> None:
+        self.new[self.plain] = b"1"
+        del self.new[self.plain]
+        self.new.export_to(self.dir / "full", self.plain)
+        self.assertIn(b"plain pool default", self.run_areg(self.source, 0, "import", self.dir / "full").stderr)
+
     def test_values_of_the_largest_size_between_small_ones_need_at_most_128_mib(self) -> None:
         if harness.BIN_DIR.parent.name in ("asan", "tsan"):
             self.skipTest("sanitizers keep freed memory")
@@ -270,6 +276,7 @@ class Damage(Case):
         self.assertEqual(content(self.new, self.plain), values)
         self.run_areg(self.source, 2, "export", self.plain, "--since", file, "-o", self.dir / "second")
         self.run_areg(self.target, 1, "import", "--check", "-", stdin=intact * 2)
+        self.assertIn(b"no intact record", self.run_areg(self.target, 1, "import", "-", stdin=b"other").stderr)
 
     def test_the_exports_of_format_1_stay_readable(self) -> None:
         for name, count in ("full", 6), ("incremental", 2):
@@ -358,6 +365,7 @@ class Interruptions(Case):
             process.kill()
         self.assertIn(b"incomplete", self.run_areg(self.target, 5, "import", second).stderr)
         del self.new[self.plain + b"0000"]
+        self.new[self.plain + b"0001"] = b"y" * 100
         report = self.new.import_from(full)
         self.assertGreater(report.resumed_count, 0)
         self.assertEqual(report.resumed_count + report.value_count, len(values))

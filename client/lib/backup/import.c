@@ -85,7 +85,7 @@ static bool begin_or_resume(struct importer *importer)
     return error != AREG_ECANCELED || backup_fail_listing(importer->backup, error);
 }
 
-/* The journal alone is not enough: after a failed import, somebody may have deleted its registers to start afresh. */
+/* The offset alone is not enough: since the interruption, clients may have written or deleted the register. */
 static bool is_imported(struct importer *importer)
 {
     const struct export_record *record = &importer->reader.record;
@@ -95,7 +95,8 @@ static bool is_imported(struct importer *importer)
     while (importer->has_listed && key_compare(listed->key, record->key) < 0)
         importer->has_listed = backup_next_key(importer->backup, importer->listing, &importer->listed);
     return importer->has_listed && slice_equal(listed->key, record->key) &&
-           listed->is_tombstone == (record->kind == EXPORT_DEL);
+           listed->is_tombstone == (record->kind == EXPORT_DEL) &&
+           (importer->keeps_existing || journal_has_written(&importer->journal, listed->tag));
 }
 
 /* ---------------------------------------------------------------- records */
@@ -137,7 +138,7 @@ static bool import_all(struct importer *importer)
     importer->writes.age_us = reader->has_header ? 1000 * (now_ms - u64_min(now_ms, reader->header.begin_ms)) : 0;
     importer->finder.prefix = key_copy_slice(&reader->prefix);
     importer->begin_ns = clock_now_ns();
-    if ((reader->has_header && !journal_read(backup, &importer->journal, importer->finder.prefix)) ||
+    if ((reader->has_header && !journal_read(backup, &importer->journal, reader->id, importer->finder.prefix)) ||
         !check_order(importer) || !begin_or_resume(importer))
         return false;
     while (reader->has_record && backup_tick(backup) && note_progress(importer) && import_next(importer))
@@ -163,6 +164,9 @@ static bool run(struct importer *importer, const char *path, int fd)
         import_all(importer);
     for (; !backup->client && reader->has_record; reader_advance(reader))
         import_note(importer);
+    if (report->id == 0)
+        return backup_fail(backup, AREG_ECORRUPT, "%s has no intact record; if it is compressed, unpack it into a pipe",
+                           reader->name);
     if (report->damage_count > 0)
         return backup_fail(backup, AREG_ECORRUPT, "%s is cut or damaged; %s", reader->name,
                            backup->client ? "its intact records were imported" : "its intact records can be imported");

@@ -39,21 +39,49 @@ static bool choose_prefix(struct journal *journal, const struct cluster *cluster
     return is_found;
 }
 
+/* The position of the handle that has made this w (core/tag.h); `writer_count` if it has none. */
+static unsigned find_writer(const struct journal *journal, uint64_t w)
+{
+    unsigned at = 0;
+    while (at < journal->writer_count && (journal->writers[at] ^ w) >> TAG_WRITE_COUNT_BITS != 0)
+        at++;
+    return at;
+}
+
+static void note_writer(struct journal *journal, uint64_t w)
+{
+    const unsigned at = find_writer(journal, w);
+    if (at == JOURNAL_WRITER_COUNT_MAX)
+        return;
+    journal->writers[at] = u64_max(journal->writers[at], w);
+    journal->writer_count += at == journal->writer_count;
+}
+
+bool journal_has_written(const struct journal *journal, struct tag tag)
+{
+    const unsigned at = find_writer(journal, tag.w);
+    return at < journal->writer_count && tag.w < journal->writers[at];
+}
+
 static void note_entry(struct journal *journal, const struct listed_key *listed)
 {
-    if (listed->key.bytes != journal->prefix.bytes + ENTRY_TEXT_BYTES ||
-        tag_compare(listed->tag, journal->last_tag) <= 0)
+    if (listed->key.bytes != journal->prefix.bytes + ENTRY_TEXT_BYTES)
         return;
     char text[ENTRY_TEXT_BYTES + 1] = "";
     memcpy(text, listed->key.at + journal->prefix.bytes, ENTRY_TEXT_BYTES);
+    const uint64_t id = strtoull(text, NULL, 16);
+    if (id == journal->id)
+        note_writer(journal, listed->tag.w);
+    if (tag_compare(listed->tag, journal->last_tag) <= 0)
+        return;
     journal->last_tag = listed->tag;
-    journal->last = (struct journal_entry){.id = strtoull(text, NULL, 16),
-                                           .offset = strtoull(text + 16 + 1, NULL, 16),
-                                           .keeps_existing = text[ENTRY_TEXT_BYTES - 1] == 'k'};
+    journal->last = (struct journal_entry){
+        .id = id, .offset = strtoull(text + 16 + 1, NULL, 16), .keeps_existing = text[ENTRY_TEXT_BYTES - 1] == 'k'};
 }
 
-bool journal_read(struct backup *backup, struct journal *journal, struct slice prefix)
+bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, struct slice prefix)
 {
+    journal->id = id;
     const struct cluster *cluster = backup_cluster(backup);
     if (!cluster || !choose_prefix(journal, cluster, prefix))
         return !backup->error;

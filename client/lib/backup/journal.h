@@ -10,6 +10,8 @@
 
 #define JOURNAL_COMPLETE UINT64_MAX
 
+enum { JOURNAL_WRITER_COUNT_MAX = 32 };
+
 struct journal_entry {
     uint64_t id;     /* of the export; 0: there is no entry */
     uint64_t offset; /* all records before it are imported; or JOURNAL_COMPLETE */
@@ -17,15 +19,21 @@ struct journal_entry {
 };
 
 struct journal {
+    uint64_t id;            /* of the export that is being imported */
     struct key_copy prefix; /* of its keys; empty: this client cannot keep a journal */
     struct journal_entry last;
     struct tag last_tag;
+    unsigned writer_count;
+    uint64_t
+        writers[JOURNAL_WRITER_COUNT_MAX]; /* of each handle that has imported this export: the w of its last entry */
 };
 
 /** Whether this is the key of an entry. */
 bool journal_owns(struct slice key);
-/** Read the journal for exports of this prefix into a zeroed `journal`. */
-bool journal_read(struct backup *backup, struct journal *journal, struct slice prefix);
+/** Read the journal for the export with this id and prefix into a zeroed `journal`. */
+bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, struct slice prefix);
+/** Whether an earlier import of this export has written the tag. May be false although it has. */
+bool journal_has_written(const struct journal *journal, struct tag tag);
 bool journal_add(struct backup *backup, struct journal *journal, struct journal_entry entry);
 
 #endif

@@ -124,7 +124,7 @@ static bool end_write(struct writes *writes, struct write *write)
         return access_fail(backup, access, "write", write->record.key);
     } else {
         backup_count(backup, &write->record);
-        if (write->record.kind == EXPORT_PUT && (write->record.flags & EXPORT_DECIDED) && !access->is_decided)
+        if ((write->record.flags & EXPORT_DECIDED) && !access->is_decided)
             warn_of_plain_pool(writes, write->record.key);
     }
     return !backup->error;
