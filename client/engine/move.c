@@ -246,10 +246,10 @@ static void after_survivors(struct client *client, struct operation *operation, 
     }
     const bool is_lost = salvage_is_lost(operation);
     if (operation->target->config.is_decided) {
-        struct tag floor = is_lost || operation->order.is_forced ? operation->move.newest : TAG_ZERO;
-        floor.z += operation->order.is_forced ? RESCUE_LEAP_Z : is_lost;
-        if (is_lost)
-            (void)salvage_substitute(operation);
+        /* Without force or a substitute, a value that a client has written to the target keeps its version. */
+        const bool has_substitute = is_lost && salvage_substitute(operation);
+        struct tag floor = has_substitute || operation->order.is_forced ? operation->move.newest : TAG_ZERO;
+        floor.z += operation->order.is_forced ? RESCUE_LEAP_Z : has_substitute;
         decide_begin_rescue(client, operation, floor, now_ns);
     } else if (is_lost) {
         look_in_target(client, operation, now_ns);
