@@ -173,6 +173,8 @@ static void find_remnant(struct sim *sim, uint32_t key_index, struct sim_view vi
             has_newer |= tag_compare(moved.newest_version, finding.kept_version) > 0;
         }
     }
+    for (uint32_t i = 0; i < sim->host_count; i++) /* A commit that is under way may bring a newer value. */
+        has_newer |= sim->hosts[i].txn && sim->hosts[i].touched[key_index / 64] >> key_index % 64 & 1;
     remnant->version = finding.kept_version;
     remnant->is_doubtful = finding.is_doubtful;
     remnant->is_at_rest = !tag_is_zero(remnant->version) && !has_newer;
