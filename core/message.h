@@ -311,6 +311,7 @@ struct data_reply {
 
 struct keys_reply {
     bool has_more;
+    bool has_gap; /* LIST_KEYS: the page lacks a key, because that part of a corrupt record is unreadable */
     /* The payload is the page (core/key_page.h). */
 };
 

@@ -37,8 +37,11 @@ struct rescue_order {
 
 enum { RESCUE_ORDER_BYTES_MAX = 8 + 4 + 1 + 1 + 4 + 2 + CONFIG_ENCODED_BYTES_MAX + DIGEST_BYTES };
 
-/* A forced rescue, and a write that finds no tag it can rely on, add this to `z`: more than was ever counted. */
+/* A forced rescue adds this to `z`: more than was ever counted. */
 #define RESCUE_LEAP_Z (UINT64_C(1) << 32)
+/* A write that may have missed the last tag adds this. That tag may stem from a rescue, or from an import, which also
+ * adds the export's age in microseconds: this covers two years. */
+#define BLIND_LEAP_Z (UINT64_C(1) << 46)
 
 /** Returns the encoding, which ends with its own digest, in `room`. */
 struct slice rescue_order_encode(const struct rescue_order *order, uint8_t room[RESCUE_ORDER_BYTES_MAX]);

@@ -671,7 +671,8 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->is_decided) {
         ask_fail(ask, AREG_ESTALE);
     } else if (status == REPLY_INVALID && reply->kind == MESSAGE_ADOPT && ask->config->is_decided) {
-        send_fragment(ask, member_index); /* Release 0.1.0 adopts only in plain configurations. */
+        member->status = REPLY_OK; /* Release 0.1.0 adopts only in plain configurations. Wait for its put. */
+        send_fragment(ask, member_index);
     } else if (status != REPLY_OK) {
         receive_refusal(ask, now_ns, member_index, status);
     } else if (is_answer(ask, now_ns, member_index, reply)) {

@@ -65,7 +65,7 @@ void excuse_members(struct ask *ask, uint64_t now_ns)
         return;
     if (ask->kind == ASK_PUT_DATA) {
         if (!ask->dap->is_quorum(ask, voters_minus(voters_all(ask->config->member_count), ask->corrupt)) ||
-            is_enough_with_excused(ask, now_ns))
+            (ask->is_move && is_enough_with_excused(ask, now_ns)))
             ask_fail(ask, AREG_ECORRUPT);
         return;
     }

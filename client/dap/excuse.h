@@ -9,8 +9,10 @@
 
 /** A member has replied REPLY_CORRUPT. */
 void excuse_note_corrupt(struct ask *ask, unsigned member_index);
-/** Set `is_excusing` by the replies so far. A put-data fails with AREG_ECORRUPT if it lacks the corrupt members for a
- * quorum. */
+/**
+ * Set `is_excusing` by the replies so far. A put-data fails with AREG_ECORRUPT if the intact members are no quorum. A
+ * move has no deadline, so it also fails if one of them is late; the worker then tries again.
+ */
 void excuse_members(struct ask *ask, uint64_t now_ns);
 /** Whether the replies so far are enough to go on. */
 bool excuse_has_quorum(const struct ask *ask);

@@ -575,7 +575,8 @@ static enum areg_error ldr_decide(struct ask *ask, uint64_t now_ns)
     if (ask->kind == ASK_PUT_DATA)
         return decide_put_data(ask, now_ns);
     const bool has_one = voters_common(ask->replied, directories(ask)).bits != 0;
-    if (excuse_has_quorum(ask) || (PLANTED(PLANT_LOW_TAG) && ask->kind == ASK_GET_TAG && has_one))
+    if ((excuse_has_quorum(ask) && !ask_is_patient(ask, directories(ask), now_ns)) ||
+        (PLANTED(PLANT_LOW_TAG) && ask->kind == ASK_GET_TAG && has_one))
         ask_finish(ask);
     return AREG_OK;
 }

@@ -434,7 +434,7 @@ static void keep_lost(struct operation *operation)
     const struct ask *ask = &operation->ask;
     decision->newest = tag_max(decision->newest, ask_newest_known(ask));
     if (!excuse_meets_all_writes(ask) && !decision->has_leapt) {
-        decision->newest.z += RESCUE_LEAP_Z;
+        decision->newest.z += BLIND_LEAP_Z;
         decision->has_leapt = true;
     }
     if (decision->step != DECISION_INHERIT) {

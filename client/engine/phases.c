@@ -285,7 +285,7 @@ static enum areg_error keep(struct operation *operation)
     case OP_GETTING_TAG:
         operation->write.newest = tag_max(operation->write.newest, ask->tag);
         if (ask->is_excusing && !excuse_meets_all_writes(ask))
-            operation->write.newest.z += RESCUE_LEAP_Z;
+            operation->write.newest.z += BLIND_LEAP_Z;
         operation->write.full = ask->full;
         operation_note_corrupt(operation);
         return AREG_OK;

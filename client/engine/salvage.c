@@ -37,7 +37,7 @@ struct view *salvage_keep(struct operation *operation)
     struct carried *carried = &operation->carried;
     struct tag newest = ask_newest_known(ask);
     if (ask->state == ASK_FAILED && !excuse_meets_all_writes(ask) && !operation->order.is_forced)
-        newest.z += RESCUE_LEAP_Z;
+        newest.z += BLIND_LEAP_Z;
     operation->move.newest = tag_max(operation->move.newest, newest);
     if (ask->state == ASK_FAILED)
         operation_note_lost(operation);

@@ -290,6 +290,12 @@ static void get_fence(struct field_reader *reader, struct reply *reply)
             field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");
 }
 
+/* A page of keys ends with one more field if it has a gap. Older releases skip it. */
+static bool may_have_gap(const struct reply *reply)
+{
+    return reply->kind == MESSAGE_LIST_KEYS && reply->status == REPLY_OK;
+}
+
 void reply_put(struct bytes_writer *writer, const struct reply *reply)
 {
     CHECK(reply_problem(reply) == NULL);
@@ -297,9 +303,11 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     const unsigned data_count = kind->has_data ? DATA_FIELD_COUNT + !tag_is_zero(reply->data.promised) : 0;
     const bool is_denied = reply->status == REPLY_DENIED;
     const bool is_corrupt = reply->status == REPLY_CORRUPT; /* Older releases drop an unknown status. */
+    const bool has_gap = may_have_gap(reply) && reply->keys.has_gap;
     const unsigned fence_count = fence_field_count(reply);
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
-                                is_corrupt + kind->has_payload_seal + fence_count + has_empty_vote_field(reply));
+                                is_corrupt + kind->has_payload_seal + has_gap + fence_count +
+                                has_empty_vote_field(reply));
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
@@ -319,6 +327,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_bool(writer, true);
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
+    if (has_gap)
+        field_put_bool(writer, true);
     if (fence_count > 0)
         field_put_number(writer,
                          reply->fence == FENCE_NONE && reply->hello.is_outvoted ? OUTVOTED_NUMBER : reply->fence);
@@ -357,6 +367,8 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     payload_seal->is_there = kind->has_payload_seal;
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
+    if (may_have_gap(reply) && field_has_more(reader))
+        reply->keys.has_gap = field_get_bool(reader, "`has gap` is not a boolean");
     get_fence(reader, reply);
     get_empty_vote(reader, reply);
     field_close_array(reader);

@@ -154,9 +154,10 @@ static bool list_one_key(struct slice key, const struct stored_register *found, 
     struct key_listing *listing = arg;
     /* List a corrupt record, too: this host may be the only member of the quorum that has the key. */
     struct listed_key listed = {.key = key};
-    if (found) {
-        if (found->entry_count == 0)
-            return true; /* All its entries were trimmed: nothing to list. */
+    /* A record without entries has only a promise, or it has replaced a corrupt one and is listed like that. */
+    if (found && found->entry_count == 0 && tag_is_zero(found->trimmed))
+        return true;
+    if (found && found->entry_count > 0) {
         const struct entry *newest = &found->entries[found->entry_count - 1].entry;
         listed.tag = lineage_version(newest->lineage, newest->tag);
         listed.stored_tag = newest->lineage.bytes ? newest->tag : TAG_ZERO;
@@ -182,8 +183,8 @@ static enum areg_error answer_list_keys(const struct membership *membership, str
     struct key_listing listing = {.page = bytes_writer_on(buffer_at(room), KEY_PAGE_BYTES_MAX),
                                   .room_count = asked->key_count_max,
                                   .wants_sizes = asked->wants_sizes};
-    const enum areg_error error =
-        store_register_scan(txn, membership->slot, asked->prefix, asked->after, list_one_key, &listing);
+    const enum areg_error error = store_register_list(txn, membership->slot, asked->prefix, asked->after, list_one_key,
+                                                      &listing, &reply->keys.has_gap);
     if (error != AREG_OK && error != AREG_ENOTFOUND) {
         buffer_unref(room);
         return error;

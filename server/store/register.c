@@ -539,12 +539,20 @@ static struct register_key scan_start(uint32_t slot, struct slice prefix, struct
 enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct slice prefix, struct slice after,
                                     store_scan_fn *each, void *arg)
 {
+    bool has_gap;
+    return store_register_list(txn, slot, prefix, after, each, arg, &has_gap);
+}
+
+enum areg_error store_register_list(struct store_txn *txn, uint32_t slot, struct slice prefix, struct slice after,
+                                    store_scan_fn *each, void *arg, bool *has_gap)
+{
     /* Scan the keys whose sorted form begins with `common`. A longer prefix is then checked for each key. */
     struct slice common = prefix;
     if (common.bytes > KEY_SORT_PREFIX_BYTES)
         common.bytes = KEY_SORT_PREFIX_BYTES;
     const struct register_key bound = register_key(slot, common);
     struct register_key from = scan_start(slot, prefix, after);
+    *has_gap = false;
     for (;;) {
         struct slice table_key;
         struct slice record;
@@ -561,8 +569,8 @@ enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct
             return AREG_ECORRUPT;
         register_key_advance(&from, table_key);
         if (is_damaged && !key_of_damaged(table_key, record, &key))
-            continue;
-        if (key_has_prefix(key, prefix) && !each(key, is_damaged ? NULL : &found, arg))
+            *has_gap = true;
+        else if (key_has_prefix(key, prefix) && !each(key, is_damaged ? NULL : &found, arg))
             return AREG_OK;
     }
 }

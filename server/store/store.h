@@ -240,6 +240,9 @@ typedef bool store_scan_fn(struct slice key, const struct stored_register *found
  * corrupt record if its key is a long one that is damaged, too. */
 enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct slice prefix, struct slice after,
                                     store_scan_fn *each, void *arg) MUST_USE;
+/** The same; sets `*has_gap` if it skips a record. */
+enum areg_error store_register_list(struct store_txn *txn, uint32_t slot, struct slice prefix, struct slice after,
+                                    store_scan_fn *each, void *arg, bool *has_gap) MUST_USE;
 
 /* ---------------------------------------------------------------- figures */
 

@@ -1,6 +1,8 @@
 /*
  * Reads, writes and moves of registers that have met more faults than their code tolerates.
  */
+#include "core/key_page.h"
+#include "server/store/store_memory.h"
 #include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
@@ -155,6 +157,44 @@ static void a_corrupt_record_never_counts_as_empty(void **state)
     world_close();
 }
 
+static void a_write_that_cannot_see_the_last_tag_ends_up_above_that_of_an_import(void **state)
+{
+    (void)state;
+    const uint64_t year_us = UINT64_C(365) * 24 * 3600 * 1000000;
+    for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
+        world_open_pool((struct pool){.is_decided = is_decided}, "repl:3", "012");
+        world_hold(0, "01", "k", tag_of(RESCUE_LEAP_Z + year_us), values[1]);
+        world_corrupt(0, "0", "k");
+        world.hosts[1].is_silent = true;
+        assert_int_equal(put(2), AREG_OK);
+        world.hosts[1].is_silent = false;
+        world.hosts[0].is_silent = true;
+        assert_reads(2);
+        world_close();
+    }
+}
+
+static uint64_t slow_until_ns;
+
+static bool host_4_stores_slowly(unsigned host_index, const struct request *request)
+{
+    return host_index != 4 || request->kind != MESSAGE_PUT_DATA || world.now_ns >= slow_until_ns;
+}
+
+static void a_put_waits_for_a_slow_member_beside_a_corrupt_one(void **state)
+{
+    (void)state;
+    for (unsigned is_read = 0; is_read <= 1; is_read++) {
+        open_written(4);
+        world_hold(0, "123", "k", tag_of(7), values[2]);
+        world_corrupt(0, "0", "k");
+        slow_until_ns = world.now_ns + 2500 * MS;
+        world.on_request = host_4_stores_slowly;
+        assert_int_equal(is_read ? get() : put(3), AREG_OK);
+        world_close();
+    }
+}
+
 static void a_slow_write_does_not_replace_corrupt_records_below_a_completed_tag(void **state)
 {
     (void)state;
@@ -274,6 +314,95 @@ static void a_move_reports_a_lost_value_without_the_dead_host_until_it_is_delete
     }
 }
 
+static uint64_t submit_listing(unsigned target)
+{
+    const struct client_op op = {
+        .kind = CLIENT_LIST, .source = world.descriptors[0], .target = world.descriptors[target], .key_count_max = 1};
+    return world_submit(op, "");
+}
+
+static bool ends_with_key(uint64_t id, const char *key)
+{
+    struct listed_key listed;
+    assert_true(world_run(id, world.now_ns + 5000 * MS));
+    assert_int_equal(world.done.error, AREG_OK);
+    struct bytes_reader reader = bytes_reader_on(world.done.page.at, world.done.page.bytes);
+    return key_page_get(&reader, &listed) == AREG_OK && slice_equal(listed.key, slice_borrow(key, strlen(key)));
+}
+
+static void a_listing_asks_all_members_if_one_cannot_read_a_key(void **state)
+{
+    (void)state;
+    char key[AREG_KEY_BYTES_MAX + 1] = "";
+    memset(key, 'k', AREG_KEY_BYTES_MAX);
+    for (unsigned is_ldr = 0; is_ldr <= 1; is_ldr++) {
+        world_open(is_ldr ? "ldr:3,3" : "repl:3", is_ldr ? "012345" : "012");
+        world.hosts[1].is_silent = true;
+        assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .value = values[0]}, key), AREG_OK);
+        world.hosts[1].is_silent = false;
+        world.hosts[2].is_silent = true; /* Now that one counts as slow. */
+        assert_int_equal(world_do((struct client_op){.kind = CLIENT_GET}, "other"), AREG_ENOTFOUND);
+        world.hosts[2].is_silent = false;
+        const struct seat seat = test_host_seat(world_host(0), &world.configs[0], STORE_READ);
+        store_abort(seat.txn);
+        const uint64_t bit_of_key = 8 * AREG_KEY_BYTES_MAX / 2;
+        assert_int_equal(
+            store_memory_rot_record(world_host(0)->store, seat.slot, slice_borrow(key, strlen(key)), bit_of_key),
+            AREG_OK);
+        const unsigned target = world_describe(0, "repl:1", "7");
+        world_install(target, "012");
+        const uint64_t id = submit_listing(target);
+        world_exchange((struct voters){0x3});
+        assert_true(ends_with_key(id, key));
+        world.hosts[2].is_silent = true; /* A dead host does not hold up the change. */
+        assert_false(ends_with_key(submit_listing(target), key));
+        world_close();
+    }
+}
+
+static void a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_refused(void **state)
+{
+    (void)state;
+    world_open("repl:3", "012");
+    world_hold(0, "01", "k", tag_of(1), values[0]);
+    world_corrupt(0, "0", "k");
+    world.hosts[1].is_silent = true;
+    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .value = values[1]}, "k");
+    assert_false(world_run(id, world.now_ns + 500 * MS));
+    store_set_quota(world_host(0)->store, 1, 0);
+    store_set_quota(world_host(2)->store, 1, 0);
+    assert_false(world_run(id, world.now_ns + 1000 * MS));
+    assert_int_equal(client_cancel(world.client, world.now_ns, id), AREG_OK);
+    assert_true(world_run(id, world.now_ns + MS));
+    store_set_quota(world_host(0)->store, 0, 0);
+    store_set_quota(world_host(2)->store, 0, 0);
+    const unsigned target = world_describe(0, "repl:1", "7");
+    world_install(target, "02");
+    assert_true(ends_with_key(submit_listing(target), "k"));
+    world_close();
+}
+
+/* Like release 0.1.0 in a decided pool. */
+static bool host_3_cannot_adopt(unsigned host_index, const struct request *request)
+{
+    if (host_index != 3 || request->kind != MESSAGE_ADOPT)
+        return true;
+    world_forge(WORLD_CLIENT, host_index, request)->status = REPLY_INVALID;
+    return false;
+}
+
+static void a_move_sends_its_fragment_to_a_member_that_cannot_adopt(void **state)
+{
+    (void)state;
+    open_written(5);
+    const unsigned target = world_describe(0, "rs:5,3", "01235");
+    world_install(target, "01234");
+    world.on_request = host_3_cannot_adopt;
+    assert_int_equal(move(target, NULL), AREG_OK);
+    assert_non_null(world_newest(target, 3, "k"));
+    world_close();
+}
+
 /* Hosts 3 and 4 are gone, and took one fragment each of value 1. Value 0 is whole on the survivors. */
 static unsigned open_rescue(bool is_decided)
 {
@@ -363,6 +492,8 @@ int main(void)
         cmocka_unit_test(with_any_corrupt_records_a_read_is_right_or_fails_and_a_write_works),
         cmocka_unit_test(a_corrupt_record_stays_while_the_others_are_a_quorum),
         cmocka_unit_test(a_corrupt_record_never_counts_as_empty),
+        cmocka_unit_test(a_write_that_cannot_see_the_last_tag_ends_up_above_that_of_an_import),
+        cmocka_unit_test(a_put_waits_for_a_slow_member_beside_a_corrupt_one),
         cmocka_unit_test(a_slow_write_does_not_replace_corrupt_records_below_a_completed_tag),
         cmocka_unit_test(copies_of_different_ages_are_lost_until_they_are_written_or_deleted),
         cmocka_unit_test(a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it),
@@ -370,6 +501,9 @@ int main(void)
         cmocka_unit_test(a_move_replaces_a_corrupt_record_that_the_target_needs_for_a_quorum),
         cmocka_unit_test(a_move_that_has_reached_a_minority_does_not_hold_up_decided_reads),
         cmocka_unit_test(a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted),
+        cmocka_unit_test(a_listing_asks_all_members_if_one_cannot_read_a_key),
+        cmocka_unit_test(a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_refused),
+        cmocka_unit_test(a_move_sends_its_fragment_to_a_member_that_cannot_adopt),
         cmocka_unit_test(a_rescue_replaces_a_lost_value_only_as_it_is_ordered),
         cmocka_unit_test(a_rescue_needs_no_fragments_of_a_tombstone),
         cmocka_unit_test(force_takes_the_newest_whole_value_and_raises_decided_versions_once),

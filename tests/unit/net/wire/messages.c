@@ -349,6 +349,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
     case MESSAGE_LIST_KEYS:
     case MESSAGE_LIST_LOST:
         reply->keys.has_more = random_bool(source);
+        reply->keys.has_gap = reply->kind == MESSAGE_LIST_KEYS && random_bool(source);
         reply->payload = random_payload(source, KEY_PAGE_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_STATUS:
@@ -599,6 +600,7 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_data_equal(&actual->data, &expected->data);
     } else if (expected->kind == MESSAGE_LIST_KEYS || expected->kind == MESSAGE_LIST_LOST) {
         assert_int_equal(actual->keys.has_more, expected->keys.has_more);
+        assert_int_equal(actual->keys.has_gap, expected->keys.has_gap);
     } else if (expected->kind == MESSAGE_PREPARE || expected->kind == MESSAGE_ACCEPT) {
         assert_consensus_equal(&actual->consensus, &expected->consensus);
     } else if (expected->kind == MESSAGE_ADOPT) {

@@ -158,7 +158,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[4 1 2 0 0 - -]",
         "[5 1 2 0 0 - -]",
         "[6 1 2 0 0 - - t 9]",
-        "[6 1 2 0 0 - 262144 f 9 7]",
+        "[6 1 2 0 0 - 262144 f 9 t 7]",
         "[7 1 2 0 0 - 65536 9]",
         "[8 1 2 0 0 - -]",
         "[8 1 2 0 1 #8192 - 7]",
