@@ -512,6 +512,20 @@ class Logs(Case):
             self.new.log(name).append(numbered(i))
         self.assertEqual(self.records(self.new.log(name)), [0, *range(100, 140)])
 
+    def test_a_skipped_log_leaves_no_register_in_another_log_of_its_name(self) -> None:
+        name = self.decided + b"log"
+        for i in range(20):
+            self.old.log(name).append(numbered(i))
+            self.new.log(name).append(numbered(100 + i))
+        before = content(self.new, name)
+        self.new.export_to(own := self.dir / "own", name)
+        self.assert_skipped(self.new, full := self.export("full", name), "other records")
+        self.assertEqual(content(self.new, name).keys(), before.keys())
+        self.new.import_from(own)
+        self.run_areg(self.target, 0, "log", "del", name)
+        self.new.import_from(full)
+        self.assertEqual(self.records(self.new.log(name)), list(range(20)))
+
     def test_values_stay_encrypted_and_an_incremental_export_carries_a_change_of_value_keys(self) -> None:
         values = self.value_keys()
         client = self.client(self.source, values)

@@ -137,9 +137,8 @@ static bool create_inner(struct log_import *log, const struct export_record *rec
         log->refusal = is_another;
     if (log->refusal)
         return true;
-    row->is_revived = row->in_cluster == INNER_DELETED;
-    log->has_created = true;
-    return add_write(log, record, WRITE_ON_BASE, row->is_revived ? row->tag : TAG_ZERO);
+    row->is_created = log->has_created = true;
+    return add_write(log, record, WRITE_ON_BASE, row->in_cluster == INNER_DELETED ? row->tag : TAG_ZERO);
 }
 
 static bool import_inner(struct log_import *log, const struct export_record *record, struct inner inner)
@@ -168,13 +167,19 @@ static bool import_inner(struct log_import *log, const struct export_record *rec
     return log->is_kept || log->refusal || create_inner(log, record, row);
 }
 
-/* Delete what the file's head has trimmed; or, if the log is skipped, what this import has brought back. */
+/*
+ * Delete what the file's head has trimmed. If the log is skipped, delete what this import has brought back, or has
+ * added to another log. In the same log, the tombstone of a new part would keep that part from being sealed.
+ */
 static bool delete_inner(struct log_import *log, uint32_t flags, bool is_imported)
 {
+    const bool is_another_log = log->present.form == PART_DECODED && log->wanted.form == PART_DECODED &&
+                                log->present.decoded.header.log_id != log->wanted.decoded.header.log_id;
     for (size_t i = 0; i < log->table.count; i++) {
         const struct inner_row *row = &log->table.rows[i];
-        const bool is_trimmed = row->in_file == INNER_DELETED && (row->in_cluster != INNER_DELETED || row->is_revived);
-        if (!(is_imported ? is_trimmed : row->is_revived))
+        const bool is_trimmed = row->in_file == INNER_DELETED && (row->in_cluster != INNER_DELETED || row->is_created);
+        const bool is_undone = row->is_created && (row->in_cluster == INNER_DELETED || is_another_log);
+        if (!(is_imported ? is_trimmed : is_undone))
             continue;
         struct key_copy key;
         const struct export_record record = {

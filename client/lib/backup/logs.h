@@ -51,7 +51,7 @@ struct inner_row {
     uint8_t in_file;      /* enum inner_state */
     uint8_t in_cluster;
     bool is_same;    /* export: `tag` is that of the earlier export */
-    bool is_revived; /* import: a value was written over its tombstone */
+    bool is_created; /* import: a value was written, where the cluster had none or a tombstone */
 };
 
 struct inner_table {
