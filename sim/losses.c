@@ -254,6 +254,20 @@ static bool may_follow(const struct sim *sim, const struct sim_op *write)
     return write->error == AREG_OK && tag_compare(write->tag, sim->losses.remnants[write->key_index].version) >= 0;
 }
 
+/* Whether a write with a larger version has the value of the read. A repair may bring it after the disaster. */
+static bool is_newer(const struct sim *sim, const struct sim_op *read)
+{
+    const struct tag version = sim->losses.remnants[read->key_index].version;
+    for (const struct sim_op *op = sim->ops; op < sim->ops + sim->op_count; op++) {
+        const bool is_same = read->error == AREG_OK ? op->kind == CLIENT_PUT && op->value_digest == read->value_digest
+                                                    : op->kind == CLIENT_DEL && !tag_is_zero(read->tag);
+        if (is_same && op->key_index == read->key_index && op->start_ns <= sim->losses.struck_ns &&
+            tag_compare(tag_max(op->tag, op->sent.last), version) > 0)
+            return true;
+    }
+    return false;
+}
+
 /* A rescue gives values new versions, so values are compared. */
 static bool has_survived(const struct sim *sim, const struct sim_op *read)
 {
@@ -274,7 +288,7 @@ void losses_check_survival(struct sim *sim, const struct sim_op *read)
     if (tag_is_zero(remnant->version) || sim->is_broken)
         return;
     sim->report->disasters.values_kept += remnant->is_at_rest;
-    if (!has_survived(sim, read))
+    if (!has_survived(sim, read) && !is_newer(sim, read))
         broken(sim, "survival", "%s: " TAG_FORMAT " had k fragments, but a read returns %s under " TAG_FORMAT, key,
                TAG_ARGUMENTS(remnant->version), read->error == AREG_OK ? "an older value" : "nothing",
                TAG_ARGUMENTS(read->tag));
