@@ -251,7 +251,12 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
     case REMEDY_RESUME:
     case REMEDY_RESCUE:
         print_preparation_and_command(to, next, remedy);
-        if (remedy->needs_force)
+        if (remedy->loses_values)
+            fputs("  too few members survive to decode any value, so this only lists the lost keys; first try to bring "
+                  "back "
+                  "another member\n",
+                  to);
+        else if (remedy->needs_force)
             fputs("  this keeps the newest values that are left; acknowledged writes may be missing\n", to);
         break;
     case REMEDY_MAKE_ROOM:

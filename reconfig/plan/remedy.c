@@ -84,6 +84,7 @@ static void add_host(struct remedy *remedy, struct remedy_host host)
 void remedy_add(struct remedy *remedy, const struct remedy *more)
 {
     remedy->needs_force |= more->needs_force;
+    remedy->loses_values |= more->loses_values;
     for (unsigned i = 0; i < more->host_count; i++)
         add_host(remedy, more->hosts[i]);
 }
@@ -112,11 +113,18 @@ static struct remedy step_for_all(enum remedy_step step, const struct shard_fact
 
 /* ---------------------------------------------------------------- the choice */
 
+static bool can_decode(const struct config_facts *facts)
+{
+    return facts->config && voters_count(voters_common(remedy_survivors(facts), code_holders(facts->config->code))) >=
+                                facts->config->code.k;
+}
+
 struct remedy remedy_rescue(const struct shard_facts *facts)
 {
     struct remedy remedy = step_for(REMEDY_RESCUE, facts, casualties(&facts->current), casualties(&facts->pending));
     remedy.needs_rescue = true;
     remedy.needs_force = remedy_can_rescue(facts) && remedy_needs_force(facts);
+    remedy.loses_values = !can_decode(&facts->current) && !can_decode(&facts->pending);
     return remedy;
 }
 

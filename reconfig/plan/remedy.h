@@ -76,6 +76,7 @@ struct remedy {
     enum remedy_step step;
     bool needs_rescue; /* the step is a rescue that names `hosts`, which may be none */
     bool needs_force;
+    bool loses_values; /* fewer than k members of a shard survive */
     unsigned host_count;
     struct remedy_host hosts[2 * MEMBER_COUNT_MAX]; /* those to which the step applies */
 };

@@ -47,6 +47,7 @@ static void describe(const struct remedy *remedy, FILE *to)
     for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++)
         fprintf(to, " %s%s", host->id.text, has_successors ? successors[host->successor] : "");
     fputs(remedy->needs_force ? " --force" : "", to);
+    fputs(remedy->loses_values ? ", all lost" : "", to);
 }
 
 static void check(struct row row)
@@ -108,7 +109,7 @@ static void without_a_quorum_a_rescue_uses_force_only_if_it_must(void **state)
     CHECK_ROW("rs:5,3", "a~ b~ c+ d0 ex", "", "lost", "rescue d=itself e=other");
     CHECK_ROW("grid:2x2", "a+ b0 c+ d0", "", "", "rescue b=itself d=itself --force");
     CHECK_ROW("repl:3", "a+ b0 c0", "", "", "rescue b=itself c=itself --force");
-    CHECK_ROW("rs:7,5", "a+ b+ c+ d+ e0 f0 g0", "", "", "rescue e=itself f=itself g=itself --force");
+    CHECK_ROW("rs:7,5", "a+ b+ c+ d+ e0 f0 g0", "", "", "rescue e=itself f=itself g=itself --force, all lost");
     CHECK_ROW("repl:3", "a+ b+ c+", "a+ dx ex", "", "rescue d=other e=other --force");
     CHECK_ROW("rs:5,3", "a+ b+ c+ d0 ex", "a+ b+ c+ d+ f+", "moving", "rescue d=itself e");
     CHECK_ROW("rs:5,3", "a+ b+ c+ d0 ex", "a+ b+ c+ d+ f+", "stuck", "lost by rescue d=itself e");
