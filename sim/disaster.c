@@ -386,6 +386,8 @@ void disaster_strike(struct sim *sim)
     const uint32_t last = sim->sequence.numbers[sim->sequence.count - 1];
     const bool is_filled = sim->sequence.configs[last]->parts_moved == UINT32_MAX;
     const uint32_t filled = is_filled ? last : sim->sequence.numbers[sim->sequence.base];
+    /* A FINALIZE that is in flight would retire the copies, which cannot happen after a real restore. */
+    const bool is_unreal = (harms & HARM_RESTORE) && is_filled && sim->changes.open_count > 0;
     if (random_below(&sim->random, 2))
         process_crash_all(sim, sim->options.client_count);
     if (harms & HARM_RESTORE)
@@ -394,7 +396,8 @@ void disaster_strike(struct sim *sim)
         damage(sim);
     if (harms & HARM_HOSTS)
         lose_hosts(sim, harms != HARM_HOSTS);
-    losses_find_remnants(sim, disaster_absent(sim), filled);
+    if (!is_unreal)
+        losses_find_remnants(sim, disaster_absent(sim), filled);
 }
 
 void disaster_calm(struct sim *sim)
