@@ -15,6 +15,6 @@ set_target_properties(libareg PROPERTIES OUTPUT_NAME areg EXPORT_NAME areg VERSI
 target_include_directories(libareg PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
                                           $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_link_libraries(libareg PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,areg_client_lib>")
-target_link_options(libareg PRIVATE -Wl,--version-script=${export_map})
+target_link_options(libareg PRIVATE -Wl,--version-script=${export_map} -Wl,-Bsymbolic-functions)
 target_link_options(libareg PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc)
 install(TARGETS libareg EXPORT aregTargets LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})

@@ -153,7 +153,16 @@ class AsyncClient(AsyncCoordination):
         progress: Progress = None,
         timeout: float | None = None,
     ) -> Report:
-        """Like Client.export_to(), but `progress` runs as a callback of the event loop."""
+        """
+        Write the registers that begin with a prefix to a file: a path, or a descriptor. Raises Incomplete if some are
+        unreadable; the file then has all others.
+
+        since     an earlier export: write only what differs from it
+        pool      write only the pool of this name, so that the others may be down; not with `since`
+        progress  called about ten times a second; an exception in it ends the call. It may run on another thread;
+                  with asyncio, it is a callback of the event loop
+        timeout   for each operation
+        """
         return await self._run(export_call(file, prefix, since, pool, self._on_loop(progress), timeout))
 
     async def import_from(
@@ -165,7 +174,13 @@ class AsyncClient(AsyncCoordination):
         progress: Progress = None,
         timeout: float | None = None,
     ) -> Report:
-        """Like Client.import_from(), but `progress` runs as a callback of the event loop."""
+        """
+        Write the registers of an export to the cluster. Raises Stale if the file is out of order, and Incomplete if it
+        is damaged, if keys were skipped, or if the import has stopped. Repeat the call to continue.
+
+        keep_existing  write only registers that have no value, or a lost one
+        force          ignore earlier imports: allow any order, and begin at the file's beginning
+        """
         return await self._run(import_call(file, keep_existing, force, self._on_loop(progress), timeout))
 
     def _on_loop(self, progress: Progress) -> Progress:

@@ -287,7 +287,8 @@ class Client(Coordination):
 
         since     an earlier export: write only what differs from it
         pool      write only the pool of this name, so that the others may be down; not with `since`
-        progress  called about ten times a second, possibly on another thread; an exception in it ends the call
+        progress  called about ten times a second; an exception in it ends the call. It may run on another thread;
+                  with asyncio, it is a callback of the event loop
         timeout   for each operation
         """
         return self._run(export_call(file, prefix, since, pool, progress, timeout))

@@ -239,7 +239,7 @@ class Blocking(unittest.TestCase):
 
     def test_an_older_library_fails_only_the_calls_that_it_lacks(self):
         library = pathlib.Path(os.environ["AREG_LIBRARY"]).read_bytes()
-        for name in (b"update", b"increment", b"lock_", b"fenced_", b"queue_", b"log_"):
+        for name in (b"update", b"increment", b"lock_", b"fenced_", b"queue_", b"log_", b"export", b"import"):
             library = library.replace(b"\0areg_" + name, b"\0gone_" + name)
         older = cluster.dir / "older.so"
         older.write_bytes(library)
