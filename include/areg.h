@@ -615,6 +615,8 @@ struct areg_backup_report {
     uint64_t skipped_count;
     uint64_t plain_count; /* import: registers of a decided pool that are now in a plain one */
     char detail[512];     /* why the call has failed */
+    size_t prefix_bytes;
+    uint8_t prefix[AREG_KEY_BYTES_MAX]; /* of the export */
 };
 
 /** Problems do not stop a call. Later releases may add kinds. */
@@ -623,7 +625,7 @@ enum areg_problem_kind {
     AREG_PROBLEM_DAMAGED = 2,    /* the file is cut or damaged at `offset` */
     AREG_PROBLEM_SKIPPED = 3,    /* this register or log was not imported */
     AREG_PROBLEM_PLAIN_POOL = 4, /* this key of a decided pool has landed in a plain one; once for each pool */
-    AREG_PROBLEM_FILE_KEPT = 5,  /* the export has unreadable registers, so the file that it replaces was renamed */
+    AREG_PROBLEM_FILE_KEPT = 5,  /* the replaced file was renamed: it may hold registers that this export lacks */
 };
 
 struct areg_problem {

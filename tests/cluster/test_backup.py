@@ -322,7 +322,18 @@ class Damage(Case):
                 self.run_areg(cluster, 0, "export", "-o", file, "--pool", alive)
                 self.assertEqual(kinds(file), {key: "put"})
                 self.assertEqual(client.export_to(file, pool=alive).value_count, 1)
+                self.assertEqual(list(self.dir.glob(f"{alive}.before-*")), [])
                 self.assertEqual(client.export_to(file, key).value_count, 1)
+
+    def test_an_export_keeps_a_former_one_of_another_prefix_or_pool(self) -> None:
+        self.old[self.decided + b"k"] = b"1"
+        file = self.export("full", self.decided)
+        self.assertIn(b'prefix "%s"' % self.decided, self.run_areg(self.source, 0, "import", "--check", file).stdout)
+        for words in ["stray"], ["stray", "--pool", "default"]:
+            former = file.read_bytes()
+            result = self.run_areg(self.source, 0, "export", "-o", file, "--json", *words)
+            self.assertRegex(result.stderr, rb'(?s)is kept as .*no key begins with "stray".* -o FILE')
+            self.assertEqual((self.dir / f"full.before-{json.loads(result.stdout)['id']}").read_bytes(), former)
 
 
 class Interruptions(Case):

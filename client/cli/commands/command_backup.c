@@ -3,6 +3,7 @@
  */
 #include "client/cli/commands/cli.h"
 
+#include "core/key.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/escape.h"
@@ -18,7 +19,7 @@
 
 #define NS_PER_S UINT64_C(1000000000)
 
-enum { LINE_BYTES = 512, PROGRESS_PAUSE_S_MAX = 30 };
+enum { LINE_BYTES = 512, SUMMARY_BYTES = 2 * LINE_BYTES + KEY_TEXT_BYTES, PROGRESS_PAUSE_S_MAX = 30 };
 
 struct display {
     struct call *call;
@@ -193,8 +194,9 @@ static void print_report_json(const struct areg_backup_report *report, enum areg
     puts(error ? "}" : ",\"error\":null}");
 }
 
-static const char *print_summary(const struct areg_backup_report *report, char line[2 * LINE_BYTES])
+static const char *print_summary(const struct areg_backup_report *report, char line[SUMMARY_BYTES])
 {
+    char text[KEY_TEXT_BYTES];
     char counts[LINE_BYTES];
     char since[32] = "full";
     char time_text[32] = "an unknown time";
@@ -204,8 +206,11 @@ static const char *print_summary(const struct areg_backup_report *report, char l
         strftime(time_text, sizeof time_text, "%F %T UTC", &begin);
     if (report->since_id)
         snprintf(since, sizeof since, "since %016" PRIx64, report->since_id);
-    snprintf(line, 2 * (size_t)LINE_BYTES, "%s; export %016" PRIx64 " of %s%s%s", print_counts(report, counts),
-             report->id, time_text, report->begin_ms ? ", " : "", report->begin_ms ? since : "");
+    snprintf(line, SUMMARY_BYTES, "%s; export %016" PRIx64 " of %s%s%s", print_counts(report, counts), report->id,
+             time_text, report->begin_ms ? ", " : "", report->begin_ms ? since : "");
+    if (report->prefix_bytes > 0)
+        snprintf(line + strlen(line), SUMMARY_BYTES - strlen(line), ", prefix \"%s\"",
+                 key_print(slice_borrow(report->prefix, report->prefix_bytes), text));
     return line;
 }
 
@@ -254,6 +259,15 @@ static enum exit_code fail_export(const struct call *call, const struct areg_bac
                            is_worth_repeating(error) ? ". To continue, repeat the command" : "");
 }
 
+/* A prefix that matches nothing is often the name of the output. */
+static void warn_if_empty(const struct call *call, const struct areg_backup_report *report)
+{
+    char text[KEY_TEXT_BYTES];
+    if (report->prefix_bytes > 0 && report->value_count + report->deleted_count + report->unchanged_count == 0)
+        call_warn(call, "warning: no key begins with \"%s\", so the export is empty; to name the output, use -o FILE",
+                  key_print(slice_borrow(report->prefix, report->prefix_bytes), text));
+}
+
 static enum exit_code run_export(struct call *call)
 {
     const char *output = "-";
@@ -291,10 +305,12 @@ static enum exit_code run_export(struct call *call)
     };
     struct areg_backup_report report = {.struct_bytes = sizeof report};
     const enum areg_error error = areg_export(client, path, &options, &report);
-    char line[2 * LINE_BYTES];
+    char line[SUMMARY_BYTES];
     display_end(&display, &report, error);
     if (has_reached_end(&report, error))
         call_say(call, "exported %s", print_summary(&report, line));
+    if (!error)
+        warn_if_empty(call, &report);
     return leave(call, client, error, error ? fail_export(call, &report, error, path) : EXIT_CODE_OK);
 }
 
@@ -356,7 +372,7 @@ static enum exit_code run_import(struct call *call)
     struct areg_backup_report report = {.struct_bytes = sizeof report};
     const enum areg_error error =
         is_check ? areg_import_check(path, &options, &report) : areg_import(client, path, &options, &report);
-    char line[2 * LINE_BYTES];
+    char line[SUMMARY_BYTES];
     display_end(&display, &report, error);
     if (has_reached_end(&report, error) && is_check && !is_json)
         printf("%s: %s\n", error ? "damaged; intact are" : "intact", print_summary(&report, line));

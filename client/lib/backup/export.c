@@ -11,6 +11,7 @@
 #include "core/key.h"
 #include "core/os/clock.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -236,18 +237,35 @@ static bool check_pool(struct backup *backup, const struct areg_export_options *
                        key_print(slice_borrow(options->pool, strlen(options->pool)), text));
 }
 
-static bool write_header(struct exporter *exporter)
+static bool write_header(struct exporter *exporter, const char *pool)
 {
     struct areg_backup_report *report = &exporter->backup->report;
     while (report->id == 0)
         if (getrandom(&report->id, sizeof report->id, 0) != sizeof report->id)
             return backup_fail(exporter->backup, AREG_EIO, "getrandom() failed");
-    const struct export_record record = {
+    struct export_record record = {
         .kind = EXPORT_HEADER,
         .key = exporter->prefix,
         .header = {.version = EXPORT_VERSION, .since_id = report->since_id, .begin_ms = report->begin_ms},
     };
+    snprintf(record.header.pool, sizeof record.header.pool, "%s", pool);
     return writer_put(&exporter->writer, &record, NULL, 0);
+}
+
+/* The file that is replaced may hold the last copy of registers that this export lacks. */
+static bool finish(struct exporter *exporter, const char *pool)
+{
+    struct writer *writer = &exporter->writer;
+    __attribute__((cleanup(reader_close))) struct reader former = {0};
+    if (writer->is_partial && !reader_open(&former, exporter->backup, READER_SALVAGE, writer->path, -1))
+        return false;
+    if (exporter->backup->report.unreadable_count > 0)
+        return writer_finish(writer, "may hold the unreadable registers");
+    if (former.id && !former.has_header)
+        return writer_finish(writer, "may be of another prefix or pool");
+    if (former.id && !slice_equal(key_copy_slice(&former.prefix), exporter->prefix))
+        return writer_finish(writer, "is of another prefix");
+    return writer_finish(writer, former.id && strcmp(former.header.pool, pool) != 0 ? "is of other pools" : NULL);
 }
 
 static bool run(struct exporter *exporter, const char *path, const struct areg_export_options *options)
@@ -256,6 +274,9 @@ static bool run(struct exporter *exporter, const char *path, const struct areg_e
     if (options->prefix_bytes > AREG_KEY_BYTES_MAX || (!options->prefix && options->prefix_bytes > 0))
         return backup_fail(backup, AREG_EINVAL, "a prefix must have 0..1024 bytes");
     exporter->finder.prefix = exporter->prefix = slice_borrow(options->prefix, options->prefix_bytes);
+    backup->report.prefix_bytes = options->prefix_bytes;
+    if (options->prefix_bytes > 0)
+        memcpy(backup->report.prefix, options->prefix, options->prefix_bytes);
     exporter->finder.pool = options->pool;
     exporter->reads.backup = exporter->inner_reads.backup = backup;
     exporter->reads.salvage = exporter->inner_reads.salvage = &exporter->salvage;
@@ -270,7 +291,8 @@ static bool run(struct exporter *exporter, const char *path, const struct areg_e
                      &exporter->listing))
         return false;
     exporter->has_listed = backup_next_key(backup, exporter->listing, &exporter->listed);
-    if (!write_header(exporter) || !write_registers(exporter) || !writer_finish(writer))
+    const char *pool = options->pool ? options->pool : "";
+    if (!write_header(exporter, pool) || !write_registers(exporter) || !finish(exporter, pool))
         return false;
     return backup->report.unreadable_count == 0 ||
            backup_fail(backup, AREG_ECORRUPT, "some registers are unreadable; the export has all others");

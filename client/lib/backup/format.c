@@ -66,13 +66,16 @@ bool export_head_get(const uint8_t from[EXPORT_HEAD_BYTES], struct export_head *
 
 void export_record_put(struct bytes_writer *writer, const struct export_record *record)
 {
-    field_put_array(writer, record->kind == EXPORT_END ? 1 : record->kind == EXPORT_HEADER ? 5 : 6);
+    const bool has_pool = record->kind == EXPORT_HEADER && record->header.pool[0];
+    field_put_array(writer, record->kind == EXPORT_END ? 1 : record->kind == EXPORT_HEADER && !has_pool ? 5 : 6);
     field_put_text(writer, kind_names[record->kind]);
     if (record->kind == EXPORT_HEADER) {
         field_put_number(writer, record->header.version);
         field_put_bin(writer, record->key);
         field_put_number(writer, record->header.since_id);
         field_put_number(writer, record->header.begin_ms);
+        if (has_pool)
+            field_put_text(writer, record->header.pool);
     } else if (record->kind != EXPORT_END) {
         field_put_bin(writer, record->key);
         field_put_tag(writer, record->tag);
@@ -99,6 +102,11 @@ static void get_header(struct field_reader *reader, struct export_record *record
     record->key = field_get_bin(reader, 0, AREG_KEY_BYTES_MAX, malformed);
     record->header.since_id = field_get_number(reader, UINT64_MAX, malformed);
     record->header.begin_ms = field_get_number(reader, UINT64_MAX, malformed);
+    if (!field_has_more(reader) || field_take_nil(reader))
+        return;
+    const struct slice pool = field_get_text(reader, sizeof record->header.pool - 1, malformed);
+    if (pool.bytes > 0)
+        memcpy(record->header.pool, pool.at, pool.bytes);
 }
 
 static void get_register(struct field_reader *reader, struct export_record *record)

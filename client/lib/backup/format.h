@@ -14,7 +14,7 @@ enum {
     EXPORT_HEAD_BYTES = 34,
     EXPORT_HEAD_FIRST_BYTE = 0x96,
     /* A record that this release writes, without the bytes of its value. */
-    EXPORT_FIELDS_BYTES_MAX = AREG_KEY_BYTES_MAX + 64,
+    EXPORT_FIELDS_BYTES_MAX = AREG_KEY_BYTES_MAX + POOL_NAME_BYTES_MAX + 64,
     EXPORT_RECORD_BYTES_MAX = AREG_VALUE_BYTES_MAX + (64 << 10),
 };
 
@@ -34,6 +34,7 @@ struct export_header {
     uint64_t version;
     uint64_t since_id; /* 0: a full export */
     uint64_t begin_ms;
+    char pool[POOL_NAME_BYTES_MAX + 1]; /* empty: all pools */
 };
 
 /** The checksum of a register's value in the earlier export; inside a log, of the head's value. */

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Entries of the journal stay for ever. So they become rarer: a new import repeats at most this share of the time. */
 #define JOURNAL_NS_MIN UINT64_C(250000000)
@@ -160,6 +161,8 @@ static bool run(struct importer *importer, const char *path, int fd)
     report->since_id = reader->header.since_id;
     report->begin_ms = reader->header.begin_ms;
     report->total_bytes = reader->size_bytes;
+    report->prefix_bytes = reader->prefix.bytes;
+    memcpy(report->prefix, reader->prefix.at, reader->prefix.bytes);
     if (backup->client && (reader->has_record || report->damage_count == 0))
         import_all(importer);
     for (; !backup->client && reader->has_record; reader_advance(reader))

@@ -201,8 +201,7 @@ static bool flush_directory(struct writer *writer)
     return is_flushed;
 }
 
-/* The former file may hold the last copy of a register that is unreadable now. */
-static bool keep_former(struct writer *writer)
+static bool keep_former(struct writer *writer, const char *why)
 {
     struct backup *backup = writer->backup;
     char suffix[32];
@@ -213,11 +212,11 @@ static bool keep_former(struct writer *writer)
     if (link(writer->path, kept) != 0 && rename(writer->path, kept) != 0)
         return backup_fail_io(backup, "keep the former", writer->name);
     backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_FILE_KEPT},
-                   "the former export may hold the unreadable registers, and is kept as %s", kept);
+                   "the former export %s, and is kept as %s", why, kept);
     return true;
 }
 
-bool writer_finish(struct writer *writer)
+bool writer_finish(struct writer *writer, const char *why_kept)
 {
     if (!writer_put(writer, &(struct export_record){.kind = EXPORT_END}, NULL, 0) || !write_buffer(writer))
         return false;
@@ -229,7 +228,7 @@ bool writer_finish(struct writer *writer)
         return fail_to_write(writer);
     if (!writer->is_partial)
         return true;
-    if (has_former && former.st_size > 0 && writer->backup->report.unreadable_count > 0 && !keep_former(writer))
+    if (has_former && former.st_size > 0 && why_kept && !keep_former(writer, why_kept))
         return false;
     if (rename(writer->partial_path, writer->path) != 0)
         return backup_fail_io(writer->backup, "replace", writer->name);

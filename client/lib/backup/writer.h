@@ -35,8 +35,8 @@ bool writer_open(struct writer *writer, struct backup *backup, const char *path,
 /** Write a record, and count it. `pieces` is the value of a PUT; of `record->value` only the size is used. */
 bool writer_put(struct writer *writer, const struct export_record *record, const struct slice *pieces,
                 unsigned piece_count);
-/** Write the end mark, flush the file, and give it its name. */
-bool writer_finish(struct writer *writer);
+/** Write the end mark, flush the file, and give it its name. A former file is kept if `why_kept` is not NULL. */
+bool writer_finish(struct writer *writer, const char *why_kept);
 /** Also for a zeroed writer. An unfinished file stays for the next export, unless it has filled the disk. */
 void writer_close(struct writer *writer);
 
