@@ -1,5 +1,6 @@
 #include "reconfig/cli/findings.h"
 
+#include "core/minmax.h"
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print.h"
@@ -152,6 +153,7 @@ struct host_findings findings_of_host(const struct cluster_view *view, const str
             continue;
         findings.is_member = true;
         findings.is_full |= health_is_full(config->code, (unsigned)position, host);
+        findings.needed_bytes = u64_max(findings.needed_bytes, health_needed_bytes(config->code, (unsigned)position));
     }
     return findings;
 }
@@ -234,8 +236,13 @@ static void warn_of_cuts(FILE *to, const struct cluster_view *view, const struct
         fputs("; changes and readers' keys depend on that: check firewalls, routes and names\n", to);
 }
 
-static void warn_of_fullness(FILE *to, const struct host_asked *host)
+static void warn_of_fullness(FILE *to, const struct host_asked *host, uint64_t needed_bytes)
 {
+    /* An emptied store still uses some space, so deletions may never free enough on a small host. */
+    uint64_t used_bytes;
+    const bool is_small =
+        host_number(host, FIGURE_USED_BYTES, &used_bytes) && used_bytes + host->facts.free_bytes < 2 * needed_bytes;
+    char needed_text[UNITS_TEXT_BYTES];
     char free_text[UNITS_TEXT_BYTES];
     const char *remedy = "give it more space"; /* older releases do not report what limits them */
     if (host_says(host, FIGURE_LIMITED_BY, "quota"))
@@ -244,8 +251,9 @@ static void warn_of_fullness(FILE *to, const struct host_asked *host)
         remedy = "free space on its disk (storage.reserve stays free)";
     else if (host_says(host, FIGURE_LIMITED_BY, "file_size"))
         remedy = "raise its limit on file sizes (ulimit -f)";
-    fprintf(to, "warning: %s is full: %s free is too little for the largest values; delete values, or %s\n",
-            host->id.text, units_print_bytes(host->facts.free_bytes, free_text), remedy);
+    fprintf(to, "warning: %s is full: %s free is too little for the largest values, which need %s; %s%s\n",
+            host->id.text, units_print_bytes(host->facts.free_bytes, free_text),
+            units_print_bytes(needed_bytes, needed_text), is_small ? "" : "delete values, or ", remedy);
 }
 
 static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack lack, bool is_full)
@@ -331,7 +339,7 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
             continue;
         }
         if (findings.is_full)
-            warn_of_fullness(to, host);
+            warn_of_fullness(to, host, findings.needed_bytes);
         warn_of_lack(to, host, findings_lack(view, host), findings.is_full);
         if (host->facts.damaged_count > 0 && !host->facts.checks_data)
             fprintf(to,

@@ -22,6 +22,7 @@ enum health findings_worst_health(const struct cluster_view *view);
 struct host_findings {
     bool is_member;          /* of a selected shard */
     enum member_state state; /* the worst in any configuration */
+    uint64_t needed_bytes;   /* with less free space, the host is full */
     bool is_full;
 };
 struct host_findings findings_of_host(const struct cluster_view *view, const struct host_asked *host);

@@ -19,11 +19,15 @@ struct evidence {
 
 /* ---------------------------------------------------------------- one configuration */
 
-bool health_is_full(struct code code, unsigned member_index, const struct host_asked *host)
+uint64_t health_needed_bytes(struct code code, unsigned member_index)
 {
     const bool is_holder = voters_has(code_holders(code), member_index);
-    const uint64_t needed_bytes = is_holder ? codec_fragment_bytes(AREG_VALUE_BYTES_MAX, code.k) : RECORD_BYTES;
-    return host->facts.has_free_bytes && host->facts.free_bytes < needed_bytes;
+    return is_holder ? codec_fragment_bytes(AREG_VALUE_BYTES_MAX, code.k) : RECORD_BYTES;
+}
+
+bool health_is_full(struct code code, unsigned member_index, const struct host_asked *host)
+{
+    return host->facts.has_free_bytes && host->facts.free_bytes < health_needed_bytes(code, member_index);
 }
 
 /* The host of a member that serves the configuration; otherwise NULL. */

@@ -71,6 +71,8 @@ enum shortage shard_shortage(const struct shard *shard, const struct host_asked 
 
 /** Whether a member lacks the room for its part of a value of the largest size. */
 bool health_is_full(struct code code, unsigned member_index, const struct host_asked *host);
+/** The free space that a member needs for the largest value. */
+uint64_t health_needed_bytes(struct code code, unsigned member_index);
 
 /** "healthy", "degraded", "at risk", "unavailable". */
 const char *health_name(enum health health);

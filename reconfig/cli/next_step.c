@@ -114,6 +114,20 @@ static struct remedy rescue_of_all(const struct cluster_view *view)
     return all;
 }
 
+static struct remedy room_for_all(const struct cluster_view *view)
+{
+    struct remedy all = {.step = REMEDY_NONE};
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (!is_judged(shard))
+            continue;
+        const struct shard_facts facts = shard_facts_of(view, shard, STANDING_DOWN);
+        const struct remedy room = remedy_make_room(&facts);
+        remedy_add(&all, &room);
+    }
+    all.step = all.host_count > 0 ? REMEDY_MAKE_ROOM : REMEDY_NONE;
+    return all;
+}
+
 void next_step_take(const struct cluster_view *view, const char *pool, struct next_step *next)
 {
     *next = (struct next_step){.view = view, .pool = pool};
@@ -131,6 +145,8 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
         remedy_add(&next->if_gone, &next->rescue);
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         next->moves_hosts |= host->new_address && (!host_is_there(host) || next->remedy.step == REMEDY_NONE);
+    if (next->remedy.step == REMEDY_NONE)
+        next->remedy = room_for_all(view);
 }
 
 bool next_step_rebuilds(const struct next_step *next, const struct host_id *id)
@@ -283,12 +299,11 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
 
 static void print_move(FILE *to, const struct cluster_view *view)
 {
-    fputs("next: some hosts run at a new address; ", to);
-    if (view->shards.unknown_count > 0)
-        fputs("list these addresses in the setting moved of every host, restart them, and ", to);
-    fputs("run: ", to);
+    fputs("next: some hosts run at a new address; run: ", to);
     print_move_command(to, view);
     fputc('\n', to);
+    if (view->shards.unknown_count > 0)
+        fputs("  every host needs these addresses in the setting moved; first restart those that lack them\n", to);
 }
 
 void next_step_print(FILE *to, const struct next_step *next)

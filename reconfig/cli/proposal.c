@@ -243,15 +243,19 @@ static bool check_access(const struct host_asked *host, const struct allow_list 
     return false;
 }
 
+#define RESCUE_ADVICE "if too many hosts are lost, use areg-reconfig rescue (status shows the command)"
+
 /* Check that a host can be a member of the new configuration. Adds at most one problem, and returns false then. */
 static bool check_member(const struct plan *plan, unsigned position, const struct host_asked *host,
                          struct problems *problems)
 {
     const struct member *member = &plan->wanted.members[position];
     const int before = voters_has(plan->renewed, position) ? -1 : config_member_index(&plan->base, &member->id);
+    const bool is_silent = before >= 0 && member_state(&plan->base, (unsigned)before, host) == MEMBER_SILENT;
+    const char *if_down = problems->needs_rescue ? "; " RESCUE_ADVICE : "; remove or replace it in the same change";
     if (!host->is_up) {
         problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s does not answer at %s: all members must be up%s",
-                     member->id.text, member->address, before >= 0 ? "; remove or replace it in the same change" : "");
+                     member->id.text, member->address, before >= 0 ? if_down : "");
     } else if (!host_id_equal(&host->hello.host, &member->id)) {
         problems_add(problems, EXIT_CODE_UNAVAILABLE, "the host at %s is %s, not %s", member->address,
                      host->hello.host.text, member->id.text);
@@ -260,12 +264,19 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
                      "%s was started from another cluster file: check its address, %s. If no other cluster uses it, "
                      "start it with an empty directory and this cluster's file, or --join",
                      member->id.text, member->address);
+    } else if (host->facts.is_fenced && problems->needs_rescue) {
+        problems_add(problems, EXIT_CODE_REFUSED, "%s is fenced; for the next step, run: areg-reconfig status",
+                     member->id.text);
     } else if (host->facts.is_fenced) {
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s is fenced, and cannot be a member: put another host in its place, or start it with an empty "
                      "directory and add to this change: replace %s %s",
                      member->id.text, member->id.text, member->id.text);
-    } else if (before >= 0 && member_state(&plan->base, (unsigned)before, host) == MEMBER_SILENT) {
+    } else if (is_silent && problems->needs_rescue) {
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s is not serving c%u: its data is gone, or it is still starting; " RESCUE_ADVICE,
+                     member->id.text, plan->base.index);
+    } else if (is_silent) {
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s is not serving c%u: its data is gone (then add to this change: replace %s %s), or it is still "
                      "starting",
@@ -347,10 +358,19 @@ static bool check_sources(const struct shards *shards, const struct config *base
         return true;
     problems_add(problems, EXIT_CODE_UNAVAILABLE,
                  "pool %s, shard %u: at most %u of %u members serve c%u, too few to move the registers; start %s or "
-                 "another one with its data, or see areg-reconfig status",
+                 "another one with its data; " RESCUE_ADVICE,
                  shards->at[base->shard].pool->name, base->shard, voters_count(sources), base->member_count,
                  base->index, idle->id.text);
     return false;
+}
+
+static bool has_serving_quorum(const struct config *base, const struct host_asked *hosts, unsigned host_count)
+{
+    struct voters serving = {0};
+    for (unsigned i = 0; i < base->member_count; i++)
+        if (member_state(base, i, hosts_find(hosts, host_count, &base->members[i].id)) == MEMBER_UP)
+            voters_add(&serving, i);
+    return code_is_quorum(base->code, QUORUM_READ, serving);
 }
 
 /* Give each host a probe for every current configuration of which it is a member. False: out of memory. */
@@ -463,6 +483,8 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
         shards_count_memberships(shards, hosts, host_count);
         estimate(shards, hosts, host_count, proposal, shard_bytes);
         moves_check(admin, shards, proposal, list, problems);
+        for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue; i++)
+            problems->needs_rescue |= !has_serving_quorum(&proposal->plans[i].base, hosts, host_count);
         for (unsigned i = 0; i < host_count; i++)
             check_host(proposal, shard_bytes, &hosts[i], list, problems);
         for (unsigned i = 0; i < proposal->plan_count; i++)

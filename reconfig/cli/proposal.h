@@ -43,6 +43,7 @@ enum { PROPOSAL_PROBLEM_COUNT_MAX = 16, PROPOSAL_PROBLEM_BYTES = 256 };
 struct problems {
     unsigned count;      /* problems beyond the maximum are dropped */
     enum exit_code code; /* EXIT_CODE_REFUSED takes precedence over EXIT_CODE_UNAVAILABLE */
+    bool needs_rescue;   /* too few members serve for an ordinary change */
     bool lacks_key;      /* a member is not on the allow-list */
     char texts[PROPOSAL_PROBLEM_COUNT_MAX][PROPOSAL_PROBLEM_BYTES];
 };

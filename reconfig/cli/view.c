@@ -1,6 +1,8 @@
 #include "reconfig/cli/view.h"
 
 #include "client/engine/moved.h"
+#include "core/minmax.h"
+#include "core/os/clock.h"
 #include "core/text/suggest.h"
 #include "reconfig/cli/health.h"
 #include "reconfig/cli/lost.h"
@@ -8,6 +10,8 @@
 
 #include <stdlib.h>
 #include <string.h>
+
+#define GREETING_NS UINT64_C(500000000)
 
 /* ---------------------------------------------------------------- majorities */
 
@@ -168,6 +172,44 @@ static const char *find_new_address(const struct admin *admin, const struct shar
     return NULL;
 }
 
+static bool has_address(const struct cluster_view *view, const char *address)
+{
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (strcmp(view->hosts[i].address, address) == 0)
+            return true;
+    return false;
+}
+
+static const char *lend_address(const struct client *engine, const char *address)
+{
+    for (unsigned i = 0; i < client_peer_count(engine); i++)
+        if (strcmp(client_peer_address(engine, i), address) == 0)
+            return client_peer_address(engine, i);
+    return NULL;
+}
+
+/* The engine stops greeting seeds when it has the cluster map, so it may lack the ids of the slower ones. */
+static enum areg_error find_at_unnamed_seeds(const struct admin *admin, struct cluster_view *view)
+{
+    const struct client *engine = admin->client->engine;
+    struct host_asked *seeds = calloc(client_peer_count(engine), sizeof *seeds);
+    if (!seeds)
+        return AREG_ENOMEM;
+    unsigned count = 0;
+    for (unsigned i = 0; i < client_peer_count(engine); i++)
+        if (!client_peer_name(engine, i).host.text[0] && !has_address(view, client_peer_address(engine, i)))
+            seeds[count++] = host_query(&(struct host_id){{0}}, client_peer_address(engine, i), DIRECT_OPTIONAL);
+    const uint64_t until_ns = u64_min(clock_now_ns() + GREETING_NS, admin_answer_ns(admin));
+    const enum areg_error error = count > 0 ? hosts_ask(admin->client, seeds, count, until_ns) : AREG_OK;
+    for (const struct host_asked *seed = seeds; seed < seeds + count && !error; seed++)
+        for (struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+            if (seed->is_up && host_id_equal(&seed->hello.host, &host->id) && !host_is_there(host) &&
+                !host->new_address && has_data_at(admin, &view->shards, &host->id, seed->address))
+                host->new_address = lend_address(engine, seed->address);
+    hosts_free(seeds, count);
+    return error;
+}
+
 enum exit_code view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view)
 {
     *view = (struct cluster_view){0};
@@ -187,6 +229,8 @@ enum exit_code view_ask(const struct admin *admin, enum view_kind kind, struct c
     }
     for (unsigned i = 0; i < view->host_count && !error; i++)
         view->hosts[i].new_address = find_new_address(admin, &view->shards, &view->hosts[i]);
+    if (!error && view->shards.unknown_count > 0)
+        error = find_at_unnamed_seeds(admin, view);
     if (!error)
         error = hosts_merge_lists(view->hosts, view->host_count, &view->list);
     if (error == AREG_ETOOBIG)

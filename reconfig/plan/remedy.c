@@ -128,6 +128,11 @@ struct remedy remedy_rescue(const struct shard_facts *facts)
     return remedy;
 }
 
+struct remedy remedy_make_room(const struct shard_facts *facts)
+{
+    return step_for(REMEDY_MAKE_ROOM, facts, facts->current.full, facts->pending.full);
+}
+
 /* Accepting an old copy gives up guarantees, so it comes after a rescue that keeps them all. */
 static struct remedy choose_rescue(const struct shard_facts *facts)
 {

@@ -84,6 +84,8 @@ struct remedy {
 struct remedy remedy_of(const struct shard_facts *facts);
 /** The rescue that names all members without their data, whether or not the shard needs one. */
 struct remedy remedy_rescue(const struct shard_facts *facts);
+/** The step that names all full members. */
+struct remedy remedy_make_room(const struct shard_facts *facts);
 /** Extend a step to the hosts of another shard's step, as far as there is room. */
 void remedy_add(struct remedy *remedy, const struct remedy *more);
 

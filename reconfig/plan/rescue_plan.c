@@ -13,6 +13,10 @@ static enum areg_error parse_host(const char *word, struct host_change *host, ch
     struct host_id id;
     struct change parsed;
     snprintf(old, sizeof old, "%.*s", (int)(old_bytes < sizeof old ? old_bytes : sizeof old), word);
+    if (strchr(word, ',')) {
+        snprintf(why, CHANGE_WHY_BYTES, "separate the lost hosts with spaces, as in: rescue s4=s4 s5=s5");
+        return AREG_EINVAL;
+    }
     if (!host_id_parse(old, &id) || (is_replaced && !word[old_bytes + 1])) {
         snprintf(why, CHANGE_WHY_BYTES, "name each lost host like s3=s6@tcp://HOST:PORT, s3=s3 or s3, not \"%s\"",
                  word);

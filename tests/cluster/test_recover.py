@@ -133,7 +133,7 @@ class Rows(DisasterTest):
         self.cluster.seeds = self.cluster.where()
         status = self.see()
         self.assertIn("the setting moved", status)
-        status = re.sub(r"(s\d)@ADDRESS", lambda host: f"{host[1]}@{self.cluster.addresses[host[1]]}", status)
+        self.assertNotIn("@ADDRESS", status)
         words = self.advised(status)
         for host in self.hosts:
             self.restart(host, "--moved", ",".join(words[2:]))
@@ -207,7 +207,7 @@ class Rows(DisasterTest):
         for host in self.hosts:
             self.restart(host, "--quota", "24MiB")
         must(self.cluster.areg("put", "large", "-", stdin=bytes(12 << 20)))
-        self.see()
+        self.assertIn("next: make room on s1", self.see())
         must(self.cluster.areg("del", "large"))
 
     @slow

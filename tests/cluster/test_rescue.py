@@ -93,7 +93,7 @@ class Rescues(DisasterTest):
         self.cluster.kill("s2", "s3")
         s4, s5 = self.cluster.add_hosts("s4", "s5")
         text = self.admin(0, "rescue", f"s2={s4}", f"s3={s5}", "--force")
-        for warning in ("writes may be missing", "may repeat", "must stay off", "restart all clients"):
+        for warning in ("writes may be missing", "may repeat", "old data directories", "restart all clients"):
             self.assertIn(warning, text)
         self.assertGreaterEqual(self.version("k1"), before + 2**32)
         self.cluster.start_hosts("s2")

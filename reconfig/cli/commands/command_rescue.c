@@ -141,7 +141,7 @@ static void warn_of_force(struct rescuer *rescuer)
     if (rescuer->admin->client->keyring)
         call_warn(call, "warning: removed keys may be valid again; check: areg-reconfig allow list");
     if (rescuer->change.host_count > 0)
-        call_warn(call, "warning: the named hosts must stay off: never start them with their old directories");
+        call_warn(call, "warning: never start the named hosts with their old data directories");
 }
 
 static void warn(struct rescuer *rescuer)

@@ -175,7 +175,7 @@ static bool reads_the_same(const struct cluster_view *view, const struct shard *
            are_members_alike(health_of(view, a).current, health_of(view, b).current);
 }
 
-static void print_shards(const struct cluster_view *view, unsigned first, unsigned last)
+static void print_shards(const struct cluster_view *view, const struct next_step *next, unsigned first, unsigned last)
 {
     const struct shard *shard = &view->shards.at[first];
     const struct shard_health health = health_of(view, shard);
@@ -192,7 +192,11 @@ static void print_shards(const struct cluster_view *view, unsigned first, unsign
     if (shard->has_pending) {
         fputs("  pending: ", stdout);
         print_config(stdout, &shard->pending);
-        printf("; %s\n", findings_change_sentence(health.change));
+        const bool is_resume_next = !next->moves_hosts && next->remedy.step == REMEDY_RESUME;
+        if (!is_resume_next && (health.change == CHANGE_IDLE || health.change == CHANGE_PAUSED))
+            puts(health.change == CHANGE_IDLE ? "; no host is moving registers" : "; paused");
+        else
+            printf("; %s\n", findings_change_sentence(health.change));
     }
 }
 
@@ -209,7 +213,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
             continue;
         while (next < view->shards.count && reads_the_same(view, &view->shards.at[i], &view->shards.at[next]))
             next++;
-        print_shards(view, i, next - 1);
+        print_shards(view, &step, i, next - 1);
     }
     putchar('\n');
     findings_print_warnings(stdout, admin->cluster, view);
