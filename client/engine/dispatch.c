@@ -96,10 +96,24 @@ static void proceed(struct client *client, struct operation *operation, enum are
         dispatch_denied(client, operation, now_ns);
 }
 
+static enum areg_error error_at_deadline(struct client *client, struct operation *operation)
+{
+    const struct ask *ask = &operation->ask;
+    if (denials_explain(client, operation))
+        return AREG_EACCES;
+    if (operation->kind != CLIENT_PUT || !operation_is_asking(operation) || !ask->config)
+        return AREG_EUNAVAIL;
+    struct voters roomy = ask->replied;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (ask->members[i].status != REPLY_FULL)
+            voters_add(&roomy, i);
+    return code_is_quorum(ask->config->code, QUORUM_WRITE, roomy) ? AREG_EUNAVAIL : AREG_EFULL;
+}
+
 void dispatch_tick(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     if (now_ns >= operation->deadline_ns) {
-        dispatch_give_up(client, operation, denials_explain(client, operation) ? AREG_EACCES : AREG_EUNAVAIL, now_ns);
+        dispatch_give_up(client, operation, error_at_deadline(client, operation), now_ns);
         return;
     }
     if (!operation_is_asking(operation)) {

@@ -230,8 +230,7 @@ static void describe_damaged(struct operation *operation)
     else if (damaged.bits)
         operation_describe(operation, ask->config, damaged, "its fragment is damaged");
     else if (ask->kind == ASK_GET_DATA)
-        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-                 "the members have too few fragments of the register's last value");
+        operation->outcome.detail[0] = 0; /* The sentence of the error says it all. */
 }
 
 /* Why a peer has not answered; `status` is that of its last reply. */

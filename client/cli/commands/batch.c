@@ -130,7 +130,8 @@ static void report(struct batch *batch, const struct item *item)
     if (item->error == AREG_ENOTFOUND) {
         fail_item(batch, item, item->error, "not found");
     } else if (item->error) {
-        snprintf(why, sizeof why, "%s%s%s", areg_strerror(item->error), item->detail[0] ? ": " : "", item->detail);
+        snprintf(why, sizeof why, "%s%s%s%s", areg_strerror(item->error), item->detail[0] ? ": " : "", item->detail,
+                 cli_next_step(item->error));
         fail_item(batch, item, item->error, why);
     } else if (batch->prints_results) {
         print_result(batch, item);

@@ -61,7 +61,12 @@ enum exit_code cli_fail(const struct call *call, const struct areg_client *clien
     if (error == AREG_EUNAVAIL)
         return call_fail_error(call, error, "no quorum of hosts answered in time%s%s%s",
                                call->command->is_write ? "; nothing was written" : "", colon, detail);
-    return call_fail_error(call, error, "%s%s%s", areg_strerror(error), colon, detail);
+    return call_fail_error(call, error, "%s%s%s%s", areg_strerror(error), colon, detail, cli_next_step(error));
+}
+
+const char *cli_next_step(enum areg_error error)
+{
+    return error == AREG_ECORRUPT ? ". If all hosts are up, write the register anew, or delete it" : "";
 }
 
 void cli_begin_json(const struct call *call, struct areg_tag tag)

@@ -23,6 +23,8 @@ enum exit_code cli_fail_operation(const struct call *call, const struct areg_cli
                                   struct areg_tag tag);
 /** The same for errors whose message names no register and no tag. */
 enum exit_code cli_fail(const struct call *call, const struct areg_client *client, enum areg_error error);
+/** The end of an error's message: what to do next. It may be empty. */
+const char *cli_next_step(enum areg_error error);
 /** Begin a JSON document about the register words[0], up to its tag. */
 void cli_begin_json(const struct call *call, struct areg_tag tag);
 /** With --json, end the open list and its document with this outcome. Later errors go only to stderr. */
