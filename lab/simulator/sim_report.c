@@ -143,6 +143,10 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     fprintf(to, "trace     %016" PRIx64 "\n", report->trace_digest);
     if (report->broken[0])
         fprintf(to, "BROKEN    after %.6f ms: %s: %s\n", (double)report->broken_ns / 1e6, report->broken, report->why);
+    else if (report->disasters.started_over > 0)
+        fprintf(to, "verdict   no check failed; started over: only a new cluster could help\n");
+    else if (report->disasters.runs > report->disasters.without_lapse)
+        fprintf(to, "verdict   no check failed; some checks were suspended during the recovery\n");
     else
         fprintf(to, "verdict   every invariant held; linearizable by versions and by values\n");
 }
