@@ -173,8 +173,8 @@ bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag
 
 /*
  * A value is lost when the same lists come back after this many whole rounds. The larger number takes about a second.
- * It applies if waiting may still help: a fragment was damaged in transit, or a list has overflowed with unfinished
- * writes.
+ * It applies if waiting may still help: a fragment was damaged in transit, a list has overflowed with unfinished
+ * writes, or a member of genesis may be about to register.
  */
 enum { SAME_ROUND_COUNT = 2, SAME_ROUND_COUNT_DOUBTFUL = 16 };
 
@@ -196,6 +196,14 @@ static bool has_overflowed(const struct ask *ask)
     return false;
 }
 
+static bool awaits_registration(const struct ask *ask)
+{
+    for (unsigned i = 0; i < ask->config->member_count && ask->config->index == 0; i++)
+        if (ask->members[i].status == REPLY_UNKNOWN_CONFIG && !voters_has(ask->gone, i) && !ask->is_impatient)
+            return true;
+    return false;
+}
+
 static bool has_heard_all_holders(const struct ask *ask)
 {
     return voters_common(excuse_hopes(ask), code_holders(ask->config->code)).bits == 0;
@@ -209,7 +217,8 @@ void list_count_round(struct ask *ask)
 
 bool list_is_hopeless(const struct ask *ask)
 {
-    const bool is_doubtful = ask->bent_round_count > 0 || has_bent(ask) || has_overflowed(ask);
+    const bool is_doubtful =
+        ask->bent_round_count > 0 || has_bent(ask) || has_overflowed(ask) || awaits_registration(ask);
     return has_heard_all_holders(ask) &&
            ask->same_round_count >= (is_doubtful ? SAME_ROUND_COUNT_DOUBTFUL : SAME_ROUND_COUNT);
 }

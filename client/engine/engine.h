@@ -247,6 +247,9 @@ struct operation {
         struct {
             bool needs_value; /* MOVE: some member of the target cannot reuse a fragment that it has */
             enum { TARGET_UNREAD, TARGET_DUE, TARGET_READ } target_check; /* MOVE: due if it has corrupt records */
+            bool is_salvaging;                                            /* MOVE in a rescue: it reads the survivors */
+            bool salvages_target;       /* MOVE: those of the target, too, because the value is lost there */
+            struct voters target_gone;  /* MOVE: the members that were missing then */
             bool takes_older;           /* MOVE: the value is lost, and an older one is to replace it */
             struct tag newest;          /* MOVE in a rescue: above all tags of the survivors, or equal */
             struct registration worker; /* this host; empty id: unknown */
@@ -513,6 +516,8 @@ void rebuild_end(struct client *client, struct operation *operation);
 /* salvage.c */
 /** Fill in what a rescue changes about a question to operation->view. */
 void salvage_set_options(const struct operation *operation, struct ask_options *options);
+/** Whether the ask has found the value lost in the target, and the order allows an older one from there. */
+bool salvage_wants_target(const struct operation *operation);
 /** Take the result of a get-data among survivors. Returns the configuration to ask next, lent; NULL: none. */
 struct view *salvage_keep(struct operation *operation);
 /** Whether the register's value is lost in the sources. `carried` may then hold an older one. */

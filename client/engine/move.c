@@ -94,6 +94,7 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
         operation->move.worker = op->registration;
         operation->move.bytes = 0;
         operation->move.target_check = TARGET_UNREAD;
+        operation->move.salvages_target = false;
     }
     return op->order ? submit_order(client, operation, op->order) : AREG_OK;
 }
@@ -106,7 +107,7 @@ static void ask_members(struct client *client, struct operation *operation, enum
     struct ask_options options = operation_ask_options(client, operation, now_ns);
     if (operation->target && !is_in_target)
         options.link = operation->target->descriptor;
-    if (operation->has_order && !is_in_target)
+    if (operation->has_order && (!is_in_target || operation->move.is_salvaging))
         salvage_set_options(operation, &options);
     options.is_for_repair = operation->kind == CLIENT_REBUILD;
     const int own = options.is_for_repair ? config_member_index(options.config, &operation->move.worker.host) : -1;
@@ -132,8 +133,10 @@ void move_begin(struct client *client, struct operation *operation, uint64_t now
         carried_fini(&operation->carried);
         operation->lost_floor = operation->move.newest = TAG_ZERO;
         operation->move.takes_older = false;
+        operation->move.is_salvaging = operation->has_order;
     }
-    view_set(&operation->view, view_ref(operation->source));
+    const bool begins_in_target = operation->kind == CLIENT_MOVE && operation->move.salvages_target;
+    view_set(&operation->view, view_ref(begins_in_target ? operation->target : operation->source));
     if (operation->kind == CLIENT_MOVE && operation->target->config.is_decided && !operation->has_order) {
         view_set(&operation->view, view_ref(operation->target));
         decide_begin(client, operation, operation->source, now_ns);
@@ -244,6 +247,7 @@ static void after_survivors(struct client *client, struct operation *operation, 
         ask_members(client, operation, OP_GETTING_DATA, now_ns);
         return;
     }
+    operation->move.is_salvaging = false;
     const bool is_lost = salvage_is_lost(operation);
     if (operation->target->config.is_decided) {
         /* Without force or a substitute, a value that a client has written to the target keeps its version. */
@@ -262,10 +266,10 @@ static void after_survivors(struct client *client, struct operation *operation, 
 
 static void after_get_data(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    if (operation->view == operation->target) {
-        after_target(client, operation, now_ns);
-    } else if (operation->has_order) {
+    if (operation->move.is_salvaging) {
         after_survivors(client, operation, now_ns);
+    } else if (operation->view == operation->target) {
+        after_target(client, operation, now_ns);
     } else if (operation->ask.state == ASK_FAILED) {
         operation_note_lost(operation);
         operation_close_ask(client, operation);
@@ -337,6 +341,11 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         /* The change that this move belongs to has been finished by others: nothing is left to move. */
         operation->outcome.current = slice_ref(later_finalized(client, operation));
         operation_end(client, operation, AREG_ESTALE);
+    } else if (salvage_wants_target(operation)) {
+        operation->move.target_gone = ask_missing(ask);
+        operation->move.salvages_target = operation->move.needs_value = true;
+        operation_close_ask(client, operation);
+        move_begin(client, operation, now_ns);
     } else if (must_read_source_again(operation)) {
         operation_close_ask(client, operation);
         move_begin(client, operation, now_ns);

@@ -14,6 +14,11 @@
  */
 void salvage_set_options(const struct operation *operation, struct ask_options *options)
 {
+    if (operation->view == operation->target) {
+        options->gone = operation->move.target_gone;
+        options->is_forced = true;
+        return;
+    }
     const bool is_earlier = operation->view == operation->earlier;
     options->gone = is_earlier ? operation->order.earlier_gone : operation->order.gone;
     options->is_forced = operation->order.is_forced || (operation->kind == CLIENT_MOVE && operation->move.takes_older);
@@ -21,6 +26,14 @@ void salvage_set_options(const struct operation *operation, struct ask_options *
         options->link = is_earlier ? operation->source->descriptor : (struct slice){0};
     if (PLANTED(PLANT_RESCUE_OPEN_SURVIVOR))
         options->link = (struct slice){0};
+}
+
+bool salvage_wants_target(const struct operation *operation)
+{
+    const struct ask *ask = &operation->ask;
+    return operation->has_order && (operation->order.is_forced || operation->order.on_lost == ON_LOST_OLDER) &&
+           operation->view == operation->target && ask->config && ask->kind == ASK_GET_DATA &&
+           ask->error == AREG_ECORRUPT && !operation->move.salvages_target;
 }
 
 /* In a decided configuration, any value counts before that of the predecessor. */
@@ -51,19 +64,22 @@ struct view *salvage_keep(struct operation *operation)
         if (operation->target->config.is_decided && !operation->view->config.is_decided)
             lineage_init_root(&carried->value.lineage, carried->value.entry.tag);
     }
+    if (operation->view == operation->target)
+        return operation->source;
     return operation->view == operation->source ? operation->earlier : NULL;
 }
 
 bool salvage_is_lost(const struct operation *operation)
 {
-    return !tag_is_zero(operation->lost_floor) && (!operation->carried.view || operation->move.takes_older);
+    return operation->move.salvages_target ||
+           (!tag_is_zero(operation->lost_floor) && (!operation->carried.view || operation->move.takes_older));
 }
 
 bool salvage_substitute(struct operation *operation)
 {
     struct coded_value tombstone = {
         .entry = {.value_digest = checksum_value((struct slice){0}), .flags = ENTRY_TOMBSTONE}};
-    if (operation->order.on_lost == ON_LOST_DELETE)
+    if (operation->order.on_lost == ON_LOST_DELETE && !(operation->order.is_forced && operation->carried.view))
         carried_take(&operation->carried, operation->target, &tombstone);
     return operation->carried.view &&
            (operation->order.on_lost != ON_LOST_KEEP || operation->order.is_forced || operation->move.takes_older);

@@ -432,6 +432,21 @@ static void a_rescue_replaces_a_lost_value_only_as_it_is_ordered(void **state)
     }
 }
 
+static void the_older_value_may_be_one_that_only_the_target_has(void **state)
+{
+    (void)state;
+    for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
+        const unsigned target = open_rescue(is_decided);
+        world_hold(target, "01256", "k", tag_of(300), values[2]);
+        world_hold(target, "0125", "k", tag_of(400), values[3]);
+        world_corrupt(target, "01", "k");
+        assert_int_equal(move(target, &(struct rescue_order){.gone = {0x18}, .on_lost = ON_LOST_OLDER}), AREG_OK);
+        world_finalize(target, "01256");
+        assert_reads(2);
+        world_close();
+    }
+}
+
 static void a_rescue_needs_no_fragments_of_a_tombstone(void **state)
 {
     (void)state;
@@ -505,6 +520,7 @@ int main(void)
         cmocka_unit_test(a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_refused),
         cmocka_unit_test(a_move_sends_its_fragment_to_a_member_that_cannot_adopt),
         cmocka_unit_test(a_rescue_replaces_a_lost_value_only_as_it_is_ordered),
+        cmocka_unit_test(the_older_value_may_be_one_that_only_the_target_has),
         cmocka_unit_test(a_rescue_needs_no_fragments_of_a_tombstone),
         cmocka_unit_test(force_takes_the_newest_whole_value_and_raises_decided_versions_once),
         cmocka_unit_test(force_reads_any_one_copy_of_every_code),
