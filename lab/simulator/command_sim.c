@@ -299,6 +299,15 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.restores =
         plant_info(plant)->needs_restores || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
     campaign.sim.has_disaster |= plant_info(plant)->needs_disaster;
+    if (plant_info(plant)->needs_disaster && !flags->code) {
+        /* Only some codes allow a rescue without force, and runs without other faults are short. */
+        campaign.sim.code = plant == PLANT_RESCUE_OPEN_SURVIVOR ? code_plain(9, 5) : code_plain(5, 3);
+        campaign.sim.has_faults = true;
+        campaign.sim.faults = 0;
+        campaign.sim.client_count = 1;
+        campaign.sim.key_count = 8;
+        campaign.sim.op_count = 100;
+    }
     campaign.jobs = 1;
     campaign.broken_max = 1;
     campaign.shows_progress = false;
