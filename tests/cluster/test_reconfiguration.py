@@ -162,7 +162,7 @@ class LostValues(unittest.TestCase):
 
 class Costs(unittest.TestCase):
     def test_replacing_a_host_moves_one_value_for_each_register_and_the_others_receive_nothing(self):
-        value_bytes = 64 << 10
+        value_bytes = 256 << 10
         with harness.Cluster(name="moved-bytes") as cluster:
             cluster.bench("--mix", "a", "--keys", KEY_COUNT, "--value", value_bytes, "--ops", 1)  # fills all keys
             (comes,) = cluster.add_hosts("s6")
