@@ -421,8 +421,8 @@ static bool goes_over_lost(const struct operation *operation)
 {
     if (operation->decision.step == DECISION_PUT)
         return false;
-    if (operation_is_write(operation))
-        return !operation->write.is_conditional && tag_is_zero(operation->decision.attempts.plain);
+    if (operation_is_write(operation)) /* After its first put, the lost value may be its own. */
+        return !operation->write.is_conditional && !operation->write.may_have_effect;
     return operation->has_order && operation->decision.is_inherited && operation->carried.view &&
            (operation->order.is_forced || operation->order.on_lost != ON_LOST_KEEP);
 }
