@@ -433,7 +433,7 @@ static void replace_lost(struct admin *admin, const struct remedy *remedy)
         run_rescue(admin, &rescue, admin->on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : admin->on_lost);
         return;
     }
-    switch_off_unreachable(sim); /* The admin borrows a client, which must not read what is lost to the hosts. */
+    switch_off_unreachable(sim); /* The admin borrows a client, and must reach only hosts that others reach. */
     process_crash(sim, 0);       /* A new process, since a write waits for earlier ones of its handle. */
     workload_allow(sim, 0);
     for (uint32_t i = 0; i < sim->options.key_count && !sim->is_broken; i++) {

@@ -13,7 +13,7 @@ void moves_check(const struct admin *admin, const struct shards *shards, const s
                  const struct allow_list *list, struct problems *problems);
 /** If the change names new addresses, complete the pending changes of the selected shards: resume would lack them. */
 enum exit_code moves_finish_pending(struct admin *admin, const struct change *change, struct shards *shards) MUST_USE;
-/** After a change with new addresses has ended with `code`, print what is left to do. */
+/** After a change with new addresses has ended with `code`, print the admin's next steps. */
 void moves_advise(const struct admin *admin, const struct change *change, enum exit_code code);
 
 #endif
