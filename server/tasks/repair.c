@@ -101,7 +101,7 @@ void repair_done(struct repair *repair, const struct client_done *done)
         return;
     }
     if (repair->step == REPAIR_SUCCESSOR) {
-        const bool is_there = done->error == AREG_OK && done->is_complete && !tag_is_zero(done->entry.tag) &&
+        const bool is_there = done->error == AREG_OK && !tag_is_zero(done->entry.tag) &&
                               tag_compare(done->entry.tag, repair->mend.entry.tag) >= 0;
         end(repair, is_there ? LACK_NOTHING : LACK_LOST);
         return;

@@ -198,6 +198,30 @@ static void a_lost_value_is_reported_across_restarts_until_it_is_written_anew(vo
     }
 }
 
+static void a_value_in_a_pending_configuration_is_not_lost_while_one_of_its_two_holders_is_down(void **state)
+{
+    (void)state;
+    struct calm calm;
+    calm_init(&calm,
+              &(struct calm_options){
+                  .code = "repl:3", .host_count = 4, .key_count = 2, .reconfigurer_count = 1, .has_repairs = true});
+    put_all(&calm);
+    for (uint32_t i = 0; i < 6; i++)
+        rot(&calm, i / 2, i % 2);
+    calm_begin_change(&calm, 1, calm.sim->options.code, (const uint32_t[]){1, 2, 3});
+    calm_idle(&calm, 5 * SECOND);
+    assert_int_equal(lacks_of(&calm, 0).counts[LACK_LOST], 2);
+    calm_hold(&calm, MESSAGE_PUT_DATA, 1 << 3);
+    calm_hold(&calm, MESSAGE_CONFIRM, UINT32_MAX);
+    assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 0, VALUE_BYTES)->error, AREG_OK);
+    calm_crash_host(&calm, 1);
+    tasks_ask(calm.sim->hosts[0].tasks, TASK_REPAIR);
+    process_drain(calm.sim, agent_of_host(calm.sim, 0));
+    calm_idle(&calm, 2 * SECOND);
+    assert_int_equal(lacks_of(&calm, 0).counts[LACK_LOST], 1);
+    calm_fini(&calm);
+}
+
 static void a_write_to_a_lost_register_starts_a_survey_within_a_second(void **state)
 {
     (void)state;
@@ -443,6 +467,7 @@ int main(void)
         cmocka_unit_test(a_scrub_rebuilds_what_has_rotted_and_nothing_else),
         cmocka_unit_test(a_read_that_meets_damage_has_that_register_repaired),
         cmocka_unit_test(a_lost_value_is_reported_across_restarts_until_it_is_written_anew),
+        cmocka_unit_test(a_value_in_a_pending_configuration_is_not_lost_while_one_of_its_two_holders_is_down),
         cmocka_unit_test(a_write_to_a_lost_register_starts_a_survey_within_a_second),
         cmocka_unit_test(a_corrupt_record_is_counted_after_one_read_and_as_lost_if_too_few_are_intact),
         cmocka_unit_test(a_value_that_needs_a_member_that_is_down_counts_as_lost_until_it_returns),
