@@ -173,8 +173,8 @@ bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag
 
 /*
  * A value is lost when the same lists come back after this many whole rounds. The larger number takes about a second.
- * It applies if waiting may still help: a fragment was damaged in transit, a list has overflowed with unfinished
- * writes, or a member of genesis may be about to register.
+ * It applies if waiting may still help: a fragment was damaged in transit, or a list has overflowed with unfinished
+ * writes.
  */
 enum { SAME_ROUND_COUNT = 2, SAME_ROUND_COUNT_DOUBTFUL = 16 };
 
@@ -196,8 +196,11 @@ static bool has_overflowed(const struct ask *ask)
     return false;
 }
 
+/* A member of genesis may be about to register. An emptied one never will, so the wait is short on any network. */
 static bool awaits_registration(const struct ask *ask)
 {
+    if (ask->same_ns >= ASK_PATIENCE_NS)
+        return false;
     for (unsigned i = 0; i < ask->config->member_count && ask->config->index == 0; i++)
         if (ask->members[i].status == REPLY_UNKNOWN_CONFIG && !voters_has(ask->gone, i) && !ask->is_impatient)
             return true;
@@ -209,8 +212,11 @@ static bool has_heard_all_holders(const struct ask *ask)
     return voters_common(excuse_hopes(ask), code_holders(ask->config->code)).bits == 0;
 }
 
-void list_count_round(struct ask *ask)
+void list_count_round(struct ask *ask, uint64_t now_ns)
 {
+    if (ask->same_round_count == 0)
+        ask->same_since_ns = now_ns;
+    ask->same_ns = now_ns - ask->same_since_ns;
     ask->bent_round_count += has_bent(ask);
     ask->same_round_count += has_heard_all_holders(ask);
 }

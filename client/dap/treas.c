@@ -342,10 +342,10 @@ static bool promises(struct ask *ask, unsigned member_index, const struct candid
  * Restart the get-data, but keep the fragments received, and T0 as an upper bound. New replies may lower T0, since it
  * may stem from an abandoned write that reached too few of the members that are still up.
  */
-static void begin_again(struct ask *ask)
+static void begin_again(struct ask *ask, uint64_t now_ns)
 {
     unsigned kept_count = 0;
-    list_count_round(ask);
+    list_count_round(ask, now_ns);
     for (unsigned i = 0; i < ask->candidate_count; i++) {
         struct candidate *candidate = &ask->candidates[i];
         if (candidate->value.present.bits == 0 && candidate->damaged.bits == 0)
@@ -594,7 +594,7 @@ static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
         return AREG_OK;
     lower_floor(ask, now_ns);
     if (now_ns >= ask->again_ns) {
-        begin_again(ask);
+        begin_again(ask, now_ns);
         return AREG_OK;
     }
     /* Each turn discards a fragment or a candidate, raises the number of fragments needed, or returns. */
