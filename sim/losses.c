@@ -176,6 +176,8 @@ static void find_remnant(struct sim *sim, uint32_t key_index, struct sim_view vi
     for (uint32_t i = 0; i < sim->host_count; i++) /* A commit that is under way may bring a newer value. */
         has_newer |= sim->hosts[i].txn && sim->hosts[i].touched[key_index / 64] >> key_index % 64 & 1;
     remnant->version = finding.kept_version;
+    remnant->tag = finding.kept;
+    remnant->newest = finding.newest;
     remnant->is_doubtful = finding.is_doubtful;
     remnant->is_at_rest = !tag_is_zero(remnant->version) && !has_newer;
 }
@@ -193,13 +195,20 @@ void losses_find_remnants(struct sim *sim, uint64_t absent, uint32_t filled)
 
 void losses_watch_request(struct sim *sim, const struct request *request)
 {
-    if (!sim->losses.has_struck || request->kind != MESSAGE_PUT_DATA)
+    if (!sim->losses.has_struck || (request->kind != MESSAGE_PUT_DATA && request->kind != MESSAGE_CONFIRM))
         return;
     const uint32_t key_index = host_key_index(sim, request->key);
     const struct entry *entry = &request->put_data.entry;
     if (key_index == UINT32_MAX)
         return;
     struct remnant *remnant = &sim->losses.remnants[key_index];
+    if (request->kind == MESSAGE_CONFIRM) {
+        /* A write that had completed may be confirmed only now. Hosts then drop the value before it. */
+        if (!remnant->is_at_rest && tag_compare(request->confirm.tag, remnant->tag) > 0 &&
+            tag_compare(request->confirm.tag, remnant->newest) <= 0)
+            remnant->version = TAG_ZERO;
+        return;
+    }
     const struct named *named = names_find(&sim->names, key_index, remnant->version);
     if (named && (named->value_digest != entry->value_digest || named->flags != (entry->flags & ENTRY_TOMBSTONE)))
         remnant->is_at_rest = false;

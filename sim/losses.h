@@ -22,6 +22,8 @@ enum lapse {
 /** The newest complete value of a register of which the disaster has left k fragments. */
 struct remnant {
     struct tag version; /* zero: there is none */
+    struct tag tag;     /* under which hosts store it */
+    struct tag newest;  /* the largest tag on their disks at the disaster */
     bool is_at_rest;    /* no host has or gets anything newer from a client */
     bool is_doubtful;   /* a whole write quorum has lost its records, so only --on-lost older can keep it */
     bool is_damaged;    /* the disaster has damaged fragments or records of the register */
