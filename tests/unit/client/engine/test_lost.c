@@ -230,6 +230,29 @@ static void copies_of_different_ages_are_lost_until_they_are_written_or_deleted(
     }
 }
 
+/* The put reaches three members. Before it reaches the others, a reader overtakes it, and those three rot. */
+static bool overtakes_and_loses_the_put(unsigned host_index, const struct request *request)
+{
+    if (request->kind != MESSAGE_PUT_DATA || host_index < 3)
+        return true;
+    const struct tag ballot = tag_of(request->put_data.entry.tag.z + 1);
+    const struct request claim = {.kind = MESSAGE_CLAIM, .key = request->key, .claim = {ballot, TAG_ABOVE_ALL}};
+    world.on_request = NULL;
+    for (unsigned host = 0; host < 5; host++)
+        assert_int_equal(world_request(0, host, claim), REPLY_OK);
+    world_corrupt(0, "012", "k");
+    return true;
+}
+
+static void a_decided_write_is_not_repeated_over_its_own_lost_value(void **state)
+{
+    (void)state;
+    open_written(5);
+    world.on_request = overtakes_and_loses_the_put;
+    assert_int_equal(put(2), AREG_EMAYBE);
+    world_close();
+}
+
 static void a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it(void **state)
 {
     (void)state;
@@ -432,6 +455,18 @@ static void a_rescue_replaces_a_lost_value_only_as_it_is_ordered(void **state)
     }
 }
 
+static void a_rescue_keeps_the_version_of_a_value_that_a_client_has_written_to_the_target(void **state)
+{
+    (void)state;
+    const unsigned target = open_rescue(true);
+    world_hold(target, "01256", "k", tag_of(150), values[2]);
+    assert_int_equal(move(target, &(struct rescue_order){.gone = {0x18}}), AREG_OK);
+    world_finalize(target, "01256");
+    assert_reads(2);
+    assert_int_equal(world.done.tag.z, 150);
+    world_close();
+}
+
 static void the_older_value_may_be_one_that_only_the_target_has(void **state)
 {
     (void)state;
@@ -511,6 +546,7 @@ int main(void)
         cmocka_unit_test(a_put_waits_for_a_slow_member_beside_a_corrupt_one),
         cmocka_unit_test(a_slow_write_does_not_replace_corrupt_records_below_a_completed_tag),
         cmocka_unit_test(copies_of_different_ages_are_lost_until_they_are_written_or_deleted),
+        cmocka_unit_test(a_decided_write_is_not_repeated_over_its_own_lost_value),
         cmocka_unit_test(a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it),
         cmocka_unit_test(a_dead_host_and_a_corrupt_record_do_not_stop_a_move),
         cmocka_unit_test(a_move_replaces_a_corrupt_record_that_the_target_needs_for_a_quorum),
@@ -520,6 +556,7 @@ int main(void)
         cmocka_unit_test(a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_refused),
         cmocka_unit_test(a_move_sends_its_fragment_to_a_member_that_cannot_adopt),
         cmocka_unit_test(a_rescue_replaces_a_lost_value_only_as_it_is_ordered),
+        cmocka_unit_test(a_rescue_keeps_the_version_of_a_value_that_a_client_has_written_to_the_target),
         cmocka_unit_test(the_older_value_may_be_one_that_only_the_target_has),
         cmocka_unit_test(a_rescue_needs_no_fragments_of_a_tombstone),
         cmocka_unit_test(force_takes_the_newest_whole_value_and_raises_decided_versions_once),
