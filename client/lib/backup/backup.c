@@ -44,8 +44,13 @@ void backup_take_options(struct backup *backup, void *to, size_t to_bytes, const
             backup_fail(backup, AREG_EINVAL, "an option needs a later release of the library");
 }
 
-bool backup_begin(struct backup *backup)
+bool backup_begin(struct backup *backup, uint32_t timeout_ms, areg_progress_fn *progress, areg_problem_fn *problem,
+                  void *arg)
 {
+    backup->timeout_ms = timeout_ms;
+    backup->progress = progress;
+    backup->problem = problem;
+    backup->arg = arg;
     backup->report.struct_bytes = sizeof backup->report;
     backup->progress_ns = clock_now_ns() + (uint64_t)PROGRESS_MS * NS_PER_MS;
     if (!backup->client)

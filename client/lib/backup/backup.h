@@ -46,8 +46,9 @@ static inline struct slice key_copy_slice(const struct key_copy *copy)
 
 /** Copy the application's options, which may be NULL, or of an earlier or later release, into the zeroed `to`. */
 void backup_take_options(struct backup *backup, void *to, size_t to_bytes, const void *options);
-/** `backup` must have its first five fields, and backup_fini() as its cleanup. */
-bool backup_begin(struct backup *backup);
+/** `backup` must have its client, and backup_fini() as its cleanup. The other arguments are from the options. */
+bool backup_begin(struct backup *backup, uint32_t timeout_ms, areg_progress_fn *progress, areg_problem_fn *problem,
+                  void *arg);
 void backup_fini(struct backup *backup);
 /** Give the outcome to the application; `report` may be NULL. */
 enum areg_error backup_end(struct backup *backup, struct areg_backup_report *report) MUST_USE;

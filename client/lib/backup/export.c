@@ -320,14 +320,10 @@ enum areg_error areg_export(struct areg_client *client, const char *path, const 
     struct areg_export_options chosen = {0};
     __attribute__((cleanup(backup_fini))) struct backup backup = {.client = client};
     backup_take_options(&backup, &chosen, sizeof chosen, options);
-    backup.timeout_ms = chosen.timeout_ms;
-    backup.progress = chosen.progress;
-    backup.problem = chosen.problem;
-    backup.arg = chosen.arg;
     __attribute__((cleanup(exporter_destroy))) struct exporter *exporter = calloc(1, sizeof *exporter);
     if (!exporter)
         backup_fail_memory(&backup);
-    if (exporter && backup_begin(&backup)) {
+    if (exporter && backup_begin(&backup, chosen.timeout_ms, chosen.progress, chosen.problem, chosen.arg)) {
         exporter->backup = &backup;
         run(exporter, path, &chosen);
     }

@@ -196,16 +196,12 @@ enum areg_error areg_import(struct areg_client *client, const char *path, const 
     struct areg_import_options chosen = {0};
     __attribute__((cleanup(backup_fini))) struct backup backup = {.client = client};
     backup_take_options(&backup, &chosen, sizeof chosen, options);
-    backup.timeout_ms = chosen.timeout_ms;
-    backup.progress = chosen.progress;
-    backup.problem = chosen.problem;
-    backup.arg = chosen.arg;
     if (chosen.flags & ~(uint64_t)(AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE))
         backup_fail(&backup, AREG_EINVAL, "a flag needs a later release of the library");
     __attribute__((cleanup(importer_destroy))) struct importer *importer = calloc(1, sizeof *importer);
     if (!importer)
         backup_fail_memory(&backup);
-    if (importer && backup_begin(&backup)) {
+    if (importer && backup_begin(&backup, chosen.timeout_ms, chosen.progress, chosen.problem, chosen.arg)) {
         importer->backup = importer->writes.backup = &backup;
         importer->keeps_existing = chosen.flags & AREG_IMPORT_KEEP_EXISTING;
         importer->is_forced = chosen.flags & AREG_IMPORT_FORCE;
