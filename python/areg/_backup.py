@@ -55,6 +55,7 @@ class Report(NamedTuple):
     damage_count: int
     skipped_count: int
     plain_count: int
+    prefix: bytes
     problems: list[Problem]
 
 
@@ -85,7 +86,8 @@ class _Copy(Call[Report]):
         options.progress, options.problem = c.PROGRESS_FN(self._note_progress), c.PROBLEM_FN(self._note_problem)
 
     def _report_of(self, report: c.CBackupReport) -> Report:
-        return Report._make([*(getattr(report, name) for name in Report._fields[:-1]), self._problems])
+        numbers = (getattr(report, name) for name in Report._fields[:-2])
+        return Report._make([*numbers, bytes(report.prefix)[: report.prefix_bytes], self._problems])
 
     def _note_progress(self, report: Any, _: object) -> bool:
         try:

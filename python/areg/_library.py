@@ -162,6 +162,8 @@ class CBackupReport(ctypes.Structure):
         ("skipped_count", c_uint64),
         ("plain_count", c_uint64),
         ("detail", c_char * 512),
+        ("prefix_bytes", c_size_t),
+        ("prefix", ctypes.c_uint8 * 1024),
     ]
 
 

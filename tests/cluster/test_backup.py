@@ -327,7 +327,8 @@ class Damage(Case):
 
     def test_an_export_keeps_a_former_one_of_another_prefix_or_pool(self) -> None:
         self.old[self.decided + b"k"] = b"1"
-        file = self.export("full", self.decided)
+        self.assertEqual(self.old.export_to(file := self.dir / "full", b"\0" * 1024).prefix, b"\0" * 1024)
+        self.assertEqual(areg.check_export(self.export("full", self.decided)).prefix, self.decided)
         self.assertIn(b'prefix "%s"' % self.decided, self.run_areg(self.source, 0, "import", "--check", file).stdout)
         for words in ["stray"], ["stray", "--pool", "default"]:
             former = file.read_bytes()
