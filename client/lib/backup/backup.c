@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { NS_PER_MS = 1000000, PROGRESS_MS = 100 };
+enum { NS_PER_MS = 1000000, PROGRESS_MS = 100, PROBE_TIME_SHARE = 4 };
 
 void key_copy_set(struct key_copy *copy, struct slice key)
 {
@@ -205,6 +205,32 @@ bool backup_fail_listing(struct backup *backup, enum areg_error error)
                        backup->client->detail);
 }
 
+bool backup_probe(struct backup *backup, struct slice key)
+{
+    const struct cluster *cluster = backup_cluster(backup);
+    const int64_t shard = cluster ? cluster_shard_of_key(cluster, key) : -1;
+    if (shard < 0)
+        return cluster != NULL; /* The next operation on this key is refused at once. */
+    const uint64_t now_ns = clock_now_ns();
+    const uint64_t timeout_ns = handle_deadline_ns(backup->client, backup->timeout_ms) - now_ns;
+    const struct client_op list = {.kind = CLIENT_LIST,
+                                   .key = key,
+                                   .shard = (uint32_t)shard,
+                                   .key_count_max = 1,
+                                   .deadline_ns = now_ns + timeout_ns / PROBE_TIME_SHARE};
+    __attribute__((cleanup(access_clear))) struct access probe = {0};
+    return access_run(backup, &probe, list) && probe.error != AREG_EUNAVAIL;
+}
+
+bool backup_survives_listing(struct backup *backup, enum areg_error error, struct slice key)
+{
+    if (error != AREG_EUNAVAIL)
+        return error != AREG_ECANCELED || backup_fail_listing(backup, error);
+    char detail[sizeof backup->client->detail];
+    memcpy(detail, backup->client->detail, sizeof detail);
+    return backup_probe(backup, key) || backup_fail_listing(backup, handle_detail(backup->client, error, detail));
+}
+
 bool backup_list(struct backup *backup, struct listing_options options, struct listing **listing)
 {
     listing_destroy(listing);
@@ -265,8 +291,9 @@ bool access_begin(struct backup *backup, struct access *access, struct client_op
     access_clear(access);
     access->client = backup->client;
     const struct ticket how = {.outcome = keep_outcome, .arg = access, .is_as_stored = true};
+    const uint64_t deadline_ns = op.deadline_ns;
     while (may_go_on(backup)) {
-        op.deadline_ns = handle_deadline_ns(backup->client, backup->timeout_ms);
+        op.deadline_ns = deadline_ns ? deadline_ns : handle_deadline_ns(backup->client, backup->timeout_ms);
         const enum areg_error error = ticket_begin_register(backup->client, op, how, &access->id);
         if (error != AREG_EBUSY || ticket_under_way(backup->client) == 0)
             return !error || backup_fail(backup, error, "%s", backup->client->detail);

@@ -78,6 +78,13 @@ bool backup_await_fd(struct backup *backup, int fd, short events);
 const struct cluster *backup_cluster(struct backup *backup);
 /** Fail with the error of a listing. Returns false. */
 bool backup_fail_listing(struct backup *backup, enum areg_error error);
+/**
+ * After a timeout: whether the key's shard answers, so that another try is worth a whole timeout. Waits for a quarter of
+ * one. If the shard is silent, the caller must fail.
+ */
+bool backup_probe(struct backup *backup, struct slice key);
+/** Whether the call can go on with `key` after this outcome of a listing that it can do without. Fails otherwise. */
+bool backup_survives_listing(struct backup *backup, enum areg_error error, struct slice key);
 /** listing_create() for keys and tombstones, with the call's timeout. */
 bool backup_list(struct backup *backup, struct listing_options options, struct listing **listing);
 /** listing_next(). Also false after the last key. */
@@ -98,7 +105,7 @@ struct access {
     char detail[sizeof((struct client_done *)NULL)->detail];
 };
 
-/** Clear the access, and begin the operation with the call's timeout. */
+/** Clear the access, and begin the operation. Without a deadline it gets the call's timeout. */
 bool access_begin(struct backup *backup, struct access *access, struct client_op op);
 bool access_wait(struct backup *backup, struct access *access);
 /** Both of them. The operation's own error is left to the caller. */

@@ -83,7 +83,7 @@ static bool begin_or_resume(struct importer *importer)
     const enum areg_error error = listing_next(importer->listing, &importer->listed);
     importer->has_listed = !error;
     importer->resume_offset = error ? 0 : last.offset;
-    return error != AREG_ECANCELED || backup_fail_listing(importer->backup, error);
+    return backup_survives_listing(importer->backup, error, key_copy_slice(&importer->journal.prefix));
 }
 
 /* The offset alone is not enough: since the interruption, clients may have written or deleted the register. */

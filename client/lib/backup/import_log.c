@@ -286,13 +286,14 @@ static bool import_head(struct log_import *log, const struct export_record *reco
 static bool read_present(struct log_import *log, struct export_base base)
 {
     struct access *access = &log->access;
-    if (!access_run(log->backup, access, (struct client_op){.kind = CLIENT_GET, .key = log->name}))
+    const struct client_op get = {.kind = CLIENT_GET, .key = log->name};
+    if (!access_run(log->backup, access, get))
         return false;
     if (access_is_out_of_reach(access)) {
         writes_skip(&log->importer->writes, access->error, log->name, access_why(access));
         return false;
     }
-    if (access->error && access->error != AREG_ENOTFOUND && !read_alone(log->backup, access, CLIENT_GET, log->name))
+    if (!read_settle(log->backup, access, get))
         return false;
     /* A head that only timed out may be a later one. */
     if (access->error == AREG_EUNAVAIL)

@@ -234,8 +234,7 @@ static void restart(struct backup *backup, struct log_finder *finder, struct sli
     finder->has_key = !error;
     /* The client's key may be limited to a part of the prefix, or another pool may be down. */
     finder->is_direct = error && error != AREG_ENOTFOUND;
-    if (error == AREG_ECANCELED)
-        backup_fail(backup, error, "interrupted");
+    backup_survives_listing(backup, error, name);
 }
 
 bool log_finder_finds(struct backup *backup, struct log_finder *finder, struct slice name, uint64_t since_ns)

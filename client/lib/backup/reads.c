@@ -102,13 +102,7 @@ static bool judge(struct backup *backup, const struct access *failed, struct sli
 {
     if (!failed->error || failed->error == AREG_ENOTFOUND || failed->error == AREG_ECORRUPT)
         return true;
-    const struct cluster *cluster = backup_cluster(backup);
-    const int64_t shard = cluster ? cluster_shard_of_key(cluster, key) : -1;
-    if (failed->error != AREG_EUNAVAIL || shard < 0)
-        return access_fail(backup, failed, "read", key);
-    __attribute__((cleanup(access_clear))) struct access probe = {0};
-    const struct client_op list = {.kind = CLIENT_LIST, .key = key, .shard = (uint32_t)shard, .key_count_max = 1};
-    return access_run(backup, &probe, list) && (!probe.error || access_fail(backup, failed, "read", key));
+    return (failed->error == AREG_EUNAVAIL && backup_probe(backup, key)) || access_fail(backup, failed, "read", key);
 }
 
 /* Repeat the first read, and others that have timed out with it. */
@@ -164,10 +158,15 @@ void reads_fini(struct reads *reads)
         reads_drop_first(reads);
 }
 
+bool read_settle(struct backup *backup, struct access *access, struct client_op op)
+{
+    if (!judge(backup, access, op.key))
+        return false;
+    return access->error != AREG_EUNAVAIL || (access_run(backup, access, op) && judge(backup, access, op.key));
+}
+
 bool read_alone(struct backup *backup, struct access *access, enum client_op_kind kind, struct slice key)
 {
     const struct client_op op = {.kind = kind, .key = key};
-    if (!access_run(backup, access, op) || !judge(backup, access, key))
-        return false;
-    return access->error != AREG_EUNAVAIL || (access_run(backup, access, op) && judge(backup, access, key));
+    return access_run(backup, access, op) && read_settle(backup, access, op);
 }

@@ -62,5 +62,7 @@ void reads_fini(struct reads *reads);
 
 /** One GET or STAT outside any window, with the outcomes of reads_first(). */
 bool read_alone(struct backup *backup, struct access *access, enum client_op_kind kind, struct slice key);
+/** The rest of read_alone(), for an operation that has run once. */
+bool read_settle(struct backup *backup, struct access *access, struct client_op op);
 
 #endif

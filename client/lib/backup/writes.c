@@ -71,6 +71,8 @@ static bool begin_second_step(struct writes *writes, struct write *write)
 static bool repeat(struct writes *writes, struct write *write)
 {
     write->has_failed = true;
+    if (!backup_probe(writes->backup, write->record.key))
+        return access_fail(writes->backup, &write->access, "write", write->record.key);
     if (!begin_first_step(writes, write) || !access_wait(writes->backup, &write->access))
         return false;
     return write->rule != WRITE_UNLESS_READABLE ||
