@@ -12,10 +12,12 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 import unittest
 import warnings
 import zlib
 from collections.abc import Iterator
+from concurrent import futures
 from typing import Any
 
 import harness
@@ -399,6 +401,37 @@ class Interruptions(Case):
                 self.assertIn(b"repeat the command", result.stderr)
         self.assertEqual((areg.check_export(full).value_count, os.listdir(self.dir)), (12, ["full"]))
 
+    def test_commands_end_soon_after_their_timeout_when_the_cluster_goes_away_in_the_middle(self) -> None:
+        timeout_s = 1.5
+        with contextlib.ExitStack() as stack:
+            cluster = stack.enter_context(harness.Cluster(1, "repl:1", name="backup", sync="none"))
+            put_all(client := self.client(cluster), {b"%04d" % i: bytes(1000) for i in range(1000)})
+            client.export_to(self.dir / "full")
+            data = (self.dir / "full").read_bytes()
+            keys = b"".join(b"new%d\n" % i for i in range(600))
+
+            def begin(words: str, first: bytes) -> Any:
+                command = [harness.program("areg"), *words.split(), "-q", "--timeout", f"{timeout_s * 1000:.0f}ms"]
+                pipe, variables = subprocess.PIPE, harness.environment(cluster.seeds)
+                process: Any = subprocess.Popen(command, 0, None, pipe, pipe, subprocess.DEVNULL, env=variables)
+                stack.enter_context(process).stdin.write(first)
+                stack.callback(process.kill)
+                return process
+
+            importer, exporter = begin("import -", data[:200_000]), begin("export", b"")
+            batches = [begin("get --stdin", b"0999\n"), begin("put --stdin", b"a\t1\n"), begin("del --stdin", b"b\n")]
+            for process in exporter, *batches:
+                process.stdout.read(1)
+            cluster.pause("s1")
+            stack.callback(cluster.resume, "s1")
+            begin_s = time.monotonic()
+            processes = [importer, exporter, *batches]
+            inputs = [data[200_000:], b"", keys, keys.replace(b"\n", b"\t1\n"), keys]
+            with futures.ThreadPoolExecutor(len(processes)) as threads:
+                list(threads.map(lambda process, rest: process.communicate(rest, 20), processes, inputs))
+            self.assertLess(time.monotonic() - begin_s, 1.95 * timeout_s)
+            self.assertEqual([process.returncode for process in processes], [4] * 5)
+
     def test_a_signal_a_canceled_task_or_an_exception_ends_an_export_into_a_full_pipe(self) -> None:
         self.old[self.plain] = bytes(1 << 20)
         process = self.source.areg_begin("export", self.plain.decode())
@@ -512,6 +545,44 @@ class Logs(Case):
             self.assertIn(b"skipped: " + name, self.run_areg(self.source, 5, "import", full).stderr)
             self.assertEqual(self.records(log), [39])
 
+    def test_an_encrypted_log_with_only_its_head_is_imported_again_and_in_a_chain_but_never_set_back(self) -> None:
+        values = self.value_keys()
+        source, target = self.client(self.source, values), self.client(self.target, values)
+        self.old[self.decided] = b"the first key"
+        log = target.log(name := self.decided + b"log")
+        files: list[Any] = [None]
+        for i in range(3):
+            source.log(name).extend([b"%d" % i] if i < 2 else [numbered(j) for j in range(2, 20)])
+            files.append(file := self.export(str(i), self.decided, files[-1]))
+            for _ in range(2):
+                self.new.import_from(file)
+            self.assertEqual(self.records(log), self.records(source.log(name)))
+            if i == 1:
+                self.assert_skipped(self.new, files[1], "value keys")
+                self.assert_skipped(target, files[1], "later records")
+                self.assertEqual(self.records(log), [0, 1])
+                self.run_areg(self.target, 0, "del", name)
+                self.new.import_from(files[1])
+                self.assertEqual(self.records(log), [0])
+                self.new.import_from(file)
+
+    def test_a_log_that_was_begun_anew_is_neither_replaced_nor_deleted(self) -> None:
+        for values in "", self.value_keys():
+            for count in 0, 1, 20:  # of records in the file; 0: its log is deleted
+                prefix = self.decided + b"%d-%d/" % (bool(values), count)
+                self.old[prefix] = b"the first key"
+                source, log = (self.client(at, values).log(prefix + b"log") for at in (self.source, self.target))
+                for i in range(max(count, 1)):
+                    source.append(numbered(i + 1))
+                if count == 0:
+                    del self.old[prefix + b"log"]
+                log.append(b"100".ljust(100))
+                self.assert_skipped(self.new, full := self.export("full", prefix), "areg del" if values else "log del")
+                self.assertEqual(self.records(log), [100])
+                self.run_areg(self.target, 0, *([] if values else ["log"]), "del", prefix + b"log")
+                self.new.import_from(full)
+                self.assertEqual(self.records(log), list(range(1, count + 1)))
+
     def test_a_log_that_the_target_has_continued_is_skipped_and_goes_on_working(self) -> None:
         name = self.decided + b"log"
         self.old.log(name).append(b"0")
@@ -541,7 +612,7 @@ class Logs(Case):
     def test_values_stay_encrypted_and_an_incremental_export_carries_a_change_of_value_keys(self) -> None:
         values = self.value_keys()
         client = self.client(self.source, values)
-        client[self.decided + b"key"] = b"a secret"
+        put_all(client, {self.decided + key: b"a secret" * 10 for key in (b"key", b"other")})
         for i in range(30):
             client.log(self.decided + b"log").append(numbered(i))
         client.export_to(full := self.dir / "full", self.decided)
@@ -549,6 +620,7 @@ class Logs(Case):
         self.client(self.target, values).import_from(full)
         for key, value in content(client, self.decided).items():
             client[key] = value
+        del client[self.decided + b"key"]
         self.new.import_from(self.export("second", self.decided, full))
         self.assertEqual(content(self.new, self.decided), content(self.old, self.decided))
 

@@ -79,8 +79,8 @@ const struct cluster *backup_cluster(struct backup *backup);
 /** Fail with the error of a listing. Returns false. */
 bool backup_fail_listing(struct backup *backup, enum areg_error error);
 /**
- * After a timeout: whether the key's shard answers, so that another try is worth a whole timeout. Waits for a quarter of
- * one. If the shard is silent, the caller must fail.
+ * After a timeout: whether the key's shard answers, so that another try is worth a whole timeout. Waits for a quarter
+ * of one. If the shard is silent, the caller must fail.
  */
 bool backup_probe(struct backup *backup, struct slice key);
 /** Whether the call can go on with `key` after this outcome of a listing that it can do without. Fails otherwise. */

@@ -23,7 +23,7 @@ struct earlier export_take_earlier(struct exporter *exporter)
 {
     const struct export_record *record = &exporter->earlier.record;
     struct earlier earlier = {.is_listed = true, .kind = record->kind, .tag = record->tag, .flags = record->flags};
-    if (record->kind == EXPORT_PUT && (record->flags & EXPORT_DECIDED))
+    if (record->kind == EXPORT_PUT)
         earlier.base = (struct export_base){true, checksum_crc32(0, record->value)};
     else if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST)
         earlier.base = record->base;

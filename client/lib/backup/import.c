@@ -102,29 +102,39 @@ static bool is_imported(struct importer *importer)
 
 /* ---------------------------------------------------------------- records */
 
-/* Whether the record's key is a log, in the file or in the cluster. */
-static bool is_log(struct importer *importer)
+/*
+ * Whether the record's key is a log in the file, or has inner registers in the cluster. If not, the cluster may still
+ * have a head of up to `head_bytes`.
+ */
+static bool is_log(struct importer *importer, uint32_t *head_bytes)
 {
     const struct export_record *record = &importer->reader.record;
     if (record->flags & EXPORT_IN_LOG)
         return is_log_name(unit_key(record));
-    if (!(record->flags & EXPORT_DECIDED) || !is_log_name(record->key) || record->kind == EXPORT_SAME ||
-        record->kind == EXPORT_LOST)
+    if (!is_log_name(record->key) || record->kind == EXPORT_SAME || record->kind == EXPORT_LOST)
         return false;
     __attribute__((cleanup(log_part_fini))) struct log_part head = {0};
-    return part_decode(importer->backup, record->key, &record->value, 1, &head) == PART_DECODED ||
-           log_finder_finds(importer->backup, &importer->finder, record->key, 0);
+    if (part_decode(importer->backup, record->key, &record->value, 1, &head) == PART_DECODED)
+        return true;
+    if (!(record->flags & EXPORT_DECIDED))
+        return false;
+    const bool is_found = log_finder_finds(importer->backup, &importer->finder, record->key, 0);
+    *head_bytes = importer->finder.head_bytes;
+    return is_found;
 }
 
 static bool import_next(struct importer *importer)
 {
     struct reader *reader = &importer->reader;
-    if (is_log(importer))
+    uint32_t head_bytes = 0;
+    if (is_log(importer, &head_bytes))
         return import_log(importer);
     if (reader->record.kind == EXPORT_SAME || reader->record.kind == EXPORT_LOST)
         import_note(importer);
     else if (is_imported(importer))
         importer->backup->report.resumed_count++;
+    else if (head_bytes > 0 && !importer->keeps_existing)
+        writes_add_unless_log(&importer->writes, &reader->record, reader->record_offset, head_bytes);
     else
         writes_add(&importer->writes, &reader->record, reader->record_offset,
                    importer->keeps_existing ? WRITE_UNLESS_READABLE : WRITE_ALWAYS, TAG_ZERO);

@@ -9,19 +9,14 @@
 #include "client/lib/backup/import.h"
 
 #include "client/lib/backup/reads.h"
-#include "codec/checksum.h"
 #include "core/key.h"
-
-#define SKIP_REMEDY "; to replace the cluster's log, remove it first with \"areg log del\""
 
 static const char has_later_parts[] =
     "the cluster has later parts of this log, and an import never sets a log back; import it into another cluster";
 static const char is_ahead[] = "the cluster has later records or trims of this log" SKIP_REMEDY;
-static const char is_another[] = "the cluster has other records in a log of this name" SKIP_REMEDY;
-static const char is_encrypted[] = "the cluster's log differs, and is encrypted, so it may be the later one; "
-                                   "import with the value keys, which allow a comparison";
+static const char has_encrypted_parts[] =
+    "the cluster has other encrypted parts of this log; import with the value keys";
 static const char lacks_parts[] = "the cluster lacks parts of this log that an earlier export has; import that first";
-static const char is_in_use[] = "the cluster's log has changed during the import; stop its clients, and import again";
 
 /** A head, in the cluster or in the file. */
 struct head {
@@ -42,8 +37,6 @@ struct log_import {
     struct head wanted;
     bool is_kept;
     bool is_untouched;   /* the cluster has the head of the export before this one */
-    bool has_created;    /* the file has inner registers that the cluster lacked */
-    bool has_trimmed;    /* the cluster has deleted an inner register that the file had at some time */
     const char *refusal; /* why the log is skipped; NULL: it is not */
 };
 
@@ -72,7 +65,7 @@ static bool finish_writes(struct log_import *log)
 {
     struct writes *writes = &log->importer->writes;
     if (writes_finish(writes, UINT64_MAX) && writes->conflict_count > 0 && !log->refusal)
-        log->refusal = is_in_use;
+        log->refusal = SKIP_IN_USE;
     writes->conflict_count = 0;
     return !log->backup->error;
 }
@@ -105,9 +98,9 @@ static bool is_encrypted_anew(struct log_import *log, const struct export_record
     __attribute__((cleanup(log_part_fini))) struct log_part wanted = {0};
     if (part_decode(log->backup, record->key, &found, 1, &present) == PART_ENCRYPTED ||
         part_decode(log->backup, record->key, &record->value, 1, &wanted) == PART_ENCRYPTED)
-        log->refusal = is_encrypted;
+        log->refusal = has_encrypted_parts;
     else if (!slice_equal(present.entries, wanted.entries))
-        log->refusal = is_another;
+        log->refusal = SKIP_ANOTHER;
     return !log->refusal;
 }
 
@@ -131,13 +124,13 @@ static bool compare_inner(struct log_import *log, const struct export_record *re
 
 static bool create_inner(struct log_import *log, const struct export_record *record, struct inner_row *row)
 {
-    if (log->present.form == PART_ENCRYPTED && log->has_trimmed && !log->is_untouched)
-        log->refusal = is_encrypted;
+    if (log->present.form == PART_ENCRYPTED && !log->is_untouched)
+        log->refusal = SKIP_ENCRYPTED;
     else if (is_fork(log, record, row->inner))
-        log->refusal = is_another;
+        log->refusal = SKIP_ANOTHER;
     if (log->refusal)
         return true;
-    row->is_created = log->has_created = true;
+    row->is_created = true;
     return add_write(log, record, WRITE_ON_BASE, row->in_cluster == INNER_DELETED ? row->tag : TAG_ZERO);
 }
 
@@ -156,11 +149,7 @@ static bool import_inner(struct log_import *log, const struct export_record *rec
         if (record->kind == EXPORT_SAME && is_missing && !log->importer->is_forced && !log->refusal)
             log->refusal = lacks_parts;
     }
-    if (row->in_cluster == INNER_DELETED && log->present.has_value) {
-        log->has_trimmed = true;
-        return true;
-    }
-    if (record->kind != EXPORT_PUT)
+    if (record->kind != EXPORT_PUT || (row->in_cluster == INNER_DELETED && log->present.has_value))
         return true;
     if (row->in_cluster == INNER_VALUE)
         return compare_inner(log, record, inner);
@@ -203,7 +192,7 @@ static const char *judge_parts(const struct log_import *log)
         if (log->wanted.form == PART_ENCRYPTED || row->inner.id == log->wanted.decoded.header.log_id)
             return has_later_parts;
         if (row->in_cluster == INNER_VALUE)
-            refusal = is_another;
+            refusal = SKIP_ANOTHER;
     }
     return refusal;
 }
@@ -222,7 +211,7 @@ static bool lacks_trimmed_register(const struct log_import *log)
     return false;
 }
 
-/* Both heads have a value, and the values differ. */
+/* The cluster's head has a value, which the file would replace or delete. */
 static const char *judge_heads(const struct log_import *log)
 {
     const struct log_part *present = &log->present.decoded;
@@ -231,17 +220,15 @@ static const char *judge_heads(const struct log_import *log)
         if (log_part_last(present) > log_part_last(wanted))
             return is_ahead;
         if (present->header.number == wanted->header.number && !continues(wanted, present))
-            return is_another;
+            return SKIP_ANOTHER;
         const bool is_trimmed_further = present->header.trimmed > wanted->header.trimmed;
         return is_trimmed_further && log_part_last(present) == log_part_last(wanted) ? is_ahead : NULL;
     }
     if (log->is_untouched)
         return NULL;
-    if (log->present.form == PART_ENCRYPTED || log->wanted.form == PART_ENCRYPTED)
-        return log->has_created || log->table.count == 0 ? NULL : is_encrypted;
-    if (log->wanted.form == PART_OTHER)
-        return NULL;
-    return log_part_last(present) > log_part_last(wanted) || lacks_trimmed_register(log) ? is_another : NULL;
+    if (log->present.form == PART_OTHER)
+        return log->wanted.form != PART_OTHER && lacks_trimmed_register(log) ? SKIP_ANOTHER : NULL;
+    return log->present.form == PART_ENCRYPTED ? SKIP_ENCRYPTED : SKIP_ANOTHER;
 }
 
 /* The file has later records, and the cluster had a later trim. */
@@ -266,10 +253,10 @@ static bool import_head(struct log_import *log, const struct export_record *reco
     }
     if (record->kind == EXPORT_PUT)
         head_init(log, &log->wanted, record->value);
-    const bool has_both = log->present.has_value && log->wanted.has_value;
-    const bool is_equal = has_both && slice_equal(log->present.value, record->value);
+    const bool is_equal =
+        log->present.has_value && log->wanted.has_value && slice_equal(log->present.value, record->value);
     const char *refusal = judge_parts(log);
-    if (refusal || (!log->refusal && has_both && !is_equal))
+    if (refusal || (!log->refusal && log->present.has_value && !is_equal))
         log->refusal = refusal ? refusal : judge_heads(log);
     if (log->is_kept || (is_equal && !log->refusal))
         log->backup->report.kept_count++;
@@ -301,8 +288,7 @@ static bool read_present(struct log_import *log, struct export_base base)
     if (!access->error && access_join(log->backup, access))
         head_init(log, &log->present, access->pieces[0]);
     log->is_kept = log->importer->keeps_existing && log->present.has_value;
-    log->is_untouched =
-        log->present.has_value && base.is_known && base.checksum == checksum_crc32(0, log->present.value);
+    log->is_untouched = log->present.has_value && head_is_base(log->present.value, base);
     return inner_table_list(log->backup, &log->table, log->name);
 }
 

@@ -3,6 +3,7 @@
 #include "client/lib/encryption.h"
 #include "client/lib/envelope.h"
 #include "client/log/log.h"
+#include "codec/checksum.h"
 #include "core/array.h"
 #include "core/key.h"
 #include "core/os/clock.h"
@@ -83,6 +84,11 @@ struct slice unit_key(const struct export_record *record)
 
 /* ---------------------------------------------------------------- heads and parts */
 
+static bool is_size_of_part(size_t value_bytes)
+{
+    return value_bytes >= LOG_HEADER_BYTES && value_bytes <= PART_BYTES_MAX;
+}
+
 static enum part_form decode_plain(struct backup *backup, const struct slice *pieces, unsigned piece_count,
                                    size_t value_bytes, struct log_part *part)
 {
@@ -107,7 +113,7 @@ enum part_form part_decode(struct backup *backup, struct slice key, const struct
     for (unsigned i = 0; i < piece_count; i++)
         value_bytes += pieces[i].bytes;
     struct envelope envelope;
-    if (value_bytes < LOG_HEADER_BYTES || value_bytes > PART_BYTES_MAX)
+    if (!is_size_of_part(value_bytes))
         return PART_OTHER;
     if (!envelope_parse(pieces, piece_count, &envelope))
         return decode_plain(backup, pieces, piece_count, value_bytes, part);
@@ -121,6 +127,11 @@ enum part_form part_decode(struct backup *backup, struct slice key, const struct
         done.pieces[done.piece_count] = slice_ref(pieces[done.piece_count]);
     encryption_reveal(backup->client->encryption, key, &done);
     return done.error ? PART_ENCRYPTED : decode_plain(backup, done.pieces, done.piece_count, done.value_bytes, part);
+}
+
+bool head_is_base(struct slice value, struct export_base base)
+{
+    return base.is_known && base.checksum == checksum_crc32(0, value);
 }
 
 /* ---------------------------------------------------------------- the inner registers of one log */
@@ -237,13 +248,28 @@ static void restart(struct backup *backup, struct log_finder *finder, struct sli
     backup_survives_listing(backup, error, name);
 }
 
+static uint32_t head_bytes_of(const struct listed_key *listed)
+{
+    if (listed->is_tombstone)
+        return 0;
+    if (!listed->has_size)
+        return AREG_VALUE_BYTES_MAX;
+    return is_size_of_part(listed->value_bytes) ? listed->value_bytes : 0;
+}
+
 bool log_finder_finds(struct backup *backup, struct log_finder *finder, struct slice name, uint64_t since_ns)
 {
-    if (is_short_log_name(name) && !finder->is_direct && (!finder->listing || finder->begin_ns < since_ns))
+    const bool is_restarted =
+        is_short_log_name(name) && !finder->is_direct && (!finder->listing || finder->begin_ns < since_ns);
+    if (is_restarted)
         restart(backup, finder, name);
-    if (!is_short_log_name(name) || finder->is_direct || backup->error)
+    const bool is_direct = !is_short_log_name(name) || finder->is_direct || backup->error;
+    finder->head_bytes = is_restarted || is_direct ? AREG_VALUE_BYTES_MAX : 0;
+    if (is_direct)
         return finds_directly(backup, name);
     for (; finder->has_key; finder->has_key = backup_next_key(backup, finder->listing, &finder->key)) {
+        if (slice_equal(finder->key.key, name))
+            finder->head_bytes = head_bytes_of(&finder->key);
         const bool is_below = is_below_name(finder->key.key, name);
         if (is_below && is_inner(finder->key.key))
             return true;

@@ -39,6 +39,17 @@ enum part_form { PART_OTHER, PART_DECODED, PART_ENCRYPTED };
 enum part_form part_decode(struct backup *backup, struct slice key, const struct slice *pieces, unsigned piece_count,
                            struct log_part *part);
 
+/* Reasons why an import skips a key. */
+#define SKIP_REMEDY "; to replace the cluster's log, remove it first with \"areg log del\""
+#define SKIP_ANOTHER "the cluster has other records in a log of this name" SKIP_REMEDY
+#define SKIP_ENCRYPTED                                                                                                 \
+    "the cluster has another encrypted value, which may be a later state of a log; import with the value keys, or "    \
+    "remove it first with \"areg del\""
+#define SKIP_IN_USE "it has changed during the import; stop its clients, and import again"
+
+/** Whether the cluster's value is the one that the export before the file has. */
+bool head_is_base(struct slice value, struct export_base base);
+
 /* ---------------------------------------------------------------- the inner registers of one log */
 
 /** The life of an inner register. */
@@ -82,6 +93,7 @@ struct log_finder {
     uint64_t begin_ns; /* of the listing */
     bool has_key;
     struct listed_key key;
+    uint32_t head_bytes; /* at most, of the value of the last name; 0: it has none that could be a head */
 };
 
 /** Whether the cluster has an inner register of this log, deleted or not. Sees all that existed at `since_ns`. */

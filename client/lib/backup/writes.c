@@ -1,5 +1,6 @@
 #include "client/lib/backup/writes.h"
 
+#include "client/lib/backup/logs.h"
 #include "core/minmax.h"
 
 /*
@@ -50,6 +51,8 @@ static bool begin_first_step(struct writes *writes, struct write *write)
     write->is_kept = false;
     if (write->rule == WRITE_UNLESS_READABLE)
         return begin_read(writes, write, CLIENT_STAT);
+    if (write->rule == WRITE_UNLESS_LOG)
+        return begin_read(writes, write, CLIENT_GET);
     return begin_write(writes, write, write->rule == WRITE_ON_BASE ? &write->base : NULL);
 }
 
@@ -57,7 +60,7 @@ static bool begin_first_step(struct writes *writes, struct write *write)
  * After the STAT of a write that keeps readable values: only a GET shows whether the fragments are intact. Any other
  * error of the STAT stays as the write's outcome.
  */
-static bool begin_second_step(struct writes *writes, struct write *write)
+static bool begin_unless_readable(struct writes *writes, struct write *write)
 {
     const struct tag found = write->access.tag;
     write->is_kept = write->access.error == AREG_OK;
@@ -68,6 +71,36 @@ static bool begin_second_step(struct writes *writes, struct write *write)
     return write->access.error != AREG_ECORRUPT || begin_write(writes, write, NULL);
 }
 
+/* After the GET. Only the same value, or the next one in a chain of exports, is sure not to set a log back. */
+static bool begin_unless_log(struct writes *writes, struct write *write)
+{
+    struct access *found = &write->access;
+    if (found->error && found->error != AREG_ENOTFOUND && found->error != AREG_ECORRUPT)
+        return true;
+    __attribute__((cleanup(log_part_fini))) struct log_part head = {0};
+    const enum part_form form =
+        part_decode(writes->backup, write->record.key, found->pieces, found->piece_count, &head);
+    if (form == PART_OTHER)
+        return begin_write(writes, write, NULL);
+    if (!access_join(writes->backup, found))
+        return false;
+    write->base = found->tag;
+    if (slice_equal(found->pieces[0], write->record.value) || head_is_base(found->pieces[0], write->record.base))
+        return begin_write(writes, write, &write->base);
+    write->refusal = form == PART_ENCRYPTED ? SKIP_ENCRYPTED : SKIP_ANOTHER;
+    return true;
+}
+
+static bool has_second_step(const struct write *write)
+{
+    return write->rule == WRITE_UNLESS_READABLE || write->rule == WRITE_UNLESS_LOG;
+}
+
+static bool begin_second_step(struct writes *writes, struct write *write)
+{
+    return write->rule == WRITE_UNLESS_LOG ? begin_unless_log(writes, write) : begin_unless_readable(writes, write);
+}
+
 static bool repeat(struct writes *writes, struct write *write)
 {
     write->has_failed = true;
@@ -75,8 +108,7 @@ static bool repeat(struct writes *writes, struct write *write)
         return access_fail(writes->backup, &write->access, "write", write->record.key);
     if (!begin_first_step(writes, write) || !access_wait(writes->backup, &write->access))
         return false;
-    return write->rule != WRITE_UNLESS_READABLE ||
-           (begin_second_step(writes, write) && access_wait(writes->backup, &write->access));
+    return !has_second_step(write) || (begin_second_step(writes, write) && access_wait(writes->backup, &write->access));
 }
 
 static bool replace_lost(struct writes *writes, struct write *write)
@@ -115,6 +147,8 @@ static bool end_write(struct writes *writes, struct write *write)
     const bool is_read = write->is_kept && (!access->error || access->error == AREG_ENOTFOUND);
     if (is_read || (is_stale && write->rule == WRITE_UNLESS_READABLE)) {
         backup->report.kept_count++;
+    } else if (write->refusal || (is_stale && write->rule == WRITE_UNLESS_LOG)) {
+        writes_skip(writes, AREG_ESTALE, write->record.key, write->refusal ? write->refusal : SKIP_IN_USE);
     } else if (is_stale && !write->has_failed) {
         writes->conflict_count++;
     } else if (is_stale) {
@@ -134,16 +168,22 @@ static bool end_write(struct writes *writes, struct write *write)
 
 /* ---------------------------------------------------------------- the window */
 
+static bool has_room_to_read(const struct writes *writes, uint32_t read_bytes)
+{
+    return writes->read_bytes == 0 || writes->read_bytes + read_bytes <= BACKUP_WINDOW_BYTES;
+}
+
 static void begin_second_steps(struct writes *writes)
 {
     for (; writes->begun < writes->end; writes->begun++) {
         struct write *write = write_at(writes, writes->begun);
-        if (write->rule != WRITE_UNLESS_READABLE)
+        if (!has_second_step(write))
             continue;
-        const uint32_t read_bytes = write->access.error ? 0 : write->access.value_bytes;
-        if (write->access.id || (writes->read_bytes > 0 && writes->read_bytes + read_bytes > BACKUP_WINDOW_BYTES))
+        const bool is_read_next = write->rule == WRITE_UNLESS_READABLE && !write->access.error;
+        const uint32_t read_bytes = is_read_next ? write->access.value_bytes : 0;
+        if (write->access.id || (is_read_next && !has_room_to_read(writes, read_bytes)))
             return;
-        write->read_bytes = read_bytes;
+        write->read_bytes += read_bytes;
         writes->read_bytes += read_bytes;
         begin_second_step(writes, write);
     }
@@ -199,7 +239,21 @@ bool writes_add(struct writes *writes, const struct export_record *record, uint6
     write->base = base;
     write->has_failed = false;
     write->read_bytes = 0;
+    write->refusal = NULL;
     return begin_first_step(writes, write);
+}
+
+bool writes_add_unless_log(struct writes *writes, const struct export_record *record, uint64_t offset,
+                           uint32_t read_bytes)
+{
+    while (!has_room_to_read(writes, read_bytes))
+        if (!finish_first(writes))
+            return false;
+    if (!writes_add(writes, record, offset, WRITE_UNLESS_LOG, TAG_ZERO))
+        return false;
+    write_at(writes, writes->end - 1)->read_bytes = read_bytes;
+    writes->read_bytes += read_bytes;
+    return true;
 }
 
 void writes_fini(struct writes *writes)

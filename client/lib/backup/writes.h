@@ -9,6 +9,7 @@
 enum write_rule {
     WRITE_ALWAYS,
     WRITE_UNLESS_READABLE, /* keep a value that the cluster can read */
+    WRITE_UNLESS_LOG,      /* keep a value that may be a later head of a log */
     WRITE_ON_BASE,         /* a conditional write */
 };
 
@@ -21,6 +22,7 @@ struct write {
     bool has_failed;     /* once, and may have taken effect */
     bool is_kept;        /* the cluster has a value, which the access reads */
     uint32_t read_bytes; /* the size of that value */
+    const char *refusal; /* why the register is skipped; NULL: it is not */
     struct access access;
 };
 
@@ -28,7 +30,7 @@ struct writes {
     struct backup *backup;
     uint64_t age_us; /* of the export */
     uint64_t first;  /* these three count all writes that were ever added */
-    uint64_t begun;  /* the others wait for their STAT */
+    uint64_t begun;  /* the others wait for their first read */
     uint64_t end;
     uint64_t read_bytes;        /* of all writes in the window */
     uint64_t conflict_count;    /* writes on a base that the register no longer had */
@@ -40,6 +42,9 @@ struct writes {
 /** Begin to write a record at this offset of the file. Waits for room. */
 bool writes_add(struct writes *writes, const struct export_record *record, uint64_t offset, enum write_rule rule,
                 struct tag base);
+/** The same with WRITE_UNLESS_LOG. The cluster's value has at most `read_bytes`. */
+bool writes_add_unless_log(struct writes *writes, const struct export_record *record, uint64_t offset,
+                           uint32_t read_bytes);
 /** Wait for the writes of records before this offset; UINT64_MAX: for all. */
 bool writes_finish(struct writes *writes, uint64_t offset);
 /** The offset of the first record that is still being written; UINT64_MAX: there is none. */
