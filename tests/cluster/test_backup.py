@@ -399,6 +399,7 @@ class Interruptions(Case):
                 result = harness.run([harness.program("areg"), *words, *flags])
                 self.assertEqual(result.returncode, 4)
                 self.assertIn(b"repeat the command", result.stderr)
+            self.assertIn(b"areg-reconfig status", result.stderr)
         self.assertEqual((areg.check_export(full).value_count, os.listdir(self.dir)), (12, ["full"]))
 
     def test_commands_end_soon_after_their_timeout_when_the_cluster_goes_away_in_the_middle(self) -> None:
@@ -431,6 +432,16 @@ class Interruptions(Case):
                 list(threads.map(lambda process, rest: process.communicate(rest, 20), processes, inputs))
             self.assertLess(time.monotonic() - begin_s, 1.95 * timeout_s)
             self.assertEqual([process.returncode for process in processes], [4] * 5)
+
+    def test_one_signal_ends_the_wait_for_an_absent_cluster(self) -> None:
+        for words in ["export"], ["import", self.export("full", self.plain)]:
+            with socket.create_server(("127.0.0.1", 0)) as silent:
+                silent.settimeout(20)
+                seeds = f"tcp://127.0.0.1:{silent.getsockname()[1]}"
+                with harness.start([harness.program("areg"), *words, "--timeout", "60s"], seeds) as process:
+                    with silent.accept()[0]:
+                        process.terminate()
+                        self.assertEqual(process.wait(20), -signal.SIGTERM)
 
     def test_a_signal_a_canceled_task_or_an_exception_ends_an_export_into_a_full_pipe(self) -> None:
         self.old[self.plain] = bytes(1 << 20)

@@ -33,10 +33,15 @@ struct display {
 /* ---------------------------------------------------------------- signals */
 
 static volatile sig_atomic_t caught_signal;
+static struct areg_client *_Atomic open_client;
 
+/* Progress, which also ends the call, is not reported during a wait for the cluster map or for a listing. */
 static void note_signal(int number)
 {
+    struct areg_client *client = open_client;
     caught_signal = number;
+    if (client)
+        areg_interrupt(client);
 }
 
 /* The second signal ends the process at once. A closed pipe and a limit of the file's size are errors of the write. */
@@ -149,8 +154,9 @@ static void show_problem(const struct areg_problem *problem, void *arg)
 
 /* ---------------------------------------------------------------- beginning and end */
 
-static struct display display_begin(struct call *call, const char *file)
+static struct display display_begin(struct call *call, struct areg_client *client, const char *file)
 {
+    open_client = client;
     catch_signals();
     if (call->flags.json)
         fputs("{\"v\":1,\"problems\":[", stdout);
@@ -223,6 +229,7 @@ static bool has_reached_end(const struct areg_backup_report *report, enum areg_e
 
 static void display_end(struct display *display, const struct areg_backup_report *report, enum areg_error error)
 {
+    open_client = NULL;
     close_line(display);
     if (display->call->flags.json)
         print_report_json(report, error);
@@ -253,10 +260,13 @@ static enum exit_code fail_export(const struct call *call, const struct areg_bac
 {
     if (error == AREG_ECORRUPT)
         return call_fail(call, EXIT_CODE_STOPPED, "%s. For their repair, see: areg-reconfig status", report->detail);
+    const char *remedy = error == AREG_EUNAVAIL
+                             ? ". If hosts stay down, see \"areg-reconfig status\", or export other pools with --pool"
+                             : "";
     if (!path)
-        return call_fail_error(call, error, "%s; the output is incomplete", report->detail);
-    return call_fail_error(call, error, "%s; %s was not replaced%s", report->detail, path,
-                           is_worth_repeating(error) ? ". To continue, repeat the command" : "");
+        return call_fail_error(call, error, "%s; the output is incomplete%s", report->detail, remedy);
+    return call_fail_error(call, error, "%s; %s was not replaced%s%s", report->detail, path,
+                           is_worth_repeating(error) ? ". To continue, repeat the command" : "", remedy);
 }
 
 /* A prefix that matches nothing is often the name of the output. */
@@ -291,7 +301,7 @@ static enum exit_code run_export(struct call *call)
     if (!call_open(call, &client, &code))
         return code;
     const char *prefix = call->word_count > 0 ? call->words[0] : "";
-    struct display display = display_begin(call, path ? path : "stdout");
+    struct display display = display_begin(call, client, path ? path : "stdout");
     const struct areg_export_options options = {
         .struct_bytes = sizeof options,
         .fd = STDOUT_FILENO,
@@ -360,7 +370,7 @@ static enum exit_code run_import(struct call *call)
     if (!is_check && !call_open(call, &client, &code))
         return code;
     const bool is_json = call->flags.json;
-    struct display display = display_begin(call, path ? path : "stdin");
+    struct display display = display_begin(call, client, path ? path : "stdin");
     const struct areg_import_options options = {
         .struct_bytes = sizeof options,
         .fd = STDIN_FILENO,
