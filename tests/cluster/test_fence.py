@@ -74,10 +74,10 @@ def outdated_copy(name: str) -> Iterator[Cluster]:
     """s2 is down, and has a copy with the value "old". Only s1 and s2 have stored "new"; s3 is down."""
     with trio(name) as cluster:
         put(cluster, "old")
-        cluster.stop("s2")
+        cluster.stop("s3")  # before the copy is made, or it might know a commit that the copy lacks
+        cluster.pause("s2")
         copy(cluster, "s2")
-        cluster.start_hosts("s2")
-        cluster.stop("s3")
+        cluster.resume("s2")
         put(cluster, "new")
         cluster.stop("s2")
         bring_back(cluster, "s2")

@@ -85,7 +85,7 @@ class Health(unittest.TestCase):
 
         for host in ("s1", "s2", "s3"):
             self.set_quota(host, "1 GiB")
-        self.admin(0, "status")
+        harness.wait_until(lambda: self.cluster.reconfig("status").returncode == 0, 30, "s1 has caught up")
         harness.must(self.cluster.areg("put", "other", "v"))
         self.only_line("s1", "there is room again")
 
@@ -139,6 +139,7 @@ class Health(unittest.TestCase):
         self.start(3, "repl:3", shards=4)
         self.start_empty("s3")
         harness.wait_until(lambda: self.logged("s3", "has lost its data"), 20, "s3 is refused")
+        harness.wait_until(lambda: self.logged("s1", "was refused") or self.logged("s2", "was refused"), 20, "logged")
         witness = "s1" if self.logged("s1", "was refused") else "s2"
         self.assertIn("areg-reconfig apply replace s3 s3", self.only_line(witness, "s3 was refused"))
 
