@@ -97,6 +97,15 @@ static enum transfer_fact find_transfer(const struct sim_host *host, uint32_t nu
     return progress->stuck_count > 0 ? TRANSFER_FACT_STUCK : TRANSFER_FACT_MOVING;
 }
 
+static bool is_successor_stuck(const struct sim *sim, const struct sim_host *host, uint32_t pending)
+{
+    for (uint32_t number = 0; number < host->config_room && pending != CONFIG_NONE; number++)
+        if (host->configs[number].slot && find_transfer(host, number) == TRANSFER_FACT_STUCK &&
+            sim->sequence.configs[number]->config.index == sim->sequence.configs[pending]->config.index + 1)
+            return true;
+    return false;
+}
+
 /* As aregd reports it: a configuration from before --accept-data is not retired yet. */
 static bool is_restored(const struct sim *sim, uint32_t host_index)
 {
@@ -121,6 +130,8 @@ static void ask_members(struct admin *admin, uint32_t number, struct config_fact
         facts->standings[i] = find_standing(sim, &config->config, i);
         if (voters_has(remedy_survivors(facts), i))
             admin->facts.is_restored |= is_restored(sim, config->hosts[i]);
+        if (facts->standings[i] != STANDING_DOWN && facts->standings[i] != STANDING_GONE)
+            admin->facts.is_successor_stuck |= is_successor_stuck(sim, host, admin->view.pending);
         if (facts->standings[i] != STANDING_SERVES)
             continue;
         status = (struct task_status){0};

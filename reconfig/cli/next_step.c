@@ -50,6 +50,17 @@ static bool has_restored_survivor(const struct cluster_view *view, const struct 
     return false;
 }
 
+/* No member links to that successor before it is finalized, so only its workers show that it exists. */
+static bool is_successor_stuck(const struct cluster_view *view, const struct config *pending)
+{
+    char path[sizeof FIGURE_TRANSFERS + 32];
+    snprintf(path, sizeof path, FIGURE_TRANSFERS ".%u/c%u", pending->shard, pending->index + 1);
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (host_says(&view->hosts[i], path, "stuck"))
+            return true;
+    return false;
+}
+
 struct shard_facts shard_facts_of(const struct cluster_view *view, const struct shard *shard, enum standing if_down)
 {
     const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
@@ -61,6 +72,7 @@ struct shard_facts shard_facts_of(const struct cluster_view *view, const struct 
         facts.transfer = TRANSFER_FACT_MOVING;
     else if (health.change == CHANGE_STUCK)
         facts.transfer = TRANSFER_FACT_STUCK;
+    facts.is_successor_stuck = shard->has_pending && is_successor_stuck(view, &shard->pending);
     facts.is_restored = has_restored_survivor(view, &facts.current) || has_restored_survivor(view, &facts.pending);
     return facts;
 }
@@ -274,6 +286,8 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
                   to);
         else if (remedy->needs_force)
             fputs("  this keeps the newest values that are left; acknowledged writes may be missing\n", to);
+        if (remedy->may_hide_lost)
+            fputs("  if it lists lost registers, repeat it with --on-lost older, or --on-lost delete\n", to);
         break;
     case REMEDY_MAKE_ROOM:
         print_hosts(to, "make room on", remedy, ": delete values, free disk space, or raise storage.quota\n");

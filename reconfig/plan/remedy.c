@@ -84,6 +84,7 @@ static void add_host(struct remedy *remedy, struct remedy_host host)
 void remedy_add(struct remedy *remedy, const struct remedy *more)
 {
     remedy->needs_force |= more->needs_force;
+    remedy->may_hide_lost |= more->may_hide_lost;
     remedy->loses_values |= more->loses_values;
     for (unsigned i = 0; i < more->host_count; i++)
         add_host(remedy, more->hosts[i]);
@@ -124,6 +125,7 @@ struct remedy remedy_rescue(const struct shard_facts *facts)
     struct remedy remedy = step_for(REMEDY_RESCUE, facts, casualties(&facts->current), casualties(&facts->pending));
     remedy.needs_rescue = true;
     remedy.needs_force = remedy_can_rescue(facts) && remedy_needs_force(facts);
+    remedy.may_hide_lost = !has_quorum(&facts->pending);
     remedy.loses_values = !can_decode(&facts->current) && !can_decode(&facts->pending);
     return remedy;
 }
@@ -137,7 +139,7 @@ struct remedy remedy_make_room(const struct shard_facts *facts)
 static struct remedy choose_rescue(const struct shard_facts *facts)
 {
     struct remedy remedy = remedy_rescue(facts);
-    if (facts->transfer == TRANSFER_FACT_STUCK)
+    if (facts->transfer == TRANSFER_FACT_STUCK || (facts->is_successor_stuck && !has_quorum(&facts->pending)))
         remedy.step = REMEDY_REPLACE_LOST;
     const bool keeps_all = remedy_can_rescue(facts) && remedy.step == REMEDY_RESCUE && !remedy.needs_force;
     if (!keeps_all && has_any(facts, STANDING_FENCED))

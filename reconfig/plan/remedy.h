@@ -36,8 +36,9 @@ struct shard_facts {
     struct config_facts current;
     struct config_facts pending;
     enum transfer_fact transfer;
-    bool has_lost;    /* a member reports lost registers */
-    bool is_restored; /* a member's directory was accepted, and the configuration has not been renewed since */
+    bool is_successor_stuck; /* a forced rescue cannot move some registers to the successor of the pending one */
+    bool has_lost;           /* a member reports lost registers */
+    bool is_restored;        /* a member's directory was accepted, and the configuration has not been renewed since */
 };
 
 /** If several shards need a step, the later constant comes first. */
@@ -76,7 +77,8 @@ struct remedy {
     enum remedy_step step;
     bool needs_rescue; /* the step is a rescue that names `hosts`, which may be none */
     bool needs_force;
-    bool loses_values; /* fewer than k members of a shard survive */
+    bool may_hide_lost; /* the rescue may stop at lost registers that only its new hosts report */
+    bool loses_values;  /* fewer than k members of a shard survive */
     unsigned host_count;
     struct remedy_host hosts[2 * MEMBER_COUNT_MAX]; /* those to which the step applies */
 };

@@ -16,7 +16,7 @@ struct row {
     const char *code;
     const char *current;
     const char *pending;
-    const char *more; /* any of: lost, restored, moving, stuck */
+    const char *more; /* any of: lost, restored, moving, stuck, successor (is stuck) */
     const char *remedy;
 };
 
@@ -59,6 +59,7 @@ static void check(struct row row)
         .current = facts_of(row.code, row.current, &current),
         .pending = facts_of(row.code, row.pending, &pending),
         .transfer = strstr(row.more, "moving") ? TRANSFER_FACT_MOVING : TRANSFER_FACT_IDLE,
+        .is_successor_stuck = strstr(row.more, "successor") != NULL,
         .has_lost = strstr(row.more, "lost") != NULL,
         .is_restored = strstr(row.more, "restored") != NULL,
     };
@@ -111,6 +112,8 @@ static void without_a_quorum_a_rescue_uses_force_only_if_it_must(void **state)
     CHECK_ROW("repl:3", "a+ b0 c0", "", "", "rescue b=itself c=itself --force");
     CHECK_ROW("rs:7,5", "a+ b+ c+ d+ e0 f0 g0", "", "", "rescue e=itself f=itself g=itself --force, all lost");
     CHECK_ROW("repl:3", "a+ b+ c+", "a+ dx ex", "", "rescue d=other e=other --force");
+    CHECK_ROW("repl:3", "a+ b+ c+", "a+ dx ex", "successor", "lost by rescue d=other e=other --force");
+    CHECK_ROW("repl:3", "a+ b0 c0", "a+ d+ e+", "successor", "rescue b c --force");
     CHECK_ROW("rs:5,3", "a+ b+ c+ d0 ex", "a+ b+ c+ d+ f+", "moving", "rescue d=itself e");
     CHECK_ROW("rs:5,3", "a+ b+ c+ d0 ex", "a+ b+ c+ d+ f+", "stuck", "lost by rescue d=itself e");
 }
