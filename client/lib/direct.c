@@ -161,6 +161,8 @@ static uint64_t give_up_ns(const struct direct *direct, const struct direct_host
 {
     if (host->wait == DIRECT_BULK)
         return host->progress_ns + OVERLOAD_NS;
+    if (host->wait == DIRECT_NEVER)
+        return 0;
     if (direct->first_ns == 0)
         return UINT64_MAX;
     if (host->wait == DIRECT_OPTIONAL)

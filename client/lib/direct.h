@@ -20,6 +20,7 @@ enum direct_wait {
     DIRECT_OPTIONAL, /* 0.2 s: it is probably gone */
     DIRECT_QUICK,    /* 1 s in any case */
     DIRECT_AWAITED,  /* until the deadline, or 1 s if nothing listens at its address */
+    DIRECT_NEVER,    /* not at all: its replies count if they come while other hosts are awaited */
     DIRECT_BULK,     /* 4 s after its own last final reply, then it is dismissed. It gets 32 requests at a time */
 };
 

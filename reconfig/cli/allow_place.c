@@ -138,7 +138,7 @@ static enum areg_error send_changes(struct allow_place *place, const struct allo
     }
     place->has_stored = calloc(view->host_count, sizeof *place->has_stored);
     enum areg_error error = hosts && place->has_stored
-                                ? hosts_ask(place->admin->client, hosts, host_count, admin_deadline_ns(place->admin))
+                                ? hosts_ask(place->admin, hosts, host_count, admin_deadline_ns(place->admin))
                                 : AREG_ENOMEM;
     for (unsigned i = 0; i < view->host_count && !error; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &view->hosts[i].id);

@@ -77,7 +77,7 @@ static void ask(struct direct *direct, unsigned index)
 
 static bool is_newly_heard(const struct host_asked *host)
 {
-    return host->heard_ns == 0 || clock_now_ns() < host->heard_ns + STARTED_NS;
+    return !host->is_hurried && (host->heard_ns == 0 || clock_now_ns() < host->heard_ns + STARTED_NS);
 }
 
 static enum direct_verdict hear_hello(struct host_asked *host, const struct direct_request *asked)
@@ -147,17 +147,37 @@ static enum direct_verdict hear(struct direct *direct, struct direct_request *as
         verdict = hear_probe(host, asked->context, reply);
     else if (reply->status == REPLY_OK)
         verdict = reply->kind == MESSAGE_HELLO ? hear_hello(host, asked) : hear_list(host, asked);
+    direct->hosts[asked->host].wait = host->wait; /* It is no longer silent. */
     dismiss_if_idle(direct, asked->host);
     return verdict;
 }
 
-enum areg_error hosts_ask(struct areg_client *client, struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
+static void note_silence(struct patience *patience, const struct host_asked *hosts, unsigned host_count,
+                         uint64_t waited_ns)
 {
-    struct direct direct = {.client = client, .on_connect = ask, .on_reply = hear, .arg = hosts};
+    bool is_wasted = false;
+    for (const struct host_asked *host = hosts; host < hosts + host_count; host++) {
+        if (host->is_up || host->denial) {
+            patience_note_heard(patience, host->address);
+        } else if (host->wait != DIRECT_OPTIONAL) {
+            patience_note_silent(patience, host->address);
+            is_wasted = true;
+        }
+    }
+    patience->wasted_ns += is_wasted ? waited_ns : 0;
+}
+
+enum areg_error hosts_ask(const struct admin *admin, struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
+{
+    const uint64_t begun_ns = clock_now_ns();
+    const bool is_hurried = patience_is_used_up(admin->patience, admin_timeout_ns(admin));
+    struct direct direct = {.client = admin->client, .on_connect = ask, .on_reply = hear, .arg = hosts};
     for (unsigned i = 0; i < host_count; i++) {
-        const char *address = client_address_of(client->engine, &hosts[i].id, hosts[i].address);
+        const char *address = client_address_of(admin->client->engine, &hosts[i].id, hosts[i].address);
         memmove(hosts[i].address, address, strlen(address) + 1);
-        direct_add_host(&direct, hosts[i].address, hosts[i].wait);
+        const bool is_skipped = is_hurried && patience_was_silent(admin->patience, hosts[i].address);
+        hosts[i].is_hurried = is_hurried;
+        direct_add_host(&direct, hosts[i].address, is_skipped ? DIRECT_NEVER : hosts[i].wait);
         direct_add(&direct, i, &(struct request){.kind = MESSAGE_HELLO}, NULL);
     }
     const enum areg_error error = direct_run(&direct, until_ns);
@@ -169,7 +189,23 @@ enum areg_error hosts_ask(struct areg_client *client, struct host_asked *hosts, 
             hear_request(&hosts[asked->host], &asked->reply);
     }
     direct_fini(&direct);
+    note_silence(admin->patience, hosts, host_count, clock_now_ns() - begun_ns);
     return error;
+}
+
+void hosts_find_silent(const struct admin *admin, uint64_t until_ns)
+{
+    const unsigned count = client_peer_count(admin->client->engine);
+    struct host_asked *hosts = calloc(count, sizeof *hosts);
+    if (!hosts)
+        return;
+    for (unsigned i = 0; i < count; i++) {
+        hosts[i] = host_query(&(struct host_id){{0}}, client_peer_address(admin->client->engine, i), DIRECT_AWAITED);
+        hosts[i].request = (struct request){0};
+    }
+    const enum areg_error error = hosts_ask(admin, hosts, count, until_ns);
+    (void)error; /* It only costs time. */
+    hosts_free(hosts, count);
 }
 
 void hosts_fini(struct host_asked *hosts, unsigned host_count)

@@ -5,6 +5,7 @@
 #include "client/lib/direct.h"
 #include "core/figures.h"
 #include "reconfig/cli/facts.h"
+#include "reconfig/cli/program.h"
 
 /** A query whether a host serves one configuration. */
 struct host_probe {
@@ -39,6 +40,7 @@ struct host_asked {
     struct hello_reply hello; /* on a sealed connection, with the id of `proof` */
     uint32_t round_trip_us;
     uint64_t heard_ns; /* when it answered HELLO */
+    bool is_hurried;   /* the timeout is used up, so a host that is starting is not asked again */
     bool has_answered; /* the host answered `request` */
     enum reply_status status;
     struct transfer_progress transfer; /* TRANSFER, REPLY_OK */
@@ -49,9 +51,11 @@ struct host_asked {
 
 /** A query for the host's status. */
 struct host_asked host_query(const struct host_id *id, const char *address, enum direct_wait wait);
-/** Query all hosts in parallel, until `until_ns` at most. Errors as for direct_run(). */
-enum areg_error hosts_ask(struct areg_client *client, struct host_asked *hosts, unsigned host_count,
+/** Query all hosts in parallel, until `until_ns` at most, and by the rules of patience.h. Errors of direct_run(). */
+enum areg_error hosts_ask(const struct admin *admin, struct host_asked *hosts, unsigned host_count,
                           uint64_t until_ns) MUST_USE;
+/** Find out which of the hosts that the client has contacted are silent until `until_ns`. */
+void hosts_find_silent(const struct admin *admin, uint64_t until_ns);
 void hosts_fini(struct host_asked *hosts, unsigned host_count);
 /** The same, and free the array. */
 void hosts_free(struct host_asked *hosts, unsigned host_count);

@@ -40,11 +40,11 @@ static const struct host_asked *find_waiting(const struct host_asked *hosts, uns
 /* A host that has just started needs a moment to hear the others. */
 static enum areg_error ask_hosts(const struct admin *admin, const struct moved *moved, struct host_asked *hosts)
 {
-    const uint64_t until_ns = admin_answer_ns(admin);
+    const uint64_t until_ns = admin_polling_end_ns(admin, UINT64_MAX);
     for (;;) {
         for (unsigned i = 0; i < moved->count; i++)
             hosts[i] = host_query(&moved->hosts[i].id, moved->hosts[i].address, DIRECT_AWAITED);
-        const enum areg_error error = hosts_ask(admin->client, hosts, moved->count, admin_answer_ns(admin));
+        const enum areg_error error = hosts_ask(admin, hosts, moved->count, admin_answer_ns(admin));
         if (error || !find_waiting(hosts, moved->count) || clock_now_ns() >= until_ns)
             return error;
         hosts_fini(hosts, moved->count);

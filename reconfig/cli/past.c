@@ -296,7 +296,7 @@ static enum areg_error gather(struct past *past, const struct admin *admin)
         hosts[i].wait = DIRECT_USUAL;
     }
     struct inquiry inquiry = {.past = past, .direct.client = admin->client};
-    enum areg_error error = hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin));
+    enum areg_error error = hosts_ask(admin, hosts, host_count, admin_answer_ns(admin));
     if (!error)
         error = inquiry_open(&inquiry, admin, hosts, host_count);
     const struct shards *shards = past->shards;

@@ -1,5 +1,6 @@
 #include "reconfig/cli/program.h"
 
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
@@ -18,14 +19,20 @@ uint64_t admin_timeout_ns(const struct admin *admin)
 
 uint64_t admin_deadline_ns(const struct admin *admin)
 {
-    return clock_now_ns() + admin_timeout_ns(admin);
+    return clock_now_ns() + patience_for_replies_ns(admin->patience, admin_timeout_ns(admin));
 }
 
 uint64_t admin_answer_ns(const struct admin *admin)
 {
-    const bool is_bounded =
-        admin->call->command->timeout_ms > TIMEOUT_MS_QUICK && admin->call->flags.timeout_ms > TIMEOUT_MS_QUICK;
-    return is_bounded ? clock_now_ns() + TIMEOUT_MS_QUICK * UINT64_C(1000000) : admin_deadline_ns(admin);
+    const bool is_bounded = admin->call->command->timeout_ms > TIMEOUT_MS_QUICK;
+    return u64_min(admin_deadline_ns(admin),
+                   is_bounded ? clock_now_ns() + TIMEOUT_MS_QUICK * UINT64_C(1000000) : UINT64_MAX);
+}
+
+uint64_t admin_polling_end_ns(const struct admin *admin, uint64_t most_ns)
+{
+    const uint64_t polling_ns = patience_for_polling_ns(admin->patience, admin_timeout_ns(admin));
+    return u64_min(clock_now_ns() + u64_min(polling_ns, most_ns), admin_answer_ns(admin));
 }
 
 void admin_pause(const struct admin *admin, uint64_t pause_ns)

@@ -8,6 +8,7 @@
 
 #include "client/cli/program.h"
 #include "client/lib/handle.h"
+#include "reconfig/cli/patience.h"
 
 enum {
     /* Enough for the longest change: three words for each host, two for the code and two for delta. */
@@ -24,6 +25,7 @@ struct admin {
     struct areg_client *client; /* NULL before admin_open(); main() closes it */
     const struct cluster *cluster;
     const struct pool *pool; /* NULL: all */
+    struct patience *patience;
 };
 
 /** Open the handle if necessary, fetch the cluster's description, and look up --pool. Further calls do nothing. */
@@ -42,13 +44,15 @@ bool admin_own_key(const struct admin *admin, struct public_key *key) MUST_USE;
 /** The author of a change: "root@build7", cut to fit a descriptor. */
 void admin_name_author(char author[HOST_ID_BYTES_MAX + 1]);
 uint64_t admin_timeout_ns(const struct admin *admin);
-/** The current time plus --timeout. */
+/** The deadline of a step that waits for replies: see patience.h. */
 uint64_t admin_deadline_ns(const struct admin *admin);
 /**
  * The deadline for status queries. Like admin_deadline_ns(), but at most TIMEOUT_MS_QUICK in long-running commands, so
  * that a machine that is switched off does not delay them.
  */
 uint64_t admin_answer_ns(const struct admin *admin);
+/** When a step that waits for the replies to change gives up, `most_ns` from now at the latest. */
+uint64_t admin_polling_end_ns(const struct admin *admin, uint64_t most_ns);
 /** Let some time pass, and keep the connections alive. */
 void admin_pause(const struct admin *admin, uint64_t pause_ns);
 

@@ -475,7 +475,7 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     double *shard_bytes = calloc(proposal->plan_count, sizeof *shard_bytes);
     struct allow_list *list = NULL;
     enum areg_error error = hosts && shard_bytes && add_probes(proposal, hosts, host_count)
-                                ? hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin))
+                                ? hosts_ask(admin, hosts, host_count, admin_answer_ns(admin))
                                 : AREG_ENOMEM;
     if (!error)
         error = hosts_merge_lists(hosts, host_count, &list);

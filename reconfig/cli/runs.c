@@ -63,7 +63,7 @@ static void begin_run(struct runs *runs, struct run *run)
         .kind = CLIENT_RECONFIGURE,
         .goal = run->plan ? RECONFIGURE_CHANGE : RECONFIGURE_FINISH,
         .shard = run->shard->shard,
-        .deadline_ns = admin_deadline_ns(runs->admin),
+        .deadline_ns = clock_now_ns() + admin_timeout_ns(runs->admin),
         .is_held = run->plan != NULL,
         .bytes_per_s = runs->bytes_per_s,
         .rescue = run->rescue,
@@ -283,6 +283,7 @@ static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
     if (now_ns < run->changed_ns + patience_ns + patience_ns / 8)
         return;
     run->changed_ns = now_ns;
+    runs->admin->patience->wasted_ns += patience_ns;
     struct stall stall;
     if (run->progress.step == RECONFIGURE_TRANSFERRING && !is_stalled(runs, run, now_ns, &stall))
         return;
@@ -299,8 +300,10 @@ static void look_at_run(struct runs *runs, struct run *run)
     if (!ticket || !client_reconfigure_progress(runs->admin->client->engine, ticket->engine_id, &progress))
         return;
     const uint64_t now_ns = clock_now_ns();
-    if (!progress_is_same(&progress, &run->progress))
+    if (!progress_is_same(&progress, &run->progress)) {
         runs->changed_ns = run->changed_ns = now_ns;
+        runs->admin->patience->wasted_ns = 0;
+    }
     /* A worker that waits for its rate limit goes on reporting bytes, even when it has lost its quorum. */
     if (progress.bytes != run->progress.bytes)
         runs->changed_ns = now_ns;

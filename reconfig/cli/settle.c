@@ -42,12 +42,12 @@ static void ask_again(const struct admin *admin, struct cluster_view *view, uint
 
 void settle_view(const struct admin *admin, struct cluster_view *view)
 {
-    const uint64_t deadline_ns = admin_deadline_ns(admin);
-    const uint64_t until_ns = u64_min(clock_now_ns() + SETTLE_NS, deadline_ns);
+    const uint64_t until_ns = admin_polling_end_ns(admin, SETTLE_NS);
     hosts_take_facts(view->hosts, view->host_count);
     for (uint64_t pause_ns = LOOK_NS_FIRST; may_pass(view) && clock_now_ns() < until_ns;) {
         admin_pause(admin, pause_ns);
-        ask_again(admin, view, deadline_ns);
+        admin->patience->wasted_ns += pause_ns;
+        ask_again(admin, view, admin_deadline_ns(admin));
         hosts_take_facts(view->hosts, view->host_count);
         pause_ns = u64_min(2 * pause_ns, LOOK_NS_MAX);
     }

@@ -1,10 +1,14 @@
 #include "reconfig/cli/shards.h"
 
+#include "core/minmax.h"
 #include "core/os/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* A look that is about to fail spends this much of its time on finding the silent hosts. */
+#define FIND_SILENT_NS UINT64_C(1000000000)
 
 /* ---------------------------------------------------------------- reading configurations */
 
@@ -63,18 +67,27 @@ static enum areg_error begin_look(struct admin *admin, struct shard *shard, uint
 
 static enum areg_error look_at_all(struct admin *admin, struct shards *shards, uint64_t patience_ns)
 {
+    const uint64_t begun_ns = clock_now_ns();
+    const uint64_t wasted_ns = admin->patience->wasted_ns;
+    const uint64_t doubt_ns = begun_ns + patience_ns - u64_min(patience_ns / 2, FIND_SILENT_NS);
     enum areg_error error = AREG_OK;
     for (unsigned i = 0; i < shards->count && !error; i++)
         while ((error = begin_look(admin, &shards->at[i], patience_ns)) == AREG_EBUSY)
             handle_run(admin->client, UINT64_MAX);
+    while (admin->client->ticket_count > 0 && clock_now_ns() < doubt_ns)
+        handle_run(admin->client, doubt_ns);
+    if (admin->client->ticket_count == 0)
+        return error;
+    hosts_find_silent(admin, begun_ns + patience_ns);
     while (admin->client->ticket_count > 0)
         handle_run(admin->client, UINT64_MAX);
+    admin->patience->wasted_ns = wasted_ns + clock_now_ns() - begun_ns;
     return error;
 }
 
 enum exit_code shards_look(struct admin *admin, struct shards *shards)
 {
-    return shards_look_for(admin, admin_timeout_ns(admin), shards);
+    return shards_look_for(admin, patience_for_replies_ns(admin->patience, admin_timeout_ns(admin)), shards);
 }
 
 enum exit_code shards_look_for(struct admin *admin, uint64_t patience_ns, struct shards *shards)
@@ -154,9 +167,8 @@ bool shards_list_hosts(const struct shards *shards, struct host_asked **hosts, u
 enum exit_code shards_ask_hosts(const struct admin *admin, const struct shards *shards, uint64_t until_ns,
                                 struct host_asked **hosts, unsigned *host_count)
 {
-    const enum areg_error error = shards_list_hosts(shards, hosts, host_count)
-                                      ? hosts_ask(admin->client, *hosts, *host_count, until_ns)
-                                      : AREG_ENOMEM;
+    const enum areg_error error =
+        shards_list_hosts(shards, hosts, host_count) ? hosts_ask(admin, *hosts, *host_count, until_ns) : AREG_ENOMEM;
     if (error)
         hosts_free(*hosts, *host_count);
     return admin_fail(admin, error);
@@ -194,7 +206,7 @@ enum exit_code shards_check_admin(const struct admin *admin, const struct shards
         hosts[i].probe_count = 0;
         hosts[i].wait = DIRECT_OPTIONAL;
     }
-    const bool is_asked = hosts_ask(admin->client, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
+    const bool is_asked = hosts_ask(admin, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
     const enum exit_code code = is_asked ? hosts_check_admin(admin, hosts, host_count) : EXIT_CODE_OK;
     hosts_free(hosts, host_count);
     return code;

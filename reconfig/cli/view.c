@@ -1,8 +1,6 @@
 #include "reconfig/cli/view.h"
 
 #include "client/engine/moved.h"
-#include "core/minmax.h"
-#include "core/os/clock.h"
 #include "core/text/suggest.h"
 #include "reconfig/cli/health.h"
 #include "reconfig/cli/lost.h"
@@ -97,7 +95,7 @@ static enum areg_error ask(const struct admin *admin, enum view_kind kind, struc
             view->hosts[i].probe_count = 0;
         }
     }
-    return hosts_ask(admin->client, view->hosts, view->host_count, admin_answer_ns(admin));
+    return hosts_ask(admin, view->hosts, view->host_count, admin_answer_ns(admin));
 }
 
 /* Waiting helps only if the shards have quorums, and we may read the list. */
@@ -145,8 +143,8 @@ static bool has_data_at(const struct admin *admin, const struct shards *shards, 
         if (position < 0)
             continue;
         struct host_asked host = host_query(id, address, DIRECT_USUAL);
-        const bool is_asked = host_probe_add(&host, &shard->current) &&
-                              hosts_ask(admin->client, &host, 1, admin_answer_ns(admin)) == AREG_OK;
+        const bool is_asked =
+            host_probe_add(&host, &shard->current) && hosts_ask(admin, &host, 1, admin_answer_ns(admin)) == AREG_OK;
         const enum member_state state = member_state(&shard->current, (unsigned)position, &host);
         hosts_fini(&host, 1);
         return is_asked && (state == MEMBER_UP || state == MEMBER_WAITING);
@@ -199,8 +197,8 @@ static enum areg_error find_at_unnamed_seeds(const struct admin *admin, struct c
     for (unsigned i = 0; i < client_peer_count(engine); i++)
         if (!client_peer_name(engine, i).host.text[0] && !has_address(view, client_peer_address(engine, i)))
             seeds[count++] = host_query(&(struct host_id){{0}}, client_peer_address(engine, i), DIRECT_OPTIONAL);
-    const uint64_t until_ns = u64_min(clock_now_ns() + GREETING_NS, admin_answer_ns(admin));
-    const enum areg_error error = count > 0 ? hosts_ask(admin->client, seeds, count, until_ns) : AREG_OK;
+    const uint64_t until_ns = admin_polling_end_ns(admin, GREETING_NS);
+    const enum areg_error error = count > 0 ? hosts_ask(admin, seeds, count, until_ns) : AREG_OK;
     for (const struct host_asked *seed = seeds; seed < seeds + count && !error; seed++)
         for (struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
             if (seed->is_up && host_id_equal(&seed->hello.host, &host->id) && !host_is_there(host) &&
@@ -282,7 +280,7 @@ struct host_asked *view_ask_again(const struct admin *admin, const struct cluste
                                   unsigned *host_count)
 {
     struct host_asked *hosts = view_list_up(view, host_count);
-    if (hosts_ask(admin->client, hosts, *host_count, until_ns) == AREG_OK)
+    if (hosts_ask(admin, hosts, *host_count, until_ns) == AREG_OK)
         return hosts;
     hosts_free(hosts, *host_count);
     *host_count = 0;

@@ -262,18 +262,29 @@ static void print_results(const struct shards *shards, const struct runs *runs, 
                  "a removed host keeps full access until you remove its key: areg-reconfig allow del HOST");
 }
 
-static void ask_for_lost(const struct shards *shards, const struct runs *runs, struct lost_keys *lost)
+/* A forced rescue may be filling the successor of the pending configuration. */
+static void ask_for_lost(const struct runs *runs, struct lost_keys *lost)
 {
-    struct host_asked *hosts;
-    unsigned host_count;
-    if (!shards_list_hosts(shards, &hosts, &host_count))
-        return;
-    enum areg_error error = hosts_ask(runs->admin->client, hosts, host_count, admin_answer_ns(runs->admin));
-    for (unsigned i = 0; i < runs->count && !error; i++)
-        if (run_is_stuck(&runs->at[i]))
-            error = lost_keys_add(lost, runs->admin, runs->at[i].shard, hosts, host_count);
+    struct shards stuck = {.at = calloc(runs->count, sizeof *stuck.at)};
+    for (const struct run *run = runs->at; stuck.at && run < runs->at + runs->count; run++) {
+        if (!run_is_stuck(run))
+            continue;
+        struct shard *shard = &stuck.at[stuck.count++];
+        *shard = *run->shard;
+        shard->has_current = false;
+        if (run->progress.target.index > shard->pending.index)
+            shard->pending = run->progress.target;
+    }
+    struct host_asked *hosts = NULL;
+    unsigned host_count = 0;
+    enum areg_error error = stuck.at && shards_list_hosts(&stuck, &hosts, &host_count)
+                                ? hosts_ask(runs->admin, hosts, host_count, admin_answer_ns(runs->admin))
+                                : AREG_ENOMEM;
+    for (unsigned i = 0; i < stuck.count && !error; i++)
+        error = lost_keys_add(lost, runs->admin, &stuck.at[i], hosts, host_count);
     lost->has_more |= error != AREG_OK;
     hosts_free(hosts, host_count);
+    shards_fini(&stuck);
 }
 
 static const char *remedy_for_lost(const struct run *run)
@@ -312,7 +323,7 @@ enum exit_code watch_report(const struct shards *shards, const struct runs *runs
         stuck = run_is_stuck(run) ? run : stuck;
     }
     if (stuck)
-        ask_for_lost(shards, runs, &lost);
+        ask_for_lost(runs, &lost);
     print_results(shards, runs, proposal, &lost);
     if (stuck)
         say_lost(admin, stuck, &lost);

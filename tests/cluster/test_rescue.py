@@ -6,6 +6,7 @@ import os
 import shutil
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import harness
 import test_upgrade
@@ -30,7 +31,7 @@ class Rescues(DisasterTest):
     def test_a_mistake_is_refused_and_changes_nothing(self) -> None:
         self.start(3, "repl:3")
         self.empty("s2", "s3")
-        for exit_code, words, why in (
+        mistakes = (
             (2, ["--code", "repl:1"], "name the lost hosts"),
             (2, ["s2=s2", "--on-lost", "del"], "takes delete or older"),
             (3, ["s2=s2", "S3=S3", "--force"], "did you mean s3?"),
@@ -38,9 +39,12 @@ class Rescues(DisasterTest):
             (4, ["--force"], "add s2=s2 to the command"),
             (9, ["s2=s2", "s3=s3", "--on-lost", "delete"], "only 1 of the 3 members of c0 survive"),
             (9, ["s2", "s3", "--force"], "like --code repl:1"),
-        ):
-            self.assertIn(why, self.admin(exit_code, "rescue", *words, "--timeout", 200))
-        self.assertIn("areg-reconfig status", self.admin(4, "apply", "replace", "s2", "s2", "--timeout", 200))
+        )
+        with ThreadPoolExecutor(len(mistakes)) as pool:  # Most of them first wait for a quorum.
+            texts = [pool.submit(self.admin, code, "rescue", *words, "--timeout", "1s") for code, words, _ in mistakes]
+            self.assertIn("areg-reconfig status", self.admin(4, "apply", "replace", "s2", "s2", "--timeout", "1s"))
+        for text, (_, _, why) in zip(texts, mistakes):
+            self.assertIn(why, text.result())
         self.admin(0, "rescue", "s2=s2", "s3=s3", "--force")
         self.assertEqual(self.cluster.shard()["config"]["index"], 1)
         self.assert_recovered()
@@ -55,8 +59,8 @@ class Rescues(DisasterTest):
         text = self.admin(12, *words)
         self.assertIn('lost: "a\\x0ab"\nlost: "k1"\n', text)
         self.assertIn("--on-lost older", text)
-        status = self.await_status("to list the lost registers")
-        self.assertRegex(status, r'data: 2 values are lost.*\n  lost: "a\\x0ab"\n  lost: "k1"\n')
+        status = self.await_status(r'data: 2 values are lost.*\n  lost: "a\\x0ab"\n  lost: "k1"\n')
+        self.assertIn("to list the lost registers", status)
         result = self.cluster.reconfig(*self.advised(status), "--on-lost", "older", "--json")
         self.assertEqual(result.returncode, 12, result.stderr)
         self.assertIn("k1", [register["key"] for register in json.loads(result.stdout)["lost"]])
@@ -209,8 +213,50 @@ class Rescues(DisasterTest):
         self.admin(0, "rescue", "s4=s2", "s5=s3", "--force")
         self.assert_recovered()
 
+    @slow
+    def test_status_leads_out_of_a_pending_configuration_without_a_quorum_that_has_lost_registers(self) -> None:
+        self.start(3, "repl:3")
+        self.lose_value("doomed", "s1", "s2", "s3")
+        s4, s5 = self.cluster.add_hosts("s4", "s5")
+        change = self.cluster.reconfig_begin("apply", "replace", "s2", s4, "replace", "s3", s5)
+        self.assertIn(b"decided: ", change.stdout.readline())
+        change.kill()
+        self.empty("s4", "s5")
+        self.cluster.stop("s1")  # It forgets that its transfer was stuck.
+        self.cluster.start_hosts("s1")
+        self.assertIn('lost: "doomed"', self.admin(12, *self.advised(self.await_status("rescue s4=s4 s5=s5 --force"))))
+        self.admin(0, *self.advised(self.await_status("to list the lost registers")), "--on-lost", "delete")
+        self.assert_recovered()
+
 
 class Timeouts(DisasterTest):
+    def assert_in_time(self, seconds: int, commands: dict[str, int]) -> None:
+        """Run these commands at once. Each must end with its exit code before a second timeout has passed."""
+
+        def run(command: str) -> None:
+            began = time.monotonic()
+            self.admin(commands[command], *command.split(), "--timeout", f"{seconds}s")
+            self.assertLess(time.monotonic() - began, 2 * seconds, command)
+
+        with ThreadPoolExecutor(len(commands)) as pool:
+            list(pool.map(run, commands))
+
+    def test_without_a_quorum_the_steps_of_a_command_share_its_timeout(self) -> None:
+        self.start(3, "repl:3", key_count=1)
+        self.cluster.pause("s2", "s3")
+        self.addCleanup(self.cluster.resume, "s2", "s3")
+        self.assert_in_time(2, {"status": 12, "ok-to-stop s1": 9, "resume": 4, "rescue --force": 4, "seeds": 0})
+
+    @slow
+    def test_a_dead_worker_is_not_awaited_anew_for_each_shard(self) -> None:
+        self.start(3, "repl:3", key_count=2000, shards=8)
+        change = self.cluster.reconfig_begin("apply", "recode", "rs:3,1", "--rate", "100 B/s")
+        for _ in range(8):
+            self.assertIn(b"decided: ", change.stdout.readline())
+        change.kill()
+        self.cluster.kill("s3")
+        self.assert_in_time(2, {"progress": 0, "pause": 4, "throttle 1kB/s": 4})
+
     @slow
     def test_a_throttled_transfer_of_large_values_outlasts_the_timeout(self) -> None:
         self.start(3, "repl:3", key_count=1)

@@ -297,7 +297,7 @@ static enum exit_code settle(struct admin *admin, struct shards *shards, unsigne
     if (code)
         return code;
     for (unsigned i = 0; i < shards->count; i++)
-        if (shards->at[i].is_selected && shards->at[i].has_current && !shards->at[i].has_pending)
+        if (shards->at[i].is_selected && !shards->at[i].error && !shards->at[i].has_pending)
             runs_add(&runs, &shards->at[i], NULL);
     runs_run(&runs);
     for (unsigned i = 0; i < runs.count; i++) {

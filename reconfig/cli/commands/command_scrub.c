@@ -51,7 +51,7 @@ static enum areg_error take_turn(struct scrubbing *scrubbing)
     for (unsigned i = 0; i < scrubbing->run_count; i++)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))
             scrubbing->queries[count++] = scrub_run_query(&scrubbing->runs[i]);
-    const enum areg_error error = hosts_ask(admin->client, scrubbing->queries, count, admin_answer_ns(admin));
+    const enum areg_error error = hosts_ask(admin, scrubbing->queries, count, admin_answer_ns(admin));
     hosts_take_facts(scrubbing->queries, count);
     for (unsigned i = 0, next = 0; i < scrubbing->run_count && !error; i++)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))
@@ -315,8 +315,14 @@ static enum exit_code scrub_hosts(struct scrubbing *scrubbing, struct cluster_vi
         return admin_fail(admin, error);
     if (!has_work || scrubbing->is_detached || scrubbing->was_interrupted)
         return report_start(scrubbing, view);
-    struct cluster_view after; /* A scrub may take hours, and configurations may change meanwhile. */
-    enum exit_code code = view_take(admin, VIEW_MEMBERS, &after);
+    /* A scrub may take hours, and configurations may change meanwhile. A missing quorum was awaited long enough. */
+    struct cluster_view after = {0};
+    const uint64_t timeout_ns = admin_timeout_ns(admin);
+    const uint64_t patience_ns =
+        view->shards.unknown_count > 0 ? patience_for_polling_ns(admin->patience, timeout_ns) : timeout_ns;
+    enum exit_code code = shards_look_for(admin, patience_ns, &after.shards);
+    if (!code)
+        code = view_ask(admin, VIEW_MEMBERS, &after);
     if (!code)
         code = report_end(scrubbing, &after);
     view_drop(&after);

@@ -44,11 +44,11 @@ static void note_drift(const struct host_asked *hosts, unsigned host_count, stru
 
 static void find_drift(const struct admin *admin, const struct cluster_view *view, struct drift *drift)
 {
-    const uint64_t until_ns = u64_min(clock_now_ns() + DRIFT_NS, admin_deadline_ns(admin));
+    const uint64_t until_ns = admin_polling_end_ns(admin, DRIFT_NS);
     note_drift(view->hosts, view->host_count, drift);
     while (drift->count > 0 && clock_now_ns() < until_ns) {
         unsigned host_count;
-        admin_pause(admin, DRIFT_LOOK_NS);
+        admin_pause(admin, u64_min(DRIFT_LOOK_NS, admin_timeout_ns(admin) / 8));
         struct host_asked *hosts = view_ask_again(admin, view, admin_answer_ns(admin), &host_count);
         if (hosts)
             note_drift(hosts, host_count, drift);

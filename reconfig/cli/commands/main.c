@@ -36,7 +36,8 @@ static const struct program program = {
 int main(int argc, char **argv)
 {
     struct call call = {.program = &program};
-    struct admin admin = {.call = &call};
+    struct patience patience = {0};
+    struct admin admin = {.call = &call, .patience = &patience};
     const struct flag flags[] = {
         {"pool", 0, FLAG_TEXT, &admin.pool_name, "POOL", "only this pool (default: all)", 0, 0},
         {"plans", 0, FLAG_TEXT, &admin.plans, "DIR", "where plans and history are kept (default: ~/.cache/areg)", 0, 0},
