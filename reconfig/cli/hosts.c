@@ -189,7 +189,8 @@ enum areg_error hosts_ask(const struct admin *admin, struct host_asked *hosts, u
             hear_request(&hosts[asked->host], &asked->reply);
     }
     direct_fini(&direct);
-    note_silence(admin->patience, hosts, host_count, clock_now_ns() - begun_ns);
+    if (!error)
+        note_silence(admin->patience, hosts, host_count, clock_now_ns() - begun_ns);
     return error;
 }
 

@@ -81,7 +81,9 @@ static enum areg_error look_at_all(struct admin *admin, struct shards *shards, u
     hosts_find_silent(admin, begun_ns + patience_ns);
     while (admin->client->ticket_count > 0)
         handle_run(admin->client, UINT64_MAX);
-    admin->patience->wasted_ns = wasted_ns + clock_now_ns() - begun_ns;
+    for (unsigned i = 0; i < shards->count; i++)
+        if (shards->at[i].error)
+            admin->patience->wasted_ns = wasted_ns + clock_now_ns() - begun_ns;
     return error;
 }
 

@@ -51,7 +51,11 @@ static enum areg_error take_turn(struct scrubbing *scrubbing)
     for (unsigned i = 0; i < scrubbing->run_count; i++)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))
             scrubbing->queries[count++] = scrub_run_query(&scrubbing->runs[i]);
+    /* Each host has a timeout of its own, so one that has missed a turn is still awaited. */
+    const uint64_t wasted_ns = admin->patience->wasted_ns;
+    admin->patience->wasted_ns = 0;
     const enum areg_error error = hosts_ask(admin, scrubbing->queries, count, admin_answer_ns(admin));
+    admin->patience->wasted_ns += wasted_ns;
     hosts_take_facts(scrubbing->queries, count);
     for (unsigned i = 0, next = 0; i < scrubbing->run_count && !error; i++)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))
