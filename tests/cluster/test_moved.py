@@ -121,7 +121,8 @@ class Moved(unittest.TestCase):
     def test_a_move_completes_a_pending_change_and_can_leave_out_a_dead_host(self) -> None:
         with five_hosts() as hosts:
             cluster = hosts.cluster
-            lines = "".join(f"ballast{i}\t{'x' * 2000}\n" for i in range(300))  # A worker's first moves ignore the rate.
+            # Enough values that the change outlasts its first moves, which ignore the rate.
+            lines = "".join(f"ballast{i}\t{'x' * 2000}\n" for i in range(300))
             harness.must(cluster.areg("put", "--stdin", stdin=lines.encode()))
             change = cluster.reconfig_begin("apply", "--pool", "default", "recode", "rs:5,2", "--rate", "1 kB/s")
             for _ in range(3):
