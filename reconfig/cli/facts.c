@@ -79,6 +79,7 @@ void hosts_take_facts(struct host_asked *hosts, unsigned host_count)
         struct json_field shards;
         host->facts = (struct host_facts){
             .damaged_count = number_or_zero(host, FIGURE_DAMAGED),
+            .quota_bytes = number_or_zero(host, FIGURE_QUOTA_BYTES),
             .has_transfers = host_figure(host, FIGURE_TRANSFERS, &transfers),
             .is_settled = number_or_zero(host, FIGURE_UPTIME_S) >= UNHEARD_MS / 1000,
         };

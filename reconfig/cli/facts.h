@@ -14,6 +14,7 @@ enum { UNHEARD_MS = 2 * GREETING_INTERVAL_MS + 1000 };
 
 /** All zero for a host that has sent no status: nothing speaks against it. */
 struct host_facts {
+    uint64_t quota_bytes; /* 0: none */
     bool has_free_bytes;
     uint64_t free_bytes;    /* that areg may still use */
     uint64_t damaged_count; /* reads that have met a damaged fragment */

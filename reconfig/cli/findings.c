@@ -153,7 +153,8 @@ struct host_findings findings_of_host(const struct cluster_view *view, const str
             continue;
         findings.is_member = true;
         findings.is_full |= health_is_full(config->code, (unsigned)position, host);
-        findings.needed_bytes = u64_max(findings.needed_bytes, health_needed_bytes(config->code, (unsigned)position));
+        findings.needed_bytes =
+            u64_max(findings.needed_bytes, health_needed_bytes(config->code, (unsigned)position, host));
     }
     return findings;
 }
@@ -251,9 +252,9 @@ static void warn_of_fullness(FILE *to, const struct host_asked *host, uint64_t n
         remedy = "free space on its disk (storage.reserve stays free)";
     else if (host_says(host, FIGURE_LIMITED_BY, "file_size"))
         remedy = "raise its limit on file sizes (ulimit -f)";
-    fprintf(to, "warning: %s is full: %s free is too little for the largest values, which need %s; %s%s\n",
-            host->id.text, units_print_bytes(host->facts.free_bytes, free_text),
-            units_print_bytes(needed_bytes, needed_text), is_small ? "" : "delete values, or ", remedy);
+    fprintf(to, "warning: %s is full: %s is free, and it needs at least %s; %s%s\n", host->id.text,
+            units_print_bytes(host->facts.free_bytes, free_text), units_print_bytes(needed_bytes, needed_text),
+            is_small ? "" : "delete values, or ", remedy);
 }
 
 static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack lack, bool is_full)

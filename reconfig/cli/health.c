@@ -1,6 +1,7 @@
 #include "reconfig/cli/health.h"
 
 #include "codec/codec.h"
+#include "core/minmax.h"
 #include "reconfig/cli/lack.h"
 
 #include <inttypes.h>
@@ -8,6 +9,8 @@
 
 /* A member that holds no values stores only where they are. */
 enum { RECORD_BYTES = 4096 };
+/* However small its quota is, a host needs room for a whole queue. */
+enum { NEEDED_BYTES_MIN = AREG_QUEUE_BYTES_MAX };
 
 /** What a judgement is made from. */
 struct evidence {
@@ -19,15 +22,18 @@ struct evidence {
 
 /* ---------------------------------------------------------------- one configuration */
 
-uint64_t health_needed_bytes(struct code code, unsigned member_index)
+uint64_t health_needed_bytes(struct code code, unsigned member_index, const struct host_asked *host)
 {
-    const bool is_holder = voters_has(code_holders(code), member_index);
-    return is_holder ? codec_fragment_bytes(AREG_VALUE_BYTES_MAX, code.k) : RECORD_BYTES;
+    if (!voters_has(code_holders(code), member_index))
+        return RECORD_BYTES;
+    const uint64_t largest_bytes = codec_fragment_bytes(AREG_VALUE_BYTES_MAX, code.k);
+    const uint64_t quota_bytes = host->facts.quota_bytes;
+    return quota_bytes ? u64_min(largest_bytes, u64_max(quota_bytes / 2, NEEDED_BYTES_MIN)) : largest_bytes;
 }
 
 bool health_is_full(struct code code, unsigned member_index, const struct host_asked *host)
 {
-    return host->facts.has_free_bytes && host->facts.free_bytes < health_needed_bytes(code, member_index);
+    return host->facts.has_free_bytes && host->facts.free_bytes < health_needed_bytes(code, member_index, host);
 }
 
 /* The host of a member that serves the configuration; otherwise NULL. */

@@ -28,7 +28,7 @@ enum change_state {
 /** The members of one configuration, by what they contribute. */
 struct config_health {
     struct voters up;
-    struct voters full;    /* up, but without room for their part of the largest value */
+    struct voters full;    /* up, but with too little free space */
     struct voters cut_off; /* up, and set aside so that all others reach each other */
     struct voters lacking; /* up, and may lack a fragment of a value that is not known to be lost */
     struct voters silent;  /* of these, those that do not answer for some registers */
@@ -69,10 +69,10 @@ enum shortage {
 enum shortage shard_shortage(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
                              const struct host_id *stopped, unsigned stopped_count);
 
-/** Whether a member lacks the room for its part of a value of the largest size. */
+/** Whether a member has less free space than it needs. */
 bool health_is_full(struct code code, unsigned member_index, const struct host_asked *host);
-/** The free space that a member needs for the largest value. */
-uint64_t health_needed_bytes(struct code code, unsigned member_index);
+/** The free space that a member needs: for its part of the largest value, or less under a small quota. */
+uint64_t health_needed_bytes(struct code code, unsigned member_index, const struct host_asked *host);
 
 /** "healthy", "degraded", "at risk", "unavailable". */
 const char *health_name(enum health health);

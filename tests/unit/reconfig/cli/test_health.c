@@ -232,6 +232,16 @@ static void a_member_is_full_when_its_part_of_the_largest_value_does_not_fit(voi
     assert_true(is_full_with("ldr:3,3", 3, 1 << 20));
 }
 
+static void a_small_quota_is_full_when_half_of_it_is_used(void **state)
+{
+    (void)state;
+    const struct code code = config_of("repl:3", 0).code;
+    struct host_asked host = {.facts = {.quota_bytes = 4 << 20, .has_free_bytes = true, .free_bytes = 2 << 20}};
+    assert_false(health_is_full(code, 0, &host));
+    host.facts.free_bytes--;
+    assert_true(health_is_full(code, 0, &host));
+}
+
 static void during_a_change_only_the_new_members_need_room(void **state)
 {
     (void)state;
@@ -468,6 +478,7 @@ int main(void)
         cmocka_unit_test(every_mix_of_down_and_full_members_is_judged_right_with_every_code),
         cmocka_unit_test(a_member_is_full_when_its_part_of_the_largest_value_does_not_fit),
         cmocka_unit_test(a_change_is_blocked_while_a_new_member_reaches_no_quorum_of_the_old_ones),
+        cmocka_unit_test(a_small_quota_is_full_when_half_of_it_is_used),
         cmocka_unit_test(during_a_change_only_the_new_members_need_room),
         cmocka_unit_test(the_free_space_of_an_older_release_is_estimated),
         cmocka_unit_test(any_cuts_lower_the_tolerance_but_never_stop_a_shard),
