@@ -230,7 +230,8 @@ struct request {
     struct config_id config;
     struct slice key; /* GET_TAG, GET_DATA, PUT_DATA, CONFIRM, ADOPT, CLAIM; SETTLE of a register */
     struct slice
-        descriptor; /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE; TRANSFER: of the configuration before; else empty */
+        descriptor;        /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE; TRANSFER: of the configuration before; else empty */
+    bool may_exceed_quota; /* GET_TAG, CLAIM, PUT_DATA: the write needs only room on the disk */
     union {
         struct {
             bool wants_cluster;

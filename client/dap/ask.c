@@ -2,6 +2,7 @@
 
 #include "client/dap/excuse.h"
 #include "client/dap/list.h"
+#include "client/dap/room.h"
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/plant.h"
@@ -247,6 +248,8 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->is_excusing = false;
     ask->excused_ns = 0;
     ask->role = options->role;
+    ask->growth = options->growth;
+    ask->full_ns = 0;
     ask->due = ask->spared = (struct voters){0};
     ask->replied = ask->first = (struct voters){0};
     ask->full = (struct voters){0};
@@ -429,6 +432,7 @@ enum areg_error ask_request(struct ask *ask, unsigned member_index, uint64_t now
     const enum areg_error error = fill_in(ask, member_index, request);
     if (error != AREG_OK)
         return error;
+    request->may_exceed_quota = room_may_exceed_quota(ask, member_index, request->kind);
 
     struct ask_member *member = &ask->members[member_index];
     voters_remove(&ask->due, member_index);
@@ -500,13 +504,6 @@ static void fail_if_shut_out(struct ask *ask)
         ask_fail(ask, speaks_other_version ? AREG_EVERSION : AREG_EACCES);
 }
 
-/* Whether so many members have refused a worker's put or a claim that no quorum is left. */
-static bool has_no_room(const struct ask *ask)
-{
-    const struct voters refused = voters_minus(ask->refused, ask->replied);
-    return !ask->dap->is_quorum(ask, voters_minus(voters_all(ask->config->member_count), refused));
-}
-
 static enum areg_error decide(struct ask *ask, uint64_t now_ns)
 {
     settle_wake(ask);
@@ -516,7 +513,7 @@ static enum areg_error decide(struct ask *ask, uint64_t now_ns)
     if (ask->first.bits == 0 && excuse_has_quorum(ask))
         ask->first = ask->replied;
     const bool has_waited = !ask_awaits_someone(ask) || now_ns >= ask->spared_until_ns;
-    const enum areg_error error = ask->dap->decide(ask, now_ns);
+    const enum areg_error error = room_is_awaited(ask, now_ns) ? AREG_OK : ask->dap->decide(ask, now_ns);
     if (error == AREG_OK && ask->state == ASK_WAITING && ask->spared.bits) {
         if (has_waited)
             ask_spared(ask, now_ns);
@@ -525,7 +522,7 @@ static enum areg_error decide(struct ask *ask, uint64_t now_ns)
     }
     if (error == AREG_OK && ask->state == ASK_WAITING)
         fail_if_shut_out(ask);
-    if (error == AREG_OK && ask->state == ASK_WAITING && fails_without_room(ask) && has_no_room(ask))
+    if (error == AREG_OK && ask->state == ASK_WAITING && fails_without_room(ask) && room_is_refused(ask, now_ns))
         ask_fail(ask, AREG_EFULL);
     return error;
 }
@@ -678,6 +675,7 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     } else if (is_answer(ask, now_ns, member_index, reply)) {
         /* The request arrived twice, and the second one found room. */
         voters_remove(&ask->refused, member_index);
+        voters_remove(&ask->full, member_index);
         error = reply->kind == MESSAGE_ADOPT ? AREG_OK : ask->dap->reply(ask, now_ns, member_index, reply);
         if (error != AREG_OK)
             return error;

@@ -66,6 +66,14 @@ enum ask_state {
 #define ASK_AGAIN_NS_MIN UINT64_C(1000000)
 #define ASK_AGAIN_NS_MAX UINT64_C(100000000)
 
+/** Whether a put makes its register larger. The client finds that out only if members are full. */
+enum growth {
+    GROWTH_IRRELEVANT, /* the operation is no put */
+    GROWTH_UNKNOWN,
+    GROWTH_SOME,
+    GROWTH_NONE,
+};
+
 /** An encoded value, with some or all of its fragments. */
 struct coded_value {
     struct entry entry;                       /* its fragment_checksum and lineage are not used */
@@ -174,6 +182,8 @@ struct ask {
     uint32_t retransmit_count;
 
     uint32_t fragment_bytes; /* GET_TAG: of the value that is to be put */
+    enum growth growth;
+    uint64_t full_ns; /* since when a put of unknown growth has waited for members with room; 0: not yet */
 
     /* GET_TAG: the result. GET_DATA: of the result's value. PUT_DATA: of the value to write. */
     struct tag tag;
@@ -264,6 +274,7 @@ struct ask_options {
     bool is_forced;
     struct voters gone; /* members that a rescue does not wait for */
     enum role role;
+    enum growth growth;
     struct slice link; /* a worker's question: members must show this successor; else empty */
 };
 

@@ -197,6 +197,8 @@ static void submit_write(struct client *client, struct operation *operation, con
     operation->write.tag_floor = op->tag_floor;
     operation->write.newest = TAG_ZERO;
     operation->write.full = (struct voters){0};
+    operation->write.growth = op->kind == CLIENT_PUT ? GROWTH_UNKNOWN : GROWTH_IRRELEVANT;
+    operation->write.lacks_room = operation->write.is_measuring = false;
     operation->write.is_stale = operation->write.may_have_effect = false;
     chain_join(client, operation);
 }

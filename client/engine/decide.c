@@ -276,6 +276,8 @@ static void finish(struct client *client, struct operation *operation, struct ta
 
 static void write_own(struct client *client, struct operation *operation, uint64_t now_ns)
 {
+    if (operation->write.is_measuring)
+        operation_note_growth(operation);
     if (holds_claim(operation))
         put_own(client, operation, now_ns);
     else if (has_rival(&operation->decision) || operation->decision.denied_count > 1)
@@ -501,6 +503,14 @@ static void end_comparison(struct client *client, struct operation *operation, u
     choose_step(client, operation, now_ns);
 }
 
+/* Full members have refused the claim. They still grant it if the value is no larger than the current one. */
+static void measure(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    operation_close_ask(client, operation);
+    operation->write.is_measuring = true;
+    look(client, operation, now_ns);
+}
+
 void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
@@ -512,6 +522,8 @@ void decide_proceed(struct client *client, struct operation *operation, uint64_t
         look(client, operation, now_ns);
     else if (operation->decision.comparison == COMPARISON_RUNS)
         end_comparison(client, operation, now_ns);
+    else if (ask->error == AREG_EFULL && ask->is_claim && ask->growth == GROWTH_UNKNOWN)
+        measure(client, operation, now_ns);
     else if (ask->state == ASK_FAILED && ask->error != AREG_ESTALE &&
              !(ask->error == AREG_ECORRUPT && goes_over_lost(operation)))
         operation_give_up(client, operation, ask->error);
@@ -573,7 +585,7 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
     /* A reader's write begins with the claim, which the hosts deny before anything else happens. */
     const bool is_denied = operation_is_write(operation) && client->role == ROLE_READ;
     decision->will_write = is_denied || (operation_is_write(operation) && !has_old_base(client, operation));
-    if (is_denied || (decision->will_write && !parent))
+    if (is_denied || (decision->will_write && !parent && !operation_is_measuring(operation)))
         claim(client, operation, now_ns);
     else
         look(client, operation, now_ns);

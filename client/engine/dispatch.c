@@ -110,6 +110,12 @@ static enum areg_error error_at_deadline(struct client *client, struct operation
     return code_is_quorum(ask->config->code, QUORUM_WRITE, roomy) ? AREG_EUNAVAIL : AREG_EFULL;
 }
 
+/* A get-data then finds its value lost, and a put-data turns to the members that are full. */
+static bool gives_up_on_absent(const struct ask *ask)
+{
+    return ask->kind == ASK_GET_DATA ? ask->is_impatient : ask->kind == ASK_PUT_DATA && !ask->is_move;
+}
+
 void dispatch_tick(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     if (now_ns >= operation->deadline_ns) {
@@ -124,7 +130,7 @@ void dispatch_tick(struct client *client, struct operation *operation, uint64_t 
         sequence_want_hint(client, operation->shard, now_ns);
         operation->hint_ns = now_ns + HINT_NS_AGAIN;
     }
-    if (operation->ask.config && operation->ask.is_impatient && operation->ask.kind == ASK_GET_DATA)
+    if (operation->ask.config && gives_up_on_absent(&operation->ask))
         operation->ask.absent = operation_absent(client, operation, now_ns);
     proceed(client, operation, operation->ask.config ? ask_tick(&operation->ask, now_ns) : AREG_OK, now_ns);
 }

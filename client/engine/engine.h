@@ -229,8 +229,11 @@ struct operation {
             struct tag tag_floor;    /* the caller's; the new tag will be larger, */
             struct tag newest;       /* and larger than the largest tag seen so far */
             struct voters full;      /* members of the last configuration that have no room */
-            bool is_stale;           /* the condition failed; the operation only writes back the value it found */
-            bool may_have_effect;    /* a PUT_DATA with the new value has been sent */
+            bool lacks_room;         /* the other members that have replied there are no quorum */
+            enum growth growth;
+            bool is_measuring;    /* a get-data runs only to find `growth` */
+            bool is_stale;        /* the condition failed; the operation only writes back the value it found */
+            bool may_have_effect; /* a PUT_DATA with the new value has been sent */
             /* Its place in the chain of its key. */
             struct operation *chain_next; /* head of the next chain in the same hash bucket */
             struct operation *chain_last; /* in a chain's head: the last write of the chain */
@@ -448,6 +451,11 @@ static inline bool operation_is_write(const struct operation *operation)
 {
     return operation->kind == CLIENT_PUT || operation->kind == CLIENT_DEL;
 }
+
+static inline bool operation_is_measuring(const struct operation *operation)
+{
+    return operation_is_write(operation) && operation->write.is_measuring;
+}
 /** Whether the operation puts a new value, rather than writing back one that it found. */
 static inline bool operation_has_new_value(const struct operation *operation)
 {
@@ -491,6 +499,8 @@ void operation_note_corrupt(struct operation *operation);
 void operation_replace_corrupt(struct operation *operation);
 /** Record that get-data could not decode the newest value. A value found elsewhere must be at least as new. */
 void operation_note_lost(struct operation *operation);
+/** Set the growth of a put by the value that is carried, after the get-data that `is_measuring` stands for. */
+void operation_note_growth(struct operation *operation);
 /** Write the error detail: "s2 tcp://...: PROBLEM; s3 ...". */
 void operation_describe(struct operation *operation, const struct config *config, struct voters members,
                         const char *problem);

@@ -21,7 +21,8 @@ static void change_state(struct operation *operation, enum operation_state to)
         [OP_WAITING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_LISTING | 1 << OP_RECONFIGURING |
                        1 << OP_REGISTERING | 1 << OP_READING_NEXT,
         [OP_GETTING_TAG] = 1 << OP_PUTTING | 1 << OP_GETTING_DATA | 1 << OP_LINKING | 1 << OP_SETTLING,
-        [OP_GETTING_DATA] = 1 << OP_PUTTING | 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_READING_NEXT,
+        [OP_GETTING_DATA] =
+            1 << OP_GETTING_TAG | 1 << OP_PUTTING | 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_READING_NEXT,
         [OP_PUTTING] = 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_GETTING_DATA | 1 << OP_READING_NEXT,
         [OP_DECIDING] = 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_GETTING_DATA,
         [OP_LISTING] = 1 << OP_LINKING | 1 << OP_SETTLING,
@@ -100,6 +101,7 @@ struct ask_options operation_ask_options(struct client *client, struct operation
         .slow = view->slow,
         .absent = operation_absent(client, operation, now_ns),
         .is_impatient = is_impatient(operation),
+        .growth = operation_is_write(operation) ? operation->write.growth : GROWTH_IRRELEVANT,
         /* A reader that writes is for the hosts to deny. */
         .role = client->role == ROLE_READ && !operation_is_of_reader(client, operation) ? ROLE_WRITE : client->role,
         /* While configurations change, ask all members at once: operations must be faster than the changes. */
@@ -270,15 +272,17 @@ static void describe_missing(struct client *client, struct operation *operation)
     if (operation->state == OP_DECIDING && operation->decision.pause_count > 0)
         used_bytes = (size_t)snprintf(text, room_bytes, "other writers competed for the register");
     for (unsigned i = 0; ask->config && i < ask->config->member_count && used_bytes < room_bytes; i++) {
-        if (voters_has(ask->replied, i) || ask->members[i].sent_count == 0)
+        const bool is_full = voters_has(ask->full, i);
+        if ((voters_has(ask->replied, i) && !is_full) || ask->members[i].sent_count == 0)
             continue;
+        const enum reply_status status = is_full ? REPLY_FULL : ask->members[i].status;
         const struct member *member = &ask->config->members[i];
         const struct client_peer *peer = &client->peers[operation->view->peers[i]];
         const bool is_other = peer->is_up && peer_is_other(client, operation->view, i);
-        used_bytes += (size_t)snprintf(
-            text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s%s", used_bytes ? "; " : "", member->id.text,
-            member->address, is_other ? "the address leads to host " : silence_at(client, peer, ask->members[i].status),
-            is_other ? peer->proved.text : "");
+        used_bytes += (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s%s",
+                                       used_bytes ? "; " : "", member->id.text, member->address,
+                                       is_other ? "the address leads to host " : silence_at(client, peer, status),
+                                       is_other ? peer->proved.text : "");
     }
 }
 
@@ -311,6 +315,15 @@ void operation_note_lost(struct operation *operation)
     CHECK(operation->ask.error == AREG_ECORRUPT);
     describe_damaged(operation); /* in case no other configuration has the value */
     operation->lost_floor = tag_max(operation->lost_floor, operation->ask.floor);
+}
+
+void operation_note_growth(struct operation *operation)
+{
+    const struct carried *carried = &operation->carried;
+    const bool fits = carried->view && !(carried->value.entry.flags & ENTRY_TOMBSTONE) &&
+                      operation->write.value.bytes <= carried->value.entry.value_bytes;
+    operation->write.growth = fits ? GROWTH_NONE : GROWTH_SOME;
+    operation->write.is_measuring = false;
 }
 
 /* Release what an operation needs only until it ends. */

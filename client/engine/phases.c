@@ -5,6 +5,7 @@
 #include "client/engine/engine.h"
 
 #include "client/dap/excuse.h"
+#include "client/dap/room.h"
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/plant.h"
@@ -200,11 +201,25 @@ static void compare_with_expected(struct client *client, struct operation *opera
         write_back(client, operation, now_ns);
 }
 
+/* The size of the current value is known, or the value is lost: ask for room again. */
+static void after_measuring(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    operation_note_growth(operation);
+    carried_fini(&operation->carried);
+    operation->lost_floor = TAG_ZERO;
+    operation->outcome.detail[0] = 0;
+    begin_in(client, operation, OP_GETTING_TAG, view_ref(sequence_current(client, operation->shard)), now_ns);
+}
+
 /* All configurations have been asked for their data. */
 static void after_get_data(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct carried *carried = &operation->carried;
     const struct tag found = carried->view ? carried->value.entry.tag : TAG_ZERO;
+    if (operation_is_measuring(operation)) {
+        after_measuring(client, operation, now_ns);
+        return;
+    }
     if (tag_compare(found, operation->lost_floor) < 0) {
         operation_end(client, operation, AREG_ECORRUPT);
         return;
@@ -228,14 +243,26 @@ static void after_get_data(struct client *client, struct operation *operation, u
     complete(client, operation, is_here ? carried->unconfirmed : (struct voters){0}, now_ns);
 }
 
-/* All configurations have been asked for their tags. */
-static void after_get_tag(struct client *client, struct operation *operation, uint64_t now_ns)
+/* Too few members have shown room for the value. They still take it if it is no larger than the current one. */
+static void after_lack_of_room(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct code code = operation->view->config.code;
     const struct voters roomy = voters_minus(voters_all(code.n), operation->write.full);
-    if (operation->kind == CLIENT_PUT && !code_is_quorum(code, QUORUM_WRITE, roomy)) {
+    const bool is_new_key = tag_is_zero(operation->write.newest);
+    if (operation->write.growth != GROWTH_UNKNOWN || (is_new_key && !code_is_quorum(code, QUORUM_WRITE, roomy))) {
         operation_describe(operation, &operation->view->config, operation->write.full, "is full");
-        operation_end(client, operation, AREG_EFULL);
+        operation_give_up(client, operation, AREG_EFULL);
+        return;
+    }
+    operation->write.is_measuring = true;
+    begin_in(client, operation, OP_GETTING_DATA, view_ref(sequence_current(client, operation->shard)), now_ns);
+}
+
+/* All configurations have been asked for their tags. */
+static void after_get_tag(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (operation->write.lacks_room) {
+        after_lack_of_room(client, operation, now_ns);
         return;
     }
     if (!operation->write.is_conditional || tag_equal(operation->write.newest, operation->write.expected_tag) ||
@@ -287,6 +314,7 @@ static enum areg_error keep(struct operation *operation)
         if (ask->is_excusing && !excuse_meets_all_writes(ask))
             operation->write.newest.z += BLIND_LEAP_Z;
         operation->write.full = ask->full;
+        operation->write.lacks_room = room_is_lacking(ask);
         operation_note_corrupt(operation);
         return AREG_OK;
     case OP_GETTING_DATA:
@@ -490,6 +518,11 @@ void phase_proceed(struct client *client, struct operation *operation, uint64_t 
         return;
     }
     const bool is_lost = ask->state == ASK_FAILED && ask->error == AREG_ECORRUPT && ask->next.bytes > 0;
+    if (ask->state == ASK_FAILED && ask->error == AREG_ECORRUPT && !is_lost && operation_is_measuring(operation)) {
+        operation_close_ask(client, operation);
+        after_measuring(client, operation, now_ns);
+        return;
+    }
     if (ask->state == ASK_FAILED && !is_lost) {
         operation_give_up(client, operation, ask->error);
         return;

@@ -203,10 +203,20 @@ static void get_tail(struct field_reader *reader, struct request *request)
         field_get_nil(reader, "an unexpected tag");
 }
 
-/* After its tail, a put may have one more field. Older releases skip it. */
-static bool replaces_corrupt(const struct request *request)
+/* Two flags may follow the tail, and are left out from the end if they are not set. Older releases skip them. */
+static bool has_corrupt_flag(const struct request *request)
 {
-    return request->kind == MESSAGE_PUT_DATA && request->put_data.replaces_corrupt;
+    return request->kind == MESSAGE_PUT_DATA && (request->put_data.replaces_corrupt || request->may_exceed_quota);
+}
+
+static bool needs_room(const struct request *request)
+{
+    return request->kind == MESSAGE_GET_TAG || request->kind == MESSAGE_CLAIM || request->kind == MESSAGE_PUT_DATA;
+}
+
+static bool has_quota_flag(const struct request *request)
+{
+    return needs_room(request) && request->may_exceed_quota;
 }
 
 static const struct request_kind *kind_of(uint64_t number)
@@ -243,7 +253,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     CHECK(request_problem(request) == NULL);
     const struct request_kind *kind = kind_of(request->kind);
     field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
-                                replaces_corrupt(request));
+                                has_corrupt_flag(request) + has_quota_flag(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -255,7 +265,9 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     body_put(writer, kind->body, request);
     if (has_tail(request))
         put_tail(writer, request);
-    if (replaces_corrupt(request))
+    if (has_corrupt_flag(request))
+        field_put_bool(writer, request->put_data.replaces_corrupt);
+    if (has_quota_flag(request))
         field_put_bool(writer, true);
 }
 
@@ -290,6 +302,8 @@ void request_get(struct field_reader *reader, struct request *request)
     get_tail(reader, request);
     if (request->kind == MESSAGE_PUT_DATA && field_has_more(reader))
         request->put_data.replaces_corrupt = field_get_bool(reader, "`replaces corrupt` is not a boolean");
+    if (needs_room(request) && field_has_more(reader))
+        request->may_exceed_quota = field_get_bool(reader, "`may exceed quota` is not a boolean");
     field_close_array(reader);
     const char *problem = reader->why ? NULL : request_problem(request);
     if (problem)

@@ -14,8 +14,9 @@ struct seat {
     uint32_t slot;
     const struct config *config;
     unsigned member_index;
-    struct tag confirmed; /* the register's confirmed tag that is not yet stored; zero: none */
-    struct tag dead_min;  /* put_data: as in struct put_data */
+    struct tag confirmed;  /* the register's confirmed tag that is not yet stored; zero: none */
+    struct tag dead_min;   /* put_data: as in struct put_data */
+    bool may_exceed_quota; /* as in struct request */
 };
 
 /** What a mutation did, for the counters and for the sweep. */

@@ -140,6 +140,8 @@ enum store_room list_room_for_version(const struct seat *seat, struct slice key,
 {
     struct stored_register former;
     const enum store_room room = store_room_for(seat->txn, held, fragment_bytes);
+    if (room < STORE_ROOM_TO_REPLACE && seat->may_exceed_quota && store_has_disk_room(seat->txn, fragment_bytes))
+        return STORE_ROOM_TO_REPLACE;
     /* The transfer puts the predecessor's versions. It must stay within quota and reserve. */
     if (room >= STORE_ROOM_TO_REPLACE || !seat->config->is_decided || !find_in_predecessor(seat, key, &former) ||
         tag_compare(version, list_newest(&former)) <= 0)
@@ -158,7 +160,8 @@ enum store_room list_room_for(const struct seat *seat, struct slice key, const s
 bool list_is_full(const struct seat *seat, struct slice key, uint64_t fragment_bytes)
 {
     struct stored_register held;
-    if (store_has_room(seat->txn, fragment_bytes))
+    if (store_has_room(seat->txn, fragment_bytes) ||
+        (seat->may_exceed_quota && store_has_disk_room(seat->txn, fragment_bytes)))
         return false;
     return store_register_get(seat->txn, seat->slot, key, &held) != AREG_OK ||
            store_room_for(seat->txn, &held, fragment_bytes) < STORE_ROOM_TO_REPLACE;

@@ -224,12 +224,13 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
     const struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
     if (!membership || !may_answer(membership, request->kind))
         return config_answer_unknown(txn, request->shard, reply);
-    const struct seat seat = seat_of(membership, txn);
+    struct seat seat = seat_of(membership, txn);
     enum areg_error error = answer_next(membership, &seat, reply);
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
     switch (request->kind) {
     case MESSAGE_GET_TAG:
+        seat.may_exceed_quota = request->may_exceed_quota;
         reply->tag.is_full = list_is_full(&seat, request->key, request->get_tag.fragment_bytes);
         /* Count it here, since a put that finds too many hosts full sends no value. Deletes are always accepted. */
         count(COMMITTED(replica, full), reply->tag.is_full && request->get_tag.fragment_bytes > 0);
@@ -290,6 +291,7 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
     struct answer_effect effect;
+    seat.may_exceed_quota = request->may_exceed_quota;
     seat.dead_min = is_decided ? request->put_data.dead_min : TAG_ZERO;
     seat.confirmed = sweep_confirmed(&replica->sweep, membership->index, request->key);
     error = membership->answer->put_data(&seat, request->key, entry, request->payload, &effect);
@@ -310,7 +312,8 @@ static enum areg_error put_data(struct replica *replica, const struct membership
 static enum areg_error claim(struct replica *replica, const struct membership *membership, struct store_txn *txn,
                              const struct request *request, struct reply *reply)
 {
-    const struct seat seat = seat_of(membership, txn);
+    struct seat seat = seat_of(membership, txn);
+    seat.may_exceed_quota = request->may_exceed_quota;
     const enum areg_error error = claim_promise(&seat, request, reply);
     replica->counters->uncommitted.full += reply->status == REPLY_FULL;
     replica->counters->uncommitted.invalid += reply->status == REPLY_INVALID;

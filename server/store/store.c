@@ -299,6 +299,16 @@ bool store_has_room(struct store_txn *txn, uint64_t more_bytes)
     return txn->store->backend->usage(txn, &usage) == AREG_OK && usage_has_room(txn->store, &usage, more_bytes);
 }
 
+bool store_has_disk_room(struct store_txn *txn, uint64_t more_bytes)
+{
+    struct usage usage;
+    if (txn->store->backend->usage(txn, &usage) != AREG_OK)
+        return false;
+    usage.disk_free_bytes += HEADROOM_BYTES_MIN / 2;
+    const uint64_t free_bytes = u64_min(usage.reusable_bytes + usage.growth_bytes, usage_fragment_bytes_max(&usage));
+    return free_bytes > 0 && free_bytes >= more_bytes;
+}
+
 enum store_room store_room_for(struct store_txn *txn, const struct stored_register *held, uint64_t fragment_bytes)
 {
     struct usage usage;

@@ -92,6 +92,8 @@ void store_abort(struct store_txn *txn);
  * this: the writing functions ignore the quota, so that deletes always work.
  */
 bool store_has_room(struct store_txn *txn, uint64_t more_bytes);
+/** The same without quota and reserve. A part of the headroom still stays free for deletes and replacements. */
+bool store_has_disk_room(struct store_txn *txn, uint64_t more_bytes);
 
 /*
  * All functions below return AREG_ENOTFOUND when the thing is not there, AREG_EFULL when the transaction has outgrown

@@ -42,6 +42,11 @@ class Full(unittest.TestCase):
         self.stack = self.enterContext(contextlib.ExitStack())
         self.hosts: list[harness.Aregd] = []
 
+    def host(self, host: str, *flags: str) -> harness.Aregd:
+        data, genesis = self.cluster.dir / host, self.cluster.dir / "genesis.conf"
+        data.mkdir(exist_ok=True)
+        return harness.Aregd(genesis, host, data, self.cluster.addresses[host], "--sync", "none", *flags)
+
     def start(self, *flags: str, **options: object) -> Any:
         pools = [pool(name, *shape) for name, shape in PLAIN_CODES.items()]
         pools.append(pool("repl-decided", "repl:3", 3, "decided = true;"))
@@ -49,10 +54,7 @@ class Full(unittest.TestCase):
         self.cluster.seeds = self.cluster.where()
         genesis = self.cluster.dir / "genesis.conf"
         harness.write_genesis(genesis, self.cluster.addresses, "rs:4,2", decided=True, more_pools=pools)
-        for host, address in self.cluster.addresses.items():
-            (self.cluster.dir / host).mkdir(exist_ok=True)
-            aregd = harness.Aregd(genesis, host, self.cluster.dir / host, address, "--sync", "none", *flags)
-            self.hosts.append(self.stack.enter_context(aregd))
+        self.hosts = [self.stack.enter_context(self.host(host, *flags)) for host in HOSTS]
         return self.stack.enter_context(areg.Client(self.cluster.seeds, timeout=20, **options))
 
     def mount_disks(self) -> None:
@@ -144,6 +146,19 @@ class Full(unittest.TestCase):
         log.trim(log.tail().last + 1)
         harness.must(self.cluster.reconfig("resume"))
         harness.wait_until(lambda: not any(store["is_full"] for store in self.stores()), 20, "there is room again")
+
+    def test_a_trim_needs_no_room_on_a_host_that_missed_the_log_while_another_is_down(self) -> None:
+        client = self.start("--quota", str(QUOTA_BYTES))
+        self.assertNotIn(b"is full", self.cluster.reconfig("status").stdout)  # despite the small quota
+        self.hosts[0].stop()
+        self.stack.enter_context(self.host("s1", "--quota", "1"))
+        log = client.log("repl-decided/log")
+        log.extend([bytes(3000)] * 5)
+        client["repl/value"] = bytes(VALUE_BYTES)
+        self.hosts[1].stop()
+        log.trim(log.tail().last)
+        client["repl/value"] = b"smaller"
+        self.assertEqual(client["repl/value"], b"smaller")
 
     def test_small_values_free_their_pages(self) -> None:
         client = self.start("--quota", str(QUOTA_BYTES))

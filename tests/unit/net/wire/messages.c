@@ -186,6 +186,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->put_data.entry = random_entry(source);
         request->put_data.dead_min = request->put_data.entry.lineage.bytes ? random_tag(source) : TAG_ZERO;
         request->put_data.replaces_corrupt = random_bool(source);
+        request->may_exceed_quota = random_bool(source);
         request->payload = random_payload(source, AREG_VALUE_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_CONFIRM:
@@ -467,6 +468,7 @@ static void assert_request_body_equal(const struct request *actual, const struct
         assert_entry_equal(&actual->put_data.entry, &expected->put_data.entry);
         assert_tag_equal(actual->put_data.dead_min, expected->put_data.dead_min);
         assert_int_equal(actual->put_data.replaces_corrupt, expected->put_data.replaces_corrupt);
+        assert_int_equal(actual->may_exceed_quota, expected->may_exceed_quota);
         break;
     case MESSAGE_CONFIRM:
         assert_tag_equal(actual->confirm.tag, expected->confirm.tag);
