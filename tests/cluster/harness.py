@@ -161,11 +161,17 @@ def wait_for_progress(history, kinds=("read", "write"), seconds_max=20, client_c
         wait_until(has_progressed, seconds_max, f"an operation that succeeds, of {client_count} clients")
 
 
+_given_ports = set()  # Their users may not have bound them yet.
+
+
 def free_port():
     """A port of 127.0.0.1 that nobody listens on, outside of the range from which connections get theirs."""
     low = int(pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
     for _ in range(1000):
         port = random.randrange(10000, max(low, 11000))
+        if port in _given_ports:
+            continue
+        _given_ports.add(port)
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", port))
