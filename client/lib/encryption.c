@@ -2,6 +2,7 @@
 
 #include "client/lib/envelope.h"
 #include "client/lib/handle.h"
+#include "client/log/part.h"
 #include "core/os/clock.h"
 
 #include <limits.h>
@@ -114,6 +115,8 @@ enum areg_error encryption_seal(struct encryption *encryption, struct slice key,
     uint8_t salt[ENVELOPE_SALT_BYTES];
     if (!generate_salt(salt))
         return AREG_EIO;
+    if (!log_part_has_magic(value))
+        envelope_mark_no_log(salt);
     struct buffer *buffer = buffer_create(ENVELOPE_HEADER_BYTES + value.bytes);
     if (!buffer)
         return AREG_ENOMEM;

@@ -9,6 +9,7 @@
 _Static_assert(sizeof(struct envelope_header) == ENVELOPE_HEADER_BYTES, "the header is stored as it is");
 
 static const char marker[] = "aregenc\1";
+static const uint8_t no_log_mark[] = {'d', 'a', 't', 'a'};
 
 /* The key is used for one message, so the nonce stays zero. */
 static void derive_key(const struct envelope_context *context, const struct envelope_header *header)
@@ -32,6 +33,16 @@ void envelope_seal(const struct envelope_context *context, const uint8_t salt[EN
     const struct cipher_message message = {.extra = context->register_key, .pieces = &piece, .piece_count = 1};
     cipher_seal(context->cipher, &message, header.tag);
     memcpy(to, &header, sizeof header);
+}
+
+void envelope_mark_no_log(uint8_t salt[ENVELOPE_SALT_BYTES])
+{
+    memcpy(salt, no_log_mark, sizeof no_log_mark);
+}
+
+bool envelope_may_be_log(const struct envelope *envelope)
+{
+    return memcmp(envelope->header.salt, no_log_mark, sizeof no_log_mark) != 0;
 }
 
 bool envelope_parse(const struct slice *pieces, unsigned piece_count, struct envelope *envelope)

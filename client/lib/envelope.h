@@ -6,6 +6,9 @@
  * Each value has an AES-256-GCM key of its own: BLAKE2b of the bytes before the tag, keyed with the ring's key. So any
  * number of clients may share a ring without agreeing on nonces. The tag also covers the register's key, so that a
  * value cannot be moved to another register.
+ *
+ * The salt is random, except that it begins with "data" if the value is no part of a log. So an import without the keys
+ * can tell which values it may overwrite. Release 0.1.0 marks no value.
  */
 #ifndef CLIENT_LIB_ENVELOPE_H
 #define CLIENT_LIB_ENVELOPE_H
@@ -39,6 +42,9 @@ struct envelope_context {
 /** Write ENVELOPE_HEADER_BYTES + `plain.bytes` bytes to `to`. `salt` is random. */
 void envelope_seal(const struct envelope_context *context, const uint8_t salt[ENVELOPE_SALT_BYTES], struct slice plain,
                    uint8_t *to);
+/** Mark a random salt as that of a value that is no part of a log. */
+void envelope_mark_no_log(uint8_t salt[ENVELOPE_SALT_BYTES]);
+bool envelope_may_be_log(const struct envelope *envelope);
 /** False: the value in these pieces (at most AREG_PIECES_MAX) is not encrypted. */
 bool envelope_parse(const struct slice *pieces, unsigned piece_count, struct envelope *envelope) MUST_USE;
 /** Write the plaintext to `to`. False: the value is forged or belongs to another register; do not use `to`. */

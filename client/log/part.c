@@ -108,6 +108,12 @@ static enum areg_error decode(struct log_part *part, struct slice value)
     return part->entries.owner ? AREG_OK : AREG_ENOMEM;
 }
 
+bool log_part_has_magic(struct slice value)
+{
+    return value.bytes >= MAGIC_BYTES &&
+           slice_equal(slice_borrow(value.at, MAGIC_BYTES), slice_borrow(magic, MAGIC_BYTES));
+}
+
 enum areg_error log_part_init(struct log_part *part, struct slice value)
 {
     *part = (struct log_part){0};

@@ -51,6 +51,8 @@ struct log_part {
     uint32_t *offsets;    /* of each entry */
 };
 
+/** Whether the value begins like a part. */
+bool log_part_has_magic(struct slice value);
 /** References `value` if it is counted, else copies it. After AREG_EINVAL or AREG_ENOMEM the part is zeroed. */
 enum areg_error log_part_init(struct log_part *part, struct slice value) MUST_USE;
 void log_part_fini(struct log_part *part);

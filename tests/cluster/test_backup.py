@@ -635,6 +635,14 @@ class Logs(Case):
         self.new.import_from(self.export("second", self.decided, full))
         self.assertEqual(content(self.new, self.decided), content(self.old, self.decided))
 
+    def test_an_import_without_value_keys_overwrites_encrypted_values_that_are_no_logs(self) -> None:
+        client = self.client(self.source, self.value_keys())
+        client[key := self.decided + b"key"] = b"before" * 20
+        full = self.export("full", self.decided)
+        client[key] = b"after" * 20
+        self.old.import_from(full)
+        self.assertEqual(client[key], b"before" * 20)
+
 
 if __name__ == "__main__":
     harness.main()

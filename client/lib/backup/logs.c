@@ -117,7 +117,7 @@ enum part_form part_decode(struct backup *backup, struct slice key, const struct
         return PART_OTHER;
     if (!envelope_parse(pieces, piece_count, &envelope))
         return decode_plain(backup, pieces, piece_count, value_bytes, part);
-    if (value_bytes < ENVELOPE_HEADER_BYTES + LOG_HEADER_BYTES)
+    if (value_bytes < ENVELOPE_HEADER_BYTES + LOG_HEADER_BYTES || !envelope_may_be_log(&envelope))
         return PART_OTHER;
     if (!backup->client->encryption)
         return PART_ENCRYPTED;
