@@ -56,6 +56,8 @@
 /* Since 0.2.0. */
 #define FIGURE_RESTORED "restored"
 #define FIGURE_RESTORED_SHARDS "restored_shards"
+#define FIGURE_KEPT_SHARDS "kept_shards"
+#define FIGURE_FENCE_CAN_MEND "fence.can_mend"
 
 /* How often a host renews FIGURE_HEARD_MS, at least. Release 0.0.1 does so only after a STATUS. */
 enum { GREETING_INTERVAL_MS = 2000 };

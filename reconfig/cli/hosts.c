@@ -319,17 +319,28 @@ bool host_key(const struct host_asked *host, struct public_key *key)
     return host_text(host, FIGURE_SECURITY_KEY, text, sizeof text) && public_key_parse(text, key);
 }
 
-bool host_is_restored(const struct host_asked *host, const struct config *config)
+static bool lists_shard(const struct host_asked *host, const char *figure, uint32_t wanted)
 {
     struct json_field shards;
-    if (!host_figure(host, FIGURE_RESTORED_SHARDS, &shards) || shards.kind != JSON_NESTED)
+    if (!host_figure(host, figure, &shards) || shards.kind != JSON_NESTED)
         return false;
     struct json_reader reader = json_reader_on(shards.text, shards.text_bytes);
     uint64_t shard;
     for (struct json_field element; json_next_element(&reader, &element);)
-        if (json_get_count(&element, &shard) && shard == config->shard)
+        if (json_get_count(&element, &shard) && shard == wanted)
             return true;
     return false;
+}
+
+bool host_is_restored(const struct host_asked *host, const struct config *config)
+{
+    return lists_shard(host, FIGURE_RESTORED_SHARDS, config->shard);
+}
+
+bool host_keeps_data(const struct host_asked *host, const struct config *current)
+{
+    return lists_shard(host, FIGURE_KEPT_SHARDS, current->shard) ||
+           (host_is_restored(host, current) && config_member_index(current, &host->id) < 0);
 }
 
 bool host_is_older(const struct host_asked *host)

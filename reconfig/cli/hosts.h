@@ -84,6 +84,8 @@ bool host_is_proved(const struct host_asked *host);
 bool host_key(const struct host_asked *host, struct public_key *key) MUST_USE;
 /** Whether the host's directory was accepted after a restore, and this configuration is from before that. */
 bool host_is_restored(const struct host_asked *host, const struct config *config);
+/** Whether the host was restored, and has data of this shard in a configuration before `current`. */
+bool host_keeps_data(const struct host_asked *host, const struct config *current);
 /** Whether the host reports a release before 0.2.0. */
 bool host_is_older(const struct host_asked *host);
 /** The digest of the host's cluster file; false if it reports none. */

@@ -84,6 +84,41 @@ static bool is_judged(const struct shard *shard)
     return shard->is_selected && shard->has_current;
 }
 
+static void add_to_accept(struct remedy *remedy, const struct host_asked *host)
+{
+    remedy_add(remedy, &(struct remedy){.host_count = 1, .hosts = {{.id = host->id}}});
+}
+
+/* The step for the members whose damage can be mended. */
+static struct remedy mend_of(const struct cluster_view *view, const struct shard *shard)
+{
+    struct remedy mend = {.step = REMEDY_ACCEPT_DATA};
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_says(host, FIGURE_FENCE_CAN_MEND, "true") &&
+            (config_member_index(&shard->current, &host->id) >= 0 ||
+             (shard->has_pending && config_member_index(&shard->pending, &host->id) >= 0)))
+            add_to_accept(&mend, host);
+    return mend;
+}
+
+/* Before a step gives up values, use the data that hosts have and do not serve. */
+static struct remedy remedy_with_all_data(const struct cluster_view *view, const struct shard *shard,
+                                          const struct shard_facts *facts)
+{
+    const struct remedy remedy = remedy_of(facts);
+    const bool gives_up_all = remedy.step == REMEDY_START_OVER || remedy.loses_values;
+    const struct remedy mend = mend_of(view, shard);
+    if (mend.host_count > 0 && (gives_up_all || remedy.needs_rescue || remedy.step == REMEDY_ACCEPT_DATA ||
+                                (facts->has_lost && remedy.step != REMEDY_START_HOSTS)))
+        return mend;
+    struct remedy revive = {.step = REMEDY_ACCEPT_DATA};
+    for (const struct host_asked *host = view->hosts; gives_up_all && host < view->hosts + view->host_count; host++)
+        if (host_keeps_data(host, &shard->current) &&
+            !(shard->has_pending && config_member_index(&shard->pending, &host->id) >= 0))
+            add_to_accept(&revive, host);
+    return revive.host_count > 0 ? revive : remedy;
+}
+
 /* Commands act on all selected shards, so a step waits while its command would fail in another shard. */
 static unsigned rank_of(const struct remedy *remedy, bool is_pending)
 {
@@ -102,7 +137,7 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
         if (!is_judged(shard))
             continue;
         const struct shard_facts facts = shard_facts_of(view, shard, if_down);
-        const struct remedy remedy = remedy_of(&facts);
+        const struct remedy remedy = remedy_with_all_data(view, shard, &facts);
         if (rank_of(&remedy, is_pending) > rank_of(&chosen, is_pending))
             chosen = remedy;
         else if (remedy.step == chosen.step && remedy.needs_rescue == chosen.needs_rescue)
@@ -264,6 +299,28 @@ static void print_lost_remedy(FILE *to, const struct next_step *next, const stru
     fputs(" --on-lost older\n", to);
 }
 
+static void print_accept(FILE *to, const struct cluster_view *view, const struct remedy *remedy)
+{
+    bool mends_all = true;
+    bool revives = false;
+    for (unsigned i = 0; i < remedy->host_count; i++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &remedy->hosts[i].id);
+        mends_all &= host_says(host, FIGURE_FENCE_CAN_MEND, "true");
+        revives |= !host->facts.is_fenced;
+    }
+    if (mends_all)
+        print_hosts(to, "mend the records of", remedy,
+                    ": on each, stop aregd, run aregd --accept-data DIR, and start it; this keeps all data\n");
+    else if (revives)
+        print_hosts(to, "go back to the data that is kept on", remedy,
+                    ": stop all hosts, run aregd --accept-data DIR on each restored host, and start only those\n"
+                    "  later writes and changes are undone; status shows the next step\n");
+    else
+        print_hosts(to, "the old copies on", remedy,
+                    " may have the missing data: on each, stop aregd, run aregd --accept-data DIR, and start it\n"
+                    "  reads may then return older values; status shows the next step\n");
+}
+
 static void print_remedy(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
     switch (remedy->step) {
@@ -298,9 +355,7 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
               to);
         break;
     case REMEDY_ACCEPT_DATA:
-        print_hosts(to, "the old copies on", remedy,
-                    " may have the missing data: on each, stop aregd, run aregd --accept-data DIR, and start it\n"
-                    "  reads may then return older values; status shows the next step\n");
+        print_accept(to, next->view, remedy);
         break;
     case REMEDY_WAIT_FOR_HOSTS:
         print_hosts(to, "wait for", remedy, " to start; if that takes long, check that the hosts reach each other\n");

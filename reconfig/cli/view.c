@@ -82,11 +82,33 @@ static bool add_other_hosts(const struct cluster *cluster, struct cluster_view *
     return true;
 }
 
+static bool has_unserved_data(const struct cluster_view *view, const struct host_asked *host)
+{
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        if (shard->error && shard->has_current && host_is_there(host) && host_keeps_data(host, &shard->current))
+            return true;
+    return false;
+}
+
+/* Of the hosts from `first` on, only restored ones matter that have data of a shard without a quorum. */
+static void drop_other_hosts(struct cluster_view *view, unsigned first)
+{
+    unsigned count = first;
+    for (unsigned i = first; i < view->host_count; i++)
+        if (has_unserved_data(view, &view->hosts[i]))
+            view->hosts[count++] = view->hosts[i];
+        else
+            hosts_fini(&view->hosts[i], 1);
+    view->host_count = count;
+}
+
 static enum areg_error ask(const struct admin *admin, enum view_kind kind, struct cluster_view *view)
 {
     if (!shards_list_hosts(&view->shards, &view->hosts, &view->host_count))
         return AREG_ENOMEM;
-    if (kind >= VIEW_ALL_LIST && !add_other_hosts(admin->cluster, view))
+    const unsigned member_count = view->host_count;
+    const bool seeks_data = kind == VIEW_MEMBERS_LIST && view->shards.unknown_count > 0;
+    if ((kind >= VIEW_ALL_LIST || seeks_data) && !add_other_hosts(admin->cluster, view))
         return AREG_ENOMEM;
     for (unsigned i = 0; i < view->host_count; i++) {
         view->hosts[i].asks_list = kind != VIEW_MEMBERS;
@@ -95,7 +117,10 @@ static enum areg_error ask(const struct admin *admin, enum view_kind kind, struc
             view->hosts[i].probe_count = 0;
         }
     }
-    return hosts_ask(admin, view->hosts, view->host_count, admin_answer_ns(admin));
+    const enum areg_error error = hosts_ask(admin, view->hosts, view->host_count, admin_answer_ns(admin));
+    if (seeks_data)
+        drop_other_hosts(view, member_count);
+    return error;
 }
 
 /* Waiting helps only if the shards have quorums, and we may read the list. */

@@ -7,6 +7,7 @@
 #include "server/daemon/genesis.h"
 #include "server/daemon/relaunch.h"
 #include "server/replica/amendment.h"
+#include "server/store/store_lmdb_mirror.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -482,6 +483,7 @@ static enum areg_error open_damaged(struct host *host, const struct settings *se
     if (settings->join)
         memset(host->cluster, 0, sizeof *host->cluster);
     host->incarnation = 0;
+    host->can_mend = mirror_can_mend(settings->data);
     atomic_store(&host->fence_state, FENCE_DAMAGED);
     host_tell_fenced(host, host->damage);
     const enum areg_error error = open_list(host, settings, credentials, why);
@@ -555,6 +557,11 @@ void host_tell_fenced(const struct host *host, const char *why)
                  ". If the whole cluster was restored on purpose, stop it instead, run: aregd --accept-data %s, and "
                  "start it again",
                  host->data);
+    else if (host->can_mend)
+        snprintf(
+            accept, sizeof accept,
+            ". To mend the damage and keep all data, stop it instead, run: aregd --accept-data %s, and start it again",
+            host->data);
     log_write(host->log, LOG_ERROR,
               "this host is fenced, and serves nothing: %s. If areg-reconfig status advises it, stop it, move %s "
               "away, start it again, and run: areg-reconfig apply replace %s %s%s",

@@ -37,6 +37,7 @@ struct host {
     struct config_snapshot *configs; /* host_configs() */
     _Atomic enum fence_state fence_state;
     char damage[HOST_WHY_BYTES]; /* the cause of FENCE_DAMAGED */
+    bool can_mend;               /* that damage, by `aregd --accept-data` */
     const char *seeds;           /* borrowed; NULL: the host has started from genesis */
     struct keyring *keyring;     /* NULL: the host has no key */
     bool has_keyed_seed;

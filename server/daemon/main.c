@@ -110,7 +110,7 @@ static void make_flags(struct options *options, struct flag flags[OWN_FLAG_COUNT
          .kind = FLAG_TEXT,
          .to = &options->accepted,
          .value_name = "DIR",
-         .help = "accept a stopped host's directory that was restored on purpose, then exit"},
+         .help = "accept a stopped host's restored directory, or mend its corrupt records, then exit"},
         {.name = "ready-fd",
          .kind = FLAG_COUNT,
          .to = &options->ready_fd,

@@ -43,13 +43,13 @@ struct metrics {
     /* status.c derives the rest. */
     struct settings settings;
     struct replica_counters replica;
-    bool can_decide, has_lost_data, is_restored;
+    bool can_decide, has_lost_data, is_restored, can_mend;
     uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us;
     int64_t scrub_age_s;
     double messages_per_batch;
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
     const char *security_state, *key, *cipher, *list_digest;
-    const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards;
+    const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
 };
 
 enum metric_kind {
@@ -100,9 +100,12 @@ static const struct metric METRICS[] = {
     GAUGE(FIGURE_RESTORED, "", is_restored,
         "`true`: the host still serves a configuration from before `aregd --accept-data`; since 0.2.0"),
     JSON(FIGURE_RESTORED_SHARDS, restored_shards, "the shards of these configurations; since 0.2.0"),
+    JSON(FIGURE_KEPT_SHARDS, kept_shards,
+        "shards in which a restored host keeps the data of a retired configuration; since 0.2.0"),
     TEXT(FIGURE_FENCE, fence_state, "`none`: the host serves; `waiting`: it has started, and waits for other members; "
         "`went_back` or `damaged`: it is fenced"),
     TEXT(FIGURE_FENCE_WHY, fence_why, "the cause, as a sentence; empty in the state `none`"),
+    GAUGE(FIGURE_FENCE_CAN_MEND, "", can_mend, "`true`: `aregd --accept-data` can mend the damage; since 0.2.0"),
     GAUGE(FIGURE_REGISTER_COUNT, "", store.register_count, "stored registers; a deleted one stays, without a value"),
     GAUGE("store.entry_count", "", store.entry_count, "entries of all registers, one for each tag"),
     GAUGE(FIGURE_FRAGMENT_BYTES, "bytes", store.fragment_bytes, "size of all fragments"),

@@ -1,16 +1,14 @@
 #include "server/daemon/restore.h"
 
-#include "core/bytes.h"
 #include "core/os/clock.h"
+#include "server/replica/keep.h"
+#include "server/store/store_lmdb_mirror.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>
-
-/* The store's value of this name is the last slot that the copy had. Earlier releases may ignore it. */
-static const char RECORD_NAME[] = "restored";
 
 /** The configurations of a shard that the host is a member of, and that are not retired. */
 struct shard_place {
@@ -26,6 +24,7 @@ struct copy {
     bool has_keys;
     bool is_closed;
     uint32_t last_slot;
+    unsigned revived_count;
     struct shard_place shards[SHARD_COUNT_MAX];
 };
 
@@ -99,6 +98,8 @@ static void print_warnings(const struct copy *copy, FILE *out)
             "The directory is accepted as it is%s. The host serves it from its next start on.\n"
             "Accept a directory only if the whole cluster is restored; rebuild a single host instead.\n\n",
             copy->was_fenced ? ", and is no longer fenced" : "");
+    if (copy->revived_count > 0)
+        fputs("warning: the host serves the data that it had kept again, and forgets the later configurations.\n", out);
     if (copy->last_slot > 0)
         fputs("warning: writes and deletes since this copy was made are undone. If the hosts' copies differ in age, "
               "registers can be unreadable until step 2.\n",
@@ -115,7 +116,7 @@ static void print_warnings(const struct copy *copy, FILE *out)
                 "missing%s. Check it (areg-reconfig allow list), and repeat these changes.\n",
                 copy->is_closed ? "" : "; the cluster is open to clients without a key");
     fputs("warning: configuration changes since the copy are undone. Keep hosts that are not restored off, or empty "
-          "them: a host with a later configuration makes the others delete their data.\n",
+          "them: a host with a later configuration makes the others stop serving their data.\n",
           out);
     if (copy->last_slot > 0) {
         fputs("  All copies must show the same configuration for a shard. If they differ, use those that agree, and "
@@ -135,15 +136,12 @@ static void print_warnings(const struct copy *copy, FILE *out)
 
 static enum areg_error accept_store(struct store *store, struct copy *copy)
 {
-    uint8_t record[sizeof copy->last_slot];
-    struct bytes_writer writer = bytes_writer_on(record, sizeof record);
     struct store_txn *txn = NULL;
     enum areg_error error = store_begin(store, STORE_WRITE, &txn);
     if (error == AREG_OK)
-        error = read_copy(copy, txn);
-    bytes_put_u32(&writer, copy->last_slot);
+        error = keep_accept(txn, &copy->revived_count);
     if (error == AREG_OK)
-        error = store_meta_put(txn, RECORD_NAME, slice_borrow(record, writer.used_bytes));
+        error = read_copy(copy, txn);
     if (error == AREG_OK)
         error = fence_accept(txn, clock_wall_ns() / 1000, &copy->was_fenced);
     if (error == AREG_OK)
@@ -165,7 +163,17 @@ enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BY
     struct store *store;
     struct copy copy = {0};
     char store_why[STORE_WHY_BYTES] = "";
-    enum areg_error error = store_lmdb_open(&store, &(struct store_options){.path = path, .sync = true}, store_why);
+    unsigned mended_count;
+    enum areg_error error = mirror_mend(path, &mended_count, store_why);
+    if (error == AREG_OK && mended_count > 0) {
+        fprintf(out,
+                "Mended %u corrupt record%s; no data was lost. Check the disk, and start the host.\n"
+                "If this directory was also restored from a copy, first repeat this command to accept it.\n",
+                mended_count, mended_count == 1 ? "" : "s");
+        return AREG_OK;
+    }
+    if (error == AREG_OK)
+        error = store_lmdb_open(&store, &(struct store_options){.path = path, .sync = true}, store_why);
     if (error == AREG_OK) {
         error = accept_store(store, &copy);
         store_close(store);
@@ -179,15 +187,18 @@ enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BY
     return error;
 }
 
-void restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs,
-                         bool is_restored[SHARD_COUNT_MAX])
+void restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs, struct restored_shards *shards)
 {
-    struct slice record;
-    memset(is_restored, 0, SHARD_COUNT_MAX * sizeof is_restored[0]);
-    if (store_meta_get(txn, RECORD_NAME, &record) != AREG_OK)
+    uint32_t last_slot;
+    *shards = (struct restored_shards){0};
+    if (keep_last_slot(txn, &last_slot) != AREG_OK)
         return;
-    struct bytes_reader reader = bytes_reader_on(record.at, record.bytes);
-    const uint32_t last_slot = bytes_get_u32(&reader);
-    for (uint32_t i = 0; i < configs->joined_count && configs->joined[i].slot <= last_slot; i++)
-        is_restored[configs->joined[i].shard] |= configs->joined[i].next != LINK_FINALIZED;
+    for (uint32_t i = 0; i < configs->joined_count; i++) {
+        const struct config_entry *entry = &configs->joined[i];
+        bool is_kept;
+        if (entry->next != LINK_FINALIZED)
+            shards->is_served[entry->shard] |= entry->slot <= last_slot;
+        else if (keep_has(txn, entry->slot, &is_kept) == AREG_OK)
+            shards->is_kept[entry->shard] |= is_kept;
+    }
 }

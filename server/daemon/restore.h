@@ -10,12 +10,15 @@
 
 /**
  * fence_accept() on a directory that no host has open. Prints to `out` what has gone back in time with the directory,
- * and the remedies. On an error `why` is the message, and nothing is printed.
+ * and the remedies. On an error `why` is the message, and nothing is printed. If mirror_can_mend(), it only mends
+ * the directory, because nothing has gone back then.
  */
 enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BYTES]) MUST_USE;
 
-/** Find the shards in which the host has a configuration from before restore_accept() that is not retired. */
-void restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs,
-                         bool is_restored[SHARD_COUNT_MAX]);
+struct restored_shards {
+    bool is_served[SHARD_COUNT_MAX]; /* a configuration from before restore_accept() is not retired */
+    bool is_kept[SHARD_COUNT_MAX];   /* see server/replica/keep.h */
+};
+void restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs, struct restored_shards *shards);
 
 #endif

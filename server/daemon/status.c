@@ -155,6 +155,7 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->uptime_s = (clock_now_ns() - host->started_ns) / UINT64_C(1000000000);
     sample->has_lost_data = atomic_load(&host->has_lost_data) || host_is_fenced(host);
     sample->fence_state = STATES[state];
+    sample->can_mend = host->can_mend;
     if (state == FENCE_NONE)
         sample->fence_why = "";
     sample->settings = host_settings(host);
@@ -162,19 +163,25 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->numbers = print_numbers(texts, &sample->settings);
 }
 
+static const char *print_shard_set(struct status_text *texts, const bool has_shard[SHARD_COUNT_MAX])
+{
+    add(texts, "[");
+    for (unsigned shard = 0; shard < SHARD_COUNT_MAX; shard++)
+        if (has_shard[shard])
+            add(texts, "%s%u", comma(texts), shard);
+    return take(add(texts, "]"));
+}
+
 static void derive_restore(struct metrics *sample, struct host *host, struct store_txn *txn, struct status_text *texts)
 {
-    bool is_restored[SHARD_COUNT_MAX];
+    struct restored_shards shards;
     struct config_snapshot *configs = host_configs(host);
-    restore_find_shards(txn, configs, is_restored);
+    restore_find_shards(txn, configs, &shards);
     config_snapshot_unref(configs);
-    add(texts, "[");
-    for (unsigned shard = 0; shard < SHARD_COUNT_MAX; shard++) {
-        if (is_restored[shard])
-            add(texts, "%s%u", comma(texts), shard);
-        sample->is_restored |= is_restored[shard];
-    }
-    sample->restored_shards = take(add(texts, "]"));
+    for (unsigned shard = 0; shard < SHARD_COUNT_MAX; shard++)
+        sample->is_restored |= shards.is_served[shard];
+    sample->restored_shards = print_shard_set(texts, shards.is_served);
+    sample->kept_shards = print_shard_set(texts, shards.is_kept);
 }
 
 static void derive_work(struct metrics *sample, struct status_text *texts)

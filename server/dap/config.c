@@ -184,7 +184,8 @@ enum areg_error config_final_get(struct store_txn *txn, uint32_t shard, struct l
 enum areg_error config_final_put(struct store_txn *txn, uint32_t shard, struct slice descriptor)
 {
     char name[32];
-    return store_meta_put(txn, final_name(shard, name), descriptor);
+    final_name(shard, name);
+    return descriptor.bytes > 0 ? store_meta_put(txn, name, descriptor) : store_meta_delete(txn, name);
 }
 
 /* The same, decoded; `*is_known` tells whether there is one. */

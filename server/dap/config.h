@@ -55,7 +55,7 @@ enum areg_error config_retire(const struct seat *seat, struct slice final) MUST_
 
 /** The latest finalized configuration of a shard that this host knows; LINK_NONE: none. */
 enum areg_error config_final_get(struct store_txn *txn, uint32_t shard, struct link *final) MUST_USE;
-/** The descriptor must not be lent by this transaction. */
+/** The descriptor must not be lent by this transaction. An empty one deletes the record. */
 enum areg_error config_final_put(struct store_txn *txn, uint32_t shard, struct slice descriptor) MUST_USE;
 
 /** HINT. */

@@ -8,6 +8,9 @@
 #include "server/dap/history.h"
 #include "server/dap/transfer.h"
 #include "server/replica/engine.h"
+#include "server/replica/keep.h"
+
+#include <string.h>
 
 /* ---------------------------------------------------------------- starting */
 
@@ -77,7 +80,9 @@ static enum areg_error load_membership(struct replica *replica, struct store_txn
         return error;
     const bool is_retired = link.status == LINK_FINALIZED;
     bool has_data = !is_retired;
-    if (is_retired)
+    if (is_retired && (error = keep_has(txn, slot, &has_data)) != AREG_OK)
+        return error;
+    if (!has_data)
         error = store_register_scan(txn, slot, (struct slice){0}, (struct slice){0}, note_register, &has_data);
     if (error != AREG_OK && error != AREG_ECORRUPT)
         return error;
@@ -156,12 +161,25 @@ static enum areg_error supersede(struct replica *replica, struct membership *mem
     return config_retire(&seat, descriptor);
 }
 
+/* A copy of the shard's latest finalized configuration; empty if there is no intact one. */
+static struct slice copy_final(struct store_txn *txn, uint32_t shard, uint8_t room[CONFIG_ENCODED_BYTES_MAX])
+{
+    struct link final;
+    if (config_final_get(txn, shard, &final) != AREG_OK || final.status != LINK_FINALIZED ||
+        final.descriptor.bytes > CONFIG_ENCODED_BYTES_MAX)
+        return (struct slice){0};
+    memcpy(room, final.descriptor.at, final.descriptor.bytes);
+    return slice_borrow(room, final.descriptor.bytes);
+}
+
 static enum areg_error finalize(struct replica *replica, struct store_txn *txn, const struct request *request,
                                 struct reply *reply)
 {
     struct memberships *memberships = &replica->memberships;
     struct config final;
     struct config_effect effect;
+    uint8_t room[CONFIG_ENCODED_BYTES_MAX];
+    const struct slice earlier = copy_final(txn, request->shard, room);
     /* The one that is about to be replaced may have found no room, or an older release. */
     enum areg_error error = history_keep_final(txn, request->shard);
     if (error == AREG_OK)
@@ -172,6 +190,7 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     if (!effect.is_news)
         return AREG_OK;
     replica->changes_configs = true;
+    error = keep_on_finalize(memberships, txn, &final, earlier);
     const struct membership *known = memberships_of_shard(memberships, final.shard);
     for (; known && error == AREG_OK; known = known->next)
         error = supersede(replica, memberships_at(memberships, known->index), txn, &final, request->descriptor);

@@ -106,6 +106,12 @@ void memberships_empty(struct memberships *memberships, struct membership *membe
     memberships->has_news = true;
 }
 
+void memberships_empty_again(struct memberships *memberships, struct membership *membership)
+{
+    memberships->emptied_count -= membership->is_emptied;
+    membership->is_emptied = membership->empties = false;
+}
+
 void memberships_speak(struct memberships *memberships, struct membership *membership)
 {
     membership->speaks = true;

@@ -74,6 +74,8 @@ struct membership *memberships_joining(const struct memberships *memberships);
 /** Writer only: mark a membership as retired, or its data as deleted, effective at memberships_settle(). */
 void memberships_retire(struct memberships *memberships, struct membership *membership);
 void memberships_empty(struct memberships *memberships, struct membership *membership);
+/** Writer only: undo memberships_empty() at once, because data that was kept may now be deleted. */
+void memberships_empty_again(struct memberships *memberships, struct membership *membership);
 /** Writer only: mark the host as registered, so that it serves this configuration after memberships_settle(). */
 void memberships_speak(struct memberships *memberships, struct membership *membership);
 /** Writer only: apply the pending changes if the transaction was committed, else discard them. */

@@ -6,6 +6,7 @@
 #include "core/minmax.h"
 #include "core/plant.h"
 #include "server/replica/engine.h"
+#include "server/replica/keep.h"
 
 #include <string.h>
 
@@ -181,7 +182,14 @@ static enum areg_error delete_some(struct replica *replica, struct store_txn *tx
     struct membership *membership = first_to_delete(replica);
     struct deletion deletion = {.txn = txn, .slot = membership->slot};
     struct link link;
-    enum areg_error error = store_link_get(txn, membership->slot, &link);
+    bool is_kept;
+    enum areg_error error = keep_has(txn, membership->slot, &is_kept);
+    if (is_kept) {
+        memberships_empty(&replica->memberships, membership);
+        return AREG_OK;
+    }
+    if (error == AREG_OK)
+        error = store_link_get(txn, membership->slot, &link);
     if (error != AREG_OK)
         return error;
     CHECK(link.status == LINK_FINALIZED || PLANTED(PLANT_FINAL_TO_PENDING)); /* I10 */

@@ -30,6 +30,7 @@ enum host_key_kind {
     HOST_KEY_SUMS = 9, /* private to the backend (store_lmdb_index.h) */
     HOST_KEY_EMPTY_VOTE = 10,
     HOST_KEY_RESCUE_ORDER = 11,
+    HOST_KEY_KEPT = 12,
 };
 
 /* LMDB's limit. */

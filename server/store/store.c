@@ -69,6 +69,7 @@ static const struct {
 } later_kinds[] = {
     {HOST_KEY_EMPTY_VOTE, 2},
     {HOST_KEY_RESCUE_ORDER, 2},
+    {HOST_KEY_KEPT, 2},
 };
 
 /** After a put or a deletion: give the store the format that its records need. */
@@ -367,6 +368,11 @@ enum areg_error store_meta_put(struct store_txn *txn, const char *name, struct s
     return host_put(txn, host_key(HOST_KEY_META, name, strlen(name)), value);
 }
 
+enum areg_error store_meta_delete(struct store_txn *txn, const char *name)
+{
+    return host_del(txn, host_key(HOST_KEY_META, name, strlen(name)));
+}
+
 /* ---------------------------------------------------------------- configurations */
 
 enum areg_error store_config_find(struct store_txn *txn, struct config_id id, uint32_t *slot)
@@ -409,9 +415,9 @@ enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct 
 
 enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, uint32_t slot)
 {
-    static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR,  HOST_KEY_LINK,         HOST_KEY_ACCEPTOR,
-                                               HOST_KEY_TRANSFER,    HOST_KEY_INCARNATIONS, HOST_KEY_EMPTY_VOTE,
-                                               HOST_KEY_RESCUE_ORDER};
+    static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR,   HOST_KEY_LINK,         HOST_KEY_ACCEPTOR,
+                                               HOST_KEY_TRANSFER,     HOST_KEY_INCARNATIONS, HOST_KEY_EMPTY_VOTE,
+                                               HOST_KEY_RESCUE_ORDER, HOST_KEY_KEPT};
     enum areg_error error = host_del(txn, host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes));
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0] && error == AREG_OK; i++)
         error = host_del(txn, host_key_of_slot(kinds[i], slot));
@@ -445,6 +451,26 @@ enum areg_error store_link_put(struct store_txn *txn, uint32_t slot, const struc
     const enum areg_error error =
         host_put(txn, host_key_of_slot(HOST_KEY_LINK, slot), slice_borrow(body, writer.used_bytes));
     return error ? error : host_del(txn, host_key_of_slot(HOST_KEY_EMPTY_VOTE, slot));
+}
+
+enum areg_error store_link_delete(struct store_txn *txn, uint32_t slot)
+{
+    return host_del(txn, host_key_of_slot(HOST_KEY_LINK, slot));
+}
+
+enum areg_error store_kept_get(struct store_txn *txn, uint32_t slot, struct slice *successor)
+{
+    return host_get(txn, host_key_of_slot(HOST_KEY_KEPT, slot), successor);
+}
+
+enum areg_error store_kept_put(struct store_txn *txn, uint32_t slot, struct slice successor)
+{
+    return host_put(txn, host_key_of_slot(HOST_KEY_KEPT, slot), successor);
+}
+
+enum areg_error store_kept_delete(struct store_txn *txn, uint32_t slot)
+{
+    return host_del(txn, host_key_of_slot(HOST_KEY_KEPT, slot));
 }
 
 /* An acceptor whose last vote is empty has the same record under another kind, so that it raises the format. */

@@ -106,6 +106,8 @@ bool store_has_disk_room(struct store_txn *txn, uint64_t more_bytes);
  * transaction's next change or end; the one that is put must not be lent by this transaction. */
 enum areg_error store_meta_get(struct store_txn *txn, const char *name, struct slice *value) MUST_USE;
 enum areg_error store_meta_put(struct store_txn *txn, const char *name, struct slice value) MUST_USE;
+/** AREG_OK also if there is none. */
+enum areg_error store_meta_delete(struct store_txn *txn, const char *name) MUST_USE;
 
 /* ---------------------------------------------------------------- configurations */
 
@@ -121,6 +123,12 @@ enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct 
 enum areg_error store_link_get(struct store_txn *txn, uint32_t slot, struct link *link) MUST_USE;
 /** A link ends the consensus, so this also deletes an empty vote. */
 enum areg_error store_link_put(struct store_txn *txn, uint32_t slot, const struct link *link) MUST_USE;
+enum areg_error store_link_delete(struct store_txn *txn, uint32_t slot) MUST_USE;
+
+/** Marks a retired configuration whose registers stay. It holds the pending successor from before; empty: none. */
+enum areg_error store_kept_get(struct store_txn *txn, uint32_t slot, struct slice *successor) MUST_USE;
+enum areg_error store_kept_put(struct store_txn *txn, uint32_t slot, struct slice successor) MUST_USE;
+enum areg_error store_kept_delete(struct store_txn *txn, uint32_t slot) MUST_USE;
 
 /** Paxos acceptor of one configuration; all zero before the first promise. */
 struct acceptor {

@@ -20,6 +20,7 @@
 #include "server/store/store_lmdb_env.h"
 #include "server/store/store_lmdb_guard.h"
 #include "server/store/store_lmdb_index.h"
+#include "server/store/store_lmdb_mirror.h"
 
 #include <errno.h>
 #include <lmdb.h>
@@ -63,6 +64,8 @@ struct lmdb_store {
     struct index_sums sums;           /* of the last commit */
     /* The last commit that deleted a corrupt register, whose seal the sums may still contain; 0: they are right. */
     uint64_t void_commit;
+    struct mirror_keys changed; /* by the open write transaction */
+    bool has_mirrors;           /* all were brought up to date since the store was opened */
 
     pthread_mutex_t readers_lock;
     struct lmdb_txn *open_readers;
@@ -79,33 +82,6 @@ static struct lmdb_txn *lmdb_txn_of(struct store_txn *txn)
     return (struct lmdb_txn *)txn;
 }
 
-static enum areg_error error_of(int code)
-{
-    switch (code) {
-    case MDB_SUCCESS:
-        return AREG_OK;
-    case MDB_NOTFOUND:
-        return AREG_ENOTFOUND;
-    case MDB_MAP_FULL:
-    case MDB_TXN_FULL:
-        return AREG_EFULL;
-    case MDB_CORRUPTED:
-    case MDB_PAGE_NOTFOUND:
-    case MDB_INVALID:
-    case MDB_CURSOR_FULL: /* pages that form a loop */
-    case MDB_PAGE_FULL:
-    case MDB_INCOMPATIBLE:
-    case MDB_KEYEXIST: /* fragment numbers only rise, unless the state or the table is wrong */
-        return AREG_ECORRUPT;
-    case MDB_VERSION_MISMATCH:
-        return AREG_EVERSION;
-    case MDB_READERS_FULL:
-        return AREG_EBUSY;
-    default:
-        return disk_error(code);
-    }
-}
-
 /** After guard_enter() and a call of LMDB. */
 static enum areg_error guarded_error_of(struct store_txn *txn, int code)
 {
@@ -113,7 +89,7 @@ static enum areg_error guarded_error_of(struct store_txn *txn, int code)
     /* If LMDB meets a bad page while it looks up a table, it says only that the transaction has failed. */
     if (code == MDB_BAD_TXN && txn->failed == AREG_OK)
         code = MDB_CORRUPTED;
-    const enum areg_error error = error_of(code);
+    const enum areg_error error = env_error_of(code);
     if (error == AREG_ECORRUPT)
         guard_report(&lmdb_store_of(txn)->guard, mdb_strerror(code));
     return error;
@@ -200,6 +176,8 @@ static enum areg_error lmdb_put(struct store_txn *txn, enum table table, struct 
         error = table_put(txn, table, key, value_bytes, room);
     if (error)
         return error;
+    if (table == TABLE_HOST)
+        mirror_note(&lmdb_store_of(txn)->changed, key);
     lmdb_txn_of(txn)->last_put = slice_borrow(*room, value_bytes);
     lmdb_txn_of(txn)->last_put_key_hash = index_key_hash(table, key);
     return AREG_OK;
@@ -222,6 +200,8 @@ static enum areg_error lmdb_del(struct store_txn *txn, enum table table, struct 
     const enum areg_error error = sums_remove(txn, table, key);
     if (error)
         return error;
+    if (table == TABLE_HOST)
+        mirror_note(&lmdb_store_of(txn)->changed, key);
     lmdb_txn_of(txn)->is_changed = true;
     guard_enter(&lmdb_store_of(txn)->guard);
     const int code = mdb_del(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &at, NULL);
@@ -463,7 +443,7 @@ static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **
     const int code = mdb_txn_begin(store->env, NULL, 0, &handle);
     if (code) {
         pthread_mutex_unlock(&store->writer_lock);
-        return error_of(code);
+        return env_error_of(code);
     }
     uint64_t allocated_bytes = atomic_load(&store->allocated_bytes);
     env_keep_headroom(store->env, &allocated_bytes);
@@ -473,6 +453,8 @@ static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **
     store->writer = (struct lmdb_txn){.base = {.store = &store->base, .mode = STORE_WRITE}, .handle = handle};
     store->writer.sums = store->sums;
     store->writer.void_commit = store->void_commit;
+    store->changed.is_all = false;
+    store->changed.count = 0;
     *txn = &store->writer.base;
     return AREG_OK;
 }
@@ -513,7 +495,7 @@ static enum areg_error begin_read(struct lmdb_store *store, struct store_txn **t
     const int code = reader_open(store, &reader);
     pthread_mutex_unlock(&store->readers_lock);
     if (code)
-        return error_of(code);
+        return env_error_of(code);
     reader->base = (struct store_txn){.store = &store->base, .mode = STORE_READ};
     reader->disk_bytes = 0;
     *txn = &reader->base;
@@ -566,7 +548,10 @@ static enum areg_error sums_put(struct lmdb_txn *txn)
 static enum areg_error lmdb_commit(struct store_txn *txn)
 {
     struct lmdb_store *const store = lmdb_store_of(txn);
-    enum areg_error error = store->writer.is_changed ? sums_put(&store->writer) : AREG_OK;
+    store->changed.is_all |= !store->has_mirrors && store->writer.is_changed && store_has_room(txn, 0);
+    enum areg_error error = mirror_update(txn, &store->changed);
+    if (error == AREG_OK && store->writer.is_changed)
+        error = sums_put(&store->writer);
     if (error == AREG_OK && store->sync)
         error = fragment_file_flush(&store->fragments);
     if (error) {
@@ -580,6 +565,7 @@ static enum areg_error lmdb_commit(struct store_txn *txn)
     if (error) {
         env_withdraw_commit(store->env, commit);
     } else {
+        store->has_mirrors |= store->changed.is_all;
         store->sums = store->writer.sums;
         store->void_commit = store->writer.void_commit;
     }
@@ -702,7 +688,7 @@ static enum areg_error database_open(struct lmdb_store *store, const struct stor
         code = mdb_reader_check(store->env, &stale_reader_count);
     if (code == MDB_SUCCESS)
         code = tables_open(store);
-    const enum areg_error error = code ? error_of(code) : store_state_settle(&store->base);
+    const enum areg_error error = code ? env_error_of(code) : store_state_settle(&store->base);
     if (error)
         snprintf(why, STORE_WHY_BYTES, "%s: cannot open the database: %s", options->path,
                  code ? mdb_strerror(code) : error_sentence(error));

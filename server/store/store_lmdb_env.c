@@ -16,6 +16,33 @@ static const size_t MAP_BYTES_MIN = (size_t)1 << 30;
 
 enum { READER_COUNT_MAX = 126 };
 
+enum areg_error env_error_of(int code)
+{
+    switch (code) {
+    case MDB_SUCCESS:
+        return AREG_OK;
+    case MDB_NOTFOUND:
+        return AREG_ENOTFOUND;
+    case MDB_MAP_FULL:
+    case MDB_TXN_FULL:
+        return AREG_EFULL;
+    case MDB_CORRUPTED:
+    case MDB_PAGE_NOTFOUND:
+    case MDB_INVALID:
+    case MDB_CURSOR_FULL: /* pages that form a loop */
+    case MDB_PAGE_FULL:
+    case MDB_INCOMPATIBLE:
+    case MDB_KEYEXIST: /* fragment numbers only rise, unless the state or the table is wrong */
+        return AREG_ECORRUPT;
+    case MDB_VERSION_MISMATCH:
+        return AREG_EVERSION;
+    case MDB_READERS_FULL:
+        return AREG_EBUSY;
+    default:
+        return disk_error(code);
+    }
+}
+
 /** When this returns, LMDB prints the claim and aborts. */
 static void on_assertion(MDB_env *env, const char *claim)
 {

@@ -19,5 +19,7 @@ void env_keep_headroom(struct MDB_env *env, uint64_t *allocated_bytes);
 bool env_disk_is_full(struct MDB_env *env, uint64_t bytes);
 /** After a commit has failed: leave nothing of it that looks like damage. */
 void env_withdraw_commit(struct MDB_env *env, size_t commit);
+/** The error for a result of LMDB, or an errno. */
+enum areg_error env_error_of(int code);
 
 #endif

@@ -1,5 +1,6 @@
 #include "server/store/store_lmdb_guard.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -93,6 +94,13 @@ void guard_report(const struct guard *guard, const char *problem)
     store_stop_fn *const stop = atomic_load(&stop_process);
     if (stop)
         stop(why);
+}
+
+bool guard_remove_marker(int directory)
+{
+    if (faccessat(directory, MARKER_NAME, F_OK, 0) != 0)
+        return errno == ENOENT;
+    return unlinkat(directory, MARKER_NAME, 0) == 0 && fsync(directory) == 0;
 }
 
 enum areg_error guard_check_marker(const struct guard *guard, char why[STORE_WHY_BYTES])

@@ -30,6 +30,8 @@ void guard_leave(void);
 void guard_report(const struct guard *guard, const char *problem);
 /** AREG_ECORRUPT, with `why`, if the directory has a marker. */
 enum areg_error guard_check_marker(const struct guard *guard, char why[STORE_WHY_BYTES]) MUST_USE;
+/** False, with errno, if the directory may still have a marker. */
+bool guard_remove_marker(int directory) MUST_USE;
 /** The sentence for a problem of the index. Async-signal-safe. */
 void guard_explain(const struct guard *guard, const char *problem, char why[STORE_WHY_BYTES]);
 

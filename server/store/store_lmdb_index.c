@@ -46,6 +46,10 @@ void index_sums_encode(const struct index_sums *sums, uint64_t commit, uint8_t t
 /* ---------------------------------------------------------------- records */
 
 struct census {
+    const struct index_patch *patches;
+    unsigned patch_count;
+    bool is_sum_needed[INDEX_SEAL_SUM_COUNT];
+
     /* What the main table says. */
     struct pages_tree trees[TABLE_COUNT];
     unsigned tree_count;
@@ -87,9 +91,23 @@ static enum areg_error visit_tree(struct pages *pages, const struct pages_record
     return AREG_OK;
 }
 
-static enum areg_error visit_host(struct pages *pages, const struct pages_record *record, void *arg)
+static struct pages_record apply_patch(struct census *census, struct pages_record record)
+{
+    for (unsigned i = 0; i < census->patch_count; i++) {
+        const struct index_patch *const patch = &census->patches[i];
+        if (patch->offset != record.value_offset)
+            continue;
+        record.value = slice_borrow(patch->at, patch->bytes);
+        census->is_sum_needed[index_key_hash(TABLE_HOST, record.key) % INDEX_SEAL_SUM_COUNT] |= patch->needs_sums;
+    }
+    return record;
+}
+
+static enum areg_error visit_host(struct pages *pages, const struct pages_record *stored, void *arg)
 {
     struct census *const census = arg;
+    const struct pages_record patched = apply_patch(census, *stored);
+    const struct pages_record *const record = &patched;
     struct slice body;
     if (record->is_tree)
         return visit_tree(pages, record, census);
@@ -181,6 +199,10 @@ static enum areg_error census_judge(struct pages *pages, const struct census *ce
         if (!census->is_sum_void[i] && census->sums.seals[i] != census->found_sums.seals[i])
             return pages_refuse(pages, "a record is not the one that was last written");
     }
+    for (unsigned i = 0; i < INDEX_SEAL_SUM_COUNT; i++) {
+        if (census->is_sum_needed[i] && (!census->has_sums || census->is_sum_void[i]))
+            return pages_refuse(pages, "a mirror may be outdated");
+    }
     /* A corrupt register costs only itself, and what it added to the other totals is unknown. */
     if (census->has_bad_register)
         return AREG_OK;
@@ -189,9 +211,8 @@ static enum areg_error census_judge(struct pages *pages, const struct census *ce
     return AREG_OK;
 }
 
-enum areg_error index_check(struct pages *pages, struct index_summary *summary)
+static enum areg_error check(struct pages *pages, struct census census, struct index_summary *summary)
 {
-    struct census census = {0};
     enum areg_error error = pages_check_commit(pages);
     if (error == AREG_OK)
         error = pages_walk(pages, &pages->newer.main, visit_host, &census);
@@ -207,6 +228,17 @@ enum areg_error index_check(struct pages *pages, struct index_summary *summary)
                                       .state_offset = census.state_offset};
     memcpy(summary->samples, census.samples, sizeof summary->samples);
     return error ? error : census_judge(pages, &census);
+}
+
+enum areg_error index_check(struct pages *pages, struct index_summary *summary)
+{
+    return check(pages, (struct census){0}, summary);
+}
+
+enum areg_error index_check_patched(struct pages *pages, const struct index_patch *patches, unsigned count)
+{
+    struct index_summary summary;
+    return check(pages, (struct census){.patches = patches, .patch_count = count}, &summary);
 }
 
 bool index_samples_match(struct store_txn *txn, const struct index_summary *summary)

@@ -46,6 +46,17 @@ struct index_summary {
 
 /** Read all that `pages` has, after pages_init(). AREG_ECORRUPT with `pages->problem`, AREG_EVERSION, AREG_ENOMEM. */
 enum areg_error index_check(struct pages *pages, struct index_summary *summary) MUST_USE;
+
+/** Other bytes for the record of TABLE_HOST at an offset of the file. */
+struct index_patch {
+    uint64_t offset;
+    uint8_t *at;
+    size_t bytes;
+    bool needs_sums; /* the check fails if the record's sum is void */
+};
+/** index_check(), as if the file had these patches. */
+enum areg_error index_check_patched(struct pages *pages, const struct index_patch *patches, unsigned count) MUST_USE;
+
 /** Whether the samples are intact, in a transaction that sees the commit of the summary. */
 bool index_samples_match(struct store_txn *txn, const struct index_summary *summary);
 

@@ -10,6 +10,7 @@ import pathlib
 import re
 import shutil
 import signal
+import struct
 import unittest
 from collections.abc import Callable
 from typing import Any
@@ -57,6 +58,9 @@ class Rows(DisasterTest):
     def follow(self, exit_code: int = 0) -> str:
         """Run the command that status shows with the symptom."""
         return self.admin(exit_code, *self.advised(self.see()))
+
+    def await_figure(self, host: str, name: str, value: Any) -> None:
+        harness.wait_until(lambda: self.cluster.own_status(host)[name] == value, 30, f"{name} of {host} is {value}")
 
     def start_by_hand(self) -> None:
         """Three hosts whose flags a case can change."""
@@ -305,6 +309,48 @@ class Rows(DisasterTest):
         self.cluster.start_hosts("s2", "s3", "s4")
         self.admin(0, *self.advised(self.await_status("run: areg-reconfig rescue --force")))
         del self.values["later"]  # Only two of its fragments were left.
+
+    @row("mend the records of")
+    def test_corrupt_records_on_all_hosts_are_mended(self) -> None:
+        self.start(3, "repl:3")
+        incarnations = {host: int(self.cluster.own_status(host)["incarnation"], 16) for host in self.cluster.ids}
+        self.cluster.stop()
+        for host, incarnation in incarnations.items():
+            self.rot(struct.pack("<Q", incarnation), host, file="data.mdb")
+        self.cluster.start_hosts()
+        self.assertIn("next: mend the records of s1 s2 s3: ", self.see())
+        self.assertIn("To mend the damage", self.cluster.log("s1"))
+        self.cluster.stop()
+        self.accept("s1", "s2", "s3")
+        self.cluster.start_hosts()
+
+    @slow
+    @row("the data that is kept on")
+    def test_restored_hosts_keep_their_data_when_a_later_configuration_appears(self) -> None:
+        self.start(3, "repl:3", shards=2)
+        self.cluster.stop()
+        self.copy("s1", "s2")
+        self.cluster.start_hosts()
+        new = self.cluster.add_hosts("s4", "s5", "s6")
+        self.admin(0, "apply", *(word for i in range(3) for word in ("replace", f"s{i + 1}", new[i])))
+        self.cluster.stop("s1", "s2")
+        self.bring_back_copies("s1", "s2")
+        self.accept("s1", "s2")
+        for host in "s1", "s2":  # Each one's quorum includes s3, which shows the later configuration.
+            self.cluster.start_hosts(host)
+            self.await_figure(host, "kept_shards", [0, 1])
+            self.cluster.stop(host)
+        self.destroy("s4", "s5", "s6")
+        self.cluster.start_hosts("s1", "s2")
+        self.assertEqual(self.next_step()["if_gone"], {"step": "accept_data", "hosts": ["s1", "s2"]}, self.see())
+        self.cluster.stop("s1", "s2")
+        self.destroy("s3")
+        self.accept("s1", "s2")
+        self.cluster.start_hosts("s1", "s2", "s3")
+        self.admin(0, *self.advised(self.await_status("rescue s3=s3 --force")))
+        for host in "s1", "s2":
+            self.assertEqual(self.cluster.own_status(host)["kept_shards"], [])
+            harness.wait_until(lambda: self.cluster.own_status(host)["store"]["register_count"] == 20, 30, "c0 is gone")
 
     @row("run: areg-reconfig rescue --force")
     def test_a_restored_cluster_is_renewed_and_its_versions_rise(self) -> None:

@@ -1,0 +1,149 @@
+#include "server/replica/keep.h"
+
+#include "core/bytes.h"
+#include "server/dap/config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Names in the store. Earlier releases may ignore them. */
+static const char RESTORED_NAME[] = "restored";
+enum { NAME_BYTES = 32 };
+
+/* Its value is the shard's latest finalized configuration before the first change in which the host had no part. */
+static const char *earlier_name(uint32_t shard, char name[NAME_BYTES])
+{
+    snprintf(name, NAME_BYTES, "earlier.%" PRIu32, shard);
+    return name;
+}
+
+static struct slice copy_descriptor(struct slice lent, uint8_t room[CONFIG_ENCODED_BYTES_MAX])
+{
+    if (lent.bytes == 0 || lent.bytes > CONFIG_ENCODED_BYTES_MAX)
+        return (struct slice){0};
+    memcpy(room, lent.at, lent.bytes);
+    return slice_borrow(room, lent.bytes);
+}
+
+enum areg_error keep_last_slot(struct store_txn *txn, uint32_t *last_slot)
+{
+    struct slice record = {0};
+    const enum areg_error error = store_meta_get(txn, RESTORED_NAME, &record);
+    struct bytes_reader reader = bytes_reader_on(record.at, record.bytes);
+    *last_slot = error ? 0 : bytes_get_u32(&reader);
+    return error;
+}
+
+enum areg_error keep_has(struct store_txn *txn, uint32_t slot, bool *is_kept)
+{
+    struct slice successor;
+    const enum areg_error error = store_kept_get(txn, slot, &successor);
+    *is_kept = error == AREG_OK;
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
+/* ---------------------------------------------------------------- keeping */
+
+/* A pending link shows a part in the change, unless it may have come with the copy. */
+static enum areg_error keep_one(struct store_txn *txn, uint32_t slot, const struct config *final, uint32_t last_slot,
+                                bool *has_part)
+{
+    uint8_t room[CONFIG_ENCODED_BYTES_MAX];
+    struct link link;
+    struct config next;
+    const enum areg_error error = store_link_get(txn, slot, &link);
+    if (error != AREG_OK || link.status == LINK_FINALIZED)
+        return error;
+    if (slot > last_slot && config_decode(link.descriptor, &next) == AREG_OK && config_id_equal(next.id, final->id)) {
+        *has_part = true;
+        return AREG_OK;
+    }
+    return store_kept_put(txn, slot, copy_descriptor(link.descriptor, room));
+}
+
+static enum areg_error release_one(struct memberships *memberships, struct membership *membership,
+                                   struct store_txn *txn)
+{
+    bool is_kept;
+    const enum areg_error error = keep_has(txn, membership->slot, &is_kept);
+    if (error != AREG_OK || !is_kept)
+        return error;
+    memberships_empty_again(memberships, membership);
+    return store_kept_delete(txn, membership->slot);
+}
+
+enum areg_error keep_on_finalize(struct memberships *memberships, struct store_txn *txn, const struct config *final,
+                                 struct slice earlier)
+{
+    char name[NAME_BYTES];
+    struct slice stored;
+    uint32_t last_slot;
+    uint32_t final_slot = 0;
+    enum areg_error error = keep_last_slot(txn, &last_slot);
+    if (error != AREG_OK)
+        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    error = store_config_find(txn, final->id, &final_slot);
+    if (error == AREG_ENOTFOUND)
+        error = AREG_OK;
+    bool has_part = final_slot > last_slot;
+    const struct membership *const first = memberships_of_shard(memberships, final->shard);
+    for (const struct membership *known = first; known && !has_part && error == AREG_OK; known = known->next)
+        if (known->config.index < final->index)
+            error = keep_one(txn, known->slot, final, last_slot, &has_part);
+    for (const struct membership *known = first; known && has_part && error == AREG_OK; known = known->next)
+        error = release_one(memberships, memberships_at(memberships, known->index), txn);
+    if (error != AREG_OK)
+        return error;
+    if (has_part)
+        return store_meta_delete(txn, earlier_name(final->shard, name));
+    error = store_meta_get(txn, earlier_name(final->shard, name), &stored);
+    return error == AREG_ENOTFOUND ? store_meta_put(txn, name, earlier) : error;
+}
+
+/* ---------------------------------------------------------------- undoing */
+
+static enum areg_error revive(struct store_txn *txn, uint32_t slot, unsigned *revived_count)
+{
+    uint8_t room[CONFIG_ENCODED_BYTES_MAX];
+    struct slice successor;
+    enum areg_error error = store_kept_get(txn, slot, &successor);
+    if (error != AREG_OK)
+        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    const struct link pending = {.status = LINK_PENDING, .descriptor = copy_descriptor(successor, room)};
+    error = pending.descriptor.bytes > 0 ? store_link_put(txn, slot, &pending) : store_link_delete(txn, slot);
+    ++*revived_count;
+    return error ? error : store_kept_delete(txn, slot);
+}
+
+static enum areg_error set_final_back(struct store_txn *txn, uint32_t shard)
+{
+    uint8_t room[CONFIG_ENCODED_BYTES_MAX];
+    char name[NAME_BYTES];
+    struct slice earlier;
+    enum areg_error error = store_meta_get(txn, earlier_name(shard, name), &earlier);
+    if (error != AREG_OK)
+        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    error = config_final_put(txn, shard, copy_descriptor(earlier, room));
+    return error ? error : store_meta_delete(txn, name);
+}
+
+enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
+{
+    uint32_t last_slot = 0;
+    struct slice descriptor;
+    enum areg_error error = AREG_OK;
+    *revived_count = 0;
+    for (uint32_t shard = 0; shard < SHARD_COUNT_MAX && error == AREG_OK; shard++)
+        error = set_final_back(txn, shard);
+    for (uint32_t slot = 1; error == AREG_OK && (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK;) {
+        last_slot = slot++;
+        error = revive(txn, last_slot, revived_count);
+    }
+    if (error != AREG_ENOTFOUND)
+        return error;
+    uint8_t record[sizeof last_slot];
+    struct bytes_writer writer = bytes_writer_on(record, sizeof record);
+    bytes_put_u32(&writer, last_slot);
+    return store_meta_put(txn, RESTORED_NAME, slice_borrow(record, writer.used_bytes));
+}

@@ -1,0 +1,27 @@
+/*
+ * A restored directory may hold the only copy of its data, even if another host shows a later configuration: the
+ * members of that one may be gone. So if a change in which the host had no part retires a configuration, the host keeps
+ * the registers, and stores how to undo the retirement. It deletes them after a change in which it has a part.
+ */
+#ifndef SERVER_REPLICA_KEEP_H
+#define SERVER_REPLICA_KEEP_H
+
+#include "server/replica/memberships.h"
+#include "server/store/store.h"
+
+/** Note that the directory was restored, with its last slot, and undo what was kept. `*revived_count`: configurations.
+ */
+enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count) MUST_USE;
+/** The last slot that the directory had at keep_accept(); AREG_ENOTFOUND if it was never restored. */
+enum areg_error keep_last_slot(struct store_txn *txn, uint32_t *last_slot) MUST_USE;
+
+/**
+ * Call it when `final` has replaced `earlier` (empty: none; not lent by `txn`) as the shard's latest finalized
+ * configuration, before any membership retires.
+ */
+enum areg_error keep_on_finalize(struct memberships *memberships, struct store_txn *txn, const struct config *final,
+                                 struct slice earlier) MUST_USE;
+/** Whether the registers of a retired configuration must stay. */
+enum areg_error keep_has(struct store_txn *txn, uint32_t slot, bool *is_kept) MUST_USE;
+
+#endif
