@@ -249,8 +249,9 @@ struct operation {
         /* MOVE, REBUILD. */
         struct {
             bool needs_value; /* MOVE: some member of the target cannot reuse a fragment that it has */
-            enum { TARGET_UNREAD, TARGET_DUE, TARGET_READ } target_check; /* MOVE: due if it has corrupt records */
-            bool is_salvaging;                                            /* MOVE in a rescue: it reads the survivors */
+            /* MOVE: the target is read if it has corrupt records (DUE), or has refused the value (FULL). */
+            enum { TARGET_UNREAD, TARGET_DUE, TARGET_FULL, TARGET_READ } target_check;
+            bool is_salvaging;          /* MOVE in a rescue: it reads the survivors */
             bool salvages_target;       /* MOVE: those of the target, too, because the value is lost there */
             struct voters target_gone;  /* MOVE: the members that were missing then */
             bool takes_older;           /* MOVE: the value is lost, and an older one is to replace it */

@@ -334,6 +334,22 @@ static bool must_read_source_again(const struct operation *operation)
                                          ask->kind == ASK_GET_DATA && ask->state == ASK_DONE && ask->chosen < 0);
 }
 
+/* The refused value is not needed if a client has since replaced or deleted it. */
+static void after_full_target(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct ask *ask = &operation->ask;
+    operation->move.target_check = TARGET_READ;
+    if (ask->state == ASK_FAILED || ask->chosen < 0 || tag_compare(ask->tag, operation->outcome.tag) <= 0) {
+        end_with_cost(client, operation, AREG_EFULL);
+        return;
+    }
+    operation->outcome.detail[0] = 0;
+    if (ask->is_complete)
+        end_with_cost(client, operation, AREG_OK);
+    else
+        put(client, operation, now_ns);
+}
+
 void move_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct ask *ask = &operation->ask;
@@ -361,6 +377,8 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         operation_settle(client, operation);
     } else if (operation->kind == CLIENT_REBUILD) {
         rebuild_end(client, operation);
+    } else if (operation->state == OP_GETTING_DATA && operation->move.target_check == TARGET_FULL) {
+        after_full_target(client, operation, now_ns);
     } else if (operation->state == OP_GETTING_DATA && (ask->state == ASK_DONE || ask->error == AREG_ECORRUPT)) {
         after_get_data(client, operation, now_ns);
     } else if (operation->state == OP_PUTTING && ask->error == AREG_ECORRUPT &&
@@ -369,6 +387,12 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         operation->move.needs_value = true;
         operation->move.target_check = TARGET_DUE;
         move_begin(client, operation, now_ns);
+    } else if (operation->state == OP_PUTTING && ask->error == AREG_EFULL &&
+               operation->move.target_check == TARGET_UNREAD) {
+        operation_describe(operation, ask->config, ask->refused, "is full");
+        operation_close_ask(client, operation);
+        operation->move.target_check = TARGET_FULL;
+        look_in_target(client, operation, now_ns);
     } else if (ask->state == ASK_FAILED) {
         end_with_cost(client, operation, ask->error);
     } else if (operation->state == OP_LISTING) {

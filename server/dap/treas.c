@@ -119,10 +119,7 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
         return AREG_OK;
     }
     const enum store_room room = list_room_for(seat, key, &list, entry, fragment);
-    /* A superseded entry needs no room, since it is dropped below. A transfer brings one after a delete, for example.
-     */
-    const bool is_superseded = position < list.entry_count && tag_compare(entry->tag, list.confirmed) < 0;
-    if (room == STORE_ROOM_NONE && !is_superseded) {
+    if (room == STORE_ROOM_NONE) {
         effect->is_refused = true;
         return AREG_OK;
     }

@@ -147,6 +147,15 @@ class Full(unittest.TestCase):
         harness.must(self.cluster.reconfig("resume"))
         harness.wait_until(lambda: not any(store["is_full"] for store in self.stores()), 20, "there is room again")
 
+    def test_a_plain_change_that_lacks_room_ends_after_a_smaller_value(self) -> None:
+        client = self.start("--quota", str(QUOTA_BYTES))
+        client["repl/value"] = bytes(2_500_000)
+        change = self.cluster.reconfig("apply", "--pool=repl", "recode", "rs:3,2", "--force", "--timeout", 500)
+        self.assertEqual(change.returncode, 6, change.stderr)
+        client["repl/value"] = bytes(1_000_000)
+        harness.must(self.cluster.reconfig("resume"))
+        self.assertEqual(client["repl/value"], bytes(1_000_000))
+
     def test_a_trim_needs_no_room_on_a_host_that_missed_the_log_while_another_is_down(self) -> None:
         client = self.start("--quota", str(QUOTA_BYTES))
         self.assertNotIn(b"is full", self.cluster.reconfig("status").stdout)  # despite the small quota

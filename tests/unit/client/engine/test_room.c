@@ -104,7 +104,6 @@ static void a_change_that_lacks_room_takes_smaller_values_and_then_ends(void **s
         assert_int_equal(world_do(move, "k"), AREG_EFULL);
         assert_int_equal(put(LARGE), AREG_EFULL);
         assert_int_equal(put(SMALL), AREG_OK);
-        assert_false(world_run(0, world.now_ns + 2000 * MS)); /* The confirmation is sent. */
         assert_int_equal(world_do(move, "k"), AREG_OK);
         world_finalize(target, "0167");
         assert_reads(SMALL);
