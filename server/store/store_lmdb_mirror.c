@@ -255,8 +255,10 @@ enum areg_error mirror_mend(const char *path, unsigned *count, char why[STORE_WH
     struct plan *const plan = plan_make(file);
     *count = plan ? plan->count : 0;
     if (plan && !plan_apply(plan, directory.descriptor, file)) {
+        char text[128];
         error = disk_error(errno);
-        snprintf(why, STORE_WHY_BYTES, "%.150s: cannot mend the database: %.60s", path, strerror(errno));
+        snprintf(why, STORE_WHY_BYTES, "%.150s: cannot mend the database: %.60s", path,
+                 strerror_r(errno, text, sizeof text));
     }
     plan_free(plan);
     if (file >= 0)
