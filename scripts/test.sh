@@ -18,9 +18,10 @@ thread sanitizers. The release preset is built, too, because its optimisation re
   --quick        only the dev preset, without the tests of real clusters
   --secure       only the tests of real clusters, with keys and sealed connections (default preset: dev)
   --full         also run the long tests: the slowest ones, those of --secure, the whole model of decided
-                 pools, all cases of recovery, 100 rounds of the coordination tests, the night watch (eight faults of
-                 a loaded cluster), and, each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds,
-                 real clusters with network faults, and random handshakes
+                 pools, all cases of recovery, the manual's simulator runs and clang-tidy's analyzer at full length,
+                 10,000 handles, 100 rounds of the coordination tests, the night watch (eight faults of a loaded
+                 cluster), and, each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds, real
+                 clusters with network faults, and random handshakes
 EOT
 }
 
@@ -88,7 +89,7 @@ declare -A slow=(
     [dev]='^cluster.(bench|experiments|plan|upgrade_first)$'
     [asan]='^(cluster.(lab|report|outcomes.*|reconfiguration_chain|security_admin)|sim.regress|'
 )
-slow[asan]+='unit.sim.(run|study)|unit.lab.scale.scale)$'
+slow[asan]+='unit.sim.(decisions|history.(value|version)_order|roles|run|study)|unit.lab.scale.scale)$'
 [[ -z $is_full ]] || slow=()
 # Security changes nothing for these: they have no cluster, or decide about keys themselves.
 same='^cluster.(allow_list|demo|experiments|grid|handshakes|roles|report.*|security.*|upgrade.*|.*[.]secure)$'
@@ -124,6 +125,9 @@ run_long() {
 if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/build.sh release; then
     run_long secure env -u AREG_TEST_SECONDS AREG_TEST_SECURE=1 ctest --preset dev "${secure_options[@]}"
     run_long recovery env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](recover|rescue)$'
+    run_long manual env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]readme$'
+    run_long programs env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]programs$'
+    run_long lint python3 tests/tidy/tidy.py --build build/dev
     run_long store_damage env AREG_TEST_ROUNDS=50000 \
         build/dev/tests/unit/server/store/test_server_store_store_damage
     run_long model tests/model/check.sh

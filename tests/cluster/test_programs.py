@@ -3,6 +3,7 @@ Applications that use only the public library (tests/programs/). Each is built a
 runs on its own cluster; some also run under valgrind and with the thread sanitizer.
 """
 
+import os
 import pathlib
 import re
 import shutil
@@ -93,8 +94,9 @@ class Programs(unittest.TestCase):
     def test_callbacks_may_close_block_throw_and_be_done_without(self):
         self.use([self.build(PROGRAMS_DIR / "callbacks.cc")])
 
-    def test_ten_thousand_handles_leave_nothing_behind(self):
-        self.use([self.build(PROGRAMS_DIR / "handles.c"), "10000"], seconds_max=300)
+    def test_thousands_of_handles_leave_nothing_behind(self):
+        handle_count = "10000" if os.environ.get("AREG_TEST_SLOW") else "2000"
+        self.use([self.build(PROGRAMS_DIR / "handles.c"), handle_count], seconds_max=300)
 
     def test_the_thread_sanitizer_finds_nothing(self):
         for source, *arguments in (["plain.c"], ["handles.c", "300"], ["signals.c"], ["children.c"], ["callbacks.cc"]):

@@ -193,14 +193,24 @@ class Readme(unittest.TestCase):
         self.run_page("research/experiments.md")
 
     def test_the_commands_of_the_simulators_page_work(self):
-        page = (DOCS_DIR / "research/simulator.md").read_text()
-        lines = "\n".join(boxes(page, "sh")).splitlines()
-        planted = [line for line in lines if "--plant " in line]
-        self.assertEqual(len(planted), 1)
-        result = self.run_script([line for line in lines if line not in planted])
+        """With short runs, unless AREG_TEST_SLOW is set: tests/sim and tests/unit/sim have the long ones."""
+        is_slow = bool(os.environ.get("AREG_TEST_SLOW"))
+        text = "\n".join(boxes((DOCS_DIR / "research/simulator.md").read_text(), "sh"))
+        if not is_slow:
+            text = re.sub(r"--ops \d{4,}", "--ops 1000", re.sub(r"--seeds \d+", "--seeds 2", text))
+            text = text.replace("--plants ", "--plants --seeds 1 ")
+        lines = text.splitlines()
+        (planted,) = [line for line in lines if "--plant " in line]
+        (search,) = [line for line in lines if "--plants " in line]
+        result = self.run_script([line for line in lines if line not in (planted, search)])
         self.assertEqual(result.returncode, 0, result.stdout)
         self.assertIn("no difference", result.stdout)
-        self.assertIn("BROKEN", self.run_script(planted).stdout)
+        self.assertIn("BROKEN", self.run_script([planted]).stdout)
+
+        result = self.run_script([search])
+        missed_count = result.stdout.count(" not found ")
+        self.assertEqual(result.returncode, 1 if missed_count and not is_slow else 0, result.stdout)
+        self.assertLess(missed_count, len(re.findall(r"^\S+ +\d+ ", result.stdout, re.MULTILINE)), result.stdout)
 
 
 if __name__ == "__main__":

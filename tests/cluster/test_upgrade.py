@@ -33,6 +33,7 @@ def build_release(release):
     (folder / "msgpack-c.pc").write_text("Name: msgpack-c\nDescription: headers\nVersion: 0\n")
     # A compiler that is younger than the release may warn of more.
     settings = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release", "-DBUILD_TESTING=OFF", "-DCMAKE_C_FLAGS=-w"]
+    settings += ["-DCMAKE_C_FLAGS_RELEASE=-O1 -DNDEBUG"]  # compiles much faster than -O3
     configure = ["env", f"PKG_CONFIG_PATH={folder}", "cmake", "-S", str(source), "-B", str(folder), *settings]
     harness.must(harness.run(configure, seconds_max=BUILD_SECONDS_MAX))
     harness.must(harness.run(["cmake", "--build", str(folder), "--target", *PROGRAMS], seconds_max=BUILD_SECONDS_MAX))

@@ -1,9 +1,5 @@
-# A campaign of random seeds for a fixed time, which is shorter with sanitizers.
-set(campaign_seconds 30)
-if(AREG_SANITIZE)
-    set(campaign_seconds 10)
-endif()
-add_test(NAME sim.campaign COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/campaign.sh $<TARGET_FILE:areg-lab> ${campaign_seconds})
+# A campaign of random seeds for a fixed time. scripts/test.sh --full runs one for an hour.
+add_test(NAME sim.campaign COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/campaign.sh $<TARGET_FILE:areg-lab> 10)
 set_tests_properties(sim.campaign PROPERTIES LABELS sim PROCESSORS 2 TIMEOUT 300)
 
 # Seeds that have found a bug before.

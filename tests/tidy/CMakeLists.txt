@@ -1,7 +1,8 @@
 # The project's style and architecture, checked by a script that has its own self-test.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME tidy.selftest COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --selftest)
-add_test(NAME tidy.tree COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --build ${PROJECT_BINARY_DIR})
+add_test(NAME tidy.tree
+         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --shallow --build ${PROJECT_BINARY_DIR})
 set_tests_properties(tidy.selftest tidy.tree PROPERTIES LABELS tidy TIMEOUT 600 COST 40)
 # Python: flake8 for all files, and mypy for all of python/ and scripts/, and for some tests.
 file(GLOB scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/*.py)

@@ -3,6 +3,7 @@
 
     tidy.py [--root DIR] [--build DIR]    check the tree; with --build also the libraries in DIR, and run clang-tidy
     tidy.py --changed [REVISION]          check only files that differ from REVISION (default: HEAD) or are new
+    tidy.py --shallow --build DIR         let clang-tidy's analyzer give up earlier in functions with many paths
     tidy.py --selftest                    plant violations, and check that each is reported
 
 The order of the folders is AREG_FOLDERS in CMakeLists.txt; the tables below list who may use which library.
@@ -69,6 +70,8 @@ GLOBALS = {
 
 LINT_EXEMPT = "tests/tidy/lint_exempt.txt"
 LLVM_VERSION = 14  # that of Debian 12, with which every change is checked
+# The analyzer spends nearly all of its time in the few functions that exhaust its limit of steps (default: 225,000).
+SHALLOW_FLAGS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=40000")]
 
 FILE_LINES_MAX = 800
 FUNCTION_LINES_MAX = 90
@@ -87,10 +90,11 @@ Violation = collections.namedtuple("Violation", "path line message rule")
 class Tree:
     """The files of the project below a root, read once."""
 
-    def __init__(self, root, build=None, changed=None):
+    def __init__(self, root, build=None, changed=None, is_shallow=False):
         self.root = root
         self.build = build
         self.changed = changed  # paths of the files to judge; None: all
+        self.is_shallow = is_shallow
         self.text = {}
         self.notices = []
         for folder, folders, names in os.walk(root):
@@ -468,6 +472,7 @@ def rule_lint(tree):
     def lint(path):
         # For a file that is not compiled, clang-tidy borrows the flags of another, whose include paths may differ.
         flags = ["--extra-arg-before=-xc", f"--extra-arg=-I{tree.root}", f"--extra-arg=-I{tree.root}/include"]
+        flags += SHALLOW_FLAGS if tree.is_shallow else []
         command = ["clang-tidy", "--quiet", "-p", tree.build, *flags, os.path.join(tree.root, path)]
         return subprocess.run(command, capture_output=True, text=True, check=False)
 
@@ -512,6 +517,7 @@ def main():
     parser.add_argument("--root", default=os.path.normpath(os.path.join(here, "..", "..")))
     parser.add_argument("--build")
     parser.add_argument("--changed", nargs="?", const="HEAD", metavar="REVISION")
+    parser.add_argument("--shallow", action="store_true")
     parser.add_argument("--selftest", action="store_true")
     options = parser.parse_args()
     if options.selftest:
@@ -524,7 +530,7 @@ def main():
         changed = changed_files(options.root, options.changed) if options.changed else None
     except subprocess.CalledProcessError as error:
         parser.error(f"--changed: {error.stderr.strip()}")
-    tree = Tree(os.path.abspath(options.root), options.build, changed)
+    tree = Tree(os.path.abspath(options.root), options.build, changed, options.shallow)
     violations = judge(tree)
     for violation in violations:
         print(f"{violation.path}:{violation.line}: {violation.message} [{violation.rule}]")
