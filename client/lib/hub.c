@@ -17,7 +17,7 @@
 /* Freed value buffers kept for reuse while handles exist: about what a program has in flight. */
 #define KEPT_BYTES_MAX (UINT32_C(64) << 20)
 
-/* How often a closing handle checks whether the driver has sent its values. */
+/* How often a closing handle checks whether its values are sent, which another thread may do. */
 #define DRAIN_LOOK_NS UINT64_C(5000000)
 
 /* Threads that are woken together have this long to make their next requests, which then leave in one packet. */
@@ -46,7 +46,7 @@ static void init_lock(struct hub *hub)
 }
 
 /* Which locks before_fork() has taken: the process's, and the hub's. */
-static bool is_taken_for_fork[2];
+static _Thread_local bool is_taken_for_fork[2];
 
 static void before_fork(void)
 {
@@ -79,7 +79,8 @@ static void begin_child(void)
     process_hub = NULL;
 }
 
-static void watch_forks(void)
+/* Not at the first handle: a fork that another thread has begun by then would skip the handlers. */
+__attribute__((constructor)) static void watch_forks(void)
 {
     pthread_atfork(before_fork, after_fork, begin_child);
 }
@@ -127,8 +128,6 @@ static void init_seat(struct areg_client *client, struct hub *hub, uint32_t numb
 
 enum areg_error hub_join(struct areg_client *client)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, watch_forks);
     pthread_mutex_lock(&process_lock);
     enum areg_error error = process_hub ? AREG_OK : hub_create(&process_hub);
     struct hub *hub = process_hub;
@@ -144,6 +143,7 @@ enum areg_error hub_join(struct areg_client *client)
             hub->client_count++;
             hub->number_end = number < hub->number_end ? hub->number_end : number + 1;
             init_seat(client, hub, number);
+            client->asking_phase = hub->asking_phase;
         }
         pthread_mutex_unlock(&hub->lock);
     }
@@ -157,6 +157,8 @@ uint64_t hub_generation(const struct areg_client *client)
 }
 
 static void drain(struct areg_client *client, uint64_t until_ns);
+static void unlock(struct hub *hub);
+static void arm(struct hub *hub);
 
 /* Take the handle out of the hub. True: it was the last one. */
 static bool leave(struct areg_client *client)
@@ -173,13 +175,15 @@ static bool leave(struct areg_client *client)
             hub_give_line(client, seat->lines[i]);
     if (client->engine && client_generation(client->engine) > hub->generation)
         hub->generation = client_generation(client->engine);
+    if (client->asking_phase > hub->asking_phase)
+        hub->asking_phase = client->asking_phase;
     hub->clients[seat->number] = NULL;
     hub->watcher_count -= seat->watched_fd >= 0;
     if (is_last) {
         process_hub = NULL;
         buffer_keep_freed(0);
     }
-    pthread_mutex_unlock(&hub->lock);
+    unlock(hub);
     pthread_mutex_unlock(&process_lock);
     value_release();
     return is_last;
@@ -233,17 +237,35 @@ static void signal_woken(struct hub *hub)
     }
 }
 
-/* Threads are woken only now, because the first thing that they need is this lock. */
+/* Whether there is work that no descriptor signals, so that no thread may sleep on the sockets. */
+static bool has_work(struct hub *hub)
+{
+    return dealers_have_work(hub->dealers) || hub->due_count > 0 || atomic_load(&hub->has_interrupts);
+}
+
+/* Before the lock is released: wake the threads that have news. They are woken only now, because the first thing that
+ * they need is this lock. Wake the driver, too, if this thread has left work for it, or an earlier timer. */
+static void wake_others(struct hub *hub)
+{
+    if (hub->is_asleep && !hub->is_inherited && (has_work(hub) || hub->wake_ns < hub->sleep_until_ns))
+        dealers_poke(hub->dealers);
+    signal_woken(hub);
+}
+
 static void unlock(struct hub *hub)
 {
-    signal_woken(hub);
+    wake_others(hub);
     pthread_mutex_unlock(&hub->lock);
 }
 
 void hub_unlock(struct areg_client *client)
 {
+    struct hub *hub = client->seat.hub;
     const int cancel_state = client->seat.cancel_state;
-    unlock(client->seat.hub);
+    /* An event loop may sleep in place of a driver. The calls of its own handle end with hub_rest(). */
+    if (hub->watcher_count > 0 && client->seat.watched_fd < 0 && !hub->driver && !hub->is_inherited)
+        arm(hub);
+    unlock(hub);
     value_release();
     pthread_setcancelstate(cancel_state, NULL);
 }
@@ -352,26 +374,17 @@ static bool is_alone(const struct areg_client *client)
     return client->seat.hub->client_count == 1 && client->seat.has_news;
 }
 
-/* Send requests, handle replies, and run due timers. True: more packets may be waiting. */
-static bool work(struct areg_client *client)
+/* Send requests, handle replies, and run due timers. */
+static void work(struct areg_client *client)
 {
     struct hub *hub = client->seat.hub;
-    bool has_more;
     do {
         hub_flush(hub);
-        has_more = hub_take_events(hub);
+        hub_take_events(hub);
         wake_interrupted(hub);
         hub_tick(hub);
         settle_touched(hub);
     } while (hub->due_count > 0 && !is_alone(client));
-    return has_more;
-}
-
-/* Wake the driver if it has to act earlier than was known when it went to sleep. */
-static void check_sleep(struct hub *hub, bool has_more)
-{
-    if (hub->is_asleep && (has_more || hub->wake_ns < hub->sleep_until_ns))
-        dealers_poke(hub->dealers);
 }
 
 void hub_work(struct areg_client *client)
@@ -381,7 +394,7 @@ void hub_work(struct areg_client *client)
         return;
     /* Otherwise the work is left to the driver, which is awake, or to the thread that is being woken to become it. */
     if (hub->driver ? hub->is_asleep : clock_now_ns() >= hub->relief_ns)
-        check_sleep(hub, work(client));
+        work(client);
 }
 
 void hub_look(struct areg_client *client)
@@ -407,7 +420,7 @@ static void set_timer(struct hub *hub, uint64_t wake_ns)
 static void arm(struct hub *hub)
 {
     set_timer(hub, hub->wake_ns);
-    dealers_arm(hub->dealers, hub->wake_ns <= clock_now_ns());
+    dealers_arm(hub->dealers, has_work(hub) || hub->wake_ns <= clock_now_ns());
 }
 
 static void resign(struct hub *hub);
@@ -448,11 +461,10 @@ static void follow(struct areg_client *client, uint64_t until_ns)
 {
     struct hub_seat *seat = &client->seat;
     struct hub *hub = seat->hub;
-    check_sleep(hub, false);
     seat->is_waiting = true;
     seat->waiting_next = hub->waiting;
     hub->waiting = client;
-    signal_woken(hub);
+    wake_others(hub);
     const struct timespec until = {.tv_sec = (time_t)(until_ns / 1000000000), .tv_nsec = (long)(until_ns % 1000000000)};
     __attribute__((cleanup(leave_waiting))) struct sleep sleep = {.client = client};
     pthread_setcancelstate(seat->cancel_state, NULL);
@@ -509,7 +521,7 @@ static void drive(struct areg_client *client, uint64_t until_ns)
     struct hub *hub = client->seat.hub;
     if (hub->woken || (!hub->has_gathered && atomic_load(&hub->waking_count) > 0)) {
         gather(hub);
-    } else if (hub->due_count == 0 && dealers_is_quiet(hub->dealers)) {
+    } else if (!has_work(hub) && dealers_is_quiet(hub->dealers)) {
         hub->sleep_until_ns = u64_min(until_ns, hub->wake_ns);
         set_timer(hub, hub->sleep_until_ns);
         hub->is_asleep = true;
@@ -548,15 +560,26 @@ static void give_back(struct areg_client *client)
     pthread_mutex_lock(&hub->lock);
 }
 
+/* Of several handles that are closed at once, the last one to drain must wait for the line. */
+static bool is_last_user(const struct hub *hub, uint16_t line_index)
+{
+    unsigned user_count = hub->lines[line_index].user_count;
+    for (unsigned i = 0; i < hub->number_end && user_count > 1; i++) {
+        const struct areg_client *other = hub->clients[i];
+        user_count -= other && other->seat.is_drained && other->seat.peers[line_index] != LINE_NONE;
+    }
+    return user_count == 1;
+}
+
 /* Whether values are still queued for hosts that no other handle uses. */
 static bool has_unsent(const struct areg_client *client)
 {
     const struct hub *hub = client->seat.hub;
     for (unsigned i = 0; i < client->seat.line_count; i++) {
         const uint16_t line_index = client->seat.lines[i];
-        if (line_index != LINE_NONE && hub->lines[line_index].user_count == 1 &&
-            dealers_is_up(hub->dealers, line_index) &&
-            link_queued_bytes(hub->lines[line_index].link) + dealers_queued_bytes(hub->dealers, line_index) > 0)
+        if (line_index != LINE_NONE && dealers_is_up(hub->dealers, line_index) &&
+            link_queued_bytes(hub->lines[line_index].link) + dealers_queued_bytes(hub->dealers, line_index) > 0 &&
+            is_last_user(hub, line_index))
             return true;
     }
     return false;
@@ -569,16 +592,18 @@ static void drain(struct areg_client *client, uint64_t until_ns)
     hub_lock(client);
     hub_flush(hub);
     while (has_unsent(client) && clock_now_ns() < until_ns) {
+        const uint64_t look_ns = u64_min(until_ns, clock_now_ns() + DRAIN_LOOK_NS);
         if (value_has_held()) {
             give_back(client);
         } else if (hub->driver) {
-            follow(client, u64_min(until_ns, clock_now_ns() + DRAIN_LOOK_NS));
+            follow(client, look_ns);
         } else {
             hub->driver = client;
-            drive(client, until_ns);
+            drive(client, look_ns);
             resign(hub);
         }
     }
+    client->seat.is_drained = true;
     if (!hub->driver)
         resign(hub);
     hub_unlock(client);
@@ -662,8 +687,6 @@ void hub_rest(struct areg_client *client, bool has_more_to_do)
         return;
     if (seat->watched_fd >= 0)
         set_event(seat, has_more_to_do || client_has_done(client->engine));
-    if (hub->driver)
-        check_sleep(hub, false);
-    else if (hub->watcher_count > 0)
+    if (!hub->driver && hub->watcher_count > 0)
         arm(hub);
 }

@@ -35,6 +35,7 @@ struct hub_seat {
     bool is_held_back; /* its thread submits several operations: send none before all are admitted */
     bool has_news;     /* since its thread went to sleep */
     bool is_waiting;   /* its thread sleeps until another one wakes it */
+    bool is_drained;   /* it is being closed, and no longer waits for its lines to send */
     bool is_touched;   /* something has happened to its engine in this turn */
     struct areg_client *touched_next;
     struct areg_client *waiting_next;

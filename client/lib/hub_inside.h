@@ -38,6 +38,7 @@ struct hub {
     struct areg_client *clients[CLIENT_NUMBER_MAX + 1]; /* by number */
     unsigned number_end;                                /* one more than the highest in use */
     uint64_t generation;                                /* the largest generation of all destroyed engines */
+    uint32_t asking_phase; /* the largest of all closed handles, whose replies may still arrive */
 
     struct areg_client *driver; /* its thread does the work for all; NULL: no thread waits at present */
     bool is_asleep;             /* the driver is sleeping on the sockets */
@@ -63,8 +64,8 @@ struct hub {
 
 /** Send the requests that are due. */
 void hub_flush(struct hub *hub);
-/** Handle connection changes and received packets. Returns whether there may be more. */
-bool hub_take_events(struct hub *hub);
+/** Handle connection changes and received packets. Some may be left for the next turn. */
+void hub_take_events(struct hub *hub);
 /** Tick the engines and links whose timers are due. */
 void hub_tick(struct hub *hub);
 

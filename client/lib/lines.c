@@ -116,6 +116,8 @@ static void connect_peers(struct areg_client *client)
         seat->line_count++;
         if (hub_line_is_up(client, line))
             tell_up(client, line);
+        else /* Another handle's failed attempts must not delay this handle's connection, or its refusal. */
+            dealers_retry_soon(seat->hub->dealers, line);
     }
 }
 
@@ -299,7 +301,7 @@ static uint64_t turn_bytes(const struct hub *hub, uint64_t now_ns)
     return TURN_BYTES_MAX + (now_ns - hub->turn_end_ns) / PAUSE_NS_PER_BYTE;
 }
 
-bool hub_take_events(struct hub *hub)
+void hub_take_events(struct hub *hub)
 {
     unsigned line_index;
     bool is_up;
@@ -320,7 +322,6 @@ bool hub_take_events(struct hub *hub)
             take_packet(hub, (uint16_t)line_index, &packet);
     }
     hub->turn_end_ns = clock_now_ns();
-    return has_more;
 }
 
 /* ---------------------------------------------------------------- time */

@@ -181,6 +181,8 @@ static void close_stream(struct dealers *dealers, unsigned peer_index)
     if (dealers->ready_count > 0 && dealers->ready[0] == peer_index)
         dealers->inbox.begin = dealers->inbox.end;
     peer->left_bytes += stream_released_bytes(peer->stream);
+    /* Closing is not enough while a child process has a copy of the socket: it would stay in the set, and readable. */
+    epoll_ctl(dealers->epoll_fd, EPOLL_CTL_DEL, stream_fd(peer->stream), NULL);
     stream_close(peer->stream);
     peer->stream = NULL;
 }
@@ -433,6 +435,14 @@ void dealers_retry_now(struct dealers *dealers, unsigned peer_index)
         return;
     peer->attempt_count = 0;
     try_again(dealers, peer_index);
+}
+
+void dealers_retry_soon(struct dealers *dealers, unsigned peer_index)
+{
+    CHECK(peer_index < dealers->count);
+    struct dealer *peer = &dealers->peers[peer_index];
+    if (!peer->stream)
+        set_due(dealers, peer, u64_min(peer->due_ns, clock_now_ns() + RETRY_NS_MIN));
 }
 
 bool dealers_is_absent(const struct dealers *dealers, unsigned peer_index)
@@ -697,10 +707,9 @@ void dealers_set_timer(struct dealers *dealers, uint64_t wake_ns)
     set_timer(dealers);
 }
 
-/** Whether there is pending work that no descriptor signals. */
-static bool has_old_news(struct dealers *dealers)
+bool dealers_have_work(struct dealers *dealers)
 {
-    set_timer(dealers); /* for a peer that is due */
+    set_timer(dealers);
     return dealers->ready_count > 0 || dealers->has_changes || dealers->has_refusals;
 }
 
@@ -717,7 +726,7 @@ static void set_event(struct dealers *dealers, bool is_set)
 
 bool dealers_is_quiet(struct dealers *dealers)
 {
-    if (has_old_news(dealers))
+    if (dealers_have_work(dealers))
         return false;
     set_event(dealers, false);
     return true;
@@ -746,7 +755,7 @@ int dealers_fd(const struct dealers *dealers)
 
 void dealers_arm(struct dealers *dealers, bool more_to_do)
 {
-    set_event(dealers, has_old_news(dealers) || more_to_do);
+    set_event(dealers, dealers_have_work(dealers) || more_to_do);
 }
 
 const struct dealers_counters *dealers_counters(const struct dealers *dealers)

@@ -55,6 +55,8 @@ void dealers_remove(struct dealers *dealers, unsigned peer_index);
 void dealers_renew(struct dealers *dealers, unsigned peer_index);
 /** If the peer waits for its next attempt to connect, begin that attempt now. */
 void dealers_retry_now(struct dealers *dealers, unsigned peer_index);
+/** The same after the shortest pause between attempts, so that it can be called at any rate. */
+void dealers_retry_soon(struct dealers *dealers, unsigned peer_index);
 /** Whether nothing listens at the peer's address: connections are refused, or its machine or name does not exist. */
 bool dealers_is_absent(const struct dealers *dealers, unsigned peer_index);
 /** One more than the highest number in use. */
@@ -103,6 +105,9 @@ uint64_t dealers_left_bytes(const struct dealers *dealers, unsigned peer_index);
  *     dealers_is_quiet()     with the lock: false if there is something to do
  *     dealers_sleep()        without it
  *     dealers_note()         with the lock again
+ *
+ * A thread that uses the dealers meanwhile may take the events that would have ended this sleep. So before it releases
+ * the lock, it calls dealers_have_work(), and dealers_poke() if that returns true.
  */
 enum { DEALERS_NEWS_MAX = 64 };
 struct dealers_news {
@@ -112,6 +117,8 @@ struct dealers_news {
         uint32_t events;
     } at[DEALERS_NEWS_MAX];
 };
+/** Whether there is work that no descriptor signals. Also sets the timer for the next attempt to connect. */
+bool dealers_have_work(struct dealers *dealers);
 bool dealers_is_quiet(struct dealers *dealers);
 /** Until there is something to do, the timer's time has come, or dealers_poke() is called. Any thread. */
 void dealers_sleep(const struct dealers *dealers, struct dealers_news *news, int wait_ms);

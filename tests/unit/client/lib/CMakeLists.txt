@@ -2,11 +2,12 @@ areg_unit_tests(THREADS LIBRARIES areg_client_lib areg_net_server test_fixture)
 # This one uses libareg.so.
 set_property(TARGET test_client_lib_public PROPERTY LINK_LIBRARIES libareg areg_core PkgConfig::CMOCKA)
 # Real sockets and replicas around the library's objects.
-foreach(test direct handle submit hub memory coordination encryption)
+foreach(test direct handle submit hub wake_ups memory coordination encryption)
     target_sources(test_client_lib_${test} PRIVATE local_hosts.c)
 endforeach()
 foreach(test direct handle submit coordination encryption)
     target_sources(test_client_lib_${test} PRIVATE setting.c)
 endforeach()
+target_link_options(test_client_lib_wake_ups PRIVATE -Wl,--wrap=epoll_wait,--wrap=value_hold)
 target_link_options(test_client_lib_memory PRIVATE
     -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc -Wl,--wrap=aligned_alloc)

@@ -5,9 +5,11 @@
 #include <errno.h>
 #include <netdb.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static struct dealers *dealers_to(struct tcp_server *server)
@@ -461,6 +463,28 @@ static void a_host_is_found_again_after_a_protocol_error(void **state)
     tcp_server_close(server, 0);
 }
 
+static void a_closed_socket_that_a_child_still_has_signals_nothing(void **state)
+{
+    (void)state;
+    struct tcp_server *server = server_on_free_port();
+    struct dealers *dealers = NULL;
+    assert_int_equal(dealers_create(&dealers), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(server)), AREG_OK);
+    const pid_t child = fork();
+    if (child == 0) {
+        alarm(PATIENCE_MS / 1000);
+        pause();
+    }
+    assert_true(child > 0);
+    dealers_remove(dealers, 0);
+    const int count = poll(&(struct pollfd){.fd = dealers_fd(dealers), .events = POLLIN}, 1, 50);
+    kill(child, SIGKILL);
+    waitpid(child, NULL, 0);
+    assert_int_equal(count, 0);
+    dealers_destroy(dealers, 0);
+    tcp_server_close(server, 0);
+}
+
 static void a_new_host_takes_the_lowest_free_number(void **state)
 {
     (void)state;
@@ -522,6 +546,7 @@ int main(void)
         cmocka_unit_test(a_host_that_is_connected_lacks_no_descriptor),
         cmocka_unit_test(only_what_had_to_wait_for_room_is_a_sign_of_life),
         cmocka_unit_test(a_host_is_found_again_after_a_protocol_error),
+        cmocka_unit_test(a_closed_socket_that_a_child_still_has_signals_nothing),
         cmocka_unit_test(a_new_host_takes_the_lowest_free_number),
         cmocka_unit_test(bad_addresses_are_refused),
     };
