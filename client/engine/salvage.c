@@ -31,7 +31,7 @@ void salvage_set_options(const struct operation *operation, struct ask_options *
 bool salvage_wants_target(const struct operation *operation)
 {
     const struct ask *ask = &operation->ask;
-    return operation->has_order && (operation->order.is_forced || operation->order.on_lost == ON_LOST_OLDER) &&
+    return operation->has_order && (operation->order.is_forced || operation->order.on_lost != ON_LOST_KEEP) &&
            operation->view == operation->target && ask->config && ask->kind == ASK_GET_DATA &&
            ask->error == AREG_ECORRUPT && !operation->move.salvages_target;
 }

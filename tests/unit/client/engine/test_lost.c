@@ -467,6 +467,23 @@ static void a_rescue_keeps_the_version_of_a_value_that_a_client_has_written_to_t
     world_close();
 }
 
+static void a_rescue_can_delete_a_decided_value_that_is_lost_only_in_the_target(void **state)
+{
+    (void)state;
+    for (unsigned has_source = 0; has_source <= 1; has_source++) {
+        world_open_pool((struct pool){.is_decided = true}, "rs:5,3", "01234");
+        world_hold(0, has_source ? "01234" : "", "k", tag_of(100), values[0]);
+        const unsigned target = world_describe(0, "rs:3,3", "012");
+        world_install(target, "012");
+        world_hold(target, "012", "k", tag_of(200), values[1]);
+        world_corrupt(target, "0", "k");
+        assert_int_equal(move(target, &(struct rescue_order){.on_lost = ON_LOST_DELETE}), AREG_OK);
+        world_finalize(target, "01234");
+        assert_int_equal(get(), AREG_ENOTFOUND);
+        world_close();
+    }
+}
+
 static void the_older_value_may_be_one_that_only_the_target_has(void **state)
 {
     (void)state;
@@ -557,6 +574,7 @@ int main(void)
         cmocka_unit_test(a_move_sends_its_fragment_to_a_member_that_cannot_adopt),
         cmocka_unit_test(a_rescue_replaces_a_lost_value_only_as_it_is_ordered),
         cmocka_unit_test(a_rescue_keeps_the_version_of_a_value_that_a_client_has_written_to_the_target),
+        cmocka_unit_test(a_rescue_can_delete_a_decided_value_that_is_lost_only_in_the_target),
         cmocka_unit_test(the_older_value_may_be_one_that_only_the_target_has),
         cmocka_unit_test(a_rescue_needs_no_fragments_of_a_tombstone),
         cmocka_unit_test(force_takes_the_newest_whole_value_and_raises_decided_versions_once),
