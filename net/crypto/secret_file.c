@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -33,26 +34,78 @@ enum areg_error secret_file_fail(enum areg_error error, char why[SECRET_FILE_WHY
     return error;
 }
 
-/* ---------------------------------------------------------------- reading */
+/* ---------------------------------------------------------------- access */
 
-/* systemd hands a credential to a service through an access control list, whose mask shows as the group's mode. */
-static bool acl_admits_only_us(int fd)
+#define ACL_NAME "system.posix_acl_access"
+
+struct acl {
+    struct posix_acl_xattr_header header;
+    struct posix_acl_xattr_entry entries[16];
+};
+
+/*
+ * A group may read a file that was handed out on purpose: root's, or a read-only one. On a user's ordinary file, the
+ * group's access is more likely an accident of the umask.
+ */
+static unsigned group_access_max(const struct stat *status)
 {
-    struct {
-        struct posix_acl_xattr_header header;
-        struct posix_acl_xattr_entry entries[16];
-    } acl;
-    const ssize_t bytes = fgetxattr(fd, "system.posix_acl_access", &acl, sizeof acl);
-    if (bytes <= (ssize_t)sizeof acl.header)
+    return status->st_uid == 0 || !(status->st_mode & S_IWUSR) ? ACL_READ | ACL_EXECUTE : 0;
+}
+
+static bool is_private(int fd, const struct stat *status)
+{
+    const unsigned group_access = (status->st_mode & S_IRWXG) >> 3;
+    if (status->st_mode & S_IRWXO)
         return false;
+    if (group_access == 0)
+        return true;
+    /* systemd hands a credential to a service through an access control list, whose mask shows as the group's mode. */
+    struct acl acl;
+    const ssize_t bytes = fgetxattr(fd, ACL_NAME, &acl, sizeof acl);
+    if (bytes <= (ssize_t)sizeof acl.header)
+        return (bytes >= 0 || errno != ERANGE) && !(group_access & ~group_access_max(status));
     for (size_t i = 0; i < ((size_t)bytes - sizeof acl.header) / sizeof acl.entries[0]; i++) {
         const unsigned tag = le16toh(acl.entries[i].e_tag);
         const bool is_us = tag == ACL_USER && le32toh(acl.entries[i].e_id) == geteuid();
-        if (acl.entries[i].e_perm != 0 && tag != ACL_USER_OBJ && tag != ACL_MASK && !is_us)
+        const unsigned access_max = tag == ACL_GROUP_OBJ || tag == ACL_GROUP ? group_access_max(status) : 0;
+        if (tag != ACL_USER_OBJ && tag != ACL_MASK && !is_us &&
+            (le16toh(acl.entries[i].e_perm) & group_access & ~access_max))
             return false;
     }
     return true;
 }
+
+/* chmod alone fails on a read-only mount, and locks us out of another user's file. */
+static enum areg_error refuse_shared(int fd, const struct stat *status, const char *path, const char *kind,
+                                     char why[SECRET_FILE_WHY_BYTES])
+{
+    struct statvfs volume;
+    char remedy[128] = "run chmod 600 on it";
+    if (fstatvfs(fd, &volume) == 0 && (volume.f_flag & ST_RDONLY))
+        snprintf(remedy, sizeof remedy,
+                 "mount it with mode 440 and a group of this user (Kubernetes: defaultMode: 0440, and fsGroup)");
+    else if (status->st_uid != geteuid() && geteuid() != 0)
+        snprintf(remedy, sizeof remedy, "as root, run chown %u and chmod 600 on it", (unsigned)geteuid());
+    return secret_file_fail(AREG_EACCES, why, path,
+                            "other users have access to this %s (mode %03o), so it is not used; %s", kind,
+                            (unsigned)status->st_mode & ACCESSPERMS, remedy);
+}
+
+/* Give `fd` the owner and the readers of the file at `path`. */
+static bool copy_access(int fd, const char *path, const struct stat *old)
+{
+    const bool keeps_group = old->st_uid != geteuid() || (old->st_mode & S_IRWXG);
+    if (keeps_group && fchown(fd, old->st_uid, old->st_gid) != 0)
+        return false;
+    struct acl acl;
+    const ssize_t bytes = getxattr(path, ACL_NAME, &acl, sizeof acl);
+    if (bytes > 0)
+        return fsetxattr(fd, ACL_NAME, &acl, (size_t)bytes, 0) == 0;
+    fremovexattr(fd, ACL_NAME); /* The directory may have passed one on, which the group's mode would turn on. */
+    return fchmod(fd, old->st_mode & ACCESSPERMS) == 0;
+}
+
+/* ---------------------------------------------------------------- reading */
 
 static enum areg_error cannot_read(const char *path, const char *kind, char why[SECRET_FILE_WHY_BYTES])
 {
@@ -60,7 +113,8 @@ static enum areg_error cannot_read(const char *path, const char *kind, char why[
     const bool is_local = cause == EMFILE || cause == ENFILE || cause == EIO;
     const enum areg_error error = cause == ENOMEM ? AREG_ENOMEM : is_local ? AREG_EIO : AREG_EACCES;
     const char *remedy = cause == ENOENT   ? "; check the path, or create the file with areg-reconfig keygen"
-                         : cause == EACCES ? "; it must belong to the user who runs this program"
+                         : cause == EACCES ? "; it must belong to the user who runs this program, or have mode 440 and "
+                                             "one of that user's groups (Kubernetes: fsGroup)"
                                            : "";
     return secret_file_fail(error, why, path, "cannot read the %s: %s%s", kind, strerror(cause), remedy);
 }
@@ -74,11 +128,8 @@ static enum areg_error read_text(int fd, const char *path, const char *kind, cha
         return cannot_read(path, kind, why);
     if (!S_ISREG(status.st_mode))
         return secret_file_fail(AREG_EINVAL, why, path, "the %s must be a regular file", kind);
-    if ((status.st_mode & (S_IRWXG | S_IRWXO)) && !acl_admits_only_us(fd))
-        return secret_file_fail(
-            AREG_EACCES, why, path,
-            "other users have access to this %s (mode %03o), so it is not used; run chmod 600 on it", kind,
-            (unsigned)status.st_mode & 0777);
+    if (!is_private(fd, &status))
+        return refuse_shared(fd, &status, path, kind, why);
     for (ssize_t count = 1; count != 0 && *bytes <= FILE_BYTES_MAX;) {
         count = read(fd, text + *bytes, FILE_BYTES_MAX + 1 - *bytes);
         if (count < 0 && errno != EINTR)
@@ -225,8 +276,7 @@ enum areg_error secret_file_replace(const char *path, const char *text, char why
     const int fd = stat(path, &old) == 0 ? mkostemp(temporary, O_CLOEXEC) : -1;
     if (fd < 0)
         return cannot_write(path, why);
-    const bool has_owner = old.st_uid == geteuid() || fchown(fd, old.st_uid, old.st_gid) == 0;
-    const bool is_done = has_owner && write_text(fd, text) && rename(temporary, path) == 0;
+    const bool is_done = copy_access(fd, path, &old) && write_text(fd, text) && rename(temporary, path) == 0;
     const enum areg_error error = is_done ? AREG_OK : cannot_write(path, why);
     close(fd);
     if (error)

@@ -1,5 +1,6 @@
 /*
- * Small files that hold secrets: only their owner has access, and they consist of settings of the form
+ * Small files that hold secrets. Only their owner has access; their group may also read them if they belong to root or
+ * are read-only. They consist of settings of the form
  *
  *     name = "value";   # a comment
  *
@@ -24,7 +25,7 @@ enum areg_error secret_file_read(const char *path, const char *kind, secret_sett
                                  char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
 /** Create the file, and flush it. AREG_EBUSY: it exists, and stays as it is. AREG_EIO. */
 enum areg_error secret_file_create(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
-/** Replace the file's content atomically, and keep its owner. `path` is no symbolic link. AREG_EIO. */
+/** Replace the file's content atomically, and keep its permissions. `path` is no symbolic link. AREG_EIO. */
 enum areg_error secret_file_replace(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
 /** Open the directory that holds `path`. A descriptor, or -1 with errno. */
 int secret_file_open_directory(const char *path);

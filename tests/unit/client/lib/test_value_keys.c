@@ -95,7 +95,7 @@ static void a_bad_file_is_explained_and_not_replaced(void **state)
         assert_contains(why, cases[i][1]);
         assert_null(strstr(why, "1111"));
     }
-    assert_int_equal(chmod("bad", 0640), 0);
+    assert_int_equal(chmod("bad", 0644), 0);
     assert_int_equal(value_keys_add("bad", why), AREG_EACCES);
     assert_int_equal(value_keys_add("missing/ring", why), AREG_EIO);
 }

@@ -54,11 +54,15 @@ static void any_access_for_others_is_refused(void **state)
 {
     (void)state;
     write_file("key", GOOD);
+    if (geteuid() == 0)
+        assert_int_equal(chown("key", 1, 1), 0); /* root's files may be shared with a group */
     for (unsigned bit = 0; bit < 6; bit++) {
         assert_int_equal(chmod("key", 0600 | 1u << bit), 0);
         check_refused("key", AREG_EACCES, "chmod 600");
     }
-    assert_int_equal(chmod("key", 0400), 0);
+    assert_int_equal(chmod("key", 0460), 0);
+    check_refused("key", AREG_EACCES, "chmod 600");
+    assert_int_equal(chmod("key", 0440), 0);
     assert_int_equal(symlink("key", "link"), 0);
     assert_int_equal(key_file_read("link", &pair, why), AREG_OK);
     assert_int_equal(unlink("key"), 0);
