@@ -14,19 +14,77 @@ struct picked {
     struct allow_record *at;
 };
 
-/* Clients see only the records of hosts, so they would never learn that a host's key has got another role. */
-static enum exit_code pick_added(const struct allow_record *wanted, const struct allow_list *list,
-                                 struct picked *picked, char why[EDIT_WHY_BYTES])
+/* The name's keys are the models for a grant: the key itself, else the listed ones, else those removed last. */
+static bool is_better_model(const struct allow_record *a, const struct allow_record *b, const struct public_key *key)
 {
-    const struct allow_record *old = allow_find(list, &wanted->key);
-    if (old && (old->grant.role == ROLE_HOST) != (wanted->grant.role == ROLE_HOST)) {
+    if (a->is_removed != b->is_removed)
+        return b->is_removed;
+    return a->is_removed ? a->version > b->version : public_key_equal(&a->key, key);
+}
+
+static struct grant grant_after(const struct allow_edit *edit, const struct allow_record *model)
+{
+    const enum role role = edit->keeps_role ? model->grant.role : edit->record.grant.role;
+    struct grant grant = edit->keeps_prefixes && role_is_limited(role) ? model->grant : edit->record.grant;
+    grant.role = role;
+    return grant;
+}
+
+/* Fill in the parts of the grant that were not given, so that a rotation never widens access by omission. */
+static enum exit_code complete_grant(const struct allow_edit *edit, const struct allow_list *list, struct grant *grant,
+                                     char why[EDIT_WHY_BYTES])
+{
+    const struct allow_record *wanted = &edit->record;
+    const struct allow_record *model = NULL;
+    bool is_ambiguous = false;
+    bool has_other_key = false;
+    for (unsigned i = 0; i < list->record_count; i++) {
+        const struct allow_record *record = &list->records[i];
+        if (strcmp(record->name, wanted->name) != 0)
+            continue;
+        const struct grant other = grant_after(edit, record);
+        has_other_key |= !public_key_equal(&record->key, &wanted->key);
+        if (!model || is_better_model(record, model, &wanted->key)) {
+            model = record;
+            *grant = other;
+            is_ambiguous = false;
+        } else if (!is_better_model(model, record, &wanted->key)) {
+            is_ambiguous |= !grant_equal(grant, &other);
+        }
+    }
+    /* This is no rotation. Scripts for release 0.1.0 drop the prefixes of a key in this way. */
+    if (!has_other_key && !edit->keeps_role)
+        *grant = wanted->grant;
+    const char *problem = NULL;
+    if (!model && edit->keeps_role)
+        problem = "is a new name, so give --role read, write, admin or host";
+    else if (is_ambiguous)
+        problem = "has keys with different roles or prefixes (see areg-reconfig allow list); give --role, and --prefix "
+                  "or --all";
+    else if (grant->prefix_count > 0 && !role_is_limited(grant->role))
+        problem = "has a role that cannot have a --prefix; give --role read or write";
+    if (problem)
+        snprintf(why, EDIT_WHY_BYTES, "%s %s", wanted->name, problem);
+    return problem ? EXIT_CODE_USAGE : EXIT_CODE_OK;
+}
+
+static enum exit_code pick_added(const struct allow_edit *edit, const struct allow_list *list, struct picked *picked,
+                                 char why[EDIT_WHY_BYTES])
+{
+    struct allow_record wanted = edit->record;
+    const enum exit_code code = complete_grant(edit, list, &wanted.grant, why);
+    if (code)
+        return code;
+    /* Clients see only the records of hosts, so they would never learn that a host's key has got another role. */
+    const struct allow_record *old = allow_find(list, &wanted.key);
+    if (old && (old->grant.role == ROLE_HOST) != (wanted.grant.role == ROLE_HOST)) {
         snprintf(why, EDIT_WHY_BYTES,
                  "this key %s to %s with the role %s, and no key can change to or from the role host; make a new key "
                  "with areg-reconfig keygen",
                  old->is_removed ? "belonged" : "belongs", old->name, role_name(old->grant.role));
         return EXIT_CODE_REFUSED;
     }
-    picked->at[picked->count++] = *wanted;
+    picked->at[picked->count++] = wanted;
     return EXIT_CODE_OK;
 }
 
@@ -89,7 +147,7 @@ enum exit_code allow_edit_changes(const struct allow_edit *edit, const struct al
     if (!picked.at)
         return EXIT_CODE_ERROR;
     if (edit->kind == EDIT_ADD)
-        code = pick_added(&edit->record, list, &picked, why);
+        code = pick_added(edit, list, &picked, why);
     else if (edit->kind == EDIT_REMOVE_KEY)
         code = pick_key(&edit->record.key, list, &picked, why);
     else

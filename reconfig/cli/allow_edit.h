@@ -15,6 +15,9 @@ enum allow_edit_kind {
 struct allow_edit {
     enum allow_edit_kind kind;
     struct allow_record record;
+    /* For EDIT_ADD: these parts of the grant were not given, and come from the keys of the name. */
+    bool keeps_role;
+    bool keeps_prefixes;
 };
 
 enum { EDIT_WHY_BYTES = 512 };

@@ -82,8 +82,8 @@ static enum exit_code parse_key(const struct call *call, const char *word, struc
 static enum exit_code parse_grant(const struct call *call, const struct allow_flags *flags, struct grant *grant)
 {
     static const char *const roles[] = {"read", "write", "admin", "host", NULL};
-    if (!flags->role || !role_parse(flags->role, &grant->role)) {
-        const char *near = flags->role ? text_suggest(flags->role, roles) : NULL;
+    if (flags->role && !role_parse(flags->role, &grant->role)) {
+        const char *near = text_suggest(flags->role, roles);
         return call_fail_usage(call, "give --role read, write, admin or host%s%s%s", near ? " (did you mean " : "",
                                near ? near : "", near ? "?)" : "");
     }
@@ -92,7 +92,7 @@ static enum exit_code parse_grant(const struct call *call, const struct allow_fl
     for (unsigned i = 0; i < flags->prefixes.count; i++) {
         const char *prefix = flags->prefixes.at[i];
         if (!prefix[0] || strlen(prefix) > GRANT_PREFIX_BYTES_MAX)
-            return call_fail_usage(call, "--prefix takes 1 to %d bytes; leave it out to allow all registers",
+            return call_fail_usage(call, "--prefix takes 1 to %d bytes; to allow all registers, give --all",
                                    GRANT_PREFIX_BYTES_MAX);
         memcpy(grant->prefixes[grant->prefix_count++], prefix, strlen(prefix) + 1);
     }
@@ -101,14 +101,17 @@ static enum exit_code parse_grant(const struct call *call, const struct allow_fl
 
 static enum exit_code parse_add(const struct call *call, const struct allow_flags *flags, struct allow_edit *edit)
 {
-    if (call->word_count != 3 || flags->takes_all || flags->exports)
-        return call_fail_usage(call, "usage: areg-reconfig allow add NAME KEY --role ROLE [--prefix PREFIX]...");
+    if (call->word_count != 3 || (flags->takes_all && flags->prefixes.count > 0) || flags->exports)
+        return call_fail_usage(call,
+                               "usage: areg-reconfig allow add NAME KEY [--role ROLE] [--prefix PREFIX... | --all]");
     if (!name_is_valid(call->words[1], HOST_ID_BYTES_MAX))
         return call_fail_usage(call,
                                "NAME comes before KEY; it must have 1 to %d letters, digits, '-', '_' and '.', and "
                                "begin with a letter or digit",
                                HOST_ID_BYTES_MAX);
     edit->kind = EDIT_ADD;
+    edit->keeps_role = !flags->role;
+    edit->keeps_prefixes = flags->prefixes.count == 0 && !flags->takes_all;
     snprintf(edit->record.name, sizeof edit->record.name, "%s", call->words[1]);
     const enum exit_code code = parse_grant(call, flags, &edit->record.grant);
     return code ? code : parse_key(call, call->words[2], &edit->record.key);
@@ -338,10 +341,10 @@ static enum exit_code run_allow(struct call *call)
 {
     struct allow_flags given = {0};
     const struct flag flags[] = {
-        {"role", 0, FLAG_TEXT, &given.role, "ROLE", "add: read, write, admin or host", 0, 0},
+        {"role", 0, FLAG_TEXT, &given.role, "ROLE", "add: read, write, admin or host (default: that of NAME)", 0, 0},
         {"prefix", 0, FLAG_TEXTS, &given.prefixes, "PREFIX",
-         "add: only registers that begin with PREFIX; up to 8 times (default: all)", 0, 0},
-        {"all", 0, FLAG_SWITCH, &given.takes_all, NULL, "del: remove all keys of NAME", 0, 0},
+         "add: only registers that begin with PREFIX; up to 8 times (default: those of NAME, else all)", 0, 0},
+        {"all", 0, FLAG_SWITCH, &given.takes_all, NULL, "add: allow all registers; del: remove all keys of NAME", 0, 0},
         {"export", 0, FLAG_SWITCH, &given.exports, NULL, "list: print the list as an allow file", 0, 0},
         {"file", 0, FLAG_TEXT, &given.file, "FILE", "work on this allow file instead of the cluster", 0, 0},
         {"force", 0, FLAG_SWITCH, &given.is_forced, NULL,
@@ -370,13 +373,15 @@ static enum exit_code run_allow(struct call *call)
 
 const struct command command_allow = {
     .name = "allow",
-    .synopsis = "allow [FLAG...] add NAME KEY --role ROLE | del NAME | del KEY | list",
+    .synopsis = "allow [FLAG...] add NAME KEY | del NAME | del KEY | list",
     .summary = "add, remove and list the keys that the cluster admits",
     .text =
         "Change or show the allow-list. This needs an admin's key, and a majority of every shard's members.\n"
         "  add NAME KEY  admit a key, or replace its name, role and prefixes. KEY is a public key, or the path of a "
         "key\n"
-        "                file, whose secret is never sent. A NAME may have several keys; a host's NAME is its id\n"
+        "                file, whose secret is never sent. A NAME may have several keys; a host's NAME is its id.\n"
+        "                A further key keeps the role and prefixes of its NAME, unless others are given. For the\n"
+        "                first and only key of a NAME, --role without --prefix allows all registers\n"
         "  del NAME|KEY  remove a key; its connections are closed\n"
         "  list          show the keys; with --verbose also the removed ones\n\n"
         "With --file, work on the file that hosts read as security.allow; add creates it. The file is written anew,\n"
@@ -384,6 +389,7 @@ const struct command command_allow = {
         "Exit code: 0 done, 3 no such name or key, 4 no majority (nothing was changed), 5 another admin's change\n"
         "overrides this one, 6 outcome unknown (repeat the command), 7 no admin's key, 9 refused as unsafe.",
     .examples = "  areg-reconfig allow add web $(areg-reconfig keygen web) --role write --prefix app/\n"
+                "  areg-reconfig allow add web $(areg-reconfig keygen web -o new.secret)\n"
                 "  areg-reconfig allow add ops ops.secret --role admin --file allow.conf\n"
                 "  areg-reconfig allow del web\n"
                 "  areg-reconfig allow list --export >allow.conf\n",
