@@ -3,6 +3,7 @@
  */
 #include "core/cli/file.h"
 #include "core/cli/table.h"
+#include "core/os/cgroup.h"
 #include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
@@ -237,10 +238,10 @@ static int run_one(const struct sim_flags *flags, struct sim_options *options)
 
 static unsigned job_count(const struct sim_flags *flags)
 {
-    const long core_count = sysconf(_SC_NPROCESSORS_ONLN);
+    const unsigned core_count = cgroup_core_count();
     if (flags->jobs)
         return (unsigned)flags->jobs;
-    return core_count < 1 ? 1 : core_count < CAMPAIGN_JOBS_MAX ? (unsigned)core_count : CAMPAIGN_JOBS_MAX;
+    return core_count < CAMPAIGN_JOBS_MAX ? core_count : CAMPAIGN_JOBS_MAX;
 }
 
 static struct campaign_options campaign_of(const struct sim_flags *flags, const struct sim_options *options)

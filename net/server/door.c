@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/os/clock.h"
+#include "net/server/listener.h"
 
 #include <errno.h>
 #include <malloc.h>
@@ -221,12 +222,17 @@ static void accept_visitors(struct door *door)
         socklen_t from_bytes = sizeof from;
         const int fd = accept4(door->listen_fd, (struct sockaddr *)&from, &from_bytes, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd < 0) {
-            if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)
+            if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+                listener_note_shortage(errno);
                 nanosleep(&(struct timespec){.tv_nsec = STARVED_MS * 1000000}, NULL);
+            }
             return;
         }
-        if (atomic_load(&door->visitor_count) >= door->visitor_count_max)
+        if (atomic_load(&door->visitor_count) >= door->visitor_count_max) {
+            if (door->visitor_count_max < HANDSHAKE_COUNT_MAX)
+                listener_note_shortage(EMFILE);
             dismiss(door, door->oldest);
+        }
         greet(door, fd, (struct sockaddr *)&from, from_bytes);
     }
 }

@@ -4,11 +4,13 @@
 #include "core/config.h"
 #include "net/socket/stream.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -149,6 +151,29 @@ enum areg_error listener_open(int *fd, const char *address, char bound[ADDRESS_B
     return AREG_EIO;
 }
 
+bool listener_needs_lookup(const char *address)
+{
+    struct endpoint endpoint = {0};
+    struct in_addr number;
+    return parse(address, &endpoint) && !endpoint.has_brackets && !inet_aton(endpoint.host, &number) &&
+           if_nametoindex(endpoint.host) == 0;
+}
+
+/* ---------------------------------------------------------------- running out of descriptors */
+
+/* One for the process, like its descriptors. */
+static atomic_int shortage;
+
+void listener_note_shortage(int cause)
+{
+    atomic_store(&shortage, cause);
+}
+
+int listener_take_shortage(void)
+{
+    return atomic_exchange(&shortage, 0);
+}
+
 /** 0: `fd` is no IP socket. -1: it is not open. */
 static int port_of(int fd)
 {
@@ -159,22 +184,24 @@ static int port_of(int fd)
     return own.any.sa_family == AF_INET || own.any.sa_family == AF_INET6 ? ntohs(own.v4.sin_port) : 0;
 }
 
-void listener_make_room(int fd)
+bool listener_make_room(int fd)
 {
     const int spare_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (spare_fd >= 0) {
         close(spare_fd);
-        return;
+        return true;
     }
+    listener_note_shortage(EMFILE);
     const int own_port = port_of(fd);
     for (int other = getdtablesize() - 1; other >= 0; other--) {
         const int port = port_of(other);
         if (port < 0)
-            return; /* it was closed meanwhile, so there is room */
+            return true; /* it was closed meanwhile, so there is room */
         if (port == own_port && other != fd) {
             /* If another thread has just reused the number, it loses a new connection, and connects again. */
             shutdown(other, SHUT_RDWR);
-            return;
+            return true;
         }
     }
+    return false;
 }

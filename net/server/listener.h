@@ -5,6 +5,8 @@
 #include "core/error.h"
 #include "core/limits.h"
 
+#include <stdbool.h>
+
 /** Size of the error text for an address that cannot be bound or connected to. */
 enum { NET_WHY_BYTES = 256 };
 
@@ -17,11 +19,19 @@ enum { NET_WHY_BYTES = 256 };
 enum areg_error listener_open(int *fd, const char *address, char bound[ADDRESS_BYTES_MAX + 1],
                               char why[NET_WHY_BYTES]) MUST_USE;
 
+/** Whether listener_open() would ask the resolver, and so might block: HOST is neither a number nor an interface. */
+bool listener_needs_lookup(const char *address);
+
 /**
  * If the process has no descriptor for a waiting connection, shut down the listener's connection with the highest
  * descriptor. That is usually the newest one, so the waiting connections take turns at one descriptor, and the older
- * connections stay. The owner of the connection finds it lost, and closes it.
+ * connections stay. The owner of the connection finds it lost, and closes it. False: there is no such connection.
  */
-void listener_make_room(int fd);
+bool listener_make_room(int fd);
+
+/** Record that a connection had to wait, or was dropped, for lack of descriptors or memory. Any thread. */
+void listener_note_shortage(int cause);
+/** The errno of a shortage in this process since the last call; 0: there was none. */
+int listener_take_shortage(void);
 
 #endif

@@ -7,6 +7,7 @@
 #include "net/server/tcp_server_ops.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -27,6 +28,7 @@ struct zmq_server {
     void *socket;
     int socket_fd;       /* edge-triggered */
     int listen_fd;       /* ZeroMQ owns it */
+    int spare_fd;        /* given up if there is no connection to make room with; -1: none */
     bool may_have_input; /* input that `socket_fd` will not signal */
     bool is_accepting;   /* a connection was waiting at the end of the last wait */
 };
@@ -259,6 +261,13 @@ static bool server_receive(struct tcp_server *base, struct peer_id *from, struct
     }
 }
 
+static void close_spare(struct zmq_server *server)
+{
+    if (server->spare_fd >= 0)
+        close(server->spare_fd);
+    server->spare_fd = -1;
+}
+
 /*
  * Without a free descriptor, ZeroMQ's thread calls accept() without a pause for as long as a connection waits. Its
  * listener cannot be paused, and unbinding it would end all connections. So we watch the listener too, and make room.
@@ -277,8 +286,10 @@ static bool server_wait(struct tcp_server *base, int wait_ms)
     else
         poll(polled, 3, wait_ms);
     server->is_accepting = polled[2].revents & POLLIN;
-    if (server->is_accepting)
-        listener_make_room(server->listen_fd);
+    if (server->is_accepting && !listener_make_room(server->listen_fd))
+        close_spare(server);
+    else if (!server->is_accepting && server->spare_fd < 0)
+        server->spare_fd = fcntl(base->wake_fd, F_DUPFD_CLOEXEC, 0);
     return polled[0].revents & POLLIN;
 }
 
@@ -299,6 +310,7 @@ static bool server_open(struct tcp_server *base, int listen_fd, const struct gat
 {
     (void)options;
     struct zmq_server *server = (struct zmq_server *)base;
+    server->spare_fd = fcntl(base->wake_fd, F_DUPFD_CLOEXEC, 0);
     server->context = zmq_ctx_new();
     server->socket = server->context ? zmq_socket(server->context, ZMQ_ROUTER) : NULL;
     if (!server->socket) {
@@ -327,6 +339,7 @@ static bool server_open(struct tcp_server *base, int listen_fd, const struct gat
 static void server_close(struct tcp_server *base, uint32_t linger_ms)
 {
     struct zmq_server *server = (struct zmq_server *)base;
+    close_spare(server);
     if (server->socket) {
         /*
          * ZeroMQ aborts if a connection ends while it drops the rest of a half-sent message

@@ -1,9 +1,9 @@
 #include "server/daemon/cores.h"
 
+#include "core/os/cgroup.h"
 #include "core/os/clock.h"
 
 #include <fcntl.h>
-#include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -22,6 +22,14 @@ static int runnable_count(void)
     return sscanf(text, "%*f %*f %*f %d/", &count) == 1 ? count : 0;
 }
 
+unsigned cores_count(void)
+{
+    static atomic_uint count;
+    if (atomic_load(&count) == 0)
+        atomic_store(&count, cgroup_core_count());
+    return atomic_load(&count);
+}
+
 bool cores_are_short(void)
 {
     /* Cached, because the check takes ten microseconds. */
@@ -30,9 +38,7 @@ bool cores_are_short(void)
     const uint64_t now_ns = clock_now_ns();
     if (now_ns >= atomic_load(&asked_ns) + 1000000) {
         atomic_store(&asked_ns, now_ns);
-        cpu_set_t cores;
-        atomic_store(&are_short,
-                     sched_getaffinity(0, sizeof cores, &cores) == 0 && runnable_count() > 2 * CPU_COUNT(&cores));
+        atomic_store(&are_short, runnable_count() > 2 * (int)cores_count());
     }
     return atomic_load(&are_short);
 }

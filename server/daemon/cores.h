@@ -6,6 +6,9 @@
 
 #include <stdbool.h>
 
+/** cgroup_core_count() at the first call. Any thread. */
+unsigned cores_count(void);
+
 /**
  * Whether there are more than two runnable threads per core; false if unknown. Cached for a millisecond. Any thread.
  */

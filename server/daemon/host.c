@@ -3,6 +3,7 @@
 #include "client/lib/handle.h"
 #include "core/check.h"
 #include "core/os/clock.h"
+#include "net/server/listener.h"
 #include "server/daemon/credentials.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/relaunch.h"
@@ -266,15 +267,24 @@ static enum areg_error open_list(struct host *host, const struct settings *setti
 /** How long a joining host waits at its first start for a seed to send the cluster map. */
 #define LEARN_NS UINT64_C(30000000000)
 
+/* The kernel spares the first process of a container the default action of a signal. */
+static void end_by_signal(int number)
+{
+    raise(number);
+    _exit(128 + number);
+}
+
 /** Wait for the cluster. The thread that handles signals is the one that waits here, and nothing is served yet: SIGTERM
  * and SIGINT just end the process. */
 static const struct cluster *await_cluster(struct areg_client *client)
 {
+    const struct sigaction action = {.sa_handler = end_by_signal, .sa_flags = (int)(SA_RESETHAND | SA_NODEFER)};
     sigset_t ending;
     sigset_t before;
     sigemptyset(&ending);
     sigaddset(&ending, SIGTERM);
     sigaddset(&ending, SIGINT);
+    CHECK(sigaction(SIGTERM, &action, NULL) == 0 && sigaction(SIGINT, &action, NULL) == 0);
     CHECK(pthread_sigmask(SIG_UNBLOCK, &ending, &before) == 0);
     const struct cluster *known = handle_await_cluster(client, clock_now_ns() + LEARN_NS);
     CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
@@ -577,9 +587,12 @@ void host_watch_descriptors(struct host *host)
         return;
     host->descriptors.looked_ns = now_ns;
     const int free_one = eventfd(0, EFD_CLOEXEC);
-    const int cause = errno;
-    if (free_one >= 0) {
+    const int own_cause = free_one < 0 ? errno : 0;
+    const int noted_cause = listener_take_shortage();
+    const int cause = own_cause ? own_cause : noted_cause;
+    if (free_one >= 0)
         close(free_one);
+    if (cause == 0) {
         if (host->descriptors.are_missing)
             log_write(host->log, LOG_INFO, "new connections can be accepted again");
         host->descriptors.are_missing = false;

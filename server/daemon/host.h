@@ -108,8 +108,8 @@ void host_allow_open(const struct host *host, const struct allow_list *list);
 void host_tell_ignored(const struct host *host, const struct allow_list *list, const struct allow_list *file);
 
 /**
- * Without a free descriptor no client can connect, and ZeroMQ does not report that. So check once a second, and log
- * when descriptors run out (at most once a minute) and when they are available again. For the heartbeat's thread.
+ * Check once a second for a free descriptor, and for a shortage that the listener has met meanwhile. Log when
+ * descriptors run out (at most once a minute) and when they are available again. For the heartbeat's thread.
  */
 void host_watch_descriptors(struct host *host);
 

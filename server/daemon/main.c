@@ -5,9 +5,12 @@
 #include "core/cli/command_line.h"
 #include "core/cli/exit_code.h"
 #include "core/cli/standard_fds.h"
+#include "core/os/cgroup.h"
 #include "core/os/clock.h"
 #include "core/text/escape.h"
+#include "core/text/units.h"
 #include "net/crypto/cipher.h"
+#include "server/daemon/cores.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
 #include "server/daemon/listen.h"
@@ -357,6 +360,20 @@ static void say_key(const struct host_program *program)
                   "authenticated");
 }
 
+static void say_resources(const struct host_program *program)
+{
+    const struct setting_text *memory = &program->settings.texts[SETTING_LIMITS_MEMORY];
+    const uint64_t cgroup_bytes = cgroup_memory_bytes();
+    char text[UNITS_TEXT_BYTES];
+    log_write(&program->log, LOG_INFO, "%u core%s, limits.memory %s (%s)", cores_count(), cores_count() == 1 ? "" : "s",
+              memory->text, memory->origin);
+    if (program->settings.memory_bytes > cgroup_bytes / 4 * 3)
+        log_write(&program->log, LOG_WARN,
+                  "the cgroup allows only %s of memory, so the kernel may kill this host under load. Give the cgroup "
+                  "twice limits.memory",
+                  units_print_bytes(cgroup_bytes, text));
+}
+
 /** Open the data directory, and serve until a signal stops the host. */
 static enum exit_code serve_until_told(struct host_program *program, const sigset_t *awaited)
 {
@@ -373,9 +390,13 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
         log_write(&program->log, LOG_WARN,
                   "sync = none: a power failure may lose acknowledged writes; use it only for experiments");
     say_key(program);
-    const char *listen = program->settings.listen;
-    error = listen ? service_start(&program->service, &program->host, listen, why)
-                   : listen_by_default(&program->service, &program->host, why);
+    say_resources(program);
+    error = listen_and_serve(&program->service, &program->host, why);
+    if (error == AREG_ECANCELED) {
+        host_close(&program->host);
+        log_write(&program->log, LOG_INFO, "stopped");
+        return EXIT_CODE_OK;
+    }
     if (error != AREG_OK) {
         log_write(&program->log, LOG_ERROR, "%s", why);
         host_close(&program->host);

@@ -4,6 +4,7 @@
 #include "core/check.h"
 #include "core/config.h"
 #include "core/minmax.h"
+#include "core/os/cgroup.h"
 #include "core/text/units.h"
 
 #include <ctype.h>
@@ -36,7 +37,7 @@ const struct setting SETTINGS[SETTING_COUNT] = {
     [SETTING_LIMITS_INFLIGHT] = {"limits.inflight", NULL, NULL, FIELD(COUNT, inflight_max), "4096", "1", "4096",
         .reloads = true, .help = "requests that may wait for the disk; clients repeat further ones later"},
     [SETTING_LIMITS_MEMORY] = {"limits.memory", "memory", "SIZE", FIELD(BYTES, memory_bytes), "512 MiB", "64 MiB",
-        .help = "memory for values in transit; when it is used up, clients wait"},
+        .help = "memory for values in transit; by default at most half of the cgroup's"},
     [SETTING_LOG_LEVEL] = {"log.level", "log-level", "LEVEL", FIELD(CHOICE, log_level), "info",
         .choices = {"error", "warn", "info", "debug"},
         .help = "log messages from LEVEL on: error, warn, info or debug"},
@@ -117,6 +118,20 @@ static const char *environment_name(unsigned id, char name[NAME_BYTES])
     return name;
 }
 
+/** The other half of a cgroup's memory is for the disk cache, the kernel's buffers and the program. */
+static enum areg_error set_default_memory(struct setting_text *setting)
+{
+    const char *usual = SETTINGS[SETTING_LIMITS_MEMORY].fallback;
+    uint64_t usual_bytes;
+    CHECK(units_parse_bytes(usual, &usual_bytes) == AREG_OK);
+    const uint64_t bytes = u64_max(cgroup_memory_bytes() / 2, MEMORY_BYTES_MIN);
+    if (bytes >= usual_bytes)
+        return set_text(setting, usual, "default");
+    char text[UNITS_TEXT_BYTES];
+    snprintf(text, sizeof text, "%u MiB", (unsigned)(bytes >> 20));
+    return set_text(setting, text, "default for this cgroup");
+}
+
 /** Let a flag or the environment override the file, and the default stand in for it. */
 static enum areg_error gather(struct setting_text *setting, unsigned id, const char *flag_text)
 {
@@ -128,6 +143,8 @@ static enum areg_error gather(struct setting_text *setting, unsigned id, const c
     const char *text = getenv(environment_name(id, origin));
     if (text)
         return set_text(setting, text, origin);
+    if (!setting->text && id == SETTING_LIMITS_MEMORY)
+        return set_default_memory(setting);
     return !setting->text && SETTINGS[id].fallback ? set_text(setting, SETTINGS[id].fallback, "default") : AREG_OK;
 }
 

@@ -14,7 +14,7 @@
 struct troubles {
     const struct log *log;               /* borrowed */
     atomic_uint_least64_t refused_bytes; /* the fragment that was logged as too large; 0: there is room again */
-    struct log_limit shortages;          /* of room, and of descriptors */
+    struct log_limit shortages;          /* of room, of descriptors, and of an address to listen on */
     struct log_limit damaged;
     struct log_limit lacks;
     struct log_limit repairs;

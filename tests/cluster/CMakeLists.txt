@@ -39,6 +39,8 @@ areg_cluster_test(backup WAITS LABELS install)
 # Figures under sanitizers are the sanitizers'.
 areg_cluster_test(bench LABELS repeats)
 areg_cluster_test(cli WAITS)
+areg_cluster_test(containers WAITS)
+set_tests_properties(cluster.containers PROPERTIES SKIP_RETURN_CODE 77)
 # Bytes and rounds are the same with sanitizers.
 areg_cluster_test(costs WAITS LABELS repeats)
 areg_cluster_test(crashes)
