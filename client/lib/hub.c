@@ -195,15 +195,16 @@ void hub_leave(struct areg_client *client, uint32_t linger_ms)
     struct hub *hub = seat->hub;
     if (!hub)
         return;
-    if (!hub->is_inherited)
+    if (!hub->is_inherited) {
         drain(client, clock_now_ns() + UINT64_C(1000000) * linger_ms);
+        pthread_cond_destroy(&seat->woken); /* in a child, this would wait for ever for a thread of the parent */
+    }
     if (hub->is_inherited ? --hub->client_count == 0 : leave(client))
         hub_destroy(hub, linger_ms);
     if (seat->watched_fd >= 0)
         close(seat->watched_fd);
     if (seat->event_fd >= 0)
         close(seat->event_fd);
-    pthread_cond_destroy(&seat->woken);
 }
 
 /* A mutex is not fair. The count tells a driver that never runs out of work to let this thread in. */

@@ -117,18 +117,23 @@ static int find_place(struct dl_phdr_info *library, size_t info_bytes, void *arg
     return place->is_read_only;
 }
 
+static bool is_read_only(const struct link_map *map, const uintptr_t *at)
+{
+    struct word_place place = {
+        .library = map->l_addr, .at = (uintptr_t)at, .page_bytes = (uintptr_t)sysconf(_SC_PAGESIZE)};
+    dl_iterate_phdr(find_place, &place);
+    return place.is_read_only;
+}
+
 static void set_word(const struct link_map *map, uintptr_t *at, uintptr_t word)
 {
     const uintptr_t page_bytes = (uintptr_t)sysconf(_SC_PAGESIZE);
     void *page = (void *)((uintptr_t)at / page_bytes * page_bytes);
-    struct word_place place = {.library = map->l_addr, .at = (uintptr_t)at, .page_bytes = page_bytes};
-    if (*at == word)
-        return;
-    dl_iterate_phdr(find_place, &place);
-    if (place.is_read_only && mprotect(page, page_bytes, PROT_READ | PROT_WRITE) != 0)
+    const bool is_protected = is_read_only(map, at);
+    if (is_protected && mprotect(page, page_bytes, PROT_READ | PROT_WRITE) != 0)
         return;
     *at = word;
-    if (place.is_read_only)
+    if (is_protected)
         mprotect(page, page_bytes, PROT_READ);
 }
 
@@ -143,12 +148,32 @@ static void bind_some(const struct own *own, const struct link_map *map, void *l
         if ((type != BIND_CALL && type != BIND_ADDRESS && type != BIND_WORD) || symbol == symbols)
             continue;
         const bool is_defined_here = symbol->st_shndx != SHN_UNDEF && ELF64_ST_TYPE(symbol->st_info) == STT_FUNC;
-        const uintptr_t function =
-            is_defined_here ? map->l_addr + symbol->st_value : find_function(own, library, names + symbol->st_name);
-        if (function)
-            set_word(map, (uintptr_t *)(map->l_addr + entry->r_offset),
-                     function + (type == BIND_WORD ? (uintptr_t)entry->r_addend : 0));
+        const char *name = names + symbol->st_name;
+        const uintptr_t function = is_defined_here ? map->l_addr + symbol->st_value : find_function(own, library, name);
+        const uintptr_t addend = type == BIND_WORD ? (uintptr_t)entry->r_addend : 0;
+        uintptr_t *at = (uintptr_t *)(map->l_addr + entry->r_offset);
+        if (!function || *at == function + addend)
+            continue;
+        /* A writable word is a variable, like libcrypto's allocator. It is ours only while it has the loader's value.
+         */
+        if (type != BIND_WORD || is_read_only(map, at) || *at == (uintptr_t)dlsym(RTLD_DEFAULT, name) + addend)
+            set_word(map, at, function + addend);
     }
+}
+
+/** Whether the program is linked with this library. Then it replaces the library's functions on purpose. */
+static bool is_the_programs(const struct link_map *map)
+{
+    const char *names = table_of(map, DT_STRTAB);
+    const char *soname = names + number_of(map, DT_SONAME);
+    const struct link_map *program = _r_debug.r_map;
+    const char *program_names = table_of(program, DT_STRTAB);
+    if (strncmp(soname, "libareg.", strlen("libareg.")) == 0 || strncmp(soname, "libisal.", strlen("libisal.")) == 0)
+        return false;
+    for (const ElfW(Dyn) *entry = program->l_ld; entry->d_tag != DT_NULL; entry++)
+        if (entry->d_tag == DT_NEEDED && strcmp(program_names + entry->d_un.d_val, soname) == 0)
+            return true;
+    return false;
 }
 
 void bindings_isolate(uintptr_t function)
@@ -161,7 +186,7 @@ void bindings_isolate(uintptr_t function)
     find_own(&own);
     for (unsigned i = 0; i < own.count; i++) {
         const struct link_map *map = own.maps[i];
-        void *library = dlopen(map->l_name, RTLD_LAZY | RTLD_NOLOAD);
+        void *library = is_the_programs(map) ? NULL : dlopen(map->l_name, RTLD_LAZY | RTLD_NOLOAD);
         if (!library)
             continue;
         bind_some(&own, map, library, table_of(map, DT_JMPREL), number_of(map, DT_PLTRELSZ));

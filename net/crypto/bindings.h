@@ -10,8 +10,10 @@
 #include <stdint.h>
 
 /**
- * Bind the shared library that contains `function`, and the libraries that it needs, to their own functions. Functions
- * of the C library are left alone, because a program may well replace the allocator. One thread at a time.
+ * Bind the shared library that contains `function`, and the libraries that it needs, to their own functions. One thread
+ * at a time. What the program may have chosen is left alone: functions of the C library, such as the allocator;
+ * variables that have changed since the library was loaded; and the libraries that the program itself is linked with,
+ * except ISA-L, where a stranger's function would corrupt fragments.
  */
 void bindings_isolate(uintptr_t function);
 

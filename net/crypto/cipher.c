@@ -1,6 +1,7 @@
 #include "net/crypto/cipher.h"
 
 #include "core/check.h"
+#include "core/os/fork_guard.h"
 #include "net/crypto/bindings.h"
 #include "net/crypto/cipher_inside.h"
 
@@ -97,8 +98,10 @@ enum areg_error cipher_load(char why[CIPHER_WHY_BYTES])
     int cancel_state;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     lock_loading();
+    const struct fork_guard guard = fork_guard_enter();
     init_sodium();
     const enum areg_error error = loaded.library ? AREG_OK : choose(why);
+    fork_guard_leave(guard);
     loaded.loading_pid = 0;
     pthread_setcancelstate(cancel_state, NULL);
     return error;

@@ -17,6 +17,7 @@ static struct {
     __typeof__(EVP_CipherInit_ex) *init;
     __typeof__(EVP_CipherUpdate) *update;
     __typeof__(EVP_CipherFinal_ex) *finalize;
+    OSSL_LIB_CTX *library_context; /* our own: the default one has the application's providers and properties */
     EVP_CIPHER *algorithm;
 } openssl;
 
@@ -36,21 +37,28 @@ static EVP_CIPHER_CTX *context_of(struct cipher *cipher)
 static bool load(char why[CIPHER_WHY_BYTES])
 {
     __typeof__(OPENSSL_init_crypto) *init_library;
+    __typeof__(OSSL_LIB_CTX_new) *create_library_context;
     __typeof__(EVP_CIPHER_fetch) *fetch;
-    const struct cipher_import imports[] = {
-        {"OPENSSL_init_crypto", &init_library},    {"EVP_CIPHER_fetch", &fetch},
-        {"EVP_CIPHER_CTX_new", &openssl.create},   {"EVP_CIPHER_CTX_free", &openssl.destroy},
-        {"EVP_CIPHER_CTX_ctrl", &openssl.control}, {"EVP_CipherInit_ex", &openssl.init},
-        {"EVP_CipherUpdate", &openssl.update},     {"EVP_CipherFinal_ex", &openssl.finalize}};
+    const struct cipher_import imports[] = {{"OPENSSL_init_crypto", &init_library},
+                                            {"OSSL_LIB_CTX_new", &create_library_context},
+                                            {"EVP_CIPHER_fetch", &fetch},
+                                            {"EVP_CIPHER_CTX_new", &openssl.create},
+                                            {"EVP_CIPHER_CTX_free", &openssl.destroy},
+                                            {"EVP_CIPHER_CTX_ctrl", &openssl.control},
+                                            {"EVP_CipherInit_ex", &openssl.init},
+                                            {"EVP_CipherUpdate", &openssl.update},
+                                            {"EVP_CipherFinal_ex", &openssl.finalize}};
     char file[32];
     snprintf(file, sizeof file, "libcrypto.so.%d", OPENSSL_SHLIB_VERSION);
     if (!cipher_import(file, imports, sizeof imports / sizeof imports[0], why))
         return false;
     /* No clean-up at exit: other threads, or the program's own exit handlers, may still use a handle then. */
-    if (init_library(OPENSSL_INIT_NO_ATEXIT, NULL))
-        openssl.algorithm = fetch(NULL, "AES-256-GCM", NULL);
+    if (!openssl.library_context && init_library(OPENSSL_INIT_NO_ATEXIT, NULL))
+        openssl.library_context = create_library_context();
+    if (openssl.library_context)
+        openssl.algorithm = fetch(openssl.library_context, "AES-256-GCM", NULL);
     if (!openssl.algorithm)
-        snprintf(why, CIPHER_WHY_BYTES, "it offers no AES-256-GCM (check openssl.cnf)");
+        snprintf(why, CIPHER_WHY_BYTES, "it offers no AES-256-GCM");
     return openssl.algorithm != NULL;
 }
 

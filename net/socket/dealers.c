@@ -129,9 +129,11 @@ enum areg_error dealers_create(struct dealers **dealers)
 
 void dealers_forget(struct dealers *dealers)
 {
-    for (unsigned i = 0; i < dealers->count; i++)
+    for (unsigned i = 0; i < dealers->count; i++) {
         if (dealers->peers[i].stream)
             stream_forget(dealers->peers[i].stream);
+        lookup_forget(dealers->peers[i].lookup);
+    }
     int *const fds[] = {&dealers->epoll_fd, &dealers->timer_fd, &dealers->event_fd, &dealers->interrupt_fd};
     for (unsigned i = 0; i < sizeof fds / sizeof fds[0]; i++) {
         if (*fds[i] >= 0)
@@ -181,8 +183,7 @@ static void close_stream(struct dealers *dealers, unsigned peer_index)
     if (dealers->ready_count > 0 && dealers->ready[0] == peer_index)
         dealers->inbox.begin = dealers->inbox.end;
     peer->left_bytes += stream_released_bytes(peer->stream);
-    /* Closing is not enough while a child process has a copy of the socket: it would stay in the set, and readable. */
-    epoll_ctl(dealers->epoll_fd, EPOLL_CTL_DEL, stream_fd(peer->stream), NULL);
+    epoll_ctl(dealers->epoll_fd, EPOLL_CTL_DEL, stream_fd(peer->stream), NULL); /* a child's copy would keep it in */
     stream_close(peer->stream);
     peer->stream = NULL;
 }
@@ -765,12 +766,13 @@ const struct dealers_counters *dealers_counters(const struct dealers *dealers)
 
 /* ---------------------------------------------------------------- shutdown */
 
-/** Close the streams that have sent everything. Returns whether any are left. */
+/** Drop the look-ups, and close the streams that have sent everything. Returns whether any are left. */
 static bool end_streams(struct dealers *dealers)
 {
     bool has_more = false;
     for (unsigned i = 0; i < dealers->count; i++) {
         struct dealer *peer = &dealers->peers[i];
+        close_lookup(dealers, peer);
         if (peer->stream && (!peer->is_up || stream_end(peer->stream)))
             close_stream(dealers, i);
         peer->is_up &= peer->stream != NULL; /* It may still be on the list of those with input. */

@@ -2,8 +2,10 @@
 
 #include "core/address.h"
 #include "core/os/descriptor.h"
+#include "core/os/fork_guard.h"
 
 #include <arpa/inet.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
@@ -17,6 +19,25 @@
 
 /* Enough for getaddrinfo() with any module of the name service. */
 enum { STACK_BYTES = 256 << 10 };
+
+static size_t stack_bytes; /* of a thread; 0: the default */
+
+/*
+ * glibc takes the program's thread-local variables out of each thread's stack, and only this function of it knows their
+ * size. It is asked at load time, because dlsym() takes a lock that a caller of the library may be waiting behind.
+ */
+__attribute__((constructor)) static void measure_stack(void)
+{
+    size_t (*get_min_bytes)(const pthread_attr_t *attributes);
+    void *found = dlsym(RTLD_DEFAULT, "__pthread_get_minstack");
+    if (!found)
+        return;
+    memcpy(&get_min_bytes, &found, sizeof found);
+    pthread_attr_t attributes;
+    pthread_attr_init(&attributes);
+    stack_bytes = get_min_bytes(&attributes) + STACK_BYTES;
+    pthread_attr_destroy(&attributes);
+}
 
 struct lookup {
     atomic_uint reference_count; /* held by the caller and by the thread */
@@ -76,7 +97,9 @@ static void *run(void *arg)
 {
     struct lookup *lookup = arg;
     const uint64_t one = 1;
+    const struct fork_guard guard = fork_guard_enter();
     numbers_find(lookup->address, &lookup->numbers);
+    fork_guard_leave(guard);
     atomic_store(&lookup->is_answered, true);
     const ssize_t written = write(lookup->fd, &one, sizeof one);
     (void)written; /* the first write to an eventfd never fails */
@@ -94,7 +117,8 @@ static int start_thread(struct lookup *lookup)
     sigfillset(&all);
     pthread_attr_init(&attributes);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    if (stack_bytes > 0)
+        pthread_attr_setstacksize(&attributes, stack_bytes);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     const int rc = pthread_create(&thread, &attributes, run, lookup);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -135,6 +159,16 @@ void lookup_drop(struct lookup *lookup)
 {
     if (!lookup || atomic_fetch_sub(&lookup->reference_count, 1) > 1)
         return;
-    close(lookup->fd);
+    if (lookup->fd >= 0)
+        close(lookup->fd);
     free(lookup);
+}
+
+void lookup_forget(struct lookup *lookup)
+{
+    if (!lookup)
+        return;
+    close(lookup->fd);
+    lookup->fd = -1;
+    atomic_store(&lookup->reference_count, 1);
 }

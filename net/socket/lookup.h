@@ -33,5 +33,8 @@ int lookup_fd(const struct lookup *lookup);
 bool lookup_take(struct lookup *lookup, struct numbers *numbers);
 /** Returns at once; a thread that still waits for its answer ends by itself. NULL is allowed. */
 void lookup_drop(struct lookup *lookup);
+/** In a forked child, which lacks the thread: close the descriptor. Afterwards, call only lookup_drop(). NULL is
+ * allowed. */
+void lookup_forget(struct lookup *lookup);
 
 #endif

@@ -91,6 +91,21 @@ class Programs(unittest.TestCase):
     def test_a_forked_child_begins_anew(self):
         self.use([self.build(PROGRAMS_DIR / "children.c")])
 
+    def test_a_look_up_survives_fork_dlclose_and_thread_local_variables(self):
+        for size in (248 << 10, 32 << 20):
+            with self.subTest(size):
+                flags = [f"-DTHREAD_LOCAL_BYTES={size}", "-rdynamic", "-Wl,--as-needed"]
+                self.use([self.build(PROGRAMS_DIR / "names.c", *flags), LIBRARY_DIR / "libareg.so"])
+
+    def test_the_library_changes_no_setting_of_the_program(self):
+        values = self.cluster.dir / "app.values"
+        harness.must(harness.run([harness.program("areg-reconfig"), "keygen", "--values", values]))
+        program = self.build(PROGRAMS_DIR / "guest.c", "-Wl,--as-needed", "-lsodium")
+        settings = self.cluster.dir / "app.conf"
+        settings.write_text(f'seeds = [ "{self.cluster.seed("s1")}" ];\n')
+        environment = ["env", "AREG_CIPHER=openssl", "OPENSSL_CONF=/dev/null"]
+        self.use([*environment, program, LIBRARY_DIR / "libareg.so", settings, values])
+
     def test_callbacks_may_close_block_throw_and_be_done_without(self):
         self.use([self.build(PROGRAMS_DIR / "callbacks.cc")])
 

@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -69,6 +70,12 @@ void __wrap_value_hold(void)
 static void *run_driver(void *client)
 {
     parks_at_sleep = true;
+    areg_run(client, PATIENCE_MS);
+    return NULL;
+}
+
+static void *run_follower(void *client)
+{
     areg_run(client, PATIENCE_MS);
     return NULL;
 }
@@ -281,6 +288,32 @@ static void a_late_reply_to_a_closed_handle_answers_no_request_of_the_next(void 
     assert_true(pair->other->asking_phase >= next_phase);
 }
 
+static void a_child_closes_a_handle_on_which_a_thread_of_the_parent_waits(void **state)
+{
+    struct pair *pair = *state;
+    open_both(pair, pair->refusing);
+    const pthread_t driver = start_parked(run_driver, pair->one);
+    pthread_t follower;
+    assert_int_equal(pthread_create(&follower, NULL, run_follower, pair->other), 0);
+    for (bool is_waiting = false; !is_waiting; sched_yield()) {
+        pthread_mutex_lock(&pair->hub->lock);
+        is_waiting = pair->other->seat.is_waiting;
+        pthread_mutex_unlock(&pair->hub->lock);
+    }
+    const pid_t child = fork();
+    if (child == 0) {
+        alarm(PATIENCE_MS / 1000 / 3);
+        areg_close(pair->other);
+        _exit(0);
+    }
+    int status = -1;
+    waitpid(child, &status, 0);
+    areg_interrupt(pair->other);
+    end_driver(driver, pair->one);
+    assert_int_equal(pthread_join(follower, NULL), 0);
+    assert_int_equal(status, 0);
+}
+
 #define WITH_PAIR(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -296,6 +329,7 @@ int main(void)
         WITH_PAIR(an_interrupt_that_another_handle_takes_is_passed_on_before_the_next_sleep),
         WITH_PAIR(of_two_handles_that_close_at_once_one_waits_for_unsent_values),
         WITH_PAIR(a_late_reply_to_a_closed_handle_answers_no_request_of_the_next),
+        WITH_PAIR(a_child_closes_a_handle_on_which_a_thread_of_the_parent_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
