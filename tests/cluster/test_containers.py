@@ -10,7 +10,6 @@ import json
 import os
 import pathlib
 import re
-import resource
 import select
 import signal
 import socket
@@ -319,36 +318,28 @@ def cpu_seconds(pid: int) -> float:
 
 
 class Descriptors(Container):
-    def run_out(self, host: subprocess.Popen[bytes], client: Sequence[str], *, limit: int | None = None) -> None:
-        """Make 80 connections, under a limit; by default one that leaves the host no descriptor at all."""
+    def run_out(self, limit: int, flags: Sequence[str], client: Sequence[str]) -> None:
+        host = self.begin(*flags, prefix=("prlimit", f"--nofile={limit}"))
         self.await_log("ready on")
-        usual = resource.prlimit(host.pid, resource.RLIMIT_NOFILE)
-        used = {int(name) for name in os.listdir(f"/proc/{host.pid}/fd")}
-        first_free = min(set(range(len(used) + 1)) - used)
-        resource.prlimit(host.pid, resource.RLIMIT_NOFILE, (limit or first_free, usual[1]))
         with contextlib.ExitStack() as stack:
-            for _ in range(80):
+            for _ in range(100):
                 stack.enter_context(socket.create_connection(("127.0.0.1", self.port), PATIENCE_S))
             self.assertIn("Too many open files", self.await_log("no new connection can be accepted"))
             before = cpu_seconds(host.pid)
             time.sleep(0.5)  # the time of the measurement
             self.assertLess(cpu_seconds(host.pid) - before, 0.15)
-        resource.prlimit(host.pid, resource.RLIMIT_NOFILE, usual)
         self.call("areg", "put", "k", "v", "--timeout", "20s", *client)
         self.await_log("new connections can be accepted again")
         self.stop(host)
 
     def test_a_host_without_a_key_says_so_does_not_spin_and_recovers(self) -> None:
-        self.run_out(self.begin(), ("--seeds", self.address))
+        self.run_out(48, (), ("--seeds", self.address))
 
     def test_a_host_with_a_key_says_so_does_not_spin_and_recovers(self) -> None:
-        admin = self.write_keys()
-        self.run_out(self.begin(*harness.key_flags(self.dir, "s1")), admin)
+        self.run_out(48, harness.key_flags(self.dir, "s1"), self.write_keys())
 
     def test_a_host_says_so_when_its_limit_makes_it_drop_handshakes(self) -> None:
-        admin = self.write_keys()
-        host = self.begin(*harness.key_flags(self.dir, "s1"), prefix=("prlimit", "--nofile=128"))
-        self.run_out(host, admin, limit=128)
+        self.run_out(128, harness.key_flags(self.dir, "s1"), self.write_keys())
 
 
 if __name__ == "__main__":

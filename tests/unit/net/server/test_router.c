@@ -3,6 +3,7 @@
 #include "tests/unit/net/socket/pair.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
@@ -305,6 +306,28 @@ static void without_descriptors_no_connection_keeps_waiting_and_an_old_one_is_se
     tcp_server_close(server, 0);
 }
 
+static void without_descriptors_and_connections_a_caller_is_still_accepted_and_the_shortage_is_noted(void **state)
+{
+    (void)state;
+    struct tcp_server *server = server_on_free_port();
+    struct pollfd caller = {.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN};
+    struct rlimit before;
+    listener_take_shortage();
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)caller.fd + 1, before.rlim_max}), 0);
+    const unsigned long port = strtoul(strrchr(tcp_server_address(server), ':') + 1, NULL, 10);
+    const struct sockaddr_in to = {
+        .sin_family = AF_INET, .sin_port = htons((uint16_t)port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    assert_int_equal(connect(caller.fd, (const struct sockaddr *)&to, sizeof to), 0);
+    for (const uint64_t end_ms = now_ms() + PATIENCE_MS; poll(&caller, 1, 0) == 0 && now_ms() < end_ms;)
+        tcp_server_wait(server, 1);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+    assert_true(caller.revents);
+    assert_int_equal(listener_take_shortage(), EMFILE);
+    close(caller.fd);
+    tcp_server_close(server, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +340,7 @@ int main(void)
         cmocka_unit_test(another_thread_ends_the_wait),
         cmocka_unit_test(addresses_that_can_not_be_bound_are_explained),
         cmocka_unit_test(without_descriptors_no_connection_keeps_waiting_and_an_old_one_is_served),
+        cmocka_unit_test(without_descriptors_and_connections_a_caller_is_still_accepted_and_the_shortage_is_noted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
