@@ -194,9 +194,16 @@ AREG_API enum areg_error areg_open_with_keys(struct areg_client **client, const 
                                              const struct areg_keys *keys) AREG_MUST_USE;
 
 /**
+ * Open another handle, for another thread, with the options and keys of `client`. It reads no file, and finds the hosts
+ * that `client` has found, also if the seeds are gone. AREG_ENOMEM, AREG_EIO, and AREG_EINVAL in a forked child.
+ */
+AREG_API enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client) AREG_MUST_USE;
+
+/**
  * Close the handle. Operations in progress are completed first, with AREG_ECANCELED or AREG_EMAYBE; their callbacks run
- * inside this call, and cannot submit new ones. Data for slow hosts is still sent, for up to one second. NULL is
- * allowed. The call is ignored inside callbacks of this handle, and inside any areg_free_fn.
+ * inside this call, and cannot submit new ones. Calls are canceled as by areg_call_cancel(), and have one second to
+ * give back their leases. Data for slow hosts is still sent, for up to one second. NULL is allowed. The call is ignored
+ * inside callbacks of this handle, and inside any areg_free_fn.
  */
 AREG_API void areg_close(struct areg_client *client);
 
@@ -276,7 +283,8 @@ AREG_API enum areg_error areg_submit(struct areg_client *client, const struct ar
 
 /**
  * Send, receive and run callbacks, until at least one operation has completed or `wait_ms` is over; with AREG_FOREVER
- * also until no operation is in progress. Returns the number of operations that completed.
+ * also until no operation is in progress. Returns the number of operations that completed; each step of a call
+ * (areg_call_begin()) counts as one.
  */
 AREG_API size_t areg_run(struct areg_client *client, uint32_t wait_ms);
 /**
@@ -389,6 +397,14 @@ AREG_API enum areg_error areg_ping(struct areg_client *client, const struct areg
  * Callbacks  They may make blocking calls on the same handle; areg_close() is ignored there.
  */
 
+/**
+ * Write the bytes at `data` (copied) only if the register holds no value, also after a delete. AREG_ESTALE if it holds
+ * one; `tag` is then that value's.
+ */
+AREG_API enum areg_error areg_create(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
+                                     size_t data_bytes, const struct areg_op_options *options,
+                                     struct areg_tag *tag) AREG_MUST_USE;
+
 /** What areg_update() does with the register. */
 enum areg_change {
     AREG_LEAVE = 0,
@@ -429,12 +445,19 @@ AREG_API enum areg_error areg_increment(struct areg_client *client, const void *
  * When a lease has ended, another client may take the lock or the job. The clients' wall clocks affect only when that
  * is. Each new holder gets a *token* above 0 and above all earlier tokens of this key. From then on the old token is
  * refused, although its holder may still be running.
+ *
+ * A call with `wait_ms` goes on through an outage until that time is over. A lease counts from the start of its write.
+ * If the write takes three quarters of it, the call renews the lease before it returns. A lease that is shorter than
+ * its writes is lengthened by twice their time, up to 2 s.
  */
 struct areg_lease_options {
     uint32_t timeout_ms; /* starts again after each pause within `wait_ms` */
-    uint32_t lease_ms;   /* counted from now; 0 = 10000; AREG_FOREVER = until it is released */
+    uint32_t lease_ms;   /* 0 = 10000; AREG_FOREVER = until it is released */
     uint32_t wait_ms;    /* acquire, take: how long to wait for the lock or a job; 0 = AREG_NO_WAIT; or AREG_FOREVER */
 };
+
+/** What is left now of the lease from the handle's last blocking acquire, take or renew; 0 if that has failed. */
+AREG_API uint32_t areg_lease_left_ms(const struct areg_client *client);
 
 /**
  * Acquire a lock. It is not recursive, and waiting clients get it in no particular order.
@@ -488,13 +511,29 @@ struct areg_job {
 AREG_API enum areg_error areg_queue_push(struct areg_client *client, const void *key, size_t key_bytes,
                                          const void *data, size_t data_bytes, const struct areg_op_options *options,
                                          uint64_t *id) AREG_MUST_USE;
+/** The same for a job that cannot be taken during the next `delay_ms`, which must be below AREG_FOREVER. */
+AREG_API enum areg_error areg_queue_push_after(struct areg_client *client, const void *key, size_t key_bytes,
+                                               const void *data, size_t data_bytes, uint32_t delay_ms,
+                                               const struct areg_op_options *options, uint64_t *id) AREG_MUST_USE;
 /**
- * Take the first job that has no running lease. The job stays in the queue until areg_queue_finish().
+ * Take the first waiting job. It stays in the queue until areg_queue_finish(); if its lease ends, it goes to the back.
  * Returns AREG_ENOTFOUND if there is none after `wait_ms`. After AREG_EMAYBE, a job may stay unavailable for one lease.
  */
 AREG_API enum areg_error areg_queue_take(struct areg_client *client, const void *key, size_t key_bytes,
                                          const struct areg_lease_options *options, struct areg_job *job) AREG_MUST_USE;
-/** Begin a new lease with the same token. AREG_ESTALE if the job was finished, released, or taken again. */
+
+/** Further options of a take; NULL or zeroed for the defaults. */
+struct areg_take_options {
+    size_t struct_bytes;  /* its size, since later releases add fields; 0 = its size in 0.2.0 */
+    uint32_t attempt_max; /* a waiting job that was taken so often is set aside as dead; 0 = no limit */
+};
+
+/** Like areg_queue_take(), with further options. */
+AREG_API enum areg_error areg_queue_take_with(struct areg_client *client, const void *key, size_t key_bytes,
+                                              const struct areg_lease_options *lease,
+                                              const struct areg_take_options *options,
+                                              struct areg_job *job) AREG_MUST_USE;
+/** Begin a new lease with the same token. AREG_ESTALE if the job was finished, released, set aside or taken again. */
 AREG_API enum areg_error areg_queue_renew(struct areg_client *client, const void *key, size_t key_bytes, uint64_t token,
                                           const struct areg_lease_options *options) AREG_MUST_USE;
 /** Remove the job from the queue; succeeds at most once for each job. AREG_ESTALE as for areg_queue_renew(). */
@@ -503,10 +542,47 @@ AREG_API enum areg_error areg_queue_finish(struct areg_client *client, const voi
 /** End the lease, and move the job to the back of the queue. AREG_ESTALE as for areg_queue_renew(). */
 AREG_API enum areg_error areg_queue_release(struct areg_client *client, const void *key, size_t key_bytes,
                                             uint64_t token, const struct areg_op_options *options) AREG_MUST_USE;
-/** Count the jobs that can be taken, and those with a running lease. */
+/** The same, with a delay as in areg_queue_push_after(). */
+AREG_API enum areg_error areg_queue_release_after(struct areg_client *client, const void *key, size_t key_bytes,
+                                                  uint64_t token, uint32_t delay_ms,
+                                                  const struct areg_op_options *options) AREG_MUST_USE;
+/** Count the jobs that can be taken, and those that are taken or delayed. Dead jobs are in neither count. */
 AREG_API enum areg_error areg_queue_count(struct areg_client *client, const void *key, size_t key_bytes,
                                           const struct areg_op_options *options, uint64_t *waiting_count,
                                           uint64_t *taken_count) AREG_MUST_USE;
+
+enum areg_job_state {
+    AREG_JOB_WAITING = 0,
+    AREG_JOB_TAKEN = 1,
+    AREG_JOB_DELAYED = 2,
+    AREG_JOB_DEAD = 3, /* set aside after `attempt_max` attempts, until it is retried or dropped */
+};
+
+struct areg_job_status {
+    uint64_t id;
+    enum areg_job_state state;
+    uint32_t attempt; /* how often it was taken */
+    uint32_t left_ms; /* of its lease or its delay */
+    const void *data;
+    size_t data_bytes;
+};
+
+/** One job; lent to the callback until it returns. Return false to stop. */
+typedef bool areg_job_fn(const struct areg_job_status *job, void *arg);
+
+/** Call `each` for all jobs, in the queue's order and as of one moment. */
+AREG_API enum areg_error areg_queue_list(struct areg_client *client, const void *key, size_t key_bytes,
+                                         const struct areg_op_options *options, areg_job_fn *each,
+                                         void *arg) AREG_MUST_USE;
+/**
+ * Make a job wait at the back of the queue, with no attempts. AREG_ENOTFOUND if there is no job with this id;
+ * AREG_EBUSY if it is taken, unless its lease has no end.
+ */
+AREG_API enum areg_error areg_queue_retry(struct areg_client *client, const void *key, size_t key_bytes, uint64_t id,
+                                          const struct areg_op_options *options) AREG_MUST_USE;
+/** Remove a job. Errors as for areg_queue_retry(). */
+AREG_API enum areg_error areg_queue_drop(struct areg_client *client, const void *key, size_t key_bytes, uint64_t id,
+                                         const struct areg_op_options *options) AREG_MUST_USE;
 
 /* ---------------------------------------------------------------- logs */
 
@@ -550,7 +626,7 @@ AREG_API enum areg_error areg_log_append(struct areg_client *client, const void 
 /** Options for reading a log; NULL or zeroed for the defaults. */
 struct areg_read_options {
     uint32_t timeout_ms; /* for each register that is read */
-    uint32_t wait_ms;    /* areg_log_next(): how long to wait for a first record; 0 = AREG_NO_WAIT; or AREG_FOREVER */
+    uint32_t wait_ms;    /* forward: how long to wait for a first record, also through an outage; or AREG_FOREVER */
     uint64_t tag;        /* only records with this tag; 0 = all */
 };
 
@@ -563,11 +639,26 @@ typedef bool areg_record_fn(const struct areg_record *record, void *arg);
  * @from    0 = the oldest record that is kept.
  * @resume  The `from` with which a later call continues; also set after an error.
  *
- * Returns  AREG_OK, also if there was no record. AREG_ESTALE if the next record was trimmed: none is skipped silently.
+ * Returns  AREG_OK, also if there was no record. AREG_ESTALE if the next record was trimmed, if `from` is beyond the
+ *          next position, or if the log is deleted during the wait.
  */
 AREG_API enum areg_error areg_log_next(struct areg_client *client, const void *log, size_t log_bytes, uint64_t from,
                                        const struct areg_read_options *options, areg_record_fn *each, void *arg,
                                        uint64_t *resume) AREG_MUST_USE;
+
+/** The place of a reader. A position alone cannot tell a log from a later one with the same name. */
+struct areg_log_cursor {
+    uint64_t log_id;   /* 0 = the log that has the name now, or will have it first */
+    uint64_t position; /* as `from` */
+};
+
+/**
+ * Like areg_log_next(), and AREG_ESTALE if the log with the cursor's id was deleted. The cursor moves behind each
+ * record before its callback runs, so the callback can store it with the record's effects.
+ */
+AREG_API enum areg_error areg_log_follow(struct areg_client *client, const void *log, size_t log_bytes,
+                                         struct areg_log_cursor *cursor, const struct areg_read_options *options,
+                                         areg_record_fn *each, void *arg) AREG_MUST_USE;
 /** Read backward: the records at or below `from` (AREG_LOG_END: all), down to the oldest one that is kept. */
 AREG_API enum areg_error areg_log_prev(struct areg_client *client, const void *log, size_t log_bytes, uint64_t from,
                                        const struct areg_read_options *options, areg_record_fn *each,
@@ -582,6 +673,157 @@ AREG_API enum areg_error areg_log_tail(struct areg_client *client, const void *l
  */
 AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *log, size_t log_bytes, uint64_t before,
                                        const struct areg_op_options *options) AREG_MUST_USE;
+
+/* ---------------------------------------------------------------- calls that do not block */
+
+/*
+ * A *call* is the non-blocking form of a function above, with the same rules and errors. A handle runs any number of
+ * calls at once, while a thread waits in the library or calls it when areg_fd() is readable. There are no callbacks.
+ *
+ * Order    Calls beyond `inflight_max` wait, for each shard separately; their timeout starts again while earlier ones
+ *          succeed. Calls that change the same lock, queue, counter or log take turns. Two puts or deletes of one key
+ *          take effect in the order in which they began.
+ * NULL     A NULL handle gives AREG_EINVAL, so that a binding can refuse a closed one without a race.
+ * Pauses   A call pauses when it has a full batch of keys or records, or a value to update: see areg_call_resume().
+ */
+
+/** With the fields of the request that each kind uses, and after "->" those of its result. */
+enum areg_call_kind {
+    AREG_CALL_GET = 1,           /* -> data, tag */
+    AREG_CALL_PUT = 2,           /* data, base -> tag */
+    AREG_CALL_DEL = 3,           /* base -> tag */
+    AREG_CALL_STAT = 4,          /* -> data_bytes, tag */
+    AREG_CALL_LIST = 5,          /* key: the prefix; data: list the keys after this one; count_max -> keys */
+    AREG_CALL_CREATE = 6,        /* data -> tag */
+    AREG_CALL_UPDATE = 7,        /* -> tag. For each try, it pauses with the register's data, or with NULL */
+    AREG_CALL_INCREMENT = 8,     /* delta -> sum */
+    AREG_CALL_FENCED_GET = 9,    /* token -> data */
+    AREG_CALL_FENCED_PUT = 10,   /* token, data */
+    AREG_CALL_LOCK_ACQUIRE = 11, /* lease_ms, wait_ms -> token */
+    AREG_CALL_LOCK_RENEW = 12,   /* token, lease_ms */
+    /* token, lease_ms, left_ms. Renews after each third of the lease, also through outages, until it is canceled. It
+     * ends with AREG_ESTALE if the token is refused, or with AREG_EUNAVAIL when the lease has ended. */
+    AREG_CALL_LOCK_KEEP = 13,
+    AREG_CALL_LOCK_RELEASE = 14,  /* token */
+    AREG_CALL_QUEUE_PUSH = 15,    /* data, delay_ms -> id */
+    AREG_CALL_QUEUE_TAKE = 16,    /* lease_ms, wait_ms, attempt_max -> id, token, attempt, data */
+    AREG_CALL_QUEUE_RENEW = 17,   /* token, lease_ms */
+    AREG_CALL_QUEUE_KEEP = 18,    /* as AREG_CALL_LOCK_KEEP */
+    AREG_CALL_QUEUE_FINISH = 19,  /* token */
+    AREG_CALL_QUEUE_RELEASE = 20, /* token, delay_ms */
+    AREG_CALL_QUEUE_COUNT = 21,   /* -> waiting_count, taken_count */
+    AREG_CALL_QUEUE_LIST = 22,    /* -> jobs */
+    AREG_CALL_QUEUE_RETRY = 23,   /* id */
+    AREG_CALL_QUEUE_DROP = 24,    /* id */
+    AREG_CALL_LOG_APPEND = 25,    /* records, after, tag -> position */
+    AREG_CALL_LOG_NEXT = 26,      /* position, id, tag, wait_ms, count_max -> records; id and position to go on from */
+    AREG_CALL_LOG_PREV = 27,      /* position, id, tag, count_max -> records, id */
+    AREG_CALL_LOG_TAIL = 28,      /* -> position, trimmed, id */
+    AREG_CALL_LOG_TRIM = 29,      /* position */
+};
+
+#define AREG_CALL_REPORT 1u /* areg_call_next() returns the call whenever it has paused or ended */
+#define AREG_CALL_BORROW 2u /* `data` and `records` are not copied, and must stay valid until the call has ended */
+#define AREG_CALL_LIMIT 4u  /* AREG_EBUSY if `inflight_max` calls are running */
+
+#define AREG_CALL_BATCH_MAX 1024u /* keys or records; a batch of records also ends after 1 MiB */
+
+/** Copied, with all that it points to. */
+struct areg_call_request {
+    size_t struct_bytes; /* its size, since later releases add fields; 0 = its size in 0.2.0 */
+    enum areg_call_kind kind;
+    uint32_t flags;
+    const void *key; /* or the name of a log */
+    size_t key_bytes;
+    uint32_t timeout_ms;
+    uint32_t wait_ms;
+    const void *data;
+    size_t data_bytes;
+    void *arg;
+    const struct areg_tag *base;
+    int64_t delta;
+    uint64_t token;
+    uint32_t lease_ms;
+    uint32_t left_ms; /* of the present lease */
+    uint32_t delay_ms;
+    uint32_t attempt_max;
+    uint64_t id; /* of a job; or of a log, as in struct areg_log_cursor */
+    uint64_t position;
+    uint64_t tag;
+    const uint64_t *after;
+    const struct areg_record *records;
+    size_t record_count;
+    uint32_t count_max; /* in one batch; 0 = AREG_CALL_BATCH_MAX */
+};
+
+enum areg_call_state {
+    AREG_CALL_RUNNING = 0,
+    AREG_CALL_PAUSED = 1,
+    AREG_CALL_ENDED = 2,
+};
+
+struct areg_key {
+    const void *key;
+    size_t key_bytes;
+    struct areg_tag tag;
+};
+
+/**
+ * A call, which only the library allocates and changes. Its results are valid unless it is running, and are lent until
+ * it is resumed, canceled or freed. A call may end with a last batch, also after an error.
+ */
+struct areg_call {
+    enum areg_call_state state;
+    enum areg_error error;
+    const char *detail; /* of the error; never NULL */
+    void *arg;          /* as in the request */
+    struct areg_tag tag;
+    const void *data;
+    size_t data_bytes;
+    int64_t sum;
+    uint64_t token;
+    uint64_t id;
+    uint32_t attempt;
+    uint64_t position;
+    uint64_t trimmed;
+    uint64_t waiting_count;
+    uint64_t taken_count;
+    size_t count; /* of keys, records or jobs */
+    const struct areg_key *keys;
+    const struct areg_record *records;
+    const struct areg_job_status *jobs;
+};
+
+/**
+ * Begin a call; the caller frees it with areg_call_free(). Requests are sent as after areg_submit().
+ * Returns AREG_EINVAL, AREG_ETOOBIG, AREG_EBUSY or AREG_ENOMEM: `*call` is NULL, and areg_detail() explains why.
+ */
+AREG_API enum areg_error areg_call_begin(struct areg_client *client, const struct areg_call_request *request,
+                                         struct areg_call **call) AREG_MUST_USE;
+/**
+ * areg_run() until the call has paused or ended (AREG_OK), until `wait_ms` is over (AREG_EBUSY), or until
+ * areg_interrupt() (AREG_ECANCELED; the call goes on). AREG_EINVAL in a callback, or in a forked child.
+ */
+AREG_API enum areg_error areg_call_wait(struct areg_client *client, struct areg_call *call,
+                                        uint32_t wait_ms) AREG_MUST_USE;
+/** The next call with AREG_CALL_REPORT that has paused or ended. Waits like areg_run(); false if there is none. */
+AREG_API bool areg_call_next(struct areg_client *client, uint32_t wait_ms, struct areg_call **call);
+/**
+ * Let a paused call go on. `change` and `data` (copied) tell an update what to write; other calls ignore them.
+ * Returns AREG_EINVAL, AREG_ETOOBIG or AREG_ENOMEM: the call stays as it is.
+ */
+AREG_API enum areg_error areg_call_resume(struct areg_client *client, struct areg_call *call, enum areg_change change,
+                                          const void *data, size_t data_bytes) AREG_MUST_USE;
+/**
+ * Make a call end soon: with AREG_ECANCELED, or with the outcome of a write that was under way. No lease is left
+ * behind: a release goes on, and an acquire or a take gives back its lock or job, even if it has ended already.
+ * NULL is allowed. Returns AREG_ENOMEM, or AREG_EINVAL in a forked child.
+ */
+AREG_API enum areg_error areg_call_cancel(struct areg_client *client, struct areg_call *call);
+/** What is left now of the lease that the call has obtained, renewed or kept; else 0. On any thread. */
+AREG_API uint32_t areg_call_lease_left_ms(const struct areg_call *call);
+/** Free a call, on any thread, and also after areg_close(). A running one goes on. NULL is allowed. */
+AREG_API void areg_call_free(struct areg_call *call);
 
 /* ---------------------------------------------------------------- export and import */
 

@@ -49,6 +49,8 @@ static inline uint64_t client_ping_op(uint32_t number)
 
 /** NULL if out of memory. */
 struct client *client_create(const struct client_options *options, uint64_t now_ns);
+/** Give a new client the hosts, the cluster map and the configurations that `model` has. AREG_ENOMEM. */
+enum areg_error client_inherit(struct client *client, const struct client *model) MUST_USE;
 /** Drops all operations without completing them. To complete them, call client_cancel_all() first. */
 void client_destroy(struct client *client);
 

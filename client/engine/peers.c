@@ -135,15 +135,9 @@ static bool is_servable(const struct cluster *cluster)
     return true;
 }
 
-bool peer_learn_cluster(struct client *client, struct slice encoded)
+/* Takes `cluster`. */
+static bool set_cluster(struct client *client, struct cluster *cluster)
 {
-    struct cluster *cluster = malloc(sizeof *cluster);
-    if (!cluster)
-        return false;
-    if (cluster_decode(encoded, cluster) != AREG_OK || !is_servable(cluster)) {
-        free(cluster);
-        return false;
-    }
     client->current = calloc(cluster->shard_count, sizeof(struct view *));
     client->hinted_ns = calloc(cluster->shard_count, sizeof *client->hinted_ns);
     if (!client->current || !client->hinted_ns) {
@@ -158,6 +152,36 @@ bool peer_learn_cluster(struct client *client, struct slice encoded)
     for (unsigned i = 0; i < cluster->host_count; i++)
         peer_add(client, client_address_of(client, &cluster->hosts[i].id, cluster->hosts[i].address));
     return true;
+}
+
+bool peer_learn_cluster(struct client *client, struct slice encoded)
+{
+    struct cluster *cluster = malloc(sizeof *cluster);
+    if (cluster && cluster_decode(encoded, cluster) == AREG_OK && is_servable(cluster))
+        return set_cluster(client, cluster);
+    free(cluster);
+    return false;
+}
+
+enum areg_error client_inherit(struct client *client, const struct client *model)
+{
+    for (unsigned i = 0; i < model->peer_count; i++) {
+        CHECK(peer_add(client, model->peers[i].address) == (int)i);
+        client->peers[i].moved = model->peers[i].moved;
+        client->peers[i].hello_ns_min = model->peers[i].hello_ns_min;
+    }
+    client->seed_count = model->seed_count;
+    if (!model->cluster)
+        return AREG_OK;
+    struct cluster *cluster = malloc(sizeof *cluster);
+    if (!cluster || !set_cluster(client, memcpy(cluster, model->cluster, sizeof *cluster)))
+        return AREG_ENOMEM;
+    for (uint32_t shard = 0; shard < cluster->shard_count; shard++) {
+        const struct view *view = model->current[shard];
+        if (view && view->config.index > 0 && !(client->current[shard] = sequence_view(client, view->descriptor)))
+            return AREG_ENOMEM;
+    }
+    return AREG_OK;
 }
 
 static uint64_t hello_ns(const struct client_peer *peer)

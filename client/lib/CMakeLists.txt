@@ -1,6 +1,6 @@
 # All of the library as objects that unit tests can link, internals included; libareg.so is the same with a closed door.
 areg_folder(SUBFOLDERS backup EXCEPT allocations.c bindings.c version.c
-            LIBRARIES areg_client_engine areg_client_log areg_net_socket areg_core_cli)
+            LIBRARIES areg_client_call areg_net_socket areg_core_cli)
 
 # An exception that a callback throws, and the cancellation of a thread, leave the handle in order on their way out.
 target_compile_options(areg_client_lib PRIVATE -fexceptions)
@@ -16,5 +16,7 @@ target_include_directories(libareg PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR
                                           $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_link_libraries(libareg PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,areg_client_lib>")
 target_link_options(libareg PRIVATE -Wl,--version-script=${export_map} -Wl,-Bsymbolic-functions)
+# dlclose() must not unmap the library: a thread that looks up a name may outlive the last handle.
+target_link_options(libareg PRIVATE -Wl,-z,nodelete)
 target_link_options(libareg PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc)
 install(TARGETS libareg EXPORT aregTargets LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})

@@ -10,7 +10,6 @@ struct call_outcome {
     struct areg_client *client;
     uint64_t id;
     bool is_done;
-    bool is_interrupted;
     struct areg_result result;
     char detail[sizeof((struct areg_client *)NULL)->detail];
 };
@@ -40,7 +39,6 @@ static enum areg_error await_outcome(struct call_outcome *outcome, struct areg_r
         error = handle_step(client);
         if (error == AREG_ECANCELED) {
             ticket_cancel(client, outcome->id); /* its outcome says whether it may have had an effect */
-            outcome->is_interrupted = true;
             error = AREG_OK;
         }
     }
@@ -74,20 +72,6 @@ static enum areg_error block(struct areg_client *client, struct areg_request req
         *tag = has_tag ? found.tag : (struct areg_tag){0, 0};
     if (result)
         *result = found;
-    return error;
-}
-
-enum areg_error handle_block(struct areg_client *client, const struct client_op *op, struct areg_result *result,
-                             bool *is_interrupted)
-{
-    __attribute__((cleanup(leave))) struct call_outcome outcome = {.client = client};
-    *result = (struct areg_result){0};
-    const struct ticket how = {.done = keep_outcome, .arg = &outcome};
-    enum areg_error error = ticket_begin_register(client, *op, how, &outcome.id);
-    if (error)
-        return error;
-    error = await_outcome(&outcome, result);
-    *is_interrupted |= outcome.is_interrupted;
     return error;
 }
 

@@ -4,6 +4,7 @@
  */
 #include "client/lib/handle.h"
 
+#include "client/lib/calls.h"
 #include "core/check.h"
 #include "core/os/clock.h"
 
@@ -55,10 +56,12 @@ size_t handle_turn(struct areg_client *client)
     size_t ended_count;
     do {
         ended_count = end_operations(client);
+        ended_count += calls_turn(client);
         done_count += ended_count;
         hub_post(client);
     } while (ended_count > 0 && done_count < INFLIGHT_MAX);
     client->is_behind = ended_count > 0;
+    calls_plan(client);
     hub_work(client);
     hub_unlock(client);
     return done_count;
@@ -68,7 +71,7 @@ size_t handle_run(struct areg_client *client, uint64_t until_ns)
 {
     for (;;) {
         const size_t done_count = handle_turn(client);
-        const bool is_idle = until_ns == UINT64_MAX && ticket_under_way(client) == 0;
+        const bool is_idle = until_ns == UINT64_MAX && ticket_under_way(client) == 0 && !calls_are_running(client);
         if (done_count > 0 || is_idle || hub_is_inherited(client) || clock_now_ns() >= until_ns)
             return done_count;
         hub_lock(client);
@@ -98,6 +101,6 @@ const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t 
 void handle_rest(struct areg_client *client)
 {
     hub_lock(client);
-    hub_rest(client, client->is_behind || client->kept_count > 0);
+    hub_rest(client, client->is_behind || client->kept_count > 0 || calls_have_news(client));
     hub_unlock(client);
 }

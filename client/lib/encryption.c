@@ -53,6 +53,22 @@ enum areg_error encryption_open(struct encryption **encryption, const char *path
     return error;
 }
 
+enum areg_error encryption_copy(struct encryption **encryption, const struct encryption *model)
+{
+    struct encryption *made = malloc(sizeof *made);
+    *encryption = NULL;
+    if (!made)
+        return AREG_ENOMEM;
+    *made = *model;
+    made->path = strdup(model->path);
+    made->cipher = cipher_create((const uint8_t[CIPHER_KEY_BYTES]){0});
+    if (made->path && made->cipher)
+        *encryption = made;
+    else
+        encryption_close(made);
+    return *encryption ? AREG_OK : AREG_ENOMEM;
+}
+
 void encryption_close(struct encryption *encryption)
 {
     if (!encryption)

@@ -17,6 +17,8 @@ struct encryption;
 /** Errors as for value_keys_read() and cipher_load(). */
 enum areg_error encryption_open(struct encryption **encryption, const char *path,
                                 char why[VALUE_KEYS_WHY_BYTES]) MUST_USE;
+/** With the keys that `model` has now. AREG_ENOMEM. */
+enum areg_error encryption_copy(struct encryption **encryption, const struct encryption *model) MUST_USE;
 /** Wipes the keys. NULL is allowed. */
 void encryption_close(struct encryption *encryption);
 

@@ -1,12 +1,14 @@
 #include "client/lib/handle.h"
 
 #include "client/engine/moved.h"
+#include "client/lib/calls.h"
 #include "client/lib/encryption.h"
 #include "client/lib/moved.h"
 #include "client/lib/value.h"
 #include "client/lib/where.h"
 #include "codec/codec.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "net/crypto/cipher.h"
 
@@ -33,23 +35,30 @@ static enum areg_error make_tickets(struct areg_client *client, uint32_t ticket_
     return AREG_OK;
 }
 
-static enum areg_error make_engine(struct areg_client *client, const struct where *where)
+/* An engine with the `seeds` of `where`; or, without it, with all that the engine of `model` has learnt. */
+static enum areg_error make_engine(struct areg_client *client, const struct where *where,
+                                   const struct areg_client *model)
 {
     const char *seeds[HOST_COUNT_MAX];
-    for (unsigned i = 0; i < where->seed_count; i++)
-        seeds[i] = where->seeds[i];
+    for (unsigned i = 0; i < (where ? where->seed_count : 1); i++)
+        seeds[i] = where ? where->seeds[i] : client_peer_address(model->engine, 0);
     struct client_options options = {
         .inflight_max = client->ticket_max,
         .seeds = seeds,
-        .seed_count = where->seed_count,
+        .seed_count = where ? where->seed_count : 1,
         .number = client->seat.number,
         .generation = hub_generation(client),
     };
-    if (getrandom(&options.random_seed, sizeof options.random_seed, 0) != sizeof options.random_seed)
+    uint64_t random_seeds[2];
+    if (getrandom(random_seeds, sizeof random_seeds, 0) != sizeof random_seeds)
         return AREG_EIO;
+    options.random_seed = random_seeds[0];
+    client->random.state = random_seeds[1];
     client->engine = client_create(&options, clock_now_ns());
     if (!client->engine)
         return AREG_ENOMEM;
+    if (!where)
+        return client_inherit(client->engine, model->engine);
     return client_add_moved(client->engine, &where->moved, clock_now_ns()) ? AREG_OK : AREG_ETOOBIG;
 }
 
@@ -66,6 +75,7 @@ enum areg_error handle_add_moved(struct areg_client *client, const struct moved 
 
 static void handle_destroy(struct areg_client *client)
 {
+    calls_destroy(client);
     hub_leave(client, LINGER_MS);
     if (client->engine)
         client_destroy(client->engine);
@@ -86,23 +96,24 @@ static bool throttle_is(const char *setting)
     return strcasecmp(text && *text ? text : "off", setting) == 0;
 }
 
+/* Either `where` or `model` is NULL. */
 static enum areg_error handle_create(struct areg_client **client, const struct where *where,
-                                     const struct areg_options *options, struct keyring *keyring)
+                                     const struct areg_client *model, const struct areg_options *options,
+                                     struct keyring *keyring)
 {
     struct areg_client *made = calloc(1, sizeof *made);
     if (!made)
         return AREG_ENOMEM;
-    made->timeout_ms = options->timeout_ms ? options->timeout_ms
-                       : where->timeout_ms ? where->timeout_ms
-                                           : TIMEOUT_MS_DEFAULT;
+    const uint32_t timeout_ms = model ? model->timeout_ms : where->timeout_ms;
+    made->timeout_ms = options->timeout_ms ? options->timeout_ms : timeout_ms ? timeout_ms : TIMEOUT_MS_DEFAULT;
     made->may_throttle = throttle_is("on");
     enum areg_error error = make_tickets(made, options->inflight_max ? options->inflight_max : INFLIGHT_DEFAULT);
     if (!error)
         error = hub_join(made);
     if (!error) {
         hub_lock(made);
-        made->keyring = keyring_ref(where->host_key_count ? hub_find_keyring(made, keyring) : keyring);
-        error = make_engine(made, where);
+        made->keyring = keyring_ref(!model && where->host_key_count ? hub_find_keyring(made, keyring) : keyring);
+        error = make_engine(made, where, model);
         if (!error)
             hub_post(made); /* begins to connect */
         hub_unlock(made);
@@ -182,7 +193,7 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
     if (values_path)
         error = encryption_open(&encryption, values_path, why);
     if (!error)
-        error = handle_create(client, parsed, options, keyring);
+        error = handle_create(client, parsed, NULL, options, keyring);
     if (error)
         encryption_close(encryption);
     else
@@ -212,6 +223,28 @@ enum areg_error areg_open_with_keys(struct areg_client **client, const char *whe
     return error;
 }
 
+enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client)
+{
+    const struct areg_options options = {.inflight_max = client->ticket_max};
+    struct encryption *encryption = NULL;
+    int cancel_state;
+    *copy = NULL;
+    if (!client)
+        return AREG_EINVAL;
+    if (hub_is_inherited(client))
+        return handle_may_block(client);
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+    enum areg_error error = client->encryption ? encryption_copy(&encryption, client->encryption) : AREG_OK;
+    if (!error)
+        error = handle_create(copy, NULL, client, &options, client->keyring);
+    if (error)
+        encryption_close(encryption);
+    else
+        (*copy)->encryption = encryption;
+    pthread_setcancelstate(cancel_state, NULL);
+    return error ? handle_detail(client, error, areg_strerror(error)) : AREG_OK;
+}
+
 enum areg_error handle_open_sealed(struct areg_client **client, const char *const *seeds, unsigned seed_count,
                                    struct keyring *keyring)
 {
@@ -224,7 +257,7 @@ enum areg_error handle_open_sealed(struct areg_client **client, const char *cons
     where->seed_count = seed_count;
     for (unsigned i = 0; i < seed_count; i++)
         snprintf(where->seeds[i], sizeof where->seeds[i], "%s", seeds[i]);
-    const enum areg_error error = handle_create(client, where, &defaults, keyring);
+    const enum areg_error error = handle_create(client, where, NULL, &defaults, keyring);
     free(where);
     return error;
 }
@@ -233,6 +266,7 @@ enum areg_error handle_open_sealed(struct areg_client **client, const char *cons
 
 static void end_operations(struct areg_client *client)
 {
+    calls_close(client);
     hub_lock(client);
     client_cancel_all(client->engine, clock_now_ns());
     hub_unlock(client);
@@ -282,6 +316,18 @@ uint64_t handle_deadline_ns(const struct areg_client *client, uint32_t timeout_m
     if (timeout_ms == 0)
         timeout_ms = client->timeout_ms;
     return timeout_ms == AREG_FOREVER ? UINT64_MAX : clock_now_ns() + (uint64_t)timeout_ms * 1000000;
+}
+
+bool options_copy(void *to, size_t to_bytes, const void *options)
+{
+    if (!options)
+        return true;
+    const size_t struct_bytes = *(const size_t *)options;
+    memcpy(to, options, struct_bytes ? u64_min(struct_bytes, to_bytes) : to_bytes);
+    for (size_t i = to_bytes; i < struct_bytes; i++)
+        if (((const uint8_t *)options)[i] != 0)
+            return false;
+    return true;
 }
 
 enum areg_error handle_detail(struct areg_client *client, enum areg_error error, const char *detail)
@@ -338,21 +384,26 @@ const char *handle_limit_sentence(enum areg_error limit)
                                   "its limits (ulimit -a)";
 }
 
-enum areg_error handle_no_cluster(struct areg_client *client)
+enum areg_error handle_why_no_cluster(struct areg_client *client, char detail[HANDLE_DETAIL_BYTES])
 {
     hub_lock(client);
     const enum areg_error limit = handle_limit(client);
     const enum denial denial = client_seeds_verdict(client->engine);
     hub_unlock(client);
-    if (denial)
-        return handle_detail(client, AREG_EACCES, denial_sentence(denial));
-    if (limit)
-        return handle_detail(client, limit, handle_limit_sentence(limit));
-    size_t used_bytes = (size_t)snprintf(client->detail, sizeof client->detail, "no answer from");
-    for (unsigned i = 0; i < client_peer_count(client->engine) && used_bytes < sizeof client->detail; i++)
-        used_bytes += (size_t)snprintf(client->detail + used_bytes, sizeof client->detail - used_bytes, "%s %s",
-                                       i > 0 ? "," : "", client_peer_address(client->engine, i));
+    if (denial || limit) {
+        snprintf(detail, HANDLE_DETAIL_BYTES, "%s", denial ? denial_sentence(denial) : handle_limit_sentence(limit));
+        return denial ? AREG_EACCES : limit;
+    }
+    size_t used_bytes = (size_t)snprintf(detail, HANDLE_DETAIL_BYTES, "no answer from");
+    for (unsigned i = 0; i < client_peer_count(client->engine) && used_bytes < HANDLE_DETAIL_BYTES; i++)
+        used_bytes += (size_t)snprintf(detail + used_bytes, HANDLE_DETAIL_BYTES - used_bytes, "%s %s", i > 0 ? "," : "",
+                                       client_peer_address(client->engine, i));
     return AREG_EUNAVAIL;
+}
+
+enum areg_error handle_no_cluster(struct areg_client *client)
+{
+    return handle_why_no_cluster(client, client->detail);
 }
 
 const char *areg_detail(const struct areg_client *client)
@@ -364,7 +415,7 @@ const char *areg_detail(const struct areg_client *client)
 
 size_t areg_run(struct areg_client *client, uint32_t wait_ms)
 {
-    if (handle_may_block(client) != AREG_OK)
+    if (!client || handle_may_block(client) != AREG_OK)
         return 0;
     if (wait_ms == AREG_NO_WAIT) {
         hub_lock(client);

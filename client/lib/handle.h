@@ -11,6 +11,7 @@
 
 #include "client/engine/client.h"
 #include "client/lib/hub.h"
+#include "core/random.h"
 #include "net/socket/dealers.h"
 
 #include <areg.h>
@@ -40,6 +41,7 @@ struct kept_outcome {
 };
 
 enum { TICKET_NONE = UINT32_MAX };
+enum { HANDLE_DETAIL_BYTES = 256 };
 
 /*
  * How long areg_close() keeps sending to slow hosts. An acknowledged write is safe without them, but has its full
@@ -47,6 +49,7 @@ enum { TICKET_NONE = UINT32_MAX };
  */
 enum { LINGER_MS = 1000 };
 
+struct calls;
 struct direct;
 struct encryption;
 
@@ -59,6 +62,10 @@ struct areg_client {
     struct codec *codec;           /* encodes large values outside the lock; NULL: not needed yet */
     struct code code;              /* of `codec` */
     struct encryption *encryption; /* NULL: values are stored as they are */
+    struct calls *calls;           /* NULL: it has not begun any */
+    struct random_source random;
+    uint64_t lease_end_ns; /* for areg_lease_left_ms() */
+    uint64_t lease_end_wall_ms;
     uint32_t timeout_ms;
     bool may_throttle; /* AREG_THROTTLE=on: its small operations may slow down the large values of the process */
 
@@ -80,7 +87,7 @@ struct areg_client {
     bool is_behind;      /* the last turn left completions for the next one */
     unsigned call_depth; /* calls such as areg_list() that run now; their callbacks may block, but not close */
 
-    char detail[256]; /* of the last blocking call or areg_submit() */
+    char detail[HANDLE_DETAIL_BYTES]; /* of the last blocking call or areg_submit() */
 };
 
 /** For the project's own programs. The keyring is referenced; NULL: open connections. Errors as areg_open(). */
@@ -88,6 +95,11 @@ enum areg_error handle_open_sealed(struct areg_client **client, const char *cons
                                    struct keyring *keyring) MUST_USE;
 /** The deadline of an operation that begins now with this timeout. */
 uint64_t handle_deadline_ns(const struct areg_client *client, uint32_t timeout_ms);
+/**
+ * Copy a struct that begins with `struct_bytes`, or nothing if it is NULL. False: it sets a field of a later release.
+ * When such a struct grows, its size in 0.2.0 must take the place of `to_bytes` for a `struct_bytes` of 0.
+ */
+bool options_copy(void *to, size_t to_bytes, const void *options) MUST_USE;
 /** Store the text for areg_detail(); returns `error`. */
 enum areg_error handle_detail(struct areg_client *client, enum areg_error error, const char *detail);
 /**
@@ -113,6 +125,9 @@ enum areg_error ticket_begin(struct areg_client *client, const struct client_op 
  */
 enum areg_error ticket_begin_register(struct areg_client *client, struct client_op op, struct ticket how,
                                       uint64_t *id) MUST_USE;
+/** The same, but it leaves the handle's detail alone, and gives a static one. */
+enum areg_error ticket_try_register(struct areg_client *client, struct client_op op, struct ticket how, uint64_t *id,
+                                    const char **detail) MUST_USE;
 /** The operation under way with this public id, or NULL. */
 struct ticket *ticket_find(struct areg_client *client, uint64_t id);
 /** Cancel an operation. Its outcome is delivered as usual. */
@@ -130,12 +145,6 @@ static inline uint32_t ticket_under_way(const struct areg_client *client)
 void ticket_end(struct areg_client *client, struct client_done *done);
 /** Free what is left of an outcome. */
 void outcome_drop(struct client_done *done);
-
-/* ---------------------------------------------------------------- blocking.c */
-
-/** Submit an operation and wait for it, after handle_may_block(). Sets `*is_interrupted` if it takes an interrupt. */
-enum areg_error handle_block(struct areg_client *client, const struct client_op *op, struct areg_result *result,
-                             bool *is_interrupted) MUST_USE;
 
 /* ---------------------------------------------------------------- drive.c */
 
@@ -158,6 +167,8 @@ enum areg_error handle_limit(const struct areg_client *client);
 /** The message for an error of handle_limit(). */
 const char *handle_limit_sentence(enum areg_error limit);
 /** The error when no seed has answered: AREG_EACCES, that of handle_limit(), or AREG_EUNAVAIL; with a detail. */
+enum areg_error handle_why_no_cluster(struct areg_client *client, char detail[HANDLE_DETAIL_BYTES]);
+/** The same, with the handle's detail. */
 enum areg_error handle_no_cluster(struct areg_client *client);
 /** Before returning to the application: if areg_fd() is in use, make its descriptor readable if there is something to
  * do. */

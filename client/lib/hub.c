@@ -117,7 +117,8 @@ static void hub_destroy(struct hub *hub, uint32_t linger_ms)
 static void init_seat(struct areg_client *client, struct hub *hub, uint32_t number)
 {
     struct hub_seat *seat = &client->seat;
-    *seat = (struct hub_seat){.hub = hub, .number = number, .wake_ns = UINT64_MAX, .event_fd = -1, .watched_fd = -1};
+    *seat = (struct hub_seat){
+        .hub = hub, .number = number, .wake_ns = UINT64_MAX, .alarm_ns = UINT64_MAX, .event_fd = -1, .watched_fd = -1};
     memset(seat->peers, 0xFF, sizeof seat->peers);
     pthread_condattr_t monotonic;
     pthread_condattr_init(&monotonic);
@@ -364,7 +365,9 @@ static void settle_touched(struct hub *hub)
         client->seat.is_touched = false;
         if (!client->seat.is_held_back)
             hub_post(client);
-        if (client_has_done(client->engine) || client->seat.is_curious)
+        client->seat.is_alarmed |=
+            client->seat.wants_cluster && (client_cluster(client->engine) || client_seeds_denial(client->engine));
+        if (client_has_done(client->engine) || client->seat.is_curious || client->seat.is_alarmed)
             wake(hub, client);
     }
 }
@@ -615,7 +618,8 @@ void hub_sleep(struct areg_client *client, uint64_t until_ns)
     struct hub *hub = client->seat.hub;
     if (hub->is_inherited)
         return;
-    client->seat.has_news = client_has_done(client->engine) && !client->asking; /* direct_run() takes no outcomes */
+    /* A curious thread waits for something else, and takes no outcomes. */
+    client->seat.has_news = (client_has_done(client->engine) || client->seat.is_alarmed) && !client->seat.is_curious;
     while (!client->seat.has_news && !hub_is_interrupted(client) && clock_now_ns() < until_ns) {
         if (value_has_held()) {
             give_back(client); /* news may have come in the meantime */
@@ -687,7 +691,7 @@ void hub_rest(struct areg_client *client, bool has_more_to_do)
     if (hub->is_inherited)
         return;
     if (seat->watched_fd >= 0)
-        set_event(seat, has_more_to_do || client_has_done(client->engine));
+        set_event(seat, has_more_to_do || seat->is_alarmed || client_has_done(client->engine));
     if (!hub->driver && hub->watcher_count > 0)
         arm(hub);
 }

@@ -29,14 +29,17 @@ enum { LINE_NONE = UINT16_MAX };
 /** The hub's state for one handle. */
 struct hub_seat {
     struct hub *hub;
-    uint32_t number;   /* of the handle among those of the process */
-    uint64_t wake_ns;  /* when its engine's next tick is due */
-    bool is_curious;   /* wake its thread for any event of the engine, not only for outcomes; the handle sets it */
-    bool is_held_back; /* its thread submits several operations: send none before all are admitted */
-    bool has_news;     /* since its thread went to sleep */
-    bool is_waiting;   /* its thread sleeps until another one wakes it */
-    bool is_drained;   /* it is being closed, and no longer waits for its lines to send */
-    bool is_touched;   /* something has happened to its engine in this turn */
+    uint32_t number;    /* of the handle among those of the process */
+    uint64_t wake_ns;   /* when its engine's next tick is due */
+    uint64_t alarm_ns;  /* when its next call is due */
+    bool wants_cluster; /* its calls are due when the engine has the cluster map, or has been refused */
+    bool is_alarmed;    /* one of these has happened; the handle clears it */
+    bool is_curious;    /* wake its thread for any event of the engine, not only for outcomes; the handle sets it */
+    bool is_held_back;  /* its thread submits several operations: send none before all are admitted */
+    bool has_news;      /* since its thread went to sleep */
+    bool is_waiting;    /* its thread sleeps until another one wakes it */
+    bool is_drained;    /* it is being closed, and no longer waits for its lines to send */
+    bool is_touched;    /* something has happened to its engine in this turn */
     struct areg_client *touched_next;
     struct areg_client *waiting_next;
     struct areg_client *woken_next;
@@ -85,6 +88,8 @@ bool hub_take_interrupt(struct areg_client *client);
 
 /** Queue the engine's requests for their hosts. */
 void hub_post(struct areg_client *client);
+/** Wake the handle at this time, in place of its last alarm. */
+void hub_set_alarm(struct areg_client *client, uint64_t alarm_ns);
 /** An operation begins: the throttle must leave it time to finish. */
 void hub_note_deadline(struct areg_client *client, uint64_t now_ns, uint64_t deadline_ns);
 /** An operation has ended. With `may_throttle`, large values are throttled if they make small operations slow. */

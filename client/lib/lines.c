@@ -175,6 +175,12 @@ void hub_post(struct areg_client *client)
     seat->hub->wake_ns = u64_min(seat->hub->wake_ns, seat->wake_ns);
 }
 
+void hub_set_alarm(struct areg_client *client, uint64_t alarm_ns)
+{
+    client->seat.alarm_ns = alarm_ns;
+    client->seat.hub->wake_ns = u64_min(client->seat.hub->wake_ns, alarm_ns);
+}
+
 void hub_flush(struct hub *hub)
 {
     for (unsigned i = 0; i < hub->due_count; i++) {
@@ -445,6 +451,12 @@ void hub_tick(struct hub *hub)
         struct areg_client *client = find_client(hub, i);
         if (!client)
             continue;
+        if (client->seat.alarm_ns <= now_ns) {
+            client->seat.alarm_ns = UINT64_MAX;
+            client->seat.is_alarmed = true;
+            touch(hub, client);
+        }
+        hub->wake_ns = u64_min(hub->wake_ns, client->seat.alarm_ns);
         if (client->seat.wake_ns <= now_ns) {
             client_tick(client->engine, now_ns);
             touch(hub, client);

@@ -1,9 +1,5 @@
 /*
- * A listing of keys: fetches pages from every shard that may hold the prefix, and merges them in the order of
- * core/key.h. areg_list() is built on it.
- *
- * The keys of a shard form a sorted stream that arrives page by page. The smallest head of all streams goes first, so
- * no key can be delivered while any stream waits for its next page.
+ * A listing for a thread that waits for each key (client/call/listing.c). areg_list() is built on it.
  */
 #ifndef CLIENT_LIB_LIST_H
 #define CLIENT_LIB_LIST_H
@@ -13,7 +9,7 @@
 struct listing;
 
 struct listing_options {
-    struct slice prefix;    /* borrowed until listing_destroy() */
+    struct slice prefix;    /* copied */
     struct slice after;     /* copied; empty: from the first key */
     const char *pool;       /* the name of the only pool to list; NULL: all */
     bool lists_deleted;     /* as in struct client_op */
@@ -21,7 +17,7 @@ struct listing_options {
     uint32_t key_count_max; /* on the pages of all shards together; 0: the default */
 };
 
-/** Wait for the cluster map, after handle_may_block(). Sets the handle's detail after an error. */
+/** Wait for the first keys. Fails, and sets the handle's detail, only if there is no cluster map. */
 enum areg_error listing_create(struct listing **listing, struct areg_client *client,
                                const struct listing_options *options) MUST_USE;
 /** Free the listing and set it to NULL; also for cleanup attributes. NULL is allowed. */

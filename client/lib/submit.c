@@ -120,7 +120,7 @@ static void keep_outcome(struct areg_client *client, struct ticket *ticket, stru
 static void tell_outcome(struct areg_client *client, struct ticket *ticket, struct client_done *done)
 {
     CHECK(ticket->id != 0 && ticket->engine_id == done->id);
-    const bool is_wanted = ticket->done && !ticket->outcome;
+    const bool is_wanted = (ticket->done || ticket->outcome) && !ticket->is_as_stored;
     if (client->encryption && is_wanted && (done->kind == CLIENT_GET || done->kind == CLIENT_STAT))
         encryption_reveal(client->encryption, ticket->key, done);
     slice_unref(&ticket->key);
@@ -256,7 +256,8 @@ static enum areg_error begin_decrypting_get(struct areg_client *client, const st
     return error;
 }
 
-enum areg_error ticket_begin_register(struct areg_client *client, struct client_op op, struct ticket how, uint64_t *id)
+enum areg_error ticket_try_register(struct areg_client *client, struct client_op op, struct ticket how, uint64_t *id,
+                                    const char **detail)
 {
     if (how.is_stat && client->encryption && encryption_accepts_plain(client->encryption))
         op.kind = CLIENT_GET;
@@ -267,9 +268,15 @@ enum areg_error ticket_begin_register(struct areg_client *client, struct client_
         error = begin_decrypting_get(client, &op, how, id);
     else
         error = ticket_begin(client, &op, &how, id);
-    if (error)
-        handle_detail(client, error, client->encryption ? encryption_sentence(error) : areg_strerror(error));
+    *detail = client->encryption ? encryption_sentence(error) : areg_strerror(error);
     return error;
+}
+
+enum areg_error ticket_begin_register(struct areg_client *client, struct client_op op, struct ticket how, uint64_t *id)
+{
+    const char *detail;
+    const enum areg_error error = ticket_try_register(client, op, how, id, &detail);
+    return error ? handle_detail(client, error, detail) : AREG_OK;
 }
 
 static enum areg_error submit_one(struct areg_client *client, const struct areg_request *request, uint64_t *id)

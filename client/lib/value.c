@@ -222,6 +222,26 @@ size_t areg_value_pieces(const struct areg_value *value, struct areg_piece piece
     return count;
 }
 
+struct areg_value *value_create_empty(void)
+{
+    return value_of_pieces(&(struct slice){0}, 1);
+}
+
+void value_set_piece(struct areg_value *value, struct slice piece)
+{
+    CHECK(value->piece_count == 0);
+    if (piece.bytes == 0)
+        return;
+    value->pieces[value->piece_count++] = slice_ref(piece);
+    value->value_bytes = piece.bytes;
+}
+
+void value_drop(struct areg_value **value)
+{
+    areg_value_free(*value);
+    *value = NULL;
+}
+
 enum areg_error value_to_write(struct areg_value *value, struct slice *bytes)
 {
     *bytes = (struct slice){0};

@@ -17,6 +17,13 @@
  */
 struct areg_value *value_of_pieces(struct slice *pieces, unsigned piece_count);
 
+/** An empty value with room for value_set_piece(), which cannot fail then. NULL if out of memory. */
+struct areg_value *value_create_empty(void);
+/** `piece` is counted, and is referenced. */
+void value_set_piece(struct areg_value *value, struct slice piece);
+/** Free a value and set it to NULL; also for cleanup attributes. */
+void value_drop(struct areg_value **value);
+
 /**
  * All bytes as one slice, lent by the value. If it has several pieces, they are joined first. From now on the value
  * counts as submitted: areg_value_data_mutable() refuses it. Returns AREG_OK or AREG_ENOMEM.

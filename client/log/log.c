@@ -35,6 +35,7 @@ void log_ask(struct log_op *op, struct log_step step, log_then_fn *then)
 {
     slice_unref(&op->step.value);
     op->step = step;
+    op->step.log_id = op->head.header.log_id;
     op->then = then;
 }
 
@@ -138,6 +139,10 @@ static void after_head(struct log_op *op, const struct log_outcome *outcome)
     const enum areg_error error = outcome->error ? AREG_OK : log_part_init(&op->head, outcome->value);
     if (error)
         log_fail(op, error, "the register holds something other than a log, and is unchanged; use another name");
+    else if (op->request.log_id != 0 && op->request.log_id != op->head.header.log_id)
+        log_fail(op, AREG_ESTALE,
+                 op->head.header.log_id ? "the log was deleted and made anew; to read the new log, begin at position 0"
+                                        : "the log was deleted; to wait for a new log, begin at position 0");
     else if ((log_id != 0 && log_id != op->head.header.log_id) || log_part_last(&op->head) < last)
         log_fail(op, AREG_ECORRUPT, "the log's register was deleted or overwritten during this call");
     else if (op->missing > op->head.header.trimmed && !log_trim_passes_missing(op))

@@ -27,6 +27,7 @@ enum log_op_kind { LOG_APPEND, LOG_NEXT, LOG_PREV, LOG_TAIL, LOG_TRIM };
 struct log_request {
     enum log_op_kind kind;
     struct slice name;
+    uint64_t log_id;   /* AREG_ESTALE unless the log has this id; 0: any */
     uint64_t position; /* NEXT, PREV: from; TRIM: before; conditional APPEND: after */
     uint64_t tag;      /* NEXT, PREV, conditional APPEND; 0: all records */
     /* APPEND. */
@@ -50,10 +51,11 @@ enum log_step_kind {
 struct log_step {
     enum log_step_kind kind;
     struct slice key;          /* GET, PUT, DEL */
-    struct slice value;        /* PUT: counted */
+    struct slice value;        /* PUT, RECORD: counted */
     struct tag base;           /* PUT */
     unsigned conflict_count;   /* PAUSE: 1 for the first */
     struct areg_record record; /* RECORD */
+    uint64_t log_id;           /* RECORD, DONE; 0: there is no log, or its head was not read */
     /* DONE. */
     enum areg_error error;
     const char *detail;  /* NULL: the detail of the step that failed applies */

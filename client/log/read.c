@@ -4,6 +4,9 @@
  */
 #include "client/log/machine.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 static void after_record(struct log_op *op, const struct log_outcome *outcome)
 {
     if (outcome->error) {
@@ -46,9 +49,31 @@ static void after_large(struct log_op *op, const struct log_outcome *outcome)
     }
 }
 
+/* The record is inside a part, which the reader may keep. */
+static void deliver_inline(struct log_op *op, const struct log_entry *entry)
+{
+    const struct log_part *part = log_part_of(op->cursor) == op->head.header.number ? &op->head : &op->sealed;
+    deliver(op, slice_ref((struct slice){entry->data, entry->data_bytes, part->entries.owner}));
+}
+
+/* Whether a record may yet get a position below the cursor. */
+static bool is_beyond_end(const struct log_op *op)
+{
+    const struct log_header *head = &op->head.header;
+    return op->cursor > (head->is_full ? log_position(head->number + 1, 1) : log_part_last(&op->head) + 1);
+}
+
 void log_read_advance(struct log_op *op)
 {
     const bool is_forward = op->request.kind == LOG_NEXT;
+    if (is_forward && is_beyond_end(op)) {
+        snprintf(op->detail, sizeof op->detail,
+                 "position %" PRIu64 " is beyond the end of the log, at %" PRIu64
+                 "; the log may have been made anew, or restored. Position 0 reads from its oldest record",
+                 op->cursor, log_part_last(&op->head));
+        log_fail(op, AREG_ESTALE, op->detail);
+        return;
+    }
     if (is_forward && op->cursor <= op->head.header.trimmed) {
         if (op->request.position != 0 || op->read.has_delivered) {
             log_fail(op, AREG_ESTALE, "the next record was trimmed; position 0 reads from the oldest one that is kept");
@@ -63,5 +88,5 @@ void log_read_advance(struct log_op *op)
     else if (seek == LOG_SEEK_FOUND && entry->is_large)
         log_ask(op, (struct log_step){.kind = LOG_STEP_GET, .key = log_record_key(op, entry->id)}, after_large);
     else if (seek == LOG_SEEK_FOUND)
-        deliver(op, slice_borrow(entry->data, entry->data_bytes));
+        deliver_inline(op, entry);
 }

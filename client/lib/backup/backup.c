@@ -23,25 +23,10 @@ void key_copy_set(struct key_copy *copy, struct slice key)
 
 /* ---------------------------------------------------------------- beginning and end */
 
-/*
- * A `struct_bytes` of 0 stands for the size in release 0.2.0. When a struct grows, its former size must take the place
- * of `own_bytes` for that case.
- */
-static size_t size_of(const void *growing, size_t own_bytes)
-{
-    const size_t struct_bytes = *(const size_t *)growing;
-    return struct_bytes ? struct_bytes : own_bytes;
-}
-
 void backup_take_options(struct backup *backup, void *to, size_t to_bytes, const void *options)
 {
-    if (!options)
-        return;
-    const size_t given_bytes = size_of(options, to_bytes);
-    memcpy(to, options, u64_min(given_bytes, to_bytes));
-    for (size_t i = to_bytes; i < given_bytes && !backup->error; i++)
-        if (((const uint8_t *)options)[i] != 0)
-            backup_fail(backup, AREG_EINVAL, "an option needs a later release of the library");
+    if (!options_copy(to, to_bytes, options))
+        backup_fail(backup, AREG_EINVAL, "an option needs a later release of the library");
 }
 
 bool backup_begin(struct backup *backup, uint32_t timeout_ms, areg_progress_fn *progress, areg_problem_fn *problem,
@@ -69,7 +54,7 @@ void backup_fini(struct backup *backup)
 enum areg_error backup_end(struct backup *backup, struct areg_backup_report *report)
 {
     if (report) {
-        const size_t room_bytes = size_of(report, sizeof *report);
+        const size_t room_bytes = report->struct_bytes ? report->struct_bytes : sizeof *report;
         backup->report.struct_bytes = report->struct_bytes;
         memcpy(report, &backup->report, u64_min(room_bytes, sizeof *report));
     }

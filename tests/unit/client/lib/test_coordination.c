@@ -4,7 +4,7 @@
 #include "local_hosts.h"
 #include "setting.h"
 
-#include "client/lib/stored.h"
+#include "client/call/stored.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

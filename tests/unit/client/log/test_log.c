@@ -181,7 +181,8 @@ static void records_are_read_both_ways_across_parts_and_gaps(void **state)
     assert_string_equal(letters_of(LOG_NEXT, 3, 0), "caE");
     assert_string_equal(letters_of(LOG_NEXT, 1, 'a'), "aa");
     assert_int_equal(last.done.position, AT(2, 2));
-    assert_string_equal(letters_of(LOG_NEXT, AREG_LOG_END, 0), "");
+    assert_string_equal(letters_of(LOG_NEXT, AT(2, 2), 0), "");
+    assert_int_equal(perform(LOG_NEXT, AREG_LOG_END, 0, ""), AREG_ESTALE);
     assert_string_equal(letters_of(LOG_PREV, AREG_LOG_END, 0), "EacBa");
     assert_string_equal(letters_of(LOG_PREV, AT(2, 0), 0), "acBa");
 }

@@ -8,15 +8,21 @@
  *   queue     "aregque", version 1 (u8), the last token or id (u64), jobs
  *   job       id (u64), lease, attempt, data_bytes (u32), the data
  *
+ * A delayed job has a lease under JOB_TOKEN_NOBODY, and a dead job has one without end; release 0.1.0 counts both as
+ * taken. A job that was moved to the back after its lease has `begin_ms` 0, and keeps its token.
+ *
  * A decoder returns false for any other content. Slices in its result point into its input.
  */
-#ifndef CLIENT_LIB_STORED_H
-#define CLIENT_LIB_STORED_H
+#ifndef CLIENT_CALL_STORED_H
+#define CLIENT_CALL_STORED_H
 
 #include "core/bytes.h"
 
+#include <areg.h>
+
 enum { LOCK_BYTES = 28, FENCED_HEADER_BYTES = 17, QUEUE_HEADER_BYTES = 16, JOB_HEADER_BYTES = 36 };
 enum { COUNTER_TEXT_BYTES = sizeof "-9223372036854775808" };
+#define JOB_TOKEN_NOBODY UINT64_MAX
 
 struct lease {
     uint64_t token;
@@ -60,6 +66,7 @@ bool stored_fenced_decode(struct slice value, struct fenced *fenced);
 void stored_queue_put(struct bytes_writer *writer, const struct stored_queue *queue);
 bool stored_queue_decode(struct slice value, struct stored_queue *queue);
 void stored_job_put(struct bytes_writer *writer, const struct stored_job *job);
+enum areg_job_state stored_job_state(const struct stored_job *job, uint64_t now_ms);
 /** False after the last job. */
 bool stored_job_get(struct bytes_reader *reader, struct stored_job *job);
 

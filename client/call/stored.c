@@ -1,6 +1,5 @@
-#include "client/lib/stored.h"
+#include "client/call/stored.h"
 
-#include <areg.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -111,6 +110,15 @@ void stored_job_put(struct bytes_writer *writer, const struct stored_job *job)
     bytes_put_u32(writer, job->attempt);
     bytes_put_u32(writer, (uint32_t)job->value.bytes);
     bytes_put_raw(writer, job->value.at, job->value.bytes);
+}
+
+enum areg_job_state stored_job_state(const struct stored_job *job, uint64_t now_ms)
+{
+    if (!lease_is_running(&job->lease, now_ms))
+        return AREG_JOB_WAITING;
+    if (job->lease.token != JOB_TOKEN_NOBODY)
+        return AREG_JOB_TAKEN;
+    return job->lease.lease_ms == AREG_FOREVER ? AREG_JOB_DEAD : AREG_JOB_DELAYED;
 }
 
 bool stored_job_get(struct bytes_reader *reader, struct stored_job *job)

@@ -1,0 +1,91 @@
+/*
+ * What the kinds of call share. Each function that sets a step names the function that takes its outcome.
+ */
+#ifndef CLIENT_CALL_INSIDE_H
+#define CLIENT_CALL_INSIDE_H
+
+#include "client/call/machine.h"
+
+enum { NS_PER_MS = 1000000 };
+
+struct machine_outcome {
+    enum areg_error error;
+    const char *detail; /* never NULL */
+    struct tag tag;
+    struct slice value; /* counted; of a GET in one piece, or of machine_continue() */
+    enum areg_change change;
+    unsigned slot;
+    struct client_done *done; /* NULL: no operation has run */
+    const struct cluster *cluster;
+};
+
+/* ---------------------------------------------------------------- machine.c */
+
+/** Run an operation until the deadline, unless it has a later one. */
+void machine_submit(struct machine *machine, struct client_op op, machine_then_fn *then);
+void machine_sleep(struct machine *machine, uint64_t until_ns, machine_then_fn *then);
+void machine_pause(struct machine *machine, machine_then_fn *then);
+/** Sleep after a conflict. False, with a detail: too little time is left for another try. */
+bool machine_back_off(struct machine *machine, machine_then_fn *then);
+bool machine_may_wait(const struct machine *machine);
+/** Sleep before the next look at something that the call waits for. `error` is the outcome of the last look. */
+void machine_poll(struct machine *machine, enum areg_error error, machine_then_fn *then);
+void machine_restart_timeout(struct machine *machine);
+/** Set the detail, unless it is NULL; returns `error`. */
+enum areg_error machine_detail(struct machine *machine, enum areg_error error, const char *detail);
+/** A NULL `detail` keeps the last one. */
+void machine_end(struct machine *machine, enum areg_error error, const char *detail);
+/** Make `value` (counted) the result's data. */
+void machine_show(struct machine *machine, struct slice value);
+
+/* ---------------------------------------------------------------- update.c */
+
+/** One try of an update. */
+struct edit {
+    struct machine *machine;
+    bool has_value;
+    struct slice value; /* counted */
+    struct tag tag;
+    /* Set by the function that edits. After an error it may still have chosen to write. */
+    struct slice next; /* counted; no owner: there is nothing to write */
+    const char *detail;
+};
+
+/** Read, edit and write the register, and repeat that after a conflict. */
+void update_begin(struct machine *machine);
+void create_begin(struct machine *machine);
+/** Choose to write `value_bytes` bytes, which the caller then puts into `writer`. */
+enum areg_error edit_write(struct edit *edit, size_t value_bytes, struct bytes_writer *writer) MUST_USE;
+/** Set the detail, which must be static; returns `error`. */
+enum areg_error edit_refuse(struct edit *edit, enum areg_error error, const char *detail);
+/** Above `last`. Since tags rise (D3), it is also above the tokens from before a delete of the register. */
+uint64_t edit_next_token(const struct edit *edit, uint64_t last);
+
+/* ---------------------------------------------------------------- lease.c */
+
+enum lease_action { LEASE_NONE, LEASE_OBTAIN, LEASE_RENEW, LEASE_END, LEASE_UNDO };
+
+/** What the next edit does with the lease of a lock or a job. */
+enum lease_action lease_action_of(const struct machine *machine);
+/** A lease that begins now, for the edit to store. */
+struct lease lease_new(struct machine *machine);
+void lease_keep_begin(struct machine *machine);
+/** The update has its outcome: end the call, or go on for the sake of its lease. */
+void lease_after_update(struct machine *machine, enum areg_error error, const char *detail);
+/** Whether the call goes on after areg_call_cancel(), so that no lease is left behind. */
+bool lease_outlasts_cancel(const struct machine *machine);
+/** Release the lock or the job that the call has obtained. */
+void lease_give_back(struct machine *machine);
+
+/* ---------------------------------------------------------------- lock.c, queue.c, logs.c, listing.c */
+
+enum areg_error edit_lock(struct edit *edit) MUST_USE;
+enum areg_error edit_fenced(struct edit *edit) MUST_USE;
+enum areg_error edit_queue(struct edit *edit) MUST_USE;
+void logs_begin(struct machine *machine);
+void logs_fini(struct machine *machine);
+void key_merge_begin(struct machine *machine);
+void key_merge_submitted(struct machine *machine);
+void key_merge_fini(struct machine *machine);
+
+#endif

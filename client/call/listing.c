@@ -1,0 +1,297 @@
+/*
+ * A listing of keys: fetches pages from every shard that may hold the prefix, and merges them in the order of
+ * core/key.h.
+ *
+ * The keys of a shard form a sorted stream that arrives page by page. The smallest head of all streams goes first, so
+ * no key can be delivered while any stream waits for its next page. The keys of a batch point into the pages.
+ */
+#include "client/call/inside.h"
+
+#include "core/check.h"
+#include "core/key.h"
+#include "core/minmax.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/*
+ * The limit of keys on all pages together bounds the memory of a listing over many shards. The minimum per page takes
+ * precedence.
+ */
+enum { LIST_KEY_COUNT_MAX = 32 * KEY_PAGE_COUNT_MAX, LIST_PAGE_KEY_COUNT_MIN = 64 };
+
+/* The keys of one shard. */
+struct key_stream {
+    uint32_t shard;
+    bool is_asked; /* a page is on its way */
+    bool has_head;
+    bool has_more;      /* there may be keys after this page */
+    struct slice after; /* the key that the next page begins after */
+    struct slice page;
+    struct bytes_reader reader; /* of the page */
+    struct listed_key head;     /* borrowed from the page */
+};
+
+struct key_merge {
+    uint32_t page_key_count;
+    unsigned stream_count;
+    struct key_stream *streams;
+    unsigned next_stream; /* the streams before it need no page, or have asked for one */
+    unsigned asked_count;
+    struct key_stream *asked[MACHINE_SLOT_COUNT];
+    unsigned heap_count;
+    struct key_stream **heap; /* streams that have a head, the smallest first */
+    size_t batch_room;
+    struct listed_key *listed;
+    struct areg_key *keys;
+};
+
+static void fetch_pages(struct machine *machine);
+
+static void stream_advance(struct key_stream *stream)
+{
+    const enum areg_error error = key_page_get(&stream->reader, &stream->head);
+    stream->has_head = error == AREG_OK;
+    /* The engine built this page, so it must be well-formed. */
+    CHECK(error == AREG_OK || error == AREG_ENOTFOUND);
+}
+
+/* ---------------------------------------------------------------- merge */
+
+static void heap_sink(struct key_merge *merge, unsigned at)
+{
+    struct key_stream **heap = merge->heap;
+    for (;;) {
+        unsigned smallest = at;
+        for (unsigned child = 2 * at + 1; child <= 2 * at + 2 && child < merge->heap_count; child++)
+            if (key_compare(heap[child]->head.key, heap[smallest]->head.key) < 0)
+                smallest = child;
+        if (smallest == at)
+            return;
+        struct key_stream *moved = heap[at];
+        heap[at] = heap[smallest];
+        heap[smallest] = moved;
+        at = smallest;
+    }
+}
+
+static void heap_build(struct key_merge *merge)
+{
+    merge->heap_count = 0;
+    for (unsigned i = 0; i < merge->stream_count; i++)
+        if (merge->streams[i].has_head)
+            merge->heap[merge->heap_count++] = &merge->streams[i];
+    for (unsigned i = merge->heap_count / 2; i > 0; i--)
+        heap_sink(merge, i - 1);
+}
+
+/* Drop the smallest key. False: its stream needs the next page. */
+static bool pop_key(struct key_merge *merge)
+{
+    struct key_stream *first = merge->heap[0];
+    stream_advance(first);
+    if (!first->has_head && first->has_more) {
+        merge->next_stream = (unsigned)(first - merge->streams);
+        return false;
+    }
+    if (!first->has_head)
+        merge->heap[0] = merge->heap[--merge->heap_count];
+    heap_sink(merge, 0);
+    return true;
+}
+
+static bool make_room(struct machine *machine)
+{
+    struct key_merge *merge = machine->merge;
+    if (machine->result.count < merge->batch_room)
+        return true;
+    const size_t room = merge->batch_room ? 4 * merge->batch_room : 16;
+    struct listed_key *listed = realloc(merge->listed, room * sizeof *listed);
+    merge->listed = listed ? listed : merge->listed;
+    struct areg_key *keys = listed ? realloc(merge->keys, room * sizeof *keys) : NULL;
+    merge->keys = keys ? keys : merge->keys;
+    merge->batch_room = keys ? room : merge->batch_room;
+    machine->result.keys = merge->keys;
+    return keys != NULL;
+}
+
+static void after_batch(struct machine *machine, const struct machine_outcome *outcome)
+{
+    machine->result.count = 0;
+    if (outcome->error) {
+        machine_end(machine, outcome->error, outcome->detail);
+        return;
+    }
+    machine_restart_timeout(machine);
+    fetch_pages(machine);
+}
+
+static void make_batch(struct machine *machine)
+{
+    struct key_merge *merge = machine->merge;
+    struct areg_call *result = &machine->result;
+    const uint32_t count_max = machine->request.count_max ? machine->request.count_max : AREG_CALL_BATCH_MAX;
+    heap_build(merge);
+    for (bool may_go_on = true; merge->heap_count > 0; may_go_on = pop_key(merge)) {
+        if (!may_go_on || result->count == u64_min(count_max, AREG_CALL_BATCH_MAX)) {
+            machine_pause(machine, after_batch);
+            return;
+        }
+        if (!make_room(machine)) {
+            machine_end(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+            return;
+        }
+        const struct listed_key *head = &merge->heap[0]->head;
+        merge->listed[result->count] = *head;
+        merge->keys[result->count++] = (struct areg_key){head->key.at, head->key.bytes, {head->tag.z, head->tag.w}};
+    }
+    machine_end(machine, AREG_OK, "");
+}
+
+const struct listed_key *machine_listed_keys(const struct machine *machine)
+{
+    return machine->merge ? machine->merge->listed : NULL;
+}
+
+/* ---------------------------------------------------------------- pages */
+
+static void keep_page(const struct key_merge *merge, struct key_stream *stream, struct client_done *done)
+{
+    slice_unref(&stream->page);
+    slice_unref(&stream->after);
+    stream->page = done->page;
+    stream->after = done->more_after;
+    stream->has_more = done->has_more;
+    done->page = done->more_after = (struct slice){0};
+    /* A page occupies KEY_PAGE_BYTES_MAX, however short it is. */
+    const struct slice copy = merge->stream_count > MACHINE_SLOT_COUNT ? slice_copy(stream->page) : (struct slice){0};
+    if (copy.owner) {
+        slice_unref(&stream->page);
+        stream->page = copy;
+    }
+    stream->reader = bytes_reader_on(stream->page.at, stream->page.bytes);
+    stream_advance(stream);
+}
+
+static void after_page(struct machine *machine, const struct machine_outcome *outcome)
+{
+    struct key_merge *merge = machine->merge;
+    if (outcome->error) {
+        machine_end(machine, outcome->error, outcome->detail[0] ? outcome->detail : error_sentence(outcome->error));
+        return;
+    }
+    struct key_stream *stream = merge->asked[outcome->slot];
+    merge->asked[outcome->slot] = NULL;
+    merge->asked_count--;
+    stream->is_asked = false;
+    keep_page(merge, stream, outcome->done);
+    if (!stream->has_head) /* A page of deleted keys is empty. */
+        merge->next_stream = (unsigned)u64_min(merge->next_stream, (uint64_t)(stream - merge->streams));
+    machine_restart_timeout(machine);
+    fetch_pages(machine);
+}
+
+static bool needs_page(const struct key_stream *stream)
+{
+    return !stream->has_head && stream->has_more && !stream->is_asked;
+}
+
+/* Fetch the next page of each stream that has no head and has not ended, then go on merging. */
+static void fetch_pages(struct machine *machine)
+{
+    struct key_merge *merge = machine->merge;
+    while (merge->next_stream < merge->stream_count && !needs_page(&merge->streams[merge->next_stream]))
+        merge->next_stream++;
+    if (merge->next_stream < merge->stream_count && merge->asked_count < MACHINE_SLOT_COUNT) {
+        const struct key_stream *stream = &merge->streams[merge->next_stream];
+        const struct client_op op = {.kind = CLIENT_LIST,
+                                     .key = machine->key,
+                                     .shard = stream->shard,
+                                     .after = stream->after,
+                                     .key_count_max = merge->page_key_count,
+                                     .lists_deleted = machine->list_options.lists_deleted};
+        for (machine->step.slot = 0; merge->asked[machine->step.slot];)
+            machine->step.slot++;
+        machine_submit(machine, op, after_page);
+    } else if (merge->asked_count > 0) {
+        machine->step.kind = MACHINE_AWAIT;
+    } else {
+        make_batch(machine);
+    }
+}
+
+void key_merge_submitted(struct machine *machine)
+{
+    struct key_merge *merge = machine->merge;
+    struct key_stream *stream = &merge->streams[merge->next_stream];
+    stream->is_asked = true;
+    merge->asked[machine->step.slot] = stream;
+    merge->asked_count++;
+    fetch_pages(machine);
+}
+
+/* ---------------------------------------------------------------- beginning and end */
+
+static bool add_streams(struct machine *machine, const struct cluster *cluster)
+{
+    const struct list_options *options = &machine->list_options;
+    struct key_merge *merge = machine->merge;
+    struct slice after = slice_copy(machine->data);
+    merge->streams = calloc(cluster->shard_count, sizeof *merge->streams);
+    merge->heap = calloc(cluster->shard_count, sizeof(struct key_stream *));
+    if (!merge->streams || !merge->heap || after.bytes != machine->data.bytes) {
+        slice_unref(&after);
+        return false;
+    }
+    for (unsigned i = 0; i < cluster->pool_count; i++) {
+        const struct pool *pool = &cluster->pools[i];
+        if (!cluster_pool_may_hold(cluster, pool, machine->key) ||
+            (options->pool && strcmp(pool->name, options->pool) != 0))
+            continue;
+        for (uint32_t shard = 0; shard < pool->shard_count; shard++)
+            merge->streams[merge->stream_count++] =
+                (struct key_stream){.shard = pool->shard_first + shard, .has_more = true, .after = slice_ref(after)};
+    }
+    slice_unref(&after);
+    CHECK(merge->stream_count <= cluster->shard_count);
+    const unsigned key_count_max = options->key_count_max ? options->key_count_max : LIST_KEY_COUNT_MAX;
+    const unsigned share = key_count_max / (merge->stream_count ? merge->stream_count : 1);
+    merge->page_key_count = (uint32_t)u64_min(u64_max(share, LIST_PAGE_KEY_COUNT_MIN), KEY_PAGE_COUNT_MAX);
+    return true;
+}
+
+static void after_cluster(struct machine *machine, const struct machine_outcome *outcome)
+{
+    if (outcome->error) {
+        machine_end(machine, outcome->error, outcome->detail);
+        return;
+    }
+    machine->merge = calloc(1, sizeof *machine->merge);
+    machine_restart_timeout(machine);
+    if (machine->merge && add_streams(machine, outcome->cluster))
+        fetch_pages(machine);
+    else
+        machine_end(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+}
+
+void key_merge_begin(struct machine *machine)
+{
+    machine_sleep(machine, machine->deadline_ns, after_cluster);
+    machine->step.kind = MACHINE_GET_CLUSTER;
+}
+
+void key_merge_fini(struct machine *machine)
+{
+    struct key_merge *merge = machine->merge;
+    if (!merge)
+        return;
+    for (unsigned i = 0; i < merge->stream_count; i++) {
+        slice_unref(&merge->streams[i].page);
+        slice_unref(&merge->streams[i].after);
+    }
+    free(merge->streams);
+    free((void *)merge->heap);
+    free(merge->listed);
+    free(merge->keys);
+    free(merge);
+}

@@ -1,0 +1,277 @@
+/*
+ * The calls on logs: they carry out the steps of client/log/, collect the records, and wait for new ones.
+ */
+#include "client/call/inside.h"
+
+#include "client/log/log.h"
+#include "core/array.h"
+#include "core/minmax.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { BATCH_BYTES = 1 << 20 };
+
+/** The memory to which a record of the batch points. */
+struct held_record {
+    struct slice data;
+    uint64_t tags[AREG_LOG_TAGS_MAX];
+};
+
+struct log_reader {
+    struct log_request request;
+    struct log_op *op;
+    struct tag head_tag; /* there is no new record while the head has this tag */
+    bool has_head_tag;
+    bool has_delivered;
+    bool has_failed;              /* since the last success: later failures, such as the deadline, follow from it */
+    char cause[LOG_DETAIL_BYTES]; /* why the last lost register could not be read */
+    struct areg_record *records;
+    struct held_record *held;
+    size_t record_room;
+    size_t held_room;
+    size_t batch_bytes;
+};
+
+static void advance(struct machine *machine);
+static void run_op(struct machine *machine);
+
+/* ---------------------------------------------------------------- batches */
+
+static bool add_record(struct machine *machine, const struct log_step *step)
+{
+    struct log_reader *log = machine->log;
+    const size_t count = machine->result.count;
+    if (!array_grow((void **)&log->records, count, &log->record_room, sizeof *log->records) ||
+        !array_grow((void **)&log->held, count, &log->held_room, sizeof *log->held))
+        return false;
+    log->records[count] = step->record;
+    log->held[count].data = step->value.bytes > 0 ? slice_ref(step->value) : (struct slice){0};
+    memcpy(log->held[count].tags, step->record.tags, step->record.tag_count * sizeof *step->record.tags);
+    log->batch_bytes += step->record.data_bytes;
+    log->has_delivered = true;
+    machine->result.count++;
+    machine->result.id = step->log_id;
+    machine->result.position = step->record.position + (log->request.kind == LOG_NEXT ? 1 : -UINT64_C(1));
+    return true;
+}
+
+static void show_batch(struct machine *machine)
+{
+    struct log_reader *log = machine->log;
+    for (size_t i = 0; i < machine->result.count; i++)
+        log->records[i].tags = log->held[i].tags;
+    machine->result.records = log->records;
+}
+
+static void drop_batch(struct machine *machine)
+{
+    while (machine->result.count > 0)
+        slice_unref(&machine->log->held[--machine->result.count].data);
+    machine->log->batch_bytes = 0;
+}
+
+static bool is_batch_full(const struct machine *machine)
+{
+    const uint32_t count_max = machine->request.count_max ? machine->request.count_max : AREG_CALL_BATCH_MAX;
+    return machine->result.count >= u64_min(count_max, AREG_CALL_BATCH_MAX) || machine->log->batch_bytes >= BATCH_BYTES;
+}
+
+/* ---------------------------------------------------------------- waiting for a record */
+
+static void end_call(struct machine *machine, enum areg_error error, const char *detail)
+{
+    show_batch(machine);
+    machine_end(machine, error, detail);
+}
+
+static void look(struct machine *machine, const struct machine_outcome *outcome);
+
+/* After a read that has found nothing, or has met an outage. */
+static void wait_or_end(struct machine *machine, enum areg_error error, const char *detail)
+{
+    const bool is_waiting = error == AREG_EUNAVAIL || (!error && !machine->log->has_delivered);
+    if (is_waiting && machine_may_wait(machine))
+        machine_poll(machine, machine_detail(machine, error, detail), look);
+    else
+        end_call(machine, error, detail);
+}
+
+static void after_look(struct machine *machine, const struct machine_outcome *outcome)
+{
+    if (outcome->error && outcome->error != AREG_ENOTFOUND)
+        wait_or_end(machine, outcome->error, outcome->detail);
+    else if (tag_equal(outcome->tag, machine->log->head_tag))
+        wait_or_end(machine, AREG_OK, "");
+    else
+        run_op(machine);
+}
+
+/* Only the head's tag is transferred until the head changes. */
+static void look(struct machine *machine, const struct machine_outcome *outcome)
+{
+    if (outcome->error)
+        end_call(machine, outcome->error, outcome->detail);
+    else if (machine->log->has_head_tag)
+        machine_submit(machine, (struct client_op){.kind = CLIENT_STAT, .key = machine->key}, after_look);
+    else
+        run_op(machine);
+}
+
+/* ---------------------------------------------------------------- one operation on the log */
+
+static void end_op(struct machine *machine, const struct log_step *done)
+{
+    struct log_reader *log = machine->log;
+    char detail[2 * LOG_DETAIL_BYTES];
+    machine->result.position = log->request.position = done->position;
+    machine->result.trimmed = done->trimmed;
+    if (!done->error || done->error == AREG_EUNAVAIL)
+        machine->result.id = log->request.log_id = done->log_id ? done->log_id : log->request.log_id;
+    log->head_tag = done->head_tag;
+    log->has_head_tag = !done->error;
+    if (done->error == AREG_ECORRUPT && done->detail && log->cause[0]) {
+        snprintf(detail, sizeof detail, "%.*s (%s)", LOG_DETAIL_BYTES - 4, done->detail, log->cause);
+        end_call(machine, done->error, detail);
+    } else {
+        wait_or_end(machine, done->error == AREG_EUNAVAIL && machine->is_canceled ? AREG_ECANCELED : done->error,
+                    done->error ? done->detail : "");
+    }
+}
+
+/* Reads and trims take as long as the log is, so progress starts their timeout again. */
+static bool is_progress(const struct log_request *request, const struct log_step *step)
+{
+    if (request->kind == LOG_TRIM)
+        return step->kind != LOG_STEP_PAUSE && !slice_equal(step->key, request->name);
+    return request->kind != LOG_APPEND;
+}
+
+static void resume_op(struct machine *machine, const struct machine_outcome *outcome)
+{
+    struct log_reader *log = machine->log;
+    const struct log_step *step = log_op_step(log->op);
+    if (outcome->error == AREG_ECORRUPT)
+        snprintf(log->cause, sizeof log->cause, "%s", outcome->detail);
+    if (outcome->error && outcome->error != AREG_ENOTFOUND && outcome->error != AREG_ESTALE) {
+        machine_detail(machine, outcome->error, log->has_failed ? NULL : outcome->detail);
+        log->has_failed = true;
+    } else {
+        log->has_failed &= step->kind != LOG_STEP_GET;
+        if (is_progress(&log->request, step))
+            machine_restart_timeout(machine);
+    }
+    log_op_resume(log->op,
+                  &(struct log_outcome){.error = outcome->error, .tag = outcome->tag, .value = outcome->value});
+}
+
+static void after_step(struct machine *machine, const struct machine_outcome *outcome)
+{
+    resume_op(machine, outcome);
+    advance(machine);
+}
+
+static void after_batch(struct machine *machine, const struct machine_outcome *outcome)
+{
+    drop_batch(machine);
+    if (outcome->error)
+        end_call(machine, outcome->error, outcome->detail);
+    else
+        after_step(machine, &(struct machine_outcome){0});
+}
+
+static void access_register(struct machine *machine, const struct log_step *step)
+{
+    static const enum client_op_kind kinds[] = {
+        [LOG_STEP_GET] = CLIENT_GET, [LOG_STEP_PUT] = CLIENT_PUT, [LOG_STEP_DEL] = CLIENT_DEL};
+    const struct client_op op = {
+        .kind = kinds[step->kind],
+        .key = step->key,
+        .value = step->value,
+        .is_conditional = step->kind == LOG_STEP_PUT,
+        .expected_tag = step->base,
+    };
+    machine_submit(machine, op, after_step);
+}
+
+/* Returns whether the step is over already. */
+static bool begin_step(struct machine *machine, const struct log_step *step)
+{
+    struct machine_outcome outcome = {0};
+    if (step->kind == LOG_STEP_DONE) {
+        end_op(machine, step);
+    } else if (step->kind == LOG_STEP_PAUSE) {
+        if (machine_back_off(machine, after_step))
+            return false;
+        outcome = (struct machine_outcome){.error = AREG_EUNAVAIL, .detail = machine->detail};
+    } else if (step->kind != LOG_STEP_RECORD) {
+        access_register(machine, step);
+    } else if (!add_record(machine, step)) {
+        outcome = (struct machine_outcome){.error = AREG_ENOMEM, .detail = ""};
+    } else if (is_batch_full(machine)) {
+        show_batch(machine);
+        machine_pause(machine, after_batch);
+        return false;
+    }
+    if (step->kind != LOG_STEP_PAUSE && step->kind != LOG_STEP_RECORD)
+        return false;
+    resume_op(machine, &outcome);
+    return true;
+}
+
+static void advance(struct machine *machine)
+{
+    while (begin_step(machine, log_op_step(machine->log->op)))
+        continue;
+}
+
+static void run_op(struct machine *machine)
+{
+    struct log_reader *log = machine->log;
+    log_op_destroy(log->op);
+    log->request.random_seed = random_next(&machine->random);
+    log->op = log_op_create(&log->request);
+    log->has_failed = false;
+    if (log->op)
+        advance(machine);
+    else
+        end_call(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+}
+
+void logs_begin(struct machine *machine)
+{
+    static const enum log_op_kind kinds[] = {LOG_APPEND, LOG_NEXT, LOG_PREV, LOG_TAIL, LOG_TRIM};
+    const struct areg_call_request *request = &machine->request;
+    const bool is_append = request->kind == AREG_CALL_LOG_APPEND;
+    machine->result.position = request->kind == AREG_CALL_LOG_NEXT ? request->position : 0;
+    machine->result.id = request->id;
+    machine->log = calloc(1, sizeof *machine->log);
+    if (!machine->log) {
+        machine_end(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+        return;
+    }
+    machine->log->request = (struct log_request){
+        .kind = kinds[request->kind - AREG_CALL_LOG_APPEND],
+        .name = machine->key,
+        .log_id = request->id,
+        .position = is_append ? machine->after : request->position,
+        .tag = request->tag,
+        .is_conditional = is_append && request->after,
+        .records = request->records,
+        .record_count = request->record_count,
+    };
+    machine->step.needs_turn = is_append;
+    run_op(machine);
+}
+
+void logs_fini(struct machine *machine)
+{
+    if (!machine->log)
+        return;
+    drop_batch(machine);
+    log_op_destroy(machine->log->op);
+    free(machine->log->records);
+    free(machine->log->held);
+    free(machine->log);
+}

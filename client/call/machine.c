@@ -1,0 +1,339 @@
+/*
+ * Checks a request, and keeps the steps and the time of its call. Also the calls that are one operation.
+ */
+#include "client/call/inside.h"
+
+#include "core/check.h"
+#include "core/key.h"
+#include "core/minmax.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    /* A longer try has met an outage or a slow application. It does not lengthen the pauses. */
+    TRY_NS_USUAL_MAX = 20 * NS_PER_MS,
+    BACKOFF_DOUBLINGS_MAX = 3,
+    /* A waiting client looks again after 1 to 2 ms at first, and after 32 to 64 ms in the end. */
+    POLL_DOUBLINGS_MAX = 5,
+};
+
+/* ---------------------------------------------------------------- steps */
+
+static uint64_t ns_after(uint64_t begin_ns, uint32_t time_ms)
+{
+    return time_ms == AREG_FOREVER ? UINT64_MAX : begin_ns + (uint64_t)time_ms * NS_PER_MS;
+}
+
+static void set_step(struct machine *machine, enum machine_step_kind kind, uint64_t until_ns, machine_then_fn *then)
+{
+    machine->step.kind = kind;
+    machine->step.until_ns = until_ns;
+    machine->then = then;
+    machine->result.state = kind == MACHINE_DONE    ? AREG_CALL_ENDED
+                            : kind == MACHINE_PAUSE ? AREG_CALL_PAUSED
+                                                    : AREG_CALL_RUNNING;
+}
+
+void machine_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
+{
+    op.deadline_ns = u64_max(op.deadline_ns, machine->deadline_ns);
+    op.needs_decided = machine->request.kind > AREG_CALL_LIST;
+    machine->step.op = op;
+    set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);
+}
+
+void machine_sleep(struct machine *machine, uint64_t until_ns, machine_then_fn *then)
+{
+    set_step(machine, MACHINE_SLEEP, until_ns, then);
+}
+
+void machine_pause(struct machine *machine, machine_then_fn *then)
+{
+    set_step(machine, MACHINE_PAUSE, machine->deadline_ns, then);
+}
+
+enum areg_error machine_detail(struct machine *machine, enum areg_error error, const char *detail)
+{
+    if (detail && detail != machine->detail)
+        snprintf(machine->detail, sizeof machine->detail, "%s", detail);
+    return error;
+}
+
+void machine_end(struct machine *machine, enum areg_error error, const char *detail)
+{
+    machine->result.error = machine_detail(machine, error && machine->may_have_effect ? AREG_EMAYBE : error, detail);
+    machine->step.needs_turn = false;
+    slice_unref(&machine->next);
+    set_step(machine, MACHINE_DONE, UINT64_MAX, NULL);
+}
+
+void machine_show(struct machine *machine, struct slice value)
+{
+    const struct slice shown = value.bytes > 0 ? slice_ref(value) : (struct slice){0};
+    slice_unref(&machine->value);
+    machine->value = shown;
+    machine->result.data = shown.bytes > 0 ? (const void *)shown.at : "";
+    machine->result.data_bytes = shown.bytes;
+}
+
+/* ---------------------------------------------------------------- time */
+
+void machine_restart_timeout(struct machine *machine)
+{
+    machine->deadline_ns = ns_after(machine->time.now_ns, machine->request.timeout_ms);
+    machine->try_ns = machine->time.now_ns;
+}
+
+void machine_extend(struct machine *machine, uint64_t progress_ns)
+{
+    CHECK(machine->step.kind == MACHINE_SUBMIT);
+    if (machine->step.is_urgent)
+        return;
+    machine->deadline_ns = u64_max(machine->deadline_ns, ns_after(progress_ns, machine->request.timeout_ms));
+    machine->step.until_ns = machine->step.op.deadline_ns = u64_max(machine->step.until_ns, machine->deadline_ns);
+}
+
+bool machine_back_off(struct machine *machine, machine_then_fn *then)
+{
+    const uint64_t now_ns = machine->time.now_ns;
+    const uint64_t try_ns = u64_min(now_ns - u64_min(machine->try_ns, now_ns), TRY_NS_USUAL_MAX);
+    /* A write that begins just before the deadline would end with an unknown outcome. */
+    if (now_ns + 4 * try_ns >= machine->deadline_ns) {
+        machine_detail(machine, AREG_EUNAVAIL, "other writers kept changing the register until the timeout");
+        return false;
+    }
+    const uint64_t spread_ns = u64_min(try_ns << u64_min(++machine->conflict_count, BACKOFF_DOUBLINGS_MAX),
+                                       (machine->deadline_ns - now_ns) / 16);
+    machine->try_ns = now_ns + random_below(&machine->random, spread_ns + 1);
+    machine_sleep(machine, machine->try_ns, then);
+    return true;
+}
+
+bool machine_may_wait(const struct machine *machine)
+{
+    return machine->time.now_ns < machine->wait_end_ns && !machine->is_canceled;
+}
+
+void machine_poll(struct machine *machine, enum areg_error error, machine_then_fn *then)
+{
+    const uint64_t pause_ns = (uint64_t)NS_PER_MS << u64_min(machine->poll_count++, POLL_DOUBLINGS_MAX);
+    const uint64_t until_ns = machine->time.now_ns + pause_ns + random_below(&machine->random, pause_ns);
+    machine->try_ns = u64_min(until_ns, machine->wait_end_ns);
+    machine->deadline_ns = ns_after(machine->try_ns, machine->request.timeout_ms);
+    if (error == AREG_EUNAVAIL) /* A look into an outage takes all the time that it has. */
+        machine->deadline_ns = u64_min(machine->deadline_ns, machine->wait_end_ns);
+    machine->conflict_count = 0;
+    machine->step.needs_turn = false;
+    machine_sleep(machine, machine->try_ns, then);
+}
+
+/* ---------------------------------------------------------------- outcomes */
+
+/* The error with which the present step ends without being carried out. */
+static struct machine_outcome refusal_of(const struct machine *machine)
+{
+    const struct machine_step *step = &machine->step;
+    if (step->kind == MACHINE_AWAIT || step->kind == MACHINE_DONE)
+        return (struct machine_outcome){0};
+    if (machine->is_aborted || (machine->is_canceled && !lease_outlasts_cancel(machine)))
+        return (struct machine_outcome){.error = AREG_ECANCELED, .detail = ""};
+    if (step->kind != MACHINE_SUBMIT || machine->time.now_ns < step->until_ns)
+        return (struct machine_outcome){0};
+    const char *detail = machine->poll_count > 0 && machine->detail[0]
+                             ? machine->detail
+                             : "the timeout ended before the call was complete";
+    return (struct machine_outcome){.error = AREG_EUNAVAIL, .detail = detail, .slot = step->slot};
+}
+
+static void settle(struct machine *machine)
+{
+    for (struct machine_outcome refusal; (refusal = refusal_of(machine)).error;)
+        machine->then(machine, &refusal);
+}
+
+static void take(struct machine *machine, struct machine_time time, const struct machine_outcome *outcome)
+{
+    CHECK(machine->step.kind != MACHINE_DONE);
+    machine->time = time;
+    machine->then(machine, outcome);
+    settle(machine);
+}
+
+void machine_submitted(struct machine *machine)
+{
+    CHECK(machine->step.kind == MACHINE_SUBMIT);
+    set_step(machine, MACHINE_AWAIT, UINT64_MAX, machine->then);
+    if (machine->merge)
+        key_merge_submitted(machine);
+}
+
+void machine_take_done(struct machine *machine, struct machine_time time, unsigned slot, struct client_done *done)
+{
+    struct machine_outcome outcome = {
+        .error = done->error, .detail = done->detail, .tag = done->tag, .slot = slot, .done = done};
+    if (!done->error && done->kind == CLIENT_GET)
+        outcome.error = client_join(done->pieces, done->piece_count, done->value_bytes, &outcome.value);
+    take(machine, time, &outcome);
+    slice_unref(&outcome.value);
+}
+
+void machine_take_cluster(struct machine *machine, struct machine_time time, const struct cluster *cluster)
+{
+    CHECK(machine->step.kind == MACHINE_GET_CLUSTER);
+    take(machine, time, &(struct machine_outcome){.detail = "", .cluster = cluster});
+}
+
+void machine_resume(struct machine *machine, struct machine_time time, enum areg_error error, const char *detail)
+{
+    CHECK(machine->step.kind != MACHINE_AWAIT && machine->step.kind != MACHINE_PAUSE);
+    take(machine, time, &(struct machine_outcome){.error = error, .detail = detail, .slot = machine->step.slot});
+}
+
+void machine_continue(struct machine *machine, struct machine_time time, enum areg_change change, struct slice value)
+{
+    CHECK(machine->step.kind == MACHINE_PAUSE);
+    take(machine, time, &(struct machine_outcome){.detail = "", .change = change, .value = value});
+}
+
+bool machine_cancel(struct machine *machine, struct machine_time time)
+{
+    machine->time = time;
+    machine->is_canceled = true;
+    if (machine_has_lease(machine))
+        lease_give_back(machine);
+    settle(machine);
+    return machine->step.kind == MACHINE_AWAIT && !lease_outlasts_cancel(machine);
+}
+
+void machine_abort(struct machine *machine, struct machine_time time)
+{
+    machine->time = time;
+    machine->is_canceled = machine->is_aborted = true;
+    settle(machine);
+}
+
+/* ---------------------------------------------------------------- calls that are one operation */
+
+static void after_access(struct machine *machine, const struct machine_outcome *outcome)
+{
+    machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
+    if (!outcome->error && machine->request.kind == AREG_CALL_GET)
+        machine_show(machine, outcome->value);
+    if (!outcome->error && machine->request.kind == AREG_CALL_STAT)
+        machine->result.data_bytes = outcome->done->value_bytes;
+    machine_end(machine, outcome->error, outcome->detail);
+}
+
+static void access_begin(struct machine *machine)
+{
+    static const enum client_op_kind kinds[] = {[AREG_CALL_GET] = CLIENT_GET,
+                                                [AREG_CALL_PUT] = CLIENT_PUT,
+                                                [AREG_CALL_DEL] = CLIENT_DEL,
+                                                [AREG_CALL_STAT] = CLIENT_STAT};
+    const struct client_op op = {.kind = kinds[machine->request.kind],
+                                 .key = machine->key,
+                                 .value = machine->data,
+                                 .is_conditional = machine->request.base != NULL,
+                                 .expected_tag = {machine->base.z, machine->base.writer}};
+    machine_submit(machine, op, after_access);
+}
+
+/* ---------------------------------------------------------------- beginning and end */
+
+static enum areg_error check_data(struct machine *machine)
+{
+    const struct areg_call_request *request = &machine->request;
+    if (request->kind == AREG_CALL_QUEUE_PUSH && request->data_bytes > AREG_JOB_BYTES_MAX)
+        return machine_detail(machine, AREG_ETOOBIG, "a job can have at most 64 KiB; store the data, and push its key");
+    if (request->kind == AREG_CALL_FENCED_PUT && request->data_bytes > AREG_FENCED_BYTES_MAX)
+        return machine_detail(machine, AREG_ETOOBIG, "a fenced value can have at most 16 MiB minus 32 bytes");
+    if (request->data_bytes > AREG_VALUE_BYTES_MAX)
+        return machine_detail(machine, AREG_ETOOBIG, "a value can have at most 16 MiB");
+    if (!request->data && request->data_bytes > 0)
+        return machine_detail(machine, AREG_EINVAL, "the value is missing");
+    return AREG_OK;
+}
+
+/* NULL: the request has no fault. Logs check their names and records themselves. */
+static const char *fault_of(const struct areg_call_request *request)
+{
+    const enum areg_call_kind kind = request->kind;
+    const bool has_key = request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
+    if (kind < AREG_CALL_GET || kind > AREG_CALL_LOG_TRIM)
+        return "this kind of call needs a later release of the library";
+    if (kind == AREG_CALL_LIST && ((!has_key && request->key_bytes > 0) || request->data_bytes > AREG_KEY_BYTES_MAX))
+        return "a prefix must have 0..1024 bytes";
+    if (kind != AREG_CALL_LIST && kind < AREG_CALL_LOG_APPEND && !has_key)
+        return "a key must have 1..1024 bytes";
+    if (request->base && kind != AREG_CALL_PUT && kind != AREG_CALL_DEL)
+        return "this call chooses its own base: options->base must be NULL";
+    if (kind == AREG_CALL_FENCED_PUT && request->token == 0)
+        return "a fenced write needs the token of a lock or a job";
+    if (request->delay_ms == AREG_FOREVER)
+        return "a job can be delayed by up to 49 days";
+    if (kind == AREG_CALL_LOG_APPEND && request->tag != 0 && !request->after)
+        return "the option `tag` needs `after`; to tag a record, set its `tags`";
+    return NULL;
+}
+
+static void begin(struct machine *machine)
+{
+    const enum areg_call_kind kind = machine->request.kind;
+    if (kind <= AREG_CALL_STAT)
+        access_begin(machine);
+    else if (kind == AREG_CALL_LIST)
+        key_merge_begin(machine);
+    else if (kind == AREG_CALL_CREATE)
+        create_begin(machine);
+    else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP)
+        lease_keep_begin(machine);
+    else if (kind >= AREG_CALL_LOG_APPEND)
+        logs_begin(machine);
+    else
+        update_begin(machine);
+}
+
+enum areg_error machine_init(struct machine *machine, const struct areg_call_request *request,
+                             const struct machine_options *options, struct machine_time time)
+{
+    *machine = (struct machine){.result = {.detail = machine->detail, .arg = request->arg},
+                                .request = *request,
+                                .data = slice_borrow(request->data, request->data_bytes),
+                                .list_options = options->listing,
+                                .time = time,
+                                .random = {options->random_seed},
+                                .token = request->token};
+    const char *fault = fault_of(request);
+    const enum areg_error error = fault ? machine_detail(machine, AREG_EINVAL, fault) : check_data(machine);
+    if (error)
+        return error;
+    /* The name of a log that is cut here is still too long. */
+    const struct slice key =
+        slice_borrow(request->key, request->key ? u64_min(request->key_bytes, AREG_KEY_BYTES_MAX) : 0);
+    machine->key = slice_copy(key);
+    if (machine->key.bytes != key.bytes)
+        return machine_detail(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+    machine->base = request->base ? *request->base : machine->base;
+    machine->after = request->after ? *request->after : 0;
+    machine->request.timeout_ms = request->timeout_ms ? request->timeout_ms : options->timeout_ms;
+    const bool waits = request->kind == AREG_CALL_LOCK_ACQUIRE || request->kind == AREG_CALL_QUEUE_TAKE ||
+                       request->kind == AREG_CALL_LOG_NEXT;
+    machine->wait_end_ns = waits ? ns_after(time.now_ns, request->wait_ms) : 0;
+    machine_restart_timeout(machine);
+    begin(machine);
+    settle(machine);
+    return AREG_OK;
+}
+
+void machine_fini(struct machine *machine)
+{
+    logs_fini(machine);
+    key_merge_fini(machine);
+    free(machine->jobs);
+    slice_unref(&machine->next);
+    slice_unref(&machine->value);
+    slice_unref(&machine->key);
+    if (machine->data.owner)
+        slice_unref(&machine->data);
+}

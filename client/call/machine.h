@@ -1,0 +1,147 @@
+/*
+ * One call of areg.h (struct areg_call_request) as a pure state machine over the operations of a client engine.
+ *
+ * The driver carries out `step`, and reports the outcome with the function that the step names, until the step is
+ * MACHINE_DONE. A machine keeps its own deadlines, but the driver must end each step at its `until_ns`.
+ */
+#ifndef CLIENT_CALL_MACHINE_H
+#define CLIENT_CALL_MACHINE_H
+
+#include "client/call/stored.h"
+#include "client/engine/client.h"
+#include "core/random.h"
+
+#include <areg.h>
+#include <stdatomic.h>
+
+/* Operations of one listing at once: each brings one more packet of up to KEY_PAGE_BYTES_MAX from each host. */
+enum { MACHINE_SLOT_COUNT = 32 };
+
+struct machine_time {
+    uint64_t now_ns;  /* the engine's clock */
+    uint64_t wall_ms; /* for leases */
+};
+
+enum machine_step_kind {
+    MACHINE_SUBMIT,      /* submit `op` and call machine_submitted(); or machine_resume() with an error */
+    MACHINE_AWAIT,       /* pass the outcomes of the submitted operations to machine_take_done() */
+    MACHINE_SLEEP,       /* machine_resume() at `until_ns` */
+    MACHINE_GET_CLUSTER, /* machine_take_cluster(); or machine_resume() with an error */
+    MACHINE_PAUSE,       /* the application looks at `result`; then machine_continue() */
+    MACHINE_DONE,        /* `result` is final; the outcomes of operations that still run are of no use */
+};
+
+struct machine_step {
+    enum machine_step_kind kind;
+    struct client_op op; /* SUBMIT; its slices are lent until the next step */
+    unsigned slot;       /* SUBMIT: to be passed with the outcome. It is 0 unless the call is a listing */
+    uint64_t until_ns;   /* SUBMIT, SLEEP, GET_CLUSTER; for a PAUSE, the end of its turn */
+    /* Calls of one handle that write the same key would only conflict, so the driver lets one of them have the turn. */
+    bool needs_turn;
+    bool is_urgent; /* a lease depends on the step, so it goes before those of other calls */
+};
+
+/** Options of a listing that areg.h does not offer. */
+struct list_options {
+    const char *pool;       /* the name of the only pool to list, borrowed; NULL: all */
+    bool lists_deleted;     /* as in struct client_op */
+    uint32_t key_count_max; /* on the pages of all shards together; 0: the default */
+};
+
+struct machine_options {
+    uint32_t timeout_ms; /* if the request has none */
+    uint64_t random_seed;
+    struct list_options listing;
+};
+
+/** The end of a lease by both clocks, since the monotonic one stands still while the machine is suspended. */
+struct lease_end {
+    _Atomic uint64_t end_ns; /* 0: there is no lease; UINT64_MAX: it has no end */
+    _Atomic uint64_t end_wall_ms;
+};
+
+struct machine;
+struct machine_outcome;
+/** Takes the outcome of a step, and sets the next step. */
+typedef void machine_then_fn(struct machine *machine, const struct machine_outcome *outcome);
+
+struct machine {
+    struct areg_call result;
+    struct machine_step step;
+    struct lease_end lease; /* may be read on any thread */
+    struct slice value;     /* counted; it holds `result.data` */
+    /*
+     * With the timeout filled in. The key is copied; `data` and `records` are borrowed until MACHINE_DONE. A PUT needs
+     * its data only until it is submitted.
+     */
+    struct areg_call_request request;
+    struct slice data; /* of the request; the driver may put a counted copy here */
+
+    /* The rest is private. */
+    struct slice key;
+    struct areg_tag base;
+    uint64_t after;
+    struct list_options list_options;
+    machine_then_fn *then;
+    struct machine_time time;
+    struct random_source random;
+    uint64_t deadline_ns;
+    uint64_t wait_end_ns;
+    uint64_t try_ns; /* when the current try began */
+    unsigned conflict_count;
+    unsigned poll_count;
+    bool is_canceled;
+    bool is_aborted;
+    bool may_have_effect; /* a write had an unknown outcome, and the call has gone on */
+
+    /* update.c */
+    struct tag read_tag;
+    struct slice next;       /* counted; the value that is being written */
+    enum areg_error verdict; /* the outcome if that write succeeds */
+    const char *verdict_detail;
+
+    /* lease.c */
+    enum { LEASE_AS_REQUESTED, LEASE_RENEWING, LEASE_GIVING_BACK } lease_phase;
+    struct machine_time lease_begin; /* of the lease that is being written */
+    uint64_t token;
+    unsigned late_count;
+    uint32_t extra_ms; /* added to a lease that is too short to outlast its own write */
+
+    struct areg_job_status *jobs;
+    struct log_reader *log;
+    struct key_merge *merge;
+    char detail[256];
+};
+
+/** AREG_EINVAL, AREG_ETOOBIG or AREG_ENOMEM, with `detail`; call machine_fini() in any case. `machine` must not move.
+ */
+enum areg_error machine_init(struct machine *machine, const struct areg_call_request *request,
+                             const struct machine_options *options, struct machine_time time) MUST_USE;
+/** Allowed at any step. */
+void machine_fini(struct machine *machine);
+
+void machine_submitted(struct machine *machine);
+/** `done` is borrowed; the machine takes what it needs from it. Allowed at any step before MACHINE_DONE. */
+void machine_take_done(struct machine *machine, struct machine_time time, unsigned slot, struct client_done *done);
+/** `cluster` is borrowed. */
+void machine_take_cluster(struct machine *machine, struct machine_time time, const struct cluster *cluster);
+/** End a sleep, or a step that was not carried out. AREG_ESTALE: a conditional write had to wait for its turn. */
+void machine_resume(struct machine *machine, struct machine_time time, enum areg_error error, const char *detail);
+/** `change` and `value` (counted) answer an AREG_CALL_UPDATE; other calls ignore them. */
+void machine_continue(struct machine *machine, struct machine_time time, enum areg_change change, struct slice value);
+/** The operation to submit waits behind others, one of which has succeeded at `progress_ns`: restart the timeout. */
+void machine_extend(struct machine *machine, uint64_t progress_ns);
+
+/** Whether the call has ended with a lock or a job, which machine_cancel() would give back. */
+bool machine_has_lease(const struct machine *machine);
+/** As areg_call_cancel(); it may begin steps after MACHINE_DONE. Returns whether to cancel the submitted operations. */
+bool machine_cancel(struct machine *machine, struct machine_time time) MUST_USE;
+/** End the call without any further operation. The driver must cancel the submitted ones. */
+void machine_abort(struct machine *machine, struct machine_time time);
+
+/** AREG_FOREVER for a lease without end. */
+uint32_t lease_left_ms(const struct lease_end *lease, struct machine_time time);
+/** The keys of a listing's batch, with all that the hosts tell of them; lent like `result.keys`. */
+const struct listed_key *machine_listed_keys(const struct machine *machine);
+
+#endif

@@ -1,0 +1,215 @@
+/*
+ * Queues of jobs with leases, each in one register (docs/use/coordination.md, "Queues"). Only a push makes a queue
+ * larger, so a full one can always be emptied.
+ */
+#include "client/call/inside.h"
+
+#include "core/minmax.h"
+
+#include <stdlib.h>
+
+static struct bytes_reader jobs_of(const struct stored_queue *queue)
+{
+    return bytes_reader_on(queue->jobs.at, queue->jobs.bytes);
+}
+
+static struct lease delay_of(const struct machine *machine)
+{
+    const uint32_t delay_ms = machine->request.delay_ms;
+    return delay_ms ? lease_begin(JOB_TOKEN_NOBODY, machine->time.wall_ms, delay_ms) : (struct lease){0};
+}
+
+/* Write the jobs of `front` and of `rest`, with `job` between or after them, unless it is NULL. */
+static enum areg_error write_queue(struct edit *edit, const struct stored_queue *front, const struct stored_job *job,
+                                   struct slice rest, bool is_last)
+{
+    const size_t jobs_bytes = front->jobs.bytes + (job ? JOB_HEADER_BYTES + job->value.bytes : 0) + rest.bytes;
+    struct bytes_writer writer;
+    const enum areg_error error = edit_write(edit, QUEUE_HEADER_BYTES + jobs_bytes, &writer);
+    if (error)
+        return error;
+    stored_queue_put(&writer, front);
+    if (job && !is_last)
+        stored_job_put(&writer, job);
+    bytes_put_raw(&writer, rest.at, rest.bytes);
+    if (job && is_last)
+        stored_job_put(&writer, job);
+    return AREG_OK;
+}
+
+static enum areg_error push_job(struct edit *edit, struct stored_queue *queue)
+{
+    struct machine *machine = edit->machine;
+    if (queue->jobs.bytes + JOB_HEADER_BYTES + machine->data.bytes > AREG_QUEUE_BYTES_MAX)
+        return edit_refuse(edit, AREG_EFULL,
+                           "the queue is full (1 MiB); the job was not added: finish other jobs, or drop dead ones");
+    machine->result.id = queue->last_token = edit_next_token(edit, queue->last_token);
+    const struct stored_job job = {.id = machine->result.id, .lease = delay_of(machine), .value = machine->data};
+    return write_queue(edit, queue, &job, (struct slice){0}, true);
+}
+
+/* ---------------------------------------------------------------- looking */
+
+static uint32_t left_ms_of(const struct lease *lease, uint64_t now_ms)
+{
+    if (!lease_is_running(lease, now_ms))
+        return 0;
+    return lease->lease_ms == AREG_FOREVER
+               ? AREG_FOREVER
+               : (uint32_t)u64_min(lease->begin_ms + lease->lease_ms - now_ms, AREG_FOREVER - 1);
+}
+
+static enum areg_error show_jobs(struct edit *edit, const struct stored_queue *queue)
+{
+    struct machine *machine = edit->machine;
+    struct areg_call *result = &machine->result;
+    const uint64_t now_ms = machine->time.wall_ms;
+    struct stored_job job;
+    size_t count = 0;
+    for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, &job); count++) {
+        const enum areg_job_state state = stored_job_state(&job, now_ms);
+        result->waiting_count += state == AREG_JOB_WAITING;
+        result->taken_count += state == AREG_JOB_TAKEN || state == AREG_JOB_DELAYED;
+    }
+    if (machine->request.kind == AREG_CALL_QUEUE_COUNT || count == 0)
+        return AREG_OK;
+    result->jobs = machine->jobs = calloc(count, sizeof *machine->jobs);
+    if (!machine->jobs)
+        return AREG_ENOMEM;
+    machine->value = slice_ref(edit->value);
+    for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, &job);)
+        machine->jobs[result->count++] = (struct areg_job_status){.id = job.id,
+                                                                  .state = stored_job_state(&job, now_ms),
+                                                                  .attempt = job.attempt,
+                                                                  .left_ms = left_ms_of(&job.lease, now_ms),
+                                                                  .data = job.value.at,
+                                                                  .data_bytes = job.value.bytes};
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- taking */
+
+/* Whether its worker's lease has ended, and it has not been moved to the back since. */
+static bool has_lapsed(const struct stored_job *job, uint64_t now_ms)
+{
+    return stored_job_state(job, now_ms) == AREG_JOB_WAITING && job->lease.lease_ms > 0 && job->lease.begin_ms > 0 &&
+           job->lease.token != JOB_TOKEN_NOBODY;
+}
+
+/* The data is copied before the write, so that AREG_ENOMEM has no effect. A copy keeps no whole queue in memory. */
+static enum areg_error hand_out(struct machine *machine, struct stored_job *job)
+{
+    struct slice copy = slice_copy(job->value);
+    if (copy.bytes != job->value.bytes)
+        return AREG_ENOMEM;
+    machine_show(machine, copy);
+    slice_unref(&copy);
+    job->lease = lease_new(machine);
+    job->attempt += job->attempt < UINT32_MAX;
+    machine->result.id = job->id;
+    machine->result.attempt = job->attempt;
+    return AREG_OK;
+}
+
+/* Write either the lapsed jobs or the others. `*error` is AREG_ENOTFOUND until one is handed out. */
+static void put_jobs(struct machine *machine, const struct stored_queue *queue, bool puts_lapsed,
+                     struct bytes_writer *writer, enum areg_error *error)
+{
+    const uint64_t now_ms = machine->time.wall_ms;
+    const uint32_t attempt_max = machine->request.attempt_max;
+    struct stored_job job;
+    for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, &job);) {
+        if (has_lapsed(&job, now_ms) != puts_lapsed)
+            continue;
+        const bool is_waiting = stored_job_state(&job, now_ms) == AREG_JOB_WAITING;
+        if (is_waiting && attempt_max > 0 && job.attempt >= attempt_max)
+            job.lease = lease_begin(JOB_TOKEN_NOBODY, now_ms, AREG_FOREVER);
+        else if (is_waiting && *error == AREG_ENOTFOUND)
+            *error = hand_out(machine, &job);
+        else if (puts_lapsed)
+            job.lease.begin_ms = 0;
+        stored_job_put(writer, &job);
+    }
+}
+
+/* A job whose lease has ended goes to the back, or one that kills its worker would block all others. */
+static enum areg_error take_job(struct edit *edit, struct stored_queue *queue)
+{
+    struct machine *machine = edit->machine;
+    enum areg_error error = edit_refuse(edit, AREG_ENOTFOUND, "no job is waiting in the queue");
+    struct bytes_reader reader = jobs_of(queue);
+    struct stored_job job;
+    do {
+        if (!stored_job_get(&reader, &job))
+            return error;
+    } while (stored_job_state(&job, machine->time.wall_ms) != AREG_JOB_WAITING);
+    struct bytes_writer writer;
+    if (edit_write(edit, QUEUE_HEADER_BYTES + queue->jobs.bytes, &writer) != AREG_OK)
+        return edit_refuse(edit, AREG_ENOMEM, NULL);
+    machine->token = edit_next_token(edit, queue->last_token);
+    stored_queue_put(&writer, &(struct stored_queue){.last_token = machine->token});
+    put_jobs(machine, queue, false, &writer, &error);
+    put_jobs(machine, queue, true, &writer, &error);
+    if (error == AREG_ENOMEM)
+        slice_unref(&edit->next);
+    return error == AREG_ENOTFOUND ? error : edit_refuse(edit, error, NULL);
+}
+
+/* ---------------------------------------------------------------- changing one job */
+
+/* Find the job that the call is about. `queue` keeps the jobs before it, and `rest` gets those after it. */
+static bool split_at_job(const struct machine *machine, struct stored_queue *queue, struct stored_job *job,
+                         struct slice *rest)
+{
+    const bool has_token = lease_action_of(machine) != LEASE_NONE;
+    for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, job);) {
+        if (has_token ? lease_is_held_by(&job->lease, machine->token) && machine->token != JOB_TOKEN_NOBODY
+                      : job->id == machine->request.id) {
+            *rest = slice_borrow(reader.at, reader.left_bytes);
+            queue->jobs.bytes -= JOB_HEADER_BYTES + job->value.bytes + rest->bytes;
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum areg_error change_job(struct edit *edit, struct stored_queue *queue)
+{
+    struct machine *machine = edit->machine;
+    const enum areg_call_kind kind = machine->request.kind;
+    const enum lease_action action = lease_action_of(machine);
+    struct stored_job job;
+    struct slice rest;
+    const bool is_found = split_at_job(machine, queue, &job, &rest);
+    if (!is_found && action == LEASE_NONE)
+        return edit_refuse(edit, AREG_ENOTFOUND, "the queue has no job with this id");
+    if (!is_found)
+        return edit_refuse(edit, AREG_ESTALE,
+                           "this token holds no job: it was finished, released, set aside, or taken again");
+    if (action == LEASE_NONE && stored_job_state(&job, machine->time.wall_ms) == AREG_JOB_TAKEN &&
+        job.lease.lease_ms != AREG_FOREVER)
+        return edit_refuse(edit, AREG_EBUSY,
+                           "a worker has the job, which is unchanged; try again when its lease has ended");
+    if (kind == AREG_CALL_QUEUE_FINISH || kind == AREG_CALL_QUEUE_DROP)
+        return write_queue(edit, queue, NULL, rest, false);
+    job.lease = action == LEASE_RENEW ? lease_new(machine)
+                : action == LEASE_END ? delay_of(machine)
+                                      : (struct lease){0};
+    job.attempt = action == LEASE_NONE ? 0 : job.attempt - (action == LEASE_UNDO);
+    /* A released job goes to the back, or one that always fails would block all others. */
+    return write_queue(edit, queue, &job, rest, action == LEASE_END || action == LEASE_NONE);
+}
+
+enum areg_error edit_queue(struct edit *edit)
+{
+    const enum areg_call_kind kind = edit->machine->request.kind;
+    struct stored_queue queue = {0};
+    if (edit->has_value && !stored_queue_decode(edit->value, &queue))
+        return edit_refuse(edit, AREG_EINVAL,
+                           "the register holds something other than a queue, and is unchanged; use another key");
+    if (kind == AREG_CALL_QUEUE_COUNT || kind == AREG_CALL_QUEUE_LIST)
+        return show_jobs(edit, &queue);
+    if (kind == AREG_CALL_QUEUE_PUSH)
+        return push_job(edit, &queue);
+    return lease_action_of(edit->machine) == LEASE_OBTAIN ? take_job(edit, &queue) : change_job(edit, &queue);
+}

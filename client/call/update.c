@@ -1,0 +1,213 @@
+/*
+ * The compare-and-set loop, and its simplest users: updates, counters and creates. Only AREG_ESTALE leads to another
+ * try, because only then is the last write known to have no effect.
+ */
+#include "client/call/inside.h"
+
+#include "core/minmax.h"
+
+/* ---------------------------------------------------------------- for edits */
+
+enum areg_error edit_write(struct edit *edit, size_t value_bytes, struct bytes_writer *writer)
+{
+    struct buffer *buffer = buffer_create(value_bytes);
+    if (!buffer)
+        return AREG_ENOMEM;
+    edit->next = slice_of(buffer, 0, value_bytes);
+    *writer = bytes_writer_on(buffer_at(buffer), value_bytes);
+    return AREG_OK;
+}
+
+enum areg_error edit_refuse(struct edit *edit, enum areg_error error, const char *detail)
+{
+    edit->detail = detail;
+    return error;
+}
+
+uint64_t edit_next_token(const struct edit *edit, uint64_t last)
+{
+    return u64_max(edit->tag.z, last) + 1;
+}
+
+static enum areg_error edit_counter(struct edit *edit)
+{
+    const int64_t delta = edit->machine->request.delta;
+    int64_t *sum = &edit->machine->result.sum;
+    struct slice digits = edit->value;
+    while (digits.bytes > 0 && (digits.at[digits.bytes - 1] == '\n' || digits.at[digits.bytes - 1] == '\r'))
+        digits.bytes--; /* as from `echo 5 | areg put` */
+    *sum = 0;
+    if (edit->has_value && !stored_counter_decode(digits, sum))
+        return edit_refuse(edit, AREG_EINVAL,
+                           "the register holds something other than a counter, and is unchanged; use another key");
+    if (__builtin_add_overflow(*sum, delta, sum))
+        return edit_refuse(edit, AREG_EINVAL, "the sum does not fit into 64 bits; the counter is unchanged");
+    if (delta == 0)
+        return AREG_OK;
+    char text[COUNTER_TEXT_BYTES];
+    edit->next = slice_copy(slice_borrow(text, stored_counter_print(*sum, text)));
+    return edit->next.owner ? AREG_OK : AREG_ENOMEM;
+}
+
+static enum areg_error edit_any(struct edit *edit)
+{
+    const enum areg_call_kind kind = edit->machine->request.kind;
+    if (kind == AREG_CALL_INCREMENT)
+        return edit_counter(edit);
+    if (kind == AREG_CALL_FENCED_GET || kind == AREG_CALL_FENCED_PUT)
+        return edit_fenced(edit);
+    return kind <= AREG_CALL_LOCK_RELEASE ? edit_lock(edit) : edit_queue(edit);
+}
+
+/* ---------------------------------------------------------------- the loop */
+
+static void after_sleep(struct machine *machine, const struct machine_outcome *outcome)
+{
+    if (outcome->error)
+        lease_after_update(machine, outcome->error, outcome->detail);
+    else
+        update_begin(machine);
+}
+
+static bool is_worth_waiting(const struct machine *machine, enum areg_error error)
+{
+    /* Its own lease may now keep the call waiting, so that lease must have an end. */
+    if (error == AREG_EMAYBE)
+        return machine->request.lease_ms != AREG_FOREVER;
+    return error == AREG_EUNAVAIL || error == AREG_EBUSY || error == AREG_ENOTFOUND;
+}
+
+static void end_try(struct machine *machine, enum areg_error error, const char *detail)
+{
+    if (!is_worth_waiting(machine, error) || !machine_may_wait(machine)) {
+        lease_after_update(machine, error, detail);
+        return;
+    }
+    machine->may_have_effect |= error == AREG_EMAYBE;
+    machine_poll(machine, machine_detail(machine, error, detail), after_sleep);
+}
+
+static void after_write(struct machine *machine, const struct machine_outcome *outcome)
+{
+    slice_unref(&machine->next);
+    machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
+    if (!outcome->error) {
+        end_try(machine, machine->verdict, machine->verdict_detail);
+    } else if (outcome->error != AREG_ESTALE) {
+        end_try(machine, outcome->error, outcome->detail);
+    } else if (!outcome->done) { /* It was not sent, and has its turn now. */
+        machine->conflict_count++;
+        update_begin(machine);
+    } else if (!machine_back_off(machine, after_sleep)) {
+        end_try(machine, AREG_EUNAVAIL, NULL);
+    }
+}
+
+/* The write of a call that waits lasts through an outage, since the engine can find out its outcome afterwards. */
+static void write_next(struct machine *machine, enum client_op_kind kind)
+{
+    const struct client_op op = {.kind = kind,
+                                 .key = machine->key,
+                                 .value = machine->next,
+                                 .is_conditional = true,
+                                 .expected_tag = machine->read_tag,
+                                 .deadline_ns = machine->is_canceled ? 0 : machine->wait_end_ns};
+    machine->step.needs_turn = true;
+    machine_submit(machine, op, after_write);
+}
+
+static void after_change(struct machine *machine, const struct machine_outcome *outcome)
+{
+    machine->verdict_detail = "";
+    if (outcome->error || outcome->change == AREG_LEAVE) {
+        machine_end(machine, outcome->error, outcome->detail);
+        return;
+    }
+    machine->next = slice_ref(outcome->value);
+    write_next(machine, outcome->change == AREG_WRITE ? CLIENT_PUT : CLIENT_DEL);
+}
+
+static void after_read(struct machine *machine, const struct machine_outcome *outcome)
+{
+    if (outcome->error && outcome->error != AREG_ENOTFOUND) {
+        end_try(machine, outcome->error, outcome->detail);
+        return;
+    }
+    machine->read_tag = outcome->tag;
+    machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
+    if (machine->request.kind == AREG_CALL_UPDATE) {
+        machine_show(machine, outcome->value);
+        machine->result.data = outcome->error ? NULL : machine->result.data;
+        machine_pause(machine, after_change);
+        return;
+    }
+    struct edit edit = {.machine = machine, .has_value = !outcome->error, .value = outcome->value, .tag = outcome->tag};
+    machine->verdict = edit_any(&edit);
+    machine->verdict_detail = edit.detail ? edit.detail : machine->verdict ? error_sentence(machine->verdict) : "";
+    machine->next = edit.next;
+    if (edit.next.owner)
+        write_next(machine, CLIENT_PUT);
+    else
+        end_try(machine, machine->verdict, machine->verdict_detail);
+}
+
+static bool is_likely_to_write(const struct machine *machine)
+{
+    const struct areg_call_request *request = &machine->request;
+    if (machine->conflict_count > 0)
+        return true;
+    if (request->kind == AREG_CALL_INCREMENT)
+        return request->delta != 0;
+    if (lease_action_of(machine) == LEASE_OBTAIN)
+        return machine->poll_count == 0;
+    return request->kind != AREG_CALL_FENCED_GET && request->kind != AREG_CALL_QUEUE_COUNT &&
+           request->kind != AREG_CALL_QUEUE_LIST;
+}
+
+void update_begin(struct machine *machine)
+{
+    machine->step.needs_turn = is_likely_to_write(machine);
+    machine->step.is_urgent = lease_action_of(machine) > LEASE_OBTAIN;
+    machine_submit(machine, (struct client_op){.kind = CLIENT_GET, .key = machine->key}, after_read);
+}
+
+/* ---------------------------------------------------------------- creates */
+
+static void after_create_pause(struct machine *machine, const struct machine_outcome *outcome)
+{
+    if (outcome->error)
+        machine_end(machine, outcome->error, outcome->detail);
+    else
+        create_begin(machine);
+}
+
+static void after_create(struct machine *machine, const struct machine_outcome *outcome)
+{
+    machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
+    if (outcome->error != AREG_ESTALE)
+        machine_end(machine, outcome->error, outcome->detail);
+    else if (!machine_back_off(machine, after_create_pause))
+        machine_end(machine, AREG_EUNAVAIL, NULL);
+}
+
+static void after_stat(struct machine *machine, const struct machine_outcome *outcome)
+{
+    const struct client_op put = {.kind = CLIENT_PUT,
+                                  .key = machine->key,
+                                  .value = machine->data,
+                                  .is_conditional = true,
+                                  .expected_tag = outcome->tag};
+    machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
+    if (outcome->error == AREG_ENOTFOUND)
+        machine_submit(machine, put, after_create);
+    else if (outcome->error)
+        machine_end(machine, outcome->error, outcome->detail);
+    else
+        machine_end(machine, AREG_ESTALE, "the register has a value already, and is unchanged");
+}
+
+void create_begin(struct machine *machine)
+{
+    machine->step.needs_turn = true;
+    machine_submit(machine, (struct client_op){.kind = CLIENT_STAT, .key = machine->key}, after_stat);
+}

@@ -1,0 +1,174 @@
+/*
+ * Which call of a handle submits its operation next.
+ *
+ * Calls that write the same key take turns, since they would only conflict. Correctness does not depend on that.
+ *
+ * A handle has `inflight_max` tickets for any number of calls. A shard gets another ticket only while it has fewer than
+ * are free. So shards that are down never use them all, however many calls wait for them.
+ */
+#include "client/lib/calls.h"
+
+#include "core/key.h"
+
+#include <stdlib.h>
+
+static void enqueue(struct ring *head, struct handle_call *call)
+{
+    ring_insert(call->machine.step.is_urgent ? head->next : head, &call->queued);
+}
+
+/* ---------------------------------------------------------------- turns */
+
+/* The place of the call that has the turn for this call's key; it holds NULL if there is none. */
+static struct handle_call **turn_of(const struct handle_call *call)
+{
+    struct handle_call **place = &call->client->calls->turns[call->key_hash % TURN_BUCKET_COUNT];
+    while (*place && !slice_equal((*place)->machine.key, call->machine.key))
+        place = &(*place)->next_with_turn;
+    return place;
+}
+
+bool admission_take_turn(struct handle_call *call)
+{
+    if (!call->machine.step.needs_turn || call->has_turn || call->skips_turns)
+        return true;
+    call->key_hash = key_hash(call->machine.key);
+    struct handle_call **place = turn_of(call);
+    if (*place) {
+        call->has_waited_for_turn = true;
+        enqueue(&(*place)->turn_waiters, call);
+        return false;
+    }
+    *place = call;
+    call->next_with_turn = NULL;
+    call->has_turn = true;
+    return true;
+}
+
+void admission_leave_turn(struct handle_call *call)
+{
+    if (!call->has_turn)
+        return;
+    call->has_turn = false;
+    struct handle_call *next = ring_first(&call->turn_waiters);
+    *turn_of(call) = next ? next : call->next_with_turn;
+    if (!next)
+        return;
+    next->has_turn = true;
+    next->next_with_turn = call->next_with_turn;
+    ring_remove(&next->queued);
+    ring_insert(&call->client->calls->ready, &next->queued);
+    /* The other waiters change their head. */
+    ring_insert(&call->turn_waiters, &next->turn_waiters);
+    ring_remove(&call->turn_waiters);
+}
+
+/* ---------------------------------------------------------------- lanes */
+
+static void lane_init(struct lane *lane)
+{
+    ring_init(&lane->waiting, NULL);
+    ring_init(&lane->blocked, lane);
+}
+
+void admission_init(struct calls *calls)
+{
+    lane_init(&calls->first_lane);
+    ring_init(&calls->blocked, NULL);
+}
+
+static struct lane *lane_of(struct calls *calls, const struct client_op *op)
+{
+    if (!calls->lanes)
+        return &calls->first_lane;
+    if (calls->cluster->shard_count == 1)
+        return calls->lanes;
+    const int64_t shard = op->kind == CLIENT_LIST ? op->shard : cluster_shard_of_key(calls->cluster, op->key);
+    return shard < 0 ? &calls->first_lane : &calls->lanes[shard];
+}
+
+static bool has_room(const struct areg_client *client, const struct lane *lane)
+{
+    return lane->running_count < client->ticket_max - client->ticket_count;
+}
+
+static void note_queued(struct handle_call *call, struct lane *lane)
+{
+    call->lane = lane;
+    if (ring_is_empty(&lane->blocked))
+        ring_insert(&call->client->calls->blocked, &lane->blocked);
+}
+
+struct lane *admission_enter(struct handle_call *call)
+{
+    struct lane *lane = lane_of(call->client->calls, &call->machine.step.op);
+    const bool is_first = call->is_admitted || call->machine.step.is_urgent || ring_is_empty(&lane->waiting);
+    call->is_admitted = false;
+    if (is_first && has_room(call->client, lane))
+        return lane;
+    enqueue(&lane->waiting, call);
+    note_queued(call, lane);
+    return NULL;
+}
+
+void admission_requeue(struct handle_call *call, struct lane *lane)
+{
+    ring_insert(lane->waiting.next, &call->queued);
+    note_queued(call, lane);
+}
+
+void admission_leave(struct handle_call *call)
+{
+    ring_remove(&call->queued);
+    if (call->lane && ring_is_empty(&call->lane->waiting))
+        ring_remove(&call->lane->blocked);
+    call->lane = NULL;
+}
+
+/* Without memory, all shards go on sharing one lane. */
+void admission_take_cluster(struct calls *calls)
+{
+    calls->lanes = calloc(calls->cluster->shard_count, sizeof *calls->lanes);
+    if (!calls->lanes)
+        return;
+    for (unsigned i = 0; i < calls->cluster->shard_count; i++)
+        lane_init(&calls->lanes[i]);
+    struct ring waiting;
+    ring_init(&waiting, NULL);
+    ring_insert(&calls->first_lane.waiting, &waiting);
+    ring_remove(&calls->first_lane.waiting);
+    ring_remove(&calls->first_lane.blocked);
+    for (struct handle_call *call; (call = ring_first(&waiting));) {
+        struct lane *lane = lane_of(calls, &call->machine.step.op);
+        ring_remove(&call->queued);
+        enqueue(&lane->waiting, call);
+        note_queued(call, lane);
+    }
+}
+
+/* The lanes are served in a circle, one call each, until none of them can go on. */
+size_t admission_run(struct areg_client *client)
+{
+    struct ring *blocked = &client->calls->blocked;
+    size_t count = 0;
+    const struct lane *first_stuck = NULL;
+    for (struct lane *lane; (lane = ring_first(blocked)) && lane != first_stuck;) {
+        struct handle_call *call = ring_first(&lane->waiting);
+        ring_remove(&lane->blocked);
+        ring_insert(blocked, &lane->blocked);
+        if (!has_room(client, lane)) {
+            first_stuck = first_stuck ? first_stuck : lane;
+            continue;
+        }
+        const uint32_t ticket_count = client->ticket_count;
+        admission_leave(call);
+        machine_extend(&call->machine, lane->progress_ns);
+        call->is_admitted = true;
+        calls_advance(call);
+        if (client->ticket_count == ticket_count && ring_first(&lane->waiting) == call)
+            break; /* The engine has no room. */
+        first_stuck = NULL;
+        count++;
+    }
+    return count;
+}

@@ -1,0 +1,617 @@
+#include "client/lib/calls.h"
+
+#include "core/check.h"
+#include "core/os/clock.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { NS_PER_MS = 1000000 };
+#define KNOWN_FLAGS (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT)
+
+struct machine_time calls_time(void)
+{
+    return (struct machine_time){clock_now_ns(), clock_wall_ns() / NS_PER_MS};
+}
+
+/* ---------------------------------------------------------------- references */
+
+static void unref(struct handle_call *call)
+{
+    if (atomic_fetch_sub(&call->reference_count, 1) > 1)
+        return;
+    machine_fini(&call->machine);
+    if (call->slots != &call->slot)
+        free(call->slots);
+    free(call->records);
+    free(call);
+}
+
+void areg_call_free(struct areg_call *call)
+{
+    if (call)
+        unref(handle_call_of(call));
+}
+
+static enum areg_error attach(struct areg_client *client, struct handle_call *call)
+{
+    struct calls *calls = client->calls;
+    if (call->client)
+        return AREG_OK;
+    if (timer_heap_reserve(&calls->timers, calls->attached_count + 1) != AREG_OK)
+        return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    calls->attached_count++;
+    call->client = client;
+    call->reference_count++;
+    ring_insert(&calls->attached, &call->attached);
+    return AREG_OK;
+}
+
+static unsigned slot_count_of(const struct handle_call *call)
+{
+    return call->slots == &call->slot ? 1 : MACHINE_SLOT_COUNT;
+}
+
+static void detach(struct handle_call *call)
+{
+    struct areg_client *client = call->client;
+    for (struct call_slot *slot = call->slots; slot < call->slots + slot_count_of(call); slot++) {
+        if (slot->ticket_id && !hub_is_inherited(client)) {
+            ticket_abandon(client, slot->ticket_id);
+            slot->lane->running_count--;
+        }
+        slot->ticket_id = 0;
+    }
+    admission_leave(call);
+    admission_leave_turn(call);
+    timer_heap_remove(&client->calls->timers, &call->timer_place);
+    ring_remove(&call->attached);
+    client->calls->attached_count--;
+    call->client = NULL;
+    unref(call);
+}
+
+static void report(struct handle_call *call)
+{
+    if (!(call->machine.request.flags & AREG_CALL_REPORT) || !ring_is_empty(&call->reported))
+        return;
+    call->reference_count++;
+    ring_insert(&call->client->calls->reported, &call->reported);
+}
+
+/* ---------------------------------------------------------------- steps */
+
+static void take_outcome(struct areg_client *client, struct client_done *done, void *arg)
+{
+    (void)client;
+    struct call_slot *slot = arg;
+    struct handle_call *call = slot->call;
+    const struct machine_time time = calls_time();
+    slot->ticket_id = 0;
+    slot->lane->running_count--;
+    if (!done->error || done->error == AREG_ENOTFOUND || done->error == AREG_ESTALE)
+        slot->lane->progress_ns = time.now_ns;
+    admission_leave(call);
+    machine_take_done(&call->machine, time, (unsigned)(slot - call->slots), done);
+    calls_advance(call);
+}
+
+/* False: the call is queued. */
+static bool submit(struct handle_call *call)
+{
+    struct machine *machine = &call->machine;
+    if (!admission_take_turn(call))
+        return false;
+    const bool is_outdated = call->has_waited_for_turn && machine->step.op.is_conditional;
+    call->has_waited_for_turn = false;
+    if (is_outdated) {
+        machine_resume(machine, calls_time(), AREG_ESTALE, "");
+        return true;
+    }
+    struct lane *lane = admission_enter(call);
+    if (!lane)
+        return false;
+    struct call_slot *slot = &call->slots[machine->step.slot];
+    *slot = (struct call_slot){.call = call, .lane = lane};
+    const struct ticket how = {
+        .outcome = take_outcome, .arg = slot, .is_stat = machine->request.kind == AREG_CALL_STAT};
+    const char *detail;
+    const enum areg_error error = ticket_try_register(call->client, machine->step.op, how, &slot->ticket_id, &detail);
+    if (error == AREG_EBUSY) {
+        admission_requeue(call, lane);
+    } else if (error) {
+        machine_resume(machine, calls_time(), error, detail);
+    } else {
+        lane->running_count++;
+        machine_submitted(machine);
+    }
+    return error != AREG_EBUSY;
+}
+
+/* False: the call must wait, or has paused or ended. */
+static bool carry_out(struct handle_call *call)
+{
+    struct calls *calls = call->client->calls;
+    const struct machine_step *step = &call->machine.step;
+    if (!step->needs_turn)
+        admission_leave_turn(call);
+    if (step->kind == MACHINE_SUBMIT)
+        return submit(call);
+    if (step->kind != MACHINE_GET_CLUSTER)
+        return false;
+    if (calls->cluster)
+        machine_take_cluster(&call->machine, calls_time(), calls->cluster);
+    else
+        ring_insert(&calls->mapless, &call->queued);
+    return calls->cluster != NULL;
+}
+
+static void set_timer(struct handle_call *call)
+{
+    struct timer_heap *timers = &call->client->calls->timers;
+    const struct timer timer = {.due_ns = call->machine.step.until_ns, .place = &call->timer_place, .subject = call};
+    if (call->machine.step.kind == MACHINE_AWAIT || timer.due_ns == UINT64_MAX)
+        timer_heap_remove(timers, &call->timer_place);
+    else
+        timer_heap_set(timers, &timer);
+}
+
+void calls_advance(struct handle_call *call)
+{
+    while (carry_out(call))
+        continue;
+    const bool is_running = call->machine.result.state == AREG_CALL_RUNNING;
+    if (!is_running)
+        report(call);
+    if (is_running || call->has_turn)
+        set_timer(call);
+    else
+        detach(call);
+}
+
+/* ---------------------------------------------------------------- a turn of the handle */
+
+static void end_wait_for_cluster(struct handle_call *call)
+{
+    struct areg_client *client = call->client;
+    char detail[sizeof client->detail];
+    admission_leave(call);
+    if (!client->calls->cluster) {
+        const enum areg_error error = handle_why_no_cluster(client, detail);
+        machine_resume(&call->machine, calls_time(), error, detail);
+    }
+    calls_advance(call);
+}
+
+static void take_timer(struct handle_call *call, struct machine_time time)
+{
+    struct machine *machine = &call->machine;
+    if (call->lane)
+        machine_extend(machine, call->lane->progress_ns);
+    if (machine->step.until_ns > time.now_ns) {
+        set_timer(call);
+    } else if (machine->step.kind == MACHINE_PAUSE) {
+        detach(call);
+    } else if (machine->step.kind == MACHINE_GET_CLUSTER) {
+        end_wait_for_cluster(call);
+    } else {
+        const bool is_sleep = machine->step.kind == MACHINE_SLEEP;
+        admission_leave(call);
+        machine_resume(machine, time, is_sleep ? AREG_OK : AREG_EUNAVAIL,
+                       is_sleep ? "" : "earlier calls of this client lasted until the timeout");
+        calls_advance(call);
+    }
+}
+
+static size_t run_due(struct areg_client *client, bool has_map_news)
+{
+    struct calls *calls = client->calls;
+    const struct machine_time time = calls_time();
+    size_t count = 0;
+    for (struct handle_call *call; has_map_news && (call = ring_first(&calls->mapless)); count++)
+        end_wait_for_cluster(call);
+    for (struct timer due; timer_heap_due_ns(&calls->timers) < time.now_ns && timer_heap_pop(&calls->timers, &due);
+         count++)
+        take_timer(due.subject, time);
+    for (struct handle_call *call; (call = ring_first(&calls->ready)); count++) {
+        admission_leave(call);
+        calls_advance(call);
+    }
+    return count + admission_run(client);
+}
+
+size_t calls_turn(struct areg_client *client)
+{
+    struct calls *calls = client->calls;
+    if (!calls)
+        return 0;
+    client->seat.is_alarmed = false;
+    if (!calls->cluster && (calls->cluster = client_cluster(client->engine)))
+        admission_take_cluster(calls);
+    const bool has_map_news =
+        !ring_is_empty(&calls->mapless) && (calls->cluster || client_seeds_denial(client->engine));
+    if (!has_map_news && ring_is_empty(&calls->ready) && ring_is_empty(&calls->blocked) &&
+        (calls->timers.count == 0 || timer_heap_due_ns(&calls->timers) >= clock_now_ns()))
+        return 0;
+    hub_unlock(client);
+    const size_t count = run_due(client, has_map_news);
+    hub_lock(client);
+    return count;
+}
+
+void calls_plan(struct areg_client *client)
+{
+    const struct calls *calls = client->calls;
+    if (!calls)
+        return;
+    client->seat.wants_cluster = !calls->cluster && calls->attached_count > 0;
+    hub_set_alarm(client, ring_is_empty(&calls->ready) ? timer_heap_due_ns(&calls->timers) : 0);
+}
+
+bool calls_have_news(const struct areg_client *client)
+{
+    return client->calls && !ring_is_empty(&client->calls->reported);
+}
+
+bool calls_are_running(const struct areg_client *client)
+{
+    return client->calls && client->calls->attached_count > 0;
+}
+
+/* ---------------------------------------------------------------- beginning */
+
+static enum areg_error create_calls(struct areg_client *client)
+{
+    struct calls *calls = calloc(1, sizeof *calls);
+    if (!calls)
+        return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    ring_init(&calls->attached, NULL);
+    ring_init(&calls->reported, NULL);
+    ring_init(&calls->ready, NULL);
+    ring_init(&calls->mapless, NULL);
+    admission_init(calls);
+    calls->random = client->random;
+    client->calls = calls;
+    return AREG_OK;
+}
+
+static bool is_sound(const struct areg_record *record)
+{
+    return record->tag_count <= AREG_LOG_TAGS_MAX && (record->tags || record->tag_count == 0) &&
+           record->data_bytes <= AREG_VALUE_BYTES_MAX && (record->data || record->data_bytes == 0);
+}
+
+/* Unsound records stay as they are, since the log refuses them before the call has begun. */
+static bool copy_records(struct handle_call *call, struct areg_call_request *request)
+{
+    const size_t count = request->records && request->record_count <= AREG_LOG_BATCH_MAX ? request->record_count : 0;
+    const size_t head_bytes = count * (sizeof *call->records + AREG_LOG_TAGS_MAX * sizeof(uint64_t));
+    size_t data_bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (!is_sound(&request->records[i]))
+            return true;
+        data_bytes += request->records[i].data_bytes;
+    }
+    if (count == 0)
+        return true;
+    call->records = malloc(head_bytes + data_bytes);
+    if (!call->records)
+        return false;
+    uint64_t *tags = (uint64_t *)(call->records + count);
+    char *data = (char *)call->records + head_bytes;
+    for (size_t i = 0; i < count; i++) {
+        const struct areg_record *record = &request->records[i];
+        call->records[i] = (struct areg_record){0, tags, record->tag_count, data, record->data_bytes};
+        for (size_t j = 0; j < record->tag_count; j++)
+            *tags++ = record->tags[j];
+        if (record->data_bytes > 0)
+            data = mempcpy(data, record->data, record->data_bytes);
+    }
+    request->records = call->records;
+    return true;
+}
+
+static bool copy_data(struct machine *machine)
+{
+    const struct slice copy = slice_copy(machine->data);
+    if (copy.bytes != machine->data.bytes)
+        return false;
+    machine->data = copy;
+    if (machine->request.kind == AREG_CALL_PUT)
+        machine->step.op.value = copy;
+    return true;
+}
+
+static enum areg_error init_call(struct areg_client *client, struct handle_call *call, struct areg_call_request request,
+                                 const struct list_options *listing)
+{
+    const bool copies = !(request.flags & AREG_CALL_BORROW);
+    const struct machine_options options = {.timeout_ms = client->timeout_ms,
+                                            .random_seed = random_next(&client->calls->random),
+                                            .listing = listing ? *listing : (struct list_options){0}};
+    call->reference_count = 1;
+    ring_init(&call->attached, call);
+    ring_init(&call->reported, call);
+    ring_init(&call->queued, call);
+    ring_init(&call->turn_waiters, NULL);
+    call->slots = request.kind == AREG_CALL_LIST ? calloc(MACHINE_SLOT_COUNT, sizeof *call->slots) : &call->slot;
+    if (!call->slots || (copies && !copy_records(call, &request)))
+        return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    const enum areg_error error = machine_init(&call->machine, &request, &options, calls_time());
+    if (error)
+        return handle_detail(client, error, call->machine.detail);
+    if (copies && request.kind != AREG_CALL_PUT && !copy_data(&call->machine))
+        return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    return attach(client, call);
+}
+
+/* An event loop learns that the handle has to take a turn. */
+static void ask_for_turn(struct areg_client *client)
+{
+    if (client->seat.watched_fd < 0)
+        return;
+    hub_lock(client);
+    hub_rest(client, true);
+    hub_unlock(client);
+}
+
+static enum areg_error may_change_calls(struct areg_client *client)
+{
+    if (!client)
+        return AREG_EINVAL;
+    if (hub_is_inherited(client))
+        return handle_may_block(client);
+    if (client->is_closing)
+        return handle_detail(client, AREG_EINVAL, "the handle is being closed");
+    return client->calls ? AREG_OK : create_calls(client);
+}
+
+enum areg_error calls_begin(struct areg_client *client, const struct areg_call_request *request,
+                            const struct list_options *listing, struct areg_call **call)
+{
+    *call = NULL;
+    enum areg_error error = may_change_calls(client);
+    if (error)
+        return error;
+    if ((request->flags & AREG_CALL_LIMIT) && client->calls->attached_count >= client->ticket_max)
+        return handle_detail(client, AREG_EBUSY, "the handle has reached inflight_max; wait for an operation to end");
+    struct handle_call *made = calloc(1, sizeof *made);
+    if (!made)
+        return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    error = init_call(client, made, *request, listing);
+    if (error) {
+        unref(made);
+        return error;
+    }
+    calls_advance(made);
+    /* A PUT that is submitted at once has been copied or encrypted by then. */
+    if (request->kind == AREG_CALL_PUT && !(request->flags & AREG_CALL_BORROW) &&
+        made->machine.step.kind == MACHINE_SUBMIT && !copy_data(&made->machine)) {
+        calls_drop(&made->machine.result);
+        return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    }
+    *call = &made->machine.result;
+    ask_for_turn(client);
+    return AREG_OK;
+}
+
+enum areg_error areg_call_begin(struct areg_client *client, const struct areg_call_request *request,
+                                struct areg_call **call)
+{
+    struct areg_call_request known = {0};
+    *call = NULL;
+    if (!client)
+        return AREG_EINVAL;
+    if (!options_copy(&known, sizeof known, request) || (known.flags & ~KNOWN_FLAGS))
+        return handle_detail(client, AREG_EINVAL, "an option needs a later release of the library");
+    return calls_begin(client, &known, NULL, call);
+}
+
+/* ---------------------------------------------------------------- resuming and canceling */
+
+enum areg_error calls_resume(struct areg_client *client, struct areg_call *call, enum areg_change change,
+                             struct slice value)
+{
+    struct handle_call *own = handle_call_of(call);
+    enum areg_error error = may_change_calls(client);
+    if (!error && call->state != AREG_CALL_PAUSED)
+        error = handle_detail(client, AREG_EINVAL, "the call has not paused");
+    if (!error)
+        error = attach(client, own);
+    if (error)
+        return error;
+    machine_continue(&own->machine, calls_time(), change, value);
+    calls_advance(own);
+    ask_for_turn(client);
+    return AREG_OK;
+}
+
+enum areg_error areg_call_resume(struct areg_client *client, struct areg_call *call, enum areg_change change,
+                                 const void *data, size_t data_bytes)
+{
+    if (!client)
+        return AREG_EINVAL;
+    if (change != AREG_WRITE)
+        data_bytes = 0;
+    if (change > AREG_DELETE || (!data && data_bytes > 0))
+        return handle_detail(client, AREG_EINVAL, "expected AREG_LEAVE, AREG_DELETE, or AREG_WRITE with a value");
+    if (data_bytes > AREG_VALUE_BYTES_MAX)
+        return handle_detail(client, AREG_ETOOBIG, "a value can have at most 16 MiB");
+    struct slice copy = slice_copy(slice_borrow(data, data_bytes));
+    const enum areg_error error = copy.bytes == data_bytes
+                                      ? calls_resume(client, call, change, copy)
+                                      : handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    slice_unref(&copy);
+    return error;
+}
+
+static void cancel_operations(const struct handle_call *call)
+{
+    for (unsigned i = 0; i < slot_count_of(call); i++)
+        if (call->slots[i].ticket_id)
+            ticket_cancel(call->client, call->slots[i].ticket_id);
+}
+
+/* Returns whether the call goes on by itself. */
+static bool cancel(struct handle_call *call)
+{
+    admission_leave(call);
+    const bool is_cut = machine_cancel(&call->machine, calls_time());
+    const bool goes_on = !is_cut && call->machine.step.kind != MACHINE_DONE;
+    if (is_cut)
+        cancel_operations(call);
+    calls_advance(call);
+    return goes_on;
+}
+
+enum areg_error areg_call_cancel(struct areg_client *client, struct areg_call *call)
+{
+    if (!call || (call->state == AREG_CALL_ENDED && !machine_has_lease(&handle_call_of(call)->machine)))
+        return AREG_OK;
+    enum areg_error error = may_change_calls(client);
+    if (!error)
+        error = attach(client, handle_call_of(call));
+    if (error)
+        return error;
+    cancel(handle_call_of(call));
+    ask_for_turn(client);
+    return AREG_OK;
+}
+
+void calls_abort(struct areg_call *call)
+{
+    struct handle_call *own = handle_call_of(call);
+    if (!own->client)
+        return;
+    admission_leave(own);
+    machine_abort(&own->machine, calls_time());
+    cancel_operations(own);
+    calls_advance(own);
+}
+
+void calls_drop(struct areg_call *call)
+{
+    if (call && handle_call_of(call)->client)
+        detach(handle_call_of(call));
+    areg_call_free(call);
+}
+
+/* ---------------------------------------------------------------- waiting */
+
+static uint64_t wait_end_ns(uint32_t wait_ms)
+{
+    return wait_ms == AREG_FOREVER ? UINT64_MAX : clock_now_ns() + (uint64_t)wait_ms * NS_PER_MS;
+}
+
+/* The thread can do nothing else now, and the call that has the turn may be waiting for this thread. */
+static void skip_turns(struct handle_call *call)
+{
+    call->skips_turns = true;
+    if (!call->has_waited_for_turn || call->has_turn || call->machine.step.kind != MACHINE_SUBMIT)
+        return;
+    admission_leave(call);
+    calls_advance(call);
+}
+
+enum areg_error areg_call_wait(struct areg_client *client, struct areg_call *call, uint32_t wait_ms)
+{
+    if (call->state != AREG_CALL_RUNNING)
+        return AREG_OK;
+    enum areg_error error = client ? handle_may_block(client) : AREG_EINVAL;
+    if (error)
+        return error;
+    const uint64_t until_ns = wait_end_ns(wait_ms);
+    if (wait_ms != AREG_NO_WAIT)
+        skip_turns(handle_call_of(call));
+    for (bool has_time = true; !error && call->state == AREG_CALL_RUNNING; has_time = clock_now_ns() < until_ns) {
+        if (wait_ms != AREG_NO_WAIT && hub_take_interrupt(client))
+            error = handle_interrupted(client);
+        else if (!has_time)
+            error = AREG_EBUSY;
+        else if (handle_run(client, until_ns), hub_is_inherited(client)) /* a callback has forked, and returned */
+            return handle_may_block(client);
+    }
+    handle_rest(client);
+    return error;
+}
+
+/* The application may have freed or resumed a call since its report. */
+static struct areg_call *take_reported(struct calls *calls)
+{
+    for (struct handle_call *call; calls && (call = ring_first(&calls->reported));) {
+        const bool is_wanted =
+            call->reference_count > (call->client ? 2U : 1U) && call->machine.result.state != AREG_CALL_RUNNING;
+        ring_remove(&call->reported);
+        unref(call);
+        if (is_wanted)
+            return &call->machine.result; /* NOLINT(clang-analyzer-unix.Malloc): the application has a reference */
+    }
+    return NULL;
+}
+
+bool areg_call_next(struct areg_client *client, uint32_t wait_ms, struct areg_call **call)
+{
+    *call = NULL;
+    if (!client || handle_may_block(client) != AREG_OK)
+        return false;
+    const uint64_t until_ns = wait_end_ns(wait_ms);
+    for (bool has_time = true; !(*call = take_reported(client->calls)) && has_time;)
+        has_time = handle_run(client, until_ns) > 0 && clock_now_ns() < until_ns && !hub_is_interrupted(client);
+    if (!*call && wait_ms != AREG_NO_WAIT)
+        hub_take_interrupt(client);
+    if (!hub_is_inherited(client))
+        handle_rest(client);
+    return *call != NULL;
+}
+
+uint32_t areg_call_lease_left_ms(const struct areg_call *call)
+{
+    return call ? lease_left_ms(&((const struct machine *)call)->lease, calls_time()) : 0;
+}
+
+/* ---------------------------------------------------------------- the end of the handle */
+
+/* Canceling a call never detaches another one. */
+static bool cancel_all(struct calls *calls, bool aborts)
+{
+    bool goes_on = false;
+    for (struct ring *at = calls->attached.next, *next; at != &calls->attached; at = next) {
+        struct handle_call *call = at->owner;
+        next = at->next;
+        if (aborts)
+            calls_abort(&call->machine.result);
+        else
+            goes_on |= cancel(call);
+    }
+    return goes_on;
+}
+
+void calls_close(struct areg_client *client)
+{
+    if (!client->calls)
+        return;
+    const uint64_t until_ns = wait_end_ns(cancel_all(client->calls, false) ? LINGER_MS : 0);
+    while (calls_are_running(client) && clock_now_ns() < until_ns) {
+        hub_take_interrupt(client);
+        handle_run(client, until_ns);
+    }
+    cancel_all(client->calls, true);
+}
+
+void calls_destroy(struct areg_client *client)
+{
+    struct calls *calls = client->calls;
+    if (!calls)
+        return;
+    /* In a forked child, the parent's operations never end. */
+    for (struct handle_call *call; (call = ring_first(&calls->attached));) {
+        call->machine.result.state = AREG_CALL_ENDED;
+        call->machine.result.error = AREG_EMAYBE;
+        detach(call);
+    }
+    while (take_reported(calls))
+        continue;
+    timer_heap_fini(&calls->timers);
+    free(calls->lanes);
+    free(calls);
+}
