@@ -10,12 +10,10 @@ Atomic registers on an areg cluster.
 Client waits for each operation, AsyncClient is for asyncio. Keys are bytes or text (UTF-8), values are bytes.
 """
 
-from ._aio import AsyncClient
-from ._aio_coordination import AsyncJob, AsyncLock, AsyncLog, AsyncQueue
+from ._aio import AsyncClient, AsyncJob, AsyncLock, AsyncLog, AsyncQueue
 from ._backup import Problem, Report, check_export
-from ._calls import DELETE, LEAVE, Change, JobCounts, Record, Tail
-from ._client import Client, Pending
-from ._coordination import Job, Lock, Log, Queue
+from ._calls import DELETE, LEAVE, Change
+from ._client import Client, Job, Lock, Log, Pending, Queue
 from ._errors import (
     AccessDenied,
     Busy,
@@ -36,7 +34,9 @@ from ._errors import (
     TooBig,
     Unavailable,
 )
+from ._leases import JobCounts, JobStatus
 from ._library import Host, Key, Size, Tag, Value, library_version
+from ._logs import Record, Tail
 
 __all__ = [
     "AccessDenied",
@@ -58,6 +58,7 @@ __all__ = [
     "InvalidArgument",
     "Job",
     "JobCounts",
+    "JobStatus",
     "Key",
     "LEAVE",
     "LeaseError",

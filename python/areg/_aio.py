@@ -1,294 +1,296 @@
-"""A client for asyncio, driven by the descriptor of its handle."""
+"""A client for asyncio, driven by the descriptor of its one handle."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
-import ctypes
+import functools
+import inspect
 import os
+import pathlib
 import weakref
-from collections import deque
-from collections.abc import Iterable
-from concurrent import futures
-from types import TracebackType
-from typing import Any, TypeVar
+from collections.abc import AsyncIterator, Callable, Coroutine
+from typing import TYPE_CHECKING, Any, TypeVar
 
+from . import _backup as backup
 from . import _library as c
-from ._aio_coordination import AsyncCoordination
-from ._backup import File, Progress, Report, export_call, import_call
-from ._calls import Call, Data
-from ._client import Client, Handle, KeyFiles, outcome_of
-from ._errors import Busy, Canceled, Error, InvalidArgument, NotFound
-from ._waiting import Background, Backoff, Deadline, Undo
+from . import _registers as registers
+from ._calls import GIVE_BACK_MS, Call, Finalizer, Handle, Seeds, Work, clone, like
+from ._errors import Error, InvalidArgument
+from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, keep_request
+from ._library import Kind, lib
+from ._logs import BaseLog, Reading, Record
 
+if TYPE_CHECKING:  # Python 3.9 lacks these.
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
 T = TypeVar("T")
 
-# So many blocking calls of the library run at once, each with a thread and a handle.
-_THREAD_COUNT_MAX = 8
+_GIVING_BACK = Kind.ACQUIRE, Kind.TAKE, Kind.LOCK_RELEASE, Kind.JOB_RELEASE
 
 
-async def _until_done(background: Background[Any]) -> None:
-    """Cancelling this wait leaves the call running."""
-    ended = asyncio.wrap_future(background.future)
-    ended.add_done_callback(lambda _: ended.cancelled() or ended.exception())  # or asyncio would log the exception
-    await asyncio.wait([ended])
+def _awaitable(
+    make: Callable[Concatenate[Any, P], Call[T] | Work[T]],
+) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
+    async def run(self: Any, /, *args: Any, **kwargs: Any) -> Any:
+        return await self._client._run(make(self, *args, **kwargs))
+
+    return like(make, run)  # type: ignore
 
 
-class AsyncClient(AsyncCoordination):
+def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concatenate[Any, P], AsyncIterator[Record]]:
+    async def iterate(self: AsyncLog, /, *args: Any, **kwargs: Any) -> AsyncIterator[Record]:
+        call: Reading | None = make(self, *args, **kwargs)
+        while call:
+            for record in await self._client._run(call):
+                yield record
+            call = call.next()
+
+    return like(make, iterate)  # type: ignore
+
+
+async def _exit(self: AsyncLock | AsyncJob, raised: type[BaseException] | None, *_: object) -> None:
+    try:
+        was_lost, error = self.lost.is_set(), None
+        if call := self._exit(raised):
+            await self._client._run(call)
+    except Error as failure:
+        error = failure
+    except BaseException:
+        self._keeper = None
+        if call := self._after_interruption():
+            with contextlib.suppress(Error):
+                await self._client._run(call)
+        raise
+    self._leave(raised, was_lost, error)
+
+
+class AsyncLock(BaseLock):
+    __doc__ = BaseLock.__doc__
+    lost: asyncio.Event
+    acquire = _awaitable(BaseLock._acquire)
+    renew = _awaitable(Lease._renew)
+    release = _awaitable(BaseLock._release)
+    __aexit__ = _exit
+
+    async def __aenter__(self) -> AsyncLock:
+        return await self._client._run(self._enter())  # type: ignore[no-any-return]
+
+
+class AsyncJob(BaseJob):
+    __doc__ = BaseJob.__doc__
+    lost: asyncio.Event
+    renew = _awaitable(Lease._renew)
+    finish = _awaitable(BaseJob._finish)
+    release = _awaitable(BaseJob._release)
+    __aexit__ = _exit
+
+    async def __aenter__(self) -> AsyncJob:
+        return self
+
+
+class AsyncQueue(BaseQueue):
+    __doc__ = BaseQueue.__doc__
+    _Job = AsyncJob
+    push = _awaitable(BaseQueue._push)
+    counts = _awaitable(BaseQueue._counts)
+    jobs = _awaitable(BaseQueue._jobs)
+    retry = _awaitable(BaseQueue._retry)
+    drop = _awaitable(BaseQueue._drop)
+
+    async def take(self, *, wait: float = 0, timeout: float | None = None) -> AsyncJob | None:
+        return await self._client._run(self._take(wait, timeout))  # type: ignore[no-any-return]
+
+    take.__doc__ = BaseQueue._take.__doc__
+
+
+class AsyncLog(BaseLog):
+    __doc__ = BaseLog.__doc__
+    append = _awaitable(BaseLog._append)
+    extend = _awaitable(BaseLog._extend)
+    tail = _awaitable(BaseLog._tail)
+    trim = _awaitable(BaseLog._trim)
+    read = _iterating(BaseLog._read)
+    follow = _iterating(BaseLog._follow)
+
+    def __aiter__(self) -> AsyncIterator[Record]:
+        return self.read()
+
+
+class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     """
     Like Client, for asyncio:
 
         async with areg.AsyncClient(seeds) as client:
             await asyncio.gather(*(client.put(f"key {i}", b"value") for i in range(10_000)))
 
-    Operations that tasks begin together share packets. Those above `inflight_max` wait for their turn.
+    Any number of tasks of one event loop may use it at once. Operations that they begin together share packets.
     """
+
+    _Lock, _Queue, _Log, _Event = AsyncLock, AsyncQueue, AsyncLog, asyncio.Event
 
     def __init__(
         self,
-        seeds: str | Iterable[str] | None = None,
+        seeds: Seeds = None,
         *,
-        secret: str | os.PathLike[str] | None = None,
-        values: str | os.PathLike[str] | None = None,
+        secret: c.Path | None = None,
+        values: c.Path | None = None,
         timeout: float | None = None,
         inflight_max: int = 1024,
     ) -> None:
-        self._seeds = seeds if seeds is None or isinstance(seeds, str) else list(seeds)
-        self._key_files = KeyFiles(secret, values).absolute()  # further handles are opened later
-        self._timeout = timeout
-        self._inflight_max = inflight_max
-        self._handle: Handle | None = None
-        self._under_way: dict[int, tuple[int, asyncio.Future[Any]]] = {}
-        self._waiting: deque[asyncio.Future[None]] = deque()
-        self._result = c.CResult()
-        self._is_turn_planned = False
-        self._key_locks: weakref.WeakValueDictionary[bytes, asyncio.Lock] = weakref.WeakValueDictionary()
-        self._idle_handles: list[Handle] = []
-        self._calls: dict[Background[Any], Handle] = {}
+        seeds = seeds if seeds is None or isinstance(seeds, (str, os.PathLike)) else list(seeds)
+        keys = [path and pathlib.Path(path).absolute() for path in (secret, values)]
+        self._options = seeds, keys, timeout, inflight_max
+        self._handle = Handle()
+        self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
+        self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one
+        self._works: set[Work[Any]] = set()
+        self._next = c.CALL()
 
     async def __aenter__(self) -> AsyncClient:
-        self._threads = asyncio.Semaphore(_THREAD_COUNT_MAX)
-        self._loop = asyncio.get_running_loop()
-        self._handle = Handle(self._seeds, self._key_files, self._timeout, self._inflight_max)
-        fd = c.lib.areg_fd(self._handle.at)
-        if fd < 0:
-            self._handle.close()
-            raise c.error_of(13, b"no descriptor is left")
-        self._fd = fd
-        self._loop.add_reader(fd, self._turn)
-        return self
+        if self._handle.at:
+            raise RuntimeError("the client is open already: tasks share it within one 'async with'")
+        self._loop, self._fd = asyncio.get_running_loop(), -1
+        try:
+            self._handle = Handle().open(*self._options)
+            self._fd = lib.areg_fd(self._handle.at)
+            if self._fd < 0:
+                raise c.error_of(13, b"no descriptor is left")
+            self._loop.add_reader(self._fd, self._turn)
+            return self
+        except BaseException:
+            await self.close()
+            raise
 
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None
-    ) -> None:
+    async def __aexit__(self, *_: object) -> None:
         await self.close()
 
     async def close(self) -> None:
-        """Cancel the operations in progress, and release the connections."""
-        if not self._handle:
-            return
-        handle, self._handle = self._handle, None
-        self._loop.remove_reader(self._fd)
-        for _, future in self._under_way.values():
-            future.cancel()
-        for room in self._waiting:
-            room.cancel()
-        self._under_way.clear()
-        calls, self._calls = self._calls, {}
-        handles, self._idle_handles = [handle, *self._idle_handles, *calls.values()], []
-        for background in calls:
-            background.interrupt()
+        """Cancel the operations in progress, stop renewing leases, and release the connections."""
+        if self._handle.at and not self._loop.is_closed():
+            self._check()
+            if self._fd >= 0:
+                self._loop.remove_reader(self._fd)
+            for call, future in self._running.values():
+                if call.kind <= Kind.STAT:
+                    future.cancel()
+        self._handle.at.value = None
+        for work in self._works.copy():
+            work.stop()
+        closing = asyncio.get_running_loop().run_in_executor(None, self._handle.close)  # it may wait for slow hosts
+        closing.add_done_callback(self._wake_all)
+        await asyncio.shield(closing)
 
-        def close_handles() -> None:
-            futures.wait([background.future for background in calls if not background.future.done()])
-            for each in handles:
-                each.close()
+    get = _awaitable(registers.get)
+    read = _awaitable(registers.read)
+    put = _awaitable(registers.put)
+    delete = _awaitable(registers.delete)
+    stat = _awaitable(registers.stat)
+    list_keys = _awaitable(registers.list_keys)
+    ping = _awaitable(backup.ping)
+    export_to = _awaitable(backup.export_to)
+    import_from = _awaitable(backup.import_from)
 
-        await asyncio.to_thread(close_handles)  # it may wait for slow hosts
+    # These, and locks, queues and logs, need a decided pool. In a plain pool, they raise InvalidArgument.
 
-    async def read(self, key: str | bytes, *, timeout: float | None = None) -> c.Value:
-        """The value and its tag."""
-        value: c.Value = await self._do(c.GET, key, b"", None, timeout)
-        return value
+    create = _awaitable(registers.create)
+    update = _awaitable(registers.update)
+    increment = _awaitable(registers.increment)
+    fenced_get = _awaitable(registers.fenced_get)
+    fenced_put = _awaitable(registers.fenced_put)
 
-    async def get(self, key: str | bytes, default: bytes | None = None) -> bytes | None:
-        """The register's value, or `default` if it holds none."""
-        try:
-            return (await self.read(key)).data
-        except NotFound:
-            return default
+    # Internals.
 
-    async def put(
-        self, key: str | bytes, data: Data, *, base: c.Tag | None = None, timeout: float | None = None
-    ) -> c.Tag:
-        """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
-        tag: c.Tag = await self._do(c.PUT, key, data, base, timeout)
-        return tag
-
-    async def delete(self, key: str | bytes, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
-        """Delete the register's value."""
-        tag: c.Tag = await self._do(c.DEL, key, b"", base, timeout)
-        return tag
-
-    async def stat(self, key: str | bytes, *, timeout: float | None = None) -> c.Size:
-        """The value's size and tag, without transferring the value."""
-        size: c.Size = await self._do(c.STAT, key, b"", None, timeout)
-        return size
-
-    async def list_keys(self, prefix: str | bytes = b"", *, timeout: float | None = None) -> list[c.Key]:
-        """The keys that begin with a prefix, in order."""
-        return await asyncio.to_thread(self._with_own_client, lambda client: client.list_keys(prefix, timeout=timeout))
-
-    async def ping(self, *, timeout: float | None = None) -> list[c.Host]:
-        """The status of every host."""
-        return await asyncio.to_thread(self._with_own_client, lambda client: client.ping(timeout=timeout))
-
-    async def export_to(
-        self,
-        file: File,
-        prefix: str | bytes = b"",
-        *,
-        since: str | os.PathLike[str] | None = None,
-        pool: str | None = None,
-        progress: Progress = None,
-        timeout: float | None = None,
-    ) -> Report:
-        """
-        Write the registers that begin with a prefix to a file: a path, or a descriptor. Raises Incomplete if some are
-        unreadable; the file then has all others.
-
-        since     an earlier export: write only what differs from it
-        pool      write only the pool of this name, so that the others may be down; not with `since`
-        progress  called about ten times a second; an exception in it ends the call. It may run on another thread;
-                  with asyncio, it is a callback of the event loop
-        timeout   for each operation
-        """
-        return await self._run(export_call(file, prefix, since, pool, self._on_loop(progress), timeout))
-
-    async def import_from(
-        self,
-        file: File,
-        *,
-        keep_existing: bool = False,
-        force: bool = False,
-        progress: Progress = None,
-        timeout: float | None = None,
-    ) -> Report:
-        """
-        Write the registers of an export to the cluster. Raises Stale if the file is out of order, and Incomplete if it
-        is damaged, if keys were skipped, or if the import has stopped. Repeat the call to continue.
-
-        keep_existing  write only registers that have no value, or a lost one
-        force          ignore earlier imports: allow any order, and begin at the file's beginning
-        """
-        return await self._run(import_call(file, keep_existing, force, self._on_loop(progress), timeout))
-
-    def _on_loop(self, progress: Progress) -> Progress:
-        if progress is None:
-            return None
-        call = progress
-        return lambda report: self._loop.call_soon_threadsafe(call, report)
-
-    def _with_own_client(self, call: Any) -> Any:
-        secret, values = self._key_files
-        with Client(self._seeds, secret=secret, values=values, timeout=self._timeout) as client:
-            return call(client)
-
-    async def _sleep(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
-
-    def _split_wait(self, seconds: float) -> tuple[float, Backoff]:
-        return 0, Backoff(seconds)  # In the library, waiting tasks would use up the threads that the holder needs.
-
-    def _in_turn(self, key: str | bytes, deadline: Deadline) -> contextlib.AbstractAsyncContextManager[object]:
-        return deadline.holding(self._key_locks.setdefault(c.key_bytes(key), asyncio.Lock()))
-
-    async def _run(self, call: Call[T], undo: Undo | None = None) -> T:
-        if not self._handle:
+    def _check(self) -> None:
+        if not self._handle.at:
             raise InvalidArgument("the client is not open: use it within 'async with'")
-        deadline = Deadline(call.timeout, self._timeout)
-        async with contextlib.AsyncExitStack() as held:
-            if call.takes_turns:
-                await held.enter_async_context(self._in_turn(call.key, deadline))
-            await held.enter_async_context(deadline.holding(self._threads))
-            call.timeout = deadline.timeout()
-            outcome = await self._run_on_thread(call, undo)
-        return outcome
+        if asyncio.get_running_loop() is not self._loop:
+            raise RuntimeError("this client belongs to another event loop: open one for each loop")
 
-    async def _run_on_thread(self, call: Call[T], undo: Undo | None) -> T:
-        if not self._handle:
-            raise Canceled("the client was closed")
-        idle = self._idle_handles
-        handle = idle.pop() if idle else Handle(self._seeds, self._key_files, self._timeout, 0)
-        background = Background(handle.open(), call)
-        self._calls[background] = handle
-        try:
-            background.start()
-            await _until_done(background)
-        except (asyncio.CancelledError, RuntimeError):  # RuntimeError: no thread is left
-            background.interrupt()
-            await _until_done(background)
-            if undo and (obtained := background.result_or_none()):
-                with contextlib.suppress(Error):
-                    await self._run_on_thread(undo(obtained), None)
-            raise
-        finally:
-            if background.future.done() and background in self._calls:  # Otherwise close() frees the handle.
-                self._idle_handles.append(self._calls.pop(background))
-        if background.future.cancelled():
-            raise Canceled("the client was closed")
-        return background.future.result()
+    def _expect(self, call: Call[Any]) -> asyncio.Future[None]:
+        """A future for the call's next pause or end. Until then, the client holds what the call has borrowed."""
+        future = self._loop.create_future()
+        call.request.flags, call.request.arg = c.REPORT | c.BORROW, id(call)
+        self._running[id(call)] = call, future
+        return future
 
-    async def _do(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> Any:
-        while True:
-            if not self._handle:
-                raise InvalidArgument("the client is not open: use it within 'async with'")
-            try:
-                operation = self._handle.submit(op, key, data, base, timeout)
-                break
-            except Busy:
-                room: asyncio.Future[None] = self._loop.create_future()
-                self._waiting.append(room)
-                try:
-                    await room
-                except asyncio.CancelledError:
-                    if room.done() and not room.cancelled():
-                        self._make_room()  # pass the free slot to the next task
-                    raise
-        future: asyncio.Future[Any] = self._loop.create_future()
-        self._under_way[operation] = op, future
-        if not self._is_turn_planned:  # send once all ready tasks have submitted their operations
-            self._is_turn_planned = True
-            self._loop.call_soon(self._turn)
+    async def _run(self, call: Call[T] | Work[T]) -> T:
+        self._check()
+        if isinstance(call, Work):
+            return await self._work(call)
         try:
-            return await future
-        except asyncio.CancelledError:
-            if self._handle and operation in self._under_way:
-                c.lib.areg_cancel(self._handle.at, operation)
+            while True:
+                future = self._expect(call)
+                call.proceed(self._handle.at)
+                await future
+                if not call.has_question():
+                    result = call.finish()
+                    return await self._run(result) if isinstance(result, Call) else result
+                answer = call.ask()
+                call.take_answer(await answer if inspect.isawaitable(answer) else answer)
+        except BaseException as error:
+            if call.is_interrupted():
+                call.abandon()
+                self._dropped.append(call)
+                if not isinstance(error, GeneratorExit) and self._handle.at:  # The garbage collector has any thread.
+                    self._cancel_dropped()
+                    if call.kind in _GIVING_BACK and call.is_running():
+                        await asyncio.wait([self._expect(call)], timeout=GIVE_BACK_MS / 1000)
             raise
 
-    def _make_room(self) -> None:
-        """Let the next task begin its operation."""
-        while self._waiting:
-            room = self._waiting.popleft()
-            if not room.done():
-                room.set_result(None)
-                return
+    async def _work(self, work: Work[T]) -> T:
+        def call_on_loop(*call: Any) -> None:
+            with contextlib.suppress(RuntimeError):  # The loop is closed.
+                loop.call_soon_threadsafe(*call)
+
+        loop, ended = self._loop, asyncio.Event()
+        work.call_application = call_on_loop
+        try:
+            work.start(clone(self._handle.at), self._works, lambda: call_on_loop(ended.set))
+            await ended.wait()
+            return work.finish()
+        except BaseException as error:
+            work.stop()
+            if not isinstance(error, GeneratorExit) and not work.has_ended():  # Its caller may close the file next.
+                await asyncio.wait([waiting := asyncio.create_task(ended.wait())], timeout=5 * GIVE_BACK_MS / 1000)
+                waiting.cancel()
+            raise
+
+    def _keep(self, call: Call[None], end: float, lost: asyncio.Event) -> Finalizer:
+        keeper = Finalizer(functools.partial(self._dropped.append, call))
+        is_wanted = weakref.ref(keeper)
+        self._expect(call).add_done_callback(lambda _: lost.set() if is_wanted() else None)
+        keep_request(call, end)
+        call.proceed(self._handle.at)
+        return keeper
+
+    def _cancel_dropped(self) -> None:
+        while self._dropped:
+            call = self._dropped[0]
+            if id(call) not in self._running:
+                self._expect(call)
+            lib.areg_call_cancel(self._handle.at, call.at)
+            self._wake(id(call))
+            del self._dropped[0]
+
+    def _wake(self, number: int) -> None:
+        call, future = self._running.get(number, (None, None))
+        if call and future and not call.is_running():
+            if not future.done():
+                future.set_result(None)
+            del self._running[number]
+
+    def _wake_all(self, *_: object) -> None:
+        for number in list(self._running) if not self._loop.is_closed() else ():
+            self._wake(number)
 
     def _turn(self) -> None:
-        """Send new requests, and collect finished operations."""
-        self._is_turn_planned = False
-        if not self._handle:
-            return
-        result = self._result
-        while c.lib.areg_next(self._handle.at, c.NO_WAIT, ctypes.byref(result)):
-            op, future = self._under_way.pop(result.id)
-            self._make_room()
-            try:
-                outcome = outcome_of(op, result)
-            except Error as error:
-                if not future.done():
-                    future.set_exception(error)
-                continue
-            if not future.done():
-                future.set_result(outcome)
+        """Send new requests, and wake the tasks whose calls have paused or ended."""
+        try:
+            self._cancel_dropped()
+            while lib.areg_call_next(self._handle.at, c.NO_WAIT, self._next):
+                self._wake(self._next.contents.arg)
+        except BaseException:
+            self._loop.call_soon(self._wake_all)
+            raise

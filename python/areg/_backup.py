@@ -1,21 +1,18 @@
-"""Export and import, as calls that Client and AsyncClient run in their own ways."""
+"""Export, import and ping: the blocking functions of the library, each of which gets a thread and a handle."""
 
 from __future__ import annotations
 
 import ctypes
-import os
 import warnings
 from collections.abc import Callable
-from concurrent import futures
-from ctypes import byref, c_void_p
 from typing import Any, NamedTuple, Optional, Union
 
 from . import _library as c
-from ._calls import Call
-from ._errors import BY_CODE, Corrupt, Error, Incomplete, InvalidArgument, Stale
+from ._calls import Work
+from ._errors import BY_CODE, Corrupt, Error, Incomplete, Stale
 
 # A path, or an open file descriptor.
-File = Union[str, "os.PathLike[str]", int]
+File = Union[c.Path, int]
 
 _PROBLEM_COUNT_MAX = 100_000
 _PROBLEM_KINDS = {1: "unreadable", 2: "damaged", 3: "skipped", 4: "plain_pool", 5: "file_kept"}
@@ -62,59 +59,43 @@ class Report(NamedTuple):
 Progress = Optional[Callable[[Report], object]]
 
 
-def _path(path: str | os.PathLike[str]) -> bytes:
-    encoded = os.fsencode(path)
-    if b"\0" in encoded:
-        raise InvalidArgument("a path or a name contains a zero byte")
-    return encoded
-
-
-class _Copy(Call[Report]):
-    """areg_export(), areg_import() or areg_import_check(). `progress` runs on the thread of the call."""
+class _Copy(Work[Report]):
+    """areg_export(), areg_import() or areg_import_check()."""
 
     def __init__(self, function: Any, file: File, options: Any, progress: Progress, timeout: float | None) -> None:
-        super().__init__(function, b"", options, result=lambda: self._report_of(self._report))
-        self.timeout = timeout
-        self.is_canceled = False
-        self._path = None if isinstance(file, int) else _path(file)
-        self._progress = progress
+        super().__init__()
+        self._function, self._options, self._progress = function, options, progress
+        self._path = None if isinstance(file, int) else c.path_bytes(file)
         self._problems: list[Problem] = []
-        self._raised: BaseException | None = None
-        self._report = c.CBackupReport(ctypes.sizeof(c.CBackupReport))
-        options.struct_bytes = ctypes.sizeof(options)
+        options.struct_bytes, options.timeout_ms = ctypes.sizeof(options), c.milliseconds(timeout)
         options.fd = file if isinstance(file, int) else -1
-        options.progress, options.problem = c.PROGRESS_FN(self._note_progress), c.PROBLEM_FN(self._note_problem)
 
     def _report_of(self, report: c.CBackupReport) -> Report:
         numbers = (getattr(report, name) for name in Report._fields[:-2])
         return Report._make([*numbers, bytes(report.prefix)[: report.prefix_bytes], self._problems])
 
-    def _note_progress(self, report: Any, _: object) -> bool:
-        try:
-            if self._progress and not self._raised:
-                self._progress(self._report_of(report.contents))
-        except BaseException as error:  # ctypes would swallow it
-            self._raised = error
-        return not self._raised and not self.is_canceled
+    def _note_progress(self, report: c.CBackupReport) -> None:
+        if self._progress:
+            self.call_application(self._progress, self._report_of(report))
 
-    def _note_problem(self, at: Any, _: object) -> None:
-        problem = at.contents
+    def _note_problem(self, problem: c.CProblem) -> None:
         if len(self._problems) < _PROBLEM_COUNT_MAX:
             key = ctypes.string_at(problem.key, problem.key_bytes) if problem.key else None
             kind = _PROBLEM_KINDS.get(problem.kind, "other")
-            self._problems.append(Problem(kind, key, problem.offset, problem.detail.decode(errors="replace")))
+            self._problems.append(Problem(kind, key, problem.offset, c.text(problem.detail)))
 
-    def __call__(self, handle: c_void_p | None) -> Report:
-        code = self._function(*([handle] if handle else []), self._path, byref(self._options), byref(self._report))
-        if self._raised:
-            raise self._raised
-        report = self._result()
+    def run(self, handle: ctypes.c_void_p | None) -> Report:
+        options, raw = type(self._options).from_buffer_copy(self._options), c.CBackupReport(0)
+        options.progress = c.PROGRESS_FN(self.callback(self._note_progress))
+        options.problem = c.PROBLEM_FN(self.callback(self._note_problem))
+        code = self._function(*([handle] if handle else []), self._path, options, raw)
+        report = self._report_of(raw)
         for problem in report.problems:
             if problem.kind == "plain_pool":
                 warnings.warn(problem.message, RuntimeWarning)
         if not code:
             return report
-        error = BY_CODE.get(code, Error)(self._report.detail.decode(errors="replace"))
+        error = BY_CODE.get(code, Error)(c.text(raw.detail))
         if self._is_without_effect(error, report):
             raise error
         raise Incomplete(str(error), report) from error
@@ -127,32 +108,73 @@ class _Copy(Call[Report]):
         return not report.id or isinstance(error, Stale)  # the file was unusable, or out of order
 
 
-def export_call(
+class _Ping(Work[list[c.Host]]):
+    def __init__(self, timeout: float | None) -> None:
+        super().__init__()
+        self._options = c.COpOptions(c.milliseconds(timeout))
+
+    def run(self, handle: ctypes.c_void_p | None) -> list[c.Host]:
+        hosts = []
+
+        def note(host: c.CHost) -> None:
+            name, address, status = map(c.text, (host.id, host.address, host.status))
+            hosts.append(c.Host(name, address, host.is_up, host.round_trip_us, status))
+
+        if code := c.lib.areg_ping(handle, self._options, c.HOST_FN(self.callback(note)), None):
+            raise c.error_of(code, c.lib.areg_detail(handle))
+        return hosts
+
+
+def ping(self: object, *, timeout: float | None = None) -> Work[list[c.Host]]:
+    """The status of every host."""
+    return _Ping(timeout)
+
+
+def export_to(
+    self: object,
     file: File,
-    prefix: str | bytes,
-    since: str | os.PathLike[str] | None,
-    pool: str | None,
-    progress: Progress,
-    timeout: float | None,
-) -> Call[Report]:
+    prefix: str | bytes = b"",
+    *,
+    since: c.Path | None = None,
+    pool: str | None = None,
+    progress: Progress = None,
+    timeout: float | None = None,
+) -> Work[Report]:
+    """
+    Write the registers that begin with a prefix to a file: a path, or a descriptor. Raises Incomplete if some are
+    unreadable; the file then has all others.
+
+    since     an earlier export: write only what differs from it
+    pool      write only the pool of this name, so that the others may be down; not with `since`
+    progress  called about ten times a second, on another thread; an exception in it ends the call. With asyncio, it is
+              a callback of the event loop instead
+    timeout   for each operation
+    """
     name = c.key_bytes(prefix)
-    options = c.CExportOptions(prefix=name, prefix_bytes=len(name), since=None if since is None else _path(since))
-    options.pool = None if pool is None else _path(pool)
+    options = c.CExportOptions(prefix=name, prefix_bytes=len(name), since=c.path_bytes(since), pool=c.path_bytes(pool))
     return _Copy(c.lib.areg_export, file, options, progress, timeout)
 
 
-def import_call(
-    file: File, keep_existing: bool, force: bool, progress: Progress, timeout: float | None
-) -> Call[Report]:
+def import_from(
+    self: object,
+    file: File,
+    *,
+    keep_existing: bool = False,
+    force: bool = False,
+    progress: Progress = None,
+    timeout: float | None = None,
+) -> Work[Report]:
+    """
+    Write the registers of an export to the cluster. Raises Stale if the file is out of order, and Incomplete if it is
+    damaged, if keys were skipped, or if the import has stopped. Repeat the call to continue.
+
+    keep_existing  write only registers that have no value, or a lost one
+    force          ignore earlier imports: allow any order, and begin at the file's beginning
+    """
     options = c.CImportOptions(flags=(_KEEP_EXISTING if keep_existing else 0) | (_FORCE if force else 0))
     return _Copy(c.lib.areg_import, file, options, progress, timeout)
 
 
 def check_export(file: File, *, progress: Progress = None) -> Report:
     """Verify an export without a cluster. Raises Incomplete if it is cut or damaged."""
-    call = _Copy(c.lib.areg_import_check, file, c.CImportOptions(), progress, None)
-    with futures.ThreadPoolExecutor(1, "areg") as thread:  # This one stays free for Ctrl-C.
-        try:
-            return thread.submit(call, None).result()
-        finally:
-            call.is_canceled = True
+    return _Copy(c.lib.areg_import_check, file, c.CImportOptions(), progress, None).wait(None, lambda: None)

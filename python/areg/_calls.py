@@ -1,30 +1,31 @@
 """
-The library's blocking calls for coordination and logs, as objects that Client and AsyncClient run in their own ways,
-and the checks of their arguments. No code of the application runs inside the library.
+Handles and calls of the library, which Client and AsyncClient run in their own ways.
+
+A signal handler or a cancellation may raise an exception at any line of this package. So the state of a call is in C,
+the main thread runs no Python inside a callback or a destructor, and a client abandons a call after any exception.
 """
 
 from __future__ import annotations
 
-import contextlib
 import ctypes
 import enum
-import math
+import functools
+import inspect
 import operator
-from collections.abc import Callable, Iterator
-from ctypes import byref, c_uint64, c_void_p
-from typing import Any, Final, Generic, NamedTuple, TypeVar, Union
+import os
+import threading
+from collections.abc import Callable, Iterable
+from typing import Any, Final, Generic, TypeVar, Union
 
 from . import _library as c
-from ._errors import Error, InvalidArgument, LeaseError, NotFound
+from ._errors import BY_CODE, Canceled, Error, InvalidArgument, MaybeApplied
+from ._library import Kind, lib
 
 T = TypeVar("T")
-Data = Union[bytes, bytearray, memoryview]
+Seeds = Union[c.Path, Iterable[str], None]
 
-LOG_END = 2**64 - 1
-
-# An iterator over a log reads ahead until it has this many records or bytes.
-_PAGE_RECORDS = 1024
-_PAGE_BYTES = 1 << 20
+SIGNAL_WAIT_MS = 50  # the longest time until a blocking call notices a signal
+GIVE_BACK_MS = 100  # the longest time for which an exception waits until a lease is given back
 
 
 class Change(enum.Enum):
@@ -38,199 +39,215 @@ LEAVE: Final = Change.LEAVE
 DELETE: Final = Change.DELETE
 
 
-class Record(NamedTuple):
-    """One record of a log. Log.extend() ignores `position`."""
+class Finalizer:
+    """Calls `free`, which must be written in C, when it is dropped. A method __del__ would swallow Ctrl-C."""
 
-    data: bytes
-    tags: tuple[int, ...] = ()
-    position: int = 0
+    free: Callable[[], object] = int
+    __del__ = property(operator.attrgetter("free"))
 
-
-class Tail(NamedTuple):
-    """The positions of the last record that was appended, and of the last one that was trimmed; 0 if there is none."""
-
-    last: int
-    trimmed: int
+    def __init__(self, free: Callable[[], object], *kept: object) -> None:
+        self.free, self._kept = free, kept
 
 
-class JobCounts(NamedTuple):
-    """The jobs that can be taken, and those with a running lease."""
-
-    waiting: int
-    taken: int
-
-
-class Taken(NamedTuple):
-    id: int
-    token: int
-    attempt: int
-    data: bytes
-
-
-class Page(NamedTuple):
-    records: list[Record]
-    resume: int
-    has_more: bool
-    error: Error | None  # met after the records
-
-
-class Call(Generic[T]):
-    """
-    A function of the library, with its arguments after the handle and the key.
-
-    recover      gives the result after an error, or raises
-    takes_turns  a write that would conflict with other writes of the key, so AsyncClient runs them one by one
-    """
-
-    def __init__(
-        self,
-        function: Any,
-        key: str | bytes,
-        *arguments: Any,
-        result: Callable[[], T],
-        recover: Callable[[Error], T] | None = None,
-        takes_turns: bool = False,
-    ) -> None:
-        self.key, self.takes_turns = c.key_bytes(key), takes_turns
-        self._function, self._arguments, self._result, self._recover = function, arguments, result, recover
-        self._options = next(argument for argument in arguments if hasattr(argument, "timeout_ms"))
-
-    @property
-    def timeout(self) -> float | None:
-        timeout_ms: int = self._options.timeout_ms
-        return math.inf if timeout_ms == c.FOREVER else timeout_ms / 1000 or None
-
-    @timeout.setter
-    def timeout(self, seconds: float | None) -> None:
-        self._options.timeout_ms = c.milliseconds(seconds)
-
-    def __call__(self, handle: c_void_p) -> T:
-        code = self._function(handle, self.key, len(self.key), *self._arguments)
-        if not code:
-            return self._result()
-        error = c.coordination_error_of(code, c.lib.areg_detail(handle))
-        if self._recover:
-            return self._recover(error)
-        raise error
-
-
-def command(function: Any, key: str | bytes, *arguments: Any) -> Call[None]:
-    """A call without a result."""
-    return Call(function, key, *arguments, result=lambda: None)
-
-
-def integer(what: str, number: int, low: int = 0, high: int = 2**64 - 1) -> int:
-    """ctypes would silently cut a number that does not fit."""
-    if not low <= operator.index(number) <= high:
-        raise InvalidArgument(f"{what} must be between {low} and {high}, not {number}")
-    return number
-
-
-def tag_filter(tag: int | None) -> int:
-    return 0 if tag is None else integer("a tag", tag, 1)
-
-
-def op_options(timeout: float | None) -> c.COpOptions:
-    return c.COpOptions(c.milliseconds(timeout), None)
-
-
-def lease_options(timeout: float | None, lease: float, wait: float = 0) -> c.CLeaseOptions:
-    return c.CLeaseOptions(c.milliseconds(timeout), c.lease_milliseconds(lease), c.wait_milliseconds(wait))
-
-
-def allow_missing(error: Error) -> None:
-    if not isinstance(error, NotFound):
-        raise error
-
-
-def read_decided(key: str | bytes, timeout: float | None) -> Call[tuple[bytes | None, c.Tag]]:
-    """An update that changes nothing. Unlike a read, it refuses a plain pool."""
-    tag = c.CTag()
-    found: list[bytes | None] = []
-
-    def note(data: int | None, data_bytes: int, *_: object) -> int:
-        try:
-            found.append(None if data is None else ctypes.string_at(data, data_bytes))
-        except MemoryError:
-            return c.WRITE  # without a value, which gives AREG_ENOMEM
-        return c.LEAVE
-
-    arguments = op_options(timeout), c.UPDATE_FN(note), None, byref(tag)
-    return Call(c.lib.areg_update, key, *arguments, result=lambda: (found[-1], c.tag_of(tag)))
-
-
-def checked_change(wanted: object) -> bytes | Change:
-    """What the function of an update has returned. A forgotten `return` must not delete the register."""
-    if isinstance(wanted, Change):
-        return wanted
-    if not isinstance(wanted, (bytes, bytearray, memoryview)):
-        raise TypeError(f"the function must return bytes, areg.DELETE or areg.LEAVE, not {type(wanted).__name__}")
-    return bytes(wanted)
-
-
-@contextlib.contextmanager
-def leaving_block(raised: type[BaseException] | None, action: str) -> Iterator[None]:
-    """For ending a lease after a `with` block. A NoEffect error would invite the caller to run the block again."""
-    try:
-        yield
-    except Error as error:
-        if raised is None:  # Otherwise the block's own exception matters more.
-            raise LeaseError(f"the block has run, and its effects stay, but {action} failed ({error})") from error
-
-
-def c_record(record: Record | Data) -> c.CRecord:
-    data = c.data_bytes(record.data if isinstance(record, Record) else record)
-    tags = [integer("a tag", tag, 1) for tag in record.tags] if isinstance(record, Record) else []
-    copy = (ctypes.c_char * len(data)).from_buffer_copy(data)
-    return c.CRecord(0, (c_uint64 * len(tags))(*tags), len(tags), copy, len(data))
-
-
-class _Collector:
-    """Copies the records of one page."""
+class Handle:
+    """A handle of the library. `at` becomes NULL when it is closed, and the library then refuses it."""
 
     def __init__(self) -> None:
-        self.records: list[Record] = []
-        self.is_full = False
-        self._bytes = 0
-        self._raised: BaseException | None = None
+        self.at, self._owned = ctypes.c_void_p(), ctypes.c_void_p()
+        self._closer: Finalizer | None = Finalizer(functools.partial(lib.areg_close, self._owned))
 
-    def note(self, at: Any, _: object) -> bool:
+    def open(self, seeds: Seeds, keys: Iterable[c.Path | None], timeout: float | None, inflight_max: int) -> Handle:
+        where = os.environ.get("AREG_SEEDS", "") if seeds is None else seeds
+        where = where if isinstance(where, (str, os.PathLike)) else ",".join(where)
+        detail = ctypes.create_string_buffer(512)
+        options = c.COptions(c.milliseconds(timeout), inflight_max, ctypes.addressof(detail), len(detail))
+        paths = c.CKeys(*map(c.path_bytes, keys))
+        if code := lib.areg_open_with_keys(self._owned, c.path_bytes(where), options, paths):
+            raise c.error_of(code, detail.value)
+        self.at.value = self._owned.value
+        return self
+
+    def close(self) -> None:
+        self.at.value = None
+        self._closer = None
+
+
+def clone(at: ctypes.c_void_p) -> Handle:
+    """A handle for another thread."""
+    copy = Handle()
+    check(lib.areg_clone(copy._owned, at), at)
+    copy.at.value = copy._owned.value
+    return copy
+
+
+def check(code: int, at: ctypes.c_void_p, *, is_complete: bool = False) -> None:
+    """Raise if the library has refused to do something with a handle."""
+    if code and not at:
+        raise InvalidArgument("the client is closed")
+    if code:
+        raise c.error_of(code, lib.areg_detail(at), is_complete=is_complete)
+
+
+class Call(Finalizer, Generic[T]):
+    """A struct areg_call, with its request. Subclasses turn its pauses and its end into something else."""
+
+    is_open = False  # it has begun, and has been neither finished nor abandoned
+    answer: bytes | Change = LEAVE
+
+    def __init__(
+        self, kind: Kind, key: str | bytes, timeout: float | None, result: Callable[[c.CCall], T], **fields: Any
+    ) -> None:
+        name = c.key_bytes(key)
+        self.kind, self.result, self.at = kind, result, c.CALL()
+        self.request = c.CRequest(0, kind, 0, name, len(name), c.milliseconds(timeout), **fields)
+        self.free = functools.partial(lib.areg_call_free, self.at)
+
+    def is_running(self) -> bool:
+        return bool(self.at) and self.at.contents.state == c.RUNNING
+
+    def proceed(self, handle: ctypes.c_void_p) -> None:
+        """Begin the call, or resume it after a pause."""
+        self.is_open = True
+        if not self.at:
+            code = lib.areg_call_begin(handle, self.request, self.at)
+        elif self.at.contents.state != c.PAUSED:
+            return
+        elif isinstance(self.answer, bytes):
+            code = lib.areg_call_resume(handle, self.at, 1, self.answer, len(self.answer))
+        else:
+            code = lib.areg_call_resume(handle, self.at, 2 if self.answer is DELETE else 0, None, 0)
+        if code:
+            check(code, handle, is_complete=self.kind > Kind.LIST)
+
+    def wait(self, handle: ctypes.c_void_p, slice_ms: int = SIGNAL_WAIT_MS) -> None:
+        """Proceed until the next pause, or the end. Python handles signals only outside the library."""
+        self.proceed(handle)
+        while (code := lib.areg_call_wait(handle, self.at, slice_ms)) == c.BUSY:
+            continue
+        if code:
+            check(code, handle)
+
+    def has_question(self) -> bool:
+        """Whether it has paused, and wants ask() and a resume."""
+        return False
+
+    def ask(self) -> Any:
+        """Returns a change; with AsyncClient also an awaitable."""
+
+    def take_answer(self, answer: Any) -> None:
+        """Accept what ask() has returned."""
+
+    def finish(self) -> T:
+        self.is_open, state = False, self.at.contents
+        if state.error:
+            raise self.error_of(state)
+        return self.result(state)
+
+    def error_of(self, state: c.CCall) -> Error:
+        """The details of locks, queues and logs are complete, unless they list hosts or omit the outcome."""
+        is_complete = self.kind > Kind.LIST and b"://" not in state.detail
+        is_complete &= BY_CODE.get(state.error) not in (MaybeApplied, Canceled)
+        tag = c.Tag(state.z, state.writer) if self.kind <= Kind.CREATE else None
+        return c.error_of(state.error, state.detail, tag, is_complete=is_complete)
+
+    def is_interrupted(self) -> bool:
+        """After an exception: whether that may be something other than the call's own error."""
+        return self.is_open or not self.at or not self.at.contents.error
+
+    def abandon(self) -> None:
+        """An exception has ended the caller's wait. The client cancels the call next."""
+        self.is_open = False
+
+
+class Lookup(Call[T]):
+    """A call that gives `default` in place of NotFound."""
+
+    default: Any = None
+
+    def finish(self) -> T:
+        if self.at.contents.error != c.NOT_FOUND:
+            return super().finish()
+        self.is_open = False
+        found: T = self.default
+        return found
+
+
+class Work(Generic[T]):
+    """A blocking function of the library, on a thread of its own. Signal handlers never run there."""
+
+    def __init__(self) -> None:
+        self.call_application: Callable[..., object] = lambda function, *arguments: function(*arguments)
+        self.is_stopped = False
+        self._handle: Handle | None = None
+        self._thread = threading.Thread()
+        self._results: list[T] = []
+        self._errors: list[BaseException] = []
+
+    def run(self, handle: ctypes.c_void_p | None) -> T:
+        raise NotImplementedError
+
+    def callback(self, function: Callable[[Any], None]) -> Callable[[Any, object], bool]:
+        """For ctypes, which would swallow an exception."""
+
+        def call(at: Any, _: object) -> bool:
+            try:
+                if not self._errors:
+                    function(at.contents)
+            except BaseException as error:
+                self._errors.append(error)
+            return not self._errors and not self.is_stopped
+
+        return call
+
+    def start(self, handle: Handle | None, running: set[Work[Any]], on_end: Callable[[], object]) -> None:
+        """The handle is closed with its last reference. The work is in `running` for as long as it runs."""
+
+        def work() -> None:
+            try:
+                running.add(self)
+                self._results.append(self.run(self._handle.at if self._handle else None))
+            except BaseException as error:
+                self._errors.append(error)
+            self._handle = None
+            running.discard(self)
+            on_end()
+
+        self._handle = handle
+        self._thread = threading.Thread(target=work, name="areg", daemon=True)
+        self._thread.start()
+
+    def stop(self) -> None:
+        self.is_stopped, handle = True, self._handle
+        if handle:
+            lib.areg_interrupt(handle.at)
+
+    def has_ended(self) -> bool:
+        return bool(self._results or self._errors) or self._thread.ident is None
+
+    def finish(self) -> T:
+        if self._errors:
+            raise self._errors[0]
+        return self._results[0]
+
+    def wait(self, handle: Handle | None, meanwhile: Callable[[], object], running: set[Work[Any]] | None = None) -> T:
+        """Start, and wait for the end."""
+        ended = threading.Lock()
+        ended.acquire()
         try:
-            record = at.contents
-            data = ctypes.string_at(record.data, record.data_bytes)
-            self.records.append(Record(data, tuple(record.tags[: record.tag_count]), record.position))
-        except BaseException as error:  # ctypes would swallow it
-            self._raised = error
-            return False
-        self._bytes += len(data)
-        self.is_full = len(self.records) >= _PAGE_RECORDS or self._bytes >= _PAGE_BYTES
-        return not self.is_full
-
-    def page(self, resume: int, error: Error | None) -> Page:
-        if self._raised:
-            raise self._raised
-        if error and not self.records:
-            raise error
-        return Page(self.records, resume, self.is_full, error)
+            self.start(handle, set() if running is None else running, ended.release)
+            while not ended.acquire(timeout=SIGNAL_WAIT_MS / 1000):
+                meanwhile()
+            return self.finish()
+        except BaseException:
+            self.stop()
+            if not self.has_ended():  # Its caller may close the file next.
+                ended.acquire(timeout=5 * GIVE_BACK_MS / 1000)
+            raise
 
 
-def next_page(log: str | bytes, start: int | None, tag: int | None, timeout: float | None) -> Call[Page]:
-    found, resume = _Collector(), c_uint64()
-    options = c.CReadOptions(c.milliseconds(timeout), c.NO_WAIT, tag_filter(tag))
-    arguments = integer("a position", start or 0), options, c.RECORD_FN(found.note), None, byref(resume)
-
-    def page(error: Error | None = None) -> Page:
-        return found.page(resume.value, error)
-
-    return Call(c.lib.areg_log_next, log, *arguments, result=page, recover=page)
-
-
-def previous_page(log: str | bytes, start: int | None, tag: int | None, timeout: float | None) -> Call[Page]:
-    found = _Collector()
-    options = c.CReadOptions(c.milliseconds(timeout), c.NO_WAIT, tag_filter(tag))
-    start = LOG_END if start is None else integer("a position", start)
-
-    def page(error: Error | None = None) -> Page:
-        return found.page(found.records[-1].position - 1 if found.records else 0, error)
-
-    return Call(c.lib.areg_log_prev, log, start, options, c.RECORD_FN(found.note), None, result=page, recover=page)
+def like(make: Callable[..., Any], method: Any) -> Any:
+    """Give a method the name, the documentation and the parameters of the function that makes its call."""
+    name = make.__name__.lstrip("_")
+    method.__signature__ = inspect.signature(make).replace(return_annotation=inspect.Signature.empty)
+    method.__name__, method.__qualname__, method.__doc__ = name, name, make.__doc__
+    return method

@@ -4,167 +4,157 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
-import os
-import pathlib
+import functools
 import threading
-from collections.abc import Callable, Iterable, Iterator
-from types import TracebackType
-from typing import Any, Generic, NamedTuple, TypeVar
+import weakref
+from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
+from . import _backup as backup
 from . import _library as c
-from ._backup import File, Progress, Report, export_call, import_call
-from ._calls import Call, Data
-from ._coordination import Coordination
-from ._errors import Error, InvalidArgument, NotFound
-from ._waiting import Background, Undo
+from . import _registers as registers
+from ._calls import GIVE_BACK_MS, Call, Finalizer, Handle, Seeds, Work, clone, like
+from ._errors import Error, NotFound
+from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, keep_request
+from ._library import lib
+from ._logs import BaseLog, Reading, Record
 
+if TYPE_CHECKING:  # Python 3.9 lacks these.
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
 T = TypeVar("T")
+D = TypeVar("D")
 
 
-def outcome_of(op: int, result: c.CResult) -> Any:
-    """Return or raise what an operation has ended with."""
-    if result.error:
-        raise c.error_of(result.error, result.detail, result.tag)
-    tag = c.tag_of(result.tag)
-    if op == c.GET:
-        return c.Value(c.take_bytes(result), tag)
-    return c.Size(result.value_bytes, tag) if op == c.STAT else tag
+def _blocking(make: Callable[Concatenate[Any, P], Call[T] | Work[T]]) -> Callable[Concatenate[Any, P], T]:
+    return like(make, lambda self, /, *args, **kwargs: self._client._run(make(self, *args, **kwargs)))  # type: ignore
 
 
-class KeyFiles(NamedTuple):
-    """The paths of a client's own key and of its value keys; None: from the settings file or the environment."""
-
-    secret: str | os.PathLike[str] | None
-    values: str | os.PathLike[str] | None
-
-    def absolute(self) -> KeyFiles:
-        return KeyFiles(*(path and pathlib.Path(path).absolute() for path in self))
+def _beginning(make: Callable[Concatenate[Any, P], Call[T]]) -> Callable[Concatenate[Any, P], Pending[T]]:
+    return like(make, lambda self, /, *args, **kwargs: Pending(self, make(self, *args, **kwargs)))  # type: ignore
 
 
-class Handle:
-    """A handle of the C library, and the requests made on it."""
+def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concatenate[Any, P], Iterator[Record]]:
+    def iterate(self: Log, /, *args: Any, **kwargs: Any) -> Iterator[Record]:
+        call: Reading | None = make(self, *args, **kwargs)
+        while call:
+            yield from self._client._run(call)
+            call = call.next()
 
-    def __init__(
-        self, seeds: str | Iterable[str] | None, key_files: KeyFiles, timeout: float | None, inflight_max: int
-    ) -> None:
-        self.at: ctypes.c_void_p | None = None
-        where = os.environ.get("AREG_SEEDS", "") if seeds is None else seeds
-        where = where if isinstance(where, str) else ",".join(where)
-        detail = ctypes.create_string_buffer(512)
-        options = c.COptions(c.milliseconds(timeout), inflight_max, ctypes.addressof(detail), len(detail))
-        handle = ctypes.c_void_p()
-        paths = [None if path is None else os.fsencode(path) for path in key_files]
-        if paths == [None, None]:  # also works with a library that knows no keys
-            error = c.lib.areg_open(ctypes.byref(handle), os.fsencode(where), ctypes.byref(options))
-        elif any(b"\0" in path for path in paths if path):
-            raise InvalidArgument("the path of a key file contains a zero byte")
-        else:
-            keys = ctypes.byref(c.CKeys(*paths))
-            error = c.lib.areg_open_with_keys(ctypes.byref(handle), os.fsencode(where), ctypes.byref(options), keys)
-        if error:
-            raise c.error_of(error, detail.value)
-        self.at = handle
-
-    def open(self) -> ctypes.c_void_p:
-        if self.at is None:
-            raise InvalidArgument("the client is closed")
-        return self.at
-
-    def close(self) -> None:
-        handle, self.at = self.at, None
-        if handle is not None:
-            c.lib.areg_close(handle)
-
-    def submit(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> int:
-        """Returns the operation's id."""
-        handle = self.open()
-        name, content = c.key_bytes(key), c.data_bytes(data)
-        request = c.CRequest(op, name, len(name), content, len(content), None, None, c.milliseconds(timeout), c.KEEP)
-        if base is not None:
-            request.base = ctypes.pointer(c.CTag(base.z, base.writer))
-        operation = ctypes.c_uint64()
-        error = c.lib.areg_submit(handle, ctypes.byref(request), 1, ctypes.byref(operation))
-        if error:
-            raise c.error_of(error, c.lib.areg_detail(handle))
-        return operation.value
-
-    def list_keys(self, prefix: str | bytes, timeout: float | None) -> list[c.Key]:
-        def read(key: Any, key_bytes: int, tag: c.CTag, _: object) -> c.Key:
-            return c.Key(ctypes.string_at(key, key_bytes), c.tag_of(tag))
-
-        name = c.key_bytes(prefix)
-        return self._collect(c.lib.areg_list, (name, len(name)), timeout, c.KEY_FN, read)
-
-    def ping(self, timeout: float | None) -> list[c.Host]:
-        def read(at: Any, _: object) -> c.Host:
-            host = at.contents
-            texts = [text.decode(errors="replace") for text in (host.id, host.address, host.status)]
-            return c.Host(texts[0], texts[1], host.is_up, host.round_trip_us, texts[2])
-
-        return self._collect(c.lib.areg_ping, (), timeout, c.HOST_FN, read)
-
-    def _collect(
-        self, function: Any, arguments: Iterable[object], timeout: float | None, callback: Any, read: Callable[..., T]
-    ) -> list[T]:
-        """Call a function of the library that reports items to a callback of this type."""
-        items: list[T] = []
-        raised: list[BaseException] = []  # Ctrl-C, which ctypes would swallow
-
-        def note(*item: object) -> bool:
-            try:
-                items.append(read(*item))
-                return True
-            except BaseException as error:
-                raised.append(error)
-                return False
-
-        handle, options = self.open(), c.COpOptions(c.milliseconds(timeout), None)
-        error = function(handle, *arguments, ctypes.byref(options), callback(note), None)
-        if raised:
-            raise raised[0]
-        if error:
-            raise c.error_of(error, c.lib.areg_detail(handle))
-        return items
+    return like(make, iterate)  # type: ignore
 
 
 class Pending(Generic[T]):
     """An operation that was begun; result() waits for it."""
 
-    def __init__(self, client: Client, op: int, operation: int) -> None:
-        self._client = client
-        self._op = op
-        self._operation = operation
-        self._value: T | None = None
-        self._error: Error | None = None
-        self._has_ended = False
-
-    def _end(self, result: c.CResult) -> None:
-        self._has_ended = True
-        try:
-            self._value = outcome_of(self._op, result)
-        except Error as error:
-            self._error = error.with_traceback(None)  # which would refer to this object
+    def __init__(self, client: Client, call: Call[T]) -> None:
+        self._client, self._call = client, call
+        call.request.flags = c.LIMIT
+        client._use(call.proceed)
 
     def done(self) -> bool:
         """Whether the operation has ended; does not block."""
-        if not self._has_ended:
-            self._client._turn(c.NO_WAIT)
-        return self._has_ended
+        return not self._call.is_running() or self._client._use(lib.areg_call_wait, self._call.at, c.NO_WAIT) != c.BUSY
 
     def cancel(self) -> None:
         """Cancel: result() then raises Canceled, or MaybeApplied for a write that may have reached a host."""
-        self._client._cancel(self._operation)
+        self._client._use(lib.areg_call_cancel, self._call.at)
 
     def result(self) -> T:
         """Wait for the operation, then return or raise like the blocking call."""
-        while not self._has_ended:
-            self._client._turn(c.SIGNAL_WAIT_MS)
-        if self._error:
-            raise self._error
-        return self._value  # type: ignore[return-value]
+        if self._call.at.contents.state == c.RUNNING:
+            self._client._use(self._call.wait)
+        return self._call.finish()
 
 
-class Client(Coordination):
+class _Keeper(Work[None]):
+    def __init__(self, call: Call[None], end: float) -> None:
+        super().__init__()
+        self._call, self._end = call, end
+
+    def run(self, handle: Any) -> None:
+        keep_request(self._call, self._end)
+        self._call.wait(handle, c.FOREVER)
+
+
+def _cancel(handle: ctypes.c_void_p, call: Call[Any]) -> None:
+    if call.at and not lib.areg_call_cancel(handle, call.at):
+        lib.areg_call_wait(handle, call.at, GIVE_BACK_MS)
+
+
+def _exit(self: Lock | Job, raised: type[BaseException] | None, *_: object) -> None:
+    try:
+        was_lost, error = self.lost.is_set(), None
+        if call := self._exit(raised):
+            self._client._run(call)
+    except Error as failure:
+        error = failure
+    except BaseException:
+        self._keeper = None
+        if call := self._after_interruption():
+            with contextlib.suppress(Error):
+                self._client._run(call)
+        raise
+    self._leave(raised, was_lost, error)
+
+
+class Lock(BaseLock):
+    __doc__ = BaseLock.__doc__
+    lost: threading.Event
+    acquire = _blocking(BaseLock._acquire)
+    renew = _blocking(Lease._renew)
+    release = _blocking(BaseLock._release)
+    __exit__ = _exit
+
+    def __enter__(self) -> Lock:
+        return self._client._run(self._enter())  # type: ignore[no-any-return]
+
+
+class Job(BaseJob):
+    __doc__ = BaseJob.__doc__
+    lost: threading.Event
+    renew = _blocking(Lease._renew)
+    finish = _blocking(BaseJob._finish)
+    release = _blocking(BaseJob._release)
+    __exit__ = _exit
+
+    def __enter__(self) -> Job:
+        return self
+
+
+class Queue(BaseQueue):
+    __doc__ = BaseQueue.__doc__
+    _Job = Job
+    push = _blocking(BaseQueue._push)
+    counts = _blocking(BaseQueue._counts)
+    jobs = _blocking(BaseQueue._jobs)
+    retry = _blocking(BaseQueue._retry)
+    drop = _blocking(BaseQueue._drop)
+
+    def take(self, *, wait: float = 0, timeout: float | None = None) -> Job | None:
+        return self._client._run(self._take(wait, timeout))  # type: ignore[no-any-return]
+
+    take.__doc__ = BaseQueue._take.__doc__
+
+
+class Log(BaseLog):
+    __doc__ = BaseLog.__doc__
+    append = _blocking(BaseLog._append)
+    extend = _blocking(BaseLog._extend)
+    tail = _blocking(BaseLog._tail)
+    trim = _blocking(BaseLog._trim)
+    read = _iterating(BaseLog._read)
+    follow = _iterating(BaseLog._follow)
+
+    def __iter__(self) -> Iterator[Record]:
+        return self.read()
+
+    def __reversed__(self) -> Iterator[Record]:
+        return self.read(backward=True)
+
+
+class Client(BaseClient[Lock, Queue, Log]):
     """
     Reads and writes registers, and waits for each operation. Use one client per thread; all clients share
     the process's connections.
@@ -179,48 +169,39 @@ class Client(Coordination):
     inflight_max  limit of concurrent operations (begin_read() and so on)
     """
 
+    _Lock, _Queue, _Log, _Event = Lock, Queue, Log, threading.Event
+
     def __init__(
         self,
-        seeds: str | Iterable[str] | None = None,
+        seeds: Seeds = None,
         *,
-        secret: str | os.PathLike[str] | None = None,
-        values: str | os.PathLike[str] | None = None,
+        secret: c.Path | None = None,
+        values: c.Path | None = None,
         timeout: float | None = None,
         inflight_max: int = 1024,
     ) -> None:
-        self._timeout = timeout
-        self._lock = threading.Lock()
-        self._pending: dict[int, Pending[Any]] = {}
-        self._result = c.CResult()
-        self._handle = Handle(seeds, KeyFiles(secret, values), timeout, inflight_max)
+        self._users: dict[int, int] = {}  # holds the thread that is using the handle
+        self._works: set[Work[Any]] = set()
+        self._handle = Handle().open(seeds, (secret, values), timeout, inflight_max)
 
     def close(self) -> None:
-        """Cancel the operations in progress, and release the connections."""
-        with self._alone():
-            if self._handle.at is None:
-                return
-            for operation in self._pending:
-                c.lib.areg_cancel(self._handle.at, operation)
-            while self._pending and self._take(c.FOREVER):
-                continue
-            self._handle.close()
+        """Cancel the operations in progress, stop renewing leases, and release the connections."""
+        self._use(lambda _: self._handle.close())
+        for work in self._works.copy():
+            work.stop()
 
     def __enter__(self) -> Client:
         return self
 
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
-
-    def __del__(self) -> None:
-        if hasattr(self, "_handle"):
-            self._handle.close()
 
     # Like a dictionary.
 
     def __getitem__(self, key: str | bytes) -> bytes:
         return self.read(key).data
 
-    def __setitem__(self, key: str | bytes, data: bytes | bytearray | memoryview) -> None:
+    def __setitem__(self, key: str | bytes, data: c.Data) -> None:
         self.put(key, data)
 
     def __delitem__(self, key: str | bytes) -> None:
@@ -233,176 +214,77 @@ class Client(Coordination):
             return False
         return True
 
-    def get(self, key: str | bytes, default: T | None = None) -> bytes | T | None:
-        """The register's value, or `default` if it holds none."""
-        try:
-            return self.read(key).data
-        except NotFound:
-            return default
-
-    # Operations.
-
-    def read(self, key: str | bytes, *, timeout: float | None = None) -> c.Value:
-        """The value and its tag."""
-        return self._wait(self.begin_read(key, timeout=timeout))
-
-    def put(self, key: str | bytes, data: Data, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
-        """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
-        return self._wait(self.begin_put(key, data, base=base, timeout=timeout))
-
-    def delete(self, key: str | bytes, *, base: c.Tag | None = None, timeout: float | None = None) -> c.Tag:
-        """Delete the register's value."""
-        return self._wait(self.begin_delete(key, base=base, timeout=timeout))
-
-    def stat(self, key: str | bytes, *, timeout: float | None = None) -> c.Size:
-        """The value's size and tag, without transferring the value."""
-        return self._wait(self.begin_stat(key, timeout=timeout))
-
-    def list_keys(self, prefix: str | bytes = b"", *, timeout: float | None = None) -> list[c.Key]:
-        """The keys that begin with a prefix, in order."""
-        with self._alone():
-            return self._handle.list_keys(prefix, timeout)
-
     def __iter__(self) -> Iterator[bytes]:
-        return (key.key for key in self.list_keys())
+        return iter([key.key for key in self.list_keys()])
 
-    def ping(self, *, timeout: float | None = None) -> list[c.Host]:
-        """The status of every host."""
-        with self._alone():
-            return self._handle.ping(timeout)
+    def get(self, key: str | bytes, default: D | None = None, *, timeout: float | None = None) -> bytes | D | None:
+        """The register's value, or `default` if it holds none."""
+        return self._run(registers.get(self, key, default, timeout=timeout))
 
-    def export_to(
-        self,
-        file: File,
-        prefix: str | bytes = b"",
-        *,
-        since: str | os.PathLike[str] | None = None,
-        pool: str | None = None,
-        progress: Progress = None,
-        timeout: float | None = None,
-    ) -> Report:
-        """
-        Write the registers that begin with a prefix to a file: a path, or a descriptor. Raises Incomplete if some are
-        unreadable; the file then has all others.
-
-        since     an earlier export: write only what differs from it
-        pool      write only the pool of this name, so that the others may be down; not with `since`
-        progress  called about ten times a second; an exception in it ends the call. It may run on another thread;
-                  with asyncio, it is a callback of the event loop
-        timeout   for each operation
-        """
-        return self._run(export_call(file, prefix, since, pool, progress, timeout))
-
-    def import_from(
-        self,
-        file: File,
-        *,
-        keep_existing: bool = False,
-        force: bool = False,
-        progress: Progress = None,
-        timeout: float | None = None,
-    ) -> Report:
-        """
-        Write the registers of an export to the cluster. Raises Stale if the file is out of order, and Incomplete if it
-        is damaged, if keys were skipped, or if the import has stopped. Repeat the call to continue.
-
-        keep_existing  write only registers that have no value, or a lost one
-        force          ignore earlier imports: allow any order, and begin at the file's beginning
-        """
-        return self._run(import_call(file, keep_existing, force, progress, timeout))
+    read = _blocking(registers.read)
+    put = _blocking(registers.put)
+    delete = _blocking(registers.delete)
+    stat = _blocking(registers.stat)
+    list_keys = _blocking(registers.list_keys)
+    ping = _blocking(backup.ping)
+    export_to = _blocking(backup.export_to)
+    import_from = _blocking(backup.import_from)
 
     # Many at once: begin them all, then ask for their results.
 
-    def begin_read(self, key: str | bytes, *, timeout: float | None = None) -> Pending[c.Value]:
-        return self._begin(c.GET, key, b"", None, timeout)
+    begin_read = _beginning(registers.read)
+    begin_put = _beginning(registers.put)
+    begin_delete = _beginning(registers.delete)
+    begin_stat = _beginning(registers.stat)
 
-    def begin_put(
-        self, key: str | bytes, data: Data, *, base: c.Tag | None = None, timeout: float | None = None
-    ) -> Pending[c.Tag]:
-        return self._begin(c.PUT, key, data, base, timeout)
+    # These, and locks, queues and logs, need a decided pool. In a plain pool, they raise InvalidArgument.
 
-    def begin_delete(
-        self, key: str | bytes, *, base: c.Tag | None = None, timeout: float | None = None
-    ) -> Pending[c.Tag]:
-        return self._begin(c.DEL, key, b"", base, timeout)
-
-    def begin_stat(self, key: str | bytes, *, timeout: float | None = None) -> Pending[c.Size]:
-        return self._begin(c.STAT, key, b"", None, timeout)
+    create = _blocking(registers.create)
+    update = _blocking(registers.update)
+    increment = _blocking(registers.increment)
+    fenced_get = _blocking(registers.fenced_get)
+    fenced_put = _blocking(registers.fenced_put)
 
     # Internals.
 
-    def _alone(self) -> _Alone:
-        return _Alone(self._lock)
-
-    def _do(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> Any:
-        return self._wait(self._begin(op, key, data, base, timeout))
-
-    def _begin(self, op: int, key: str | bytes, data: Data, base: c.Tag | None, timeout: float | None) -> Pending[Any]:
-        with self._alone():
-            operation = self._handle.submit(op, key, data, base, timeout)
-            pending = self._pending[operation] = Pending(self, op, operation)
-            return pending
-
-    def _run(self, call: Call[T], undo: Undo | None = None) -> T:
-        with self._alone():
-            handle = self._handle.open()
-            if threading.current_thread() is not threading.main_thread():
-                return call(handle)
-            # Python handles signals in the main thread, and only while that thread is outside the library.
-            background = Background(handle, call)
-            try:
-                background.start()
-                return background.wait()
-            except BaseException:
-                while not background.future.done():
-                    with contextlib.suppress(BaseException):  # a second Ctrl-C, while the handle is still in use
-                        background.interrupt()
-                        background.wait()
-                if undo and (obtained := background.result_or_none()):
-                    with contextlib.suppress(Error):
-                        undo(obtained)(handle)
-                raise
-
-    def _wait(self, pending: Pending[T]) -> T:
+    def _use(self, function: Callable[..., T], *arguments: object) -> T:
+        """Call a function with the handle. Two threads at once would crash the library. A lock could stay locked."""
+        thread = threading.get_ident()
         try:
-            return pending.result()
+            if self._users.setdefault(0, thread) != thread:
+                raise RuntimeError("another thread uses this client: make one for each thread")
+            result = function(self._handle.at, *arguments)
+            self._users.clear()
+            return result
         except BaseException:
-            if not pending._has_ended:  # Ctrl-C
-                pending.cancel()
+            if self._users.get(0) == thread:
+                self._users.clear()
             raise
 
-    def _turn(self, wait_ms: int) -> None:
-        """Wait up to `wait_ms` for one operation to end, then collect all others that have ended."""
-        with self._alone():
-            while self._take(wait_ms):
-                wait_ms = c.NO_WAIT
-
-    def _take(self, wait_ms: int) -> bool:
-        """Collect one outcome, without losing it if Ctrl-C arrives meanwhile."""
-        result = self._result
-        result.id = 0
+    def _run(self, call: Call[T] | Work[T]) -> T:
+        if isinstance(call, Work):
+            return call.wait(self._use(clone), self._run_pending, self._works)
         try:
-            c.lib.areg_next(self._handle.open(), wait_ms, ctypes.byref(result))
-        finally:
-            if result.id:
-                self._pending.pop(result.id)._end(result)
-        return result.id != 0
+            self._use(call.wait)
+            while call.has_question():
+                call.take_answer(call.ask())
+                self._use(call.wait)
+            result: T = call.finish()
+            return cast(T, self._run(result)) if isinstance(result, Call) else result
+        except BaseException:
+            if call.is_interrupted():
+                call.abandon()
+                with contextlib.suppress(RuntimeError):
+                    self._use(_cancel, call)
+            raise
 
-    def _cancel(self, operation: int) -> None:
-        with self._alone():
-            if operation in self._pending:
-                c.lib.areg_cancel(self._handle.open(), operation)
+    def _run_pending(self) -> None:
+        with contextlib.suppress(RuntimeError):  # A callback of the work is using the client.
+            self._use(lib.areg_run, c.NO_WAIT)
 
-
-class _Alone:
-    """Raises if two threads use a client at once. The C library does not check this, and could crash."""
-
-    def __init__(self, lock: threading.Lock) -> None:
-        self._lock = lock
-
-    def __enter__(self) -> None:
-        if not self._lock.acquire(blocking=False):
-            raise RuntimeError("another thread uses this client: make one for each thread")
-
-    def __exit__(self, *_: object) -> None:
-        self._lock.release()
+    def _keep(self, call: Call[None], end: float, lost: threading.Event) -> Finalizer:
+        handle = self._use(clone)
+        keeper = Finalizer(functools.partial(lib.areg_interrupt, handle.at), handle)
+        is_wanted = weakref.ref(keeper)
+        _Keeper(call, end).start(handle, self._works, lambda: lost.set() if is_wanted() else None)
+        return keeper

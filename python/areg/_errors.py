@@ -90,7 +90,7 @@ class AccessDenied(NoEffect, PermissionError):
 
 
 class OtherVersion(NoEffect):
-    """A host speaks another version of the protocol, or the C library is too old for this call."""
+    """A host speaks another version of the protocol."""
 
 
 class Corrupt(NoEffect):

@@ -3,22 +3,30 @@
 from __future__ import annotations
 
 import ctypes
-import functools
+import enum
+import math
+import operator
 import os
+import re
+from collections.abc import Sequence
 from ctypes import POINTER, c_bool, c_char, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Union
 
-from ._errors import BY_CODE, Canceled, Error, MaybeApplied, OtherVersion
+from ._errors import BY_CODE, Error, InvalidArgument
 
-GET, PUT, DEL, STAT = 1, 2, 3, 4
-NO_WAIT = 0
-KEEP = c_void_p(1)
-FOREVER = 0xFFFFFFFF
-LEAVE, WRITE = 0, 1
-TIMEOUT_SECONDS = 5
+Data = Union[bytes, bytearray, memoryview]
+Path = Union[str, "os.PathLike[str]"]
 
-# The longest time until a blocking call notices a signal, such as Ctrl-C.
-SIGNAL_WAIT_MS = 50
+NO_WAIT, FOREVER = 0, 0xFFFFFFFF
+NOT_FOUND, BUSY = 1, 5
+RUNNING, PAUSED = 0, 1
+REPORT, BORROW, LIMIT = 1, 2, 4
+
+Kind = enum.IntEnum(
+    "Kind",
+    "GET PUT DEL STAT LIST CREATE UPDATE INCREMENT FENCED_GET FENCED_PUT ACQUIRE LOCK_RENEW LOCK_KEEP LOCK_RELEASE "
+    "PUSH TAKE JOB_RENEW JOB_KEEP FINISH JOB_RELEASE COUNT JOBS RETRY DROP APPEND NEXT PREV TAIL TRIM",
+)
 
 
 class Tag(NamedTuple):
@@ -29,6 +37,15 @@ class Tag(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.z}.{self.writer:x}"
+
+    @classmethod
+    def parse(cls, tag: str | Sequence[int]) -> Tag:
+        """The tag of which str() has made this text, or JSON this pair of numbers."""
+        if isinstance(tag, str) and (found := re.fullmatch("([0-9]{1,20})[.]([0-9a-f]+)", tag)):
+            tag = int(found[1]), int(found[2], 16)
+        if not isinstance(tag, (tuple, list)) or len(tag) != 2:
+            raise InvalidArgument(f'a tag looks like "12.9f3a", not {tag!r}')
+        return cls(integer("a tag's number", tag[0]), integer("a tag's number", tag[1]))
 
 
 class Value(NamedTuple):
@@ -78,35 +95,6 @@ class COpOptions(ctypes.Structure):
     _fields_ = [("timeout_ms", c_uint32), ("base", c_void_p)]
 
 
-class CRequest(ctypes.Structure):
-    _fields_ = [
-        ("op", c_int),
-        ("key", c_char_p),
-        ("key_bytes", c_size_t),
-        ("data", c_char_p),
-        ("data_bytes", c_size_t),
-        ("value", c_void_p),
-        ("base", POINTER(CTag)),
-        ("timeout_ms", c_uint32),
-        ("done", c_void_p),
-        ("arg", c_void_p),
-    ]
-
-
-class CResult(ctypes.Structure):
-    _fields_ = [
-        ("id", c_uint64),
-        ("error", c_int),
-        ("tag", CTag),
-        ("value", c_void_p),
-        ("value_bytes", c_uint64),
-        ("rounds", c_uint32),
-        ("configuration", c_uint32),
-        ("detail", c_char_p),
-        ("arg", c_void_p),
-    ]
-
-
 class CHost(ctypes.Structure):
     _fields_ = [
         ("id", c_char_p),
@@ -117,49 +105,75 @@ class CHost(ctypes.Structure):
     ]
 
 
-class CLeaseOptions(ctypes.Structure):
-    _fields_ = [("timeout_ms", c_uint32), ("lease_ms", c_uint32), ("wait_ms", c_uint32)]
+def _fields(kind: Any, names: str) -> list[tuple[str, Any]]:
+    return [(name, kind) for name in names.split()]
 
 
-class CJob(ctypes.Structure):
-    _fields_ = [("id", c_uint64), ("token", c_uint64), ("attempt", c_uint32), ("value", c_void_p)]
+_BYTES = POINTER(c_char)  # A slice of it is a copy.
+_TAGGED: list[tuple[str, Any]] = [("position", c_uint64), ("tags", POINTER(c_uint64)), ("tag_count", c_size_t)]
+
+
+class CNewRecord(ctypes.Structure):
+    _fields_ = [*_TAGGED, ("data", c_char_p), ("data_bytes", c_size_t)]
 
 
 class CRecord(ctypes.Structure):
+    _fields_ = [*_TAGGED, ("data", _BYTES), ("data_bytes", c_size_t)]
+
+
+class CKey(ctypes.Structure):
+    _fields_ = [("key", _BYTES), ("key_bytes", c_size_t), *_fields(c_uint64, "z writer")]
+
+
+class CJob(ctypes.Structure):
+    _fields_ = [("id", c_uint64), *_fields(c_uint32, "state attempt left_ms"), ("data", _BYTES), ("size", c_size_t)]
+
+
+class CRequest(ctypes.Structure):
     _fields_ = [
-        ("position", c_uint64),
-        ("tags", POINTER(c_uint64)),
-        ("tag_count", c_size_t),
-        ("data", POINTER(c_char)),
-        ("data_bytes", c_size_t),
+        ("struct_bytes", c_size_t),
+        *_fields(c_uint32, "kind flags"),
+        ("key", c_char_p),
+        ("key_bytes", c_size_t),
+        *_fields(c_uint32, "timeout_ms wait_ms"),
+        ("data", c_char_p),
+        *_fields(c_size_t, "data_bytes arg"),
+        ("base", POINTER(CTag)),
+        ("delta", c_int64),
+        ("token", c_uint64),
+        *_fields(c_uint32, "lease_ms left_ms delay_ms attempt_max"),
+        *_fields(c_uint64, "id position tag"),
+        ("after", POINTER(c_uint64)),
+        ("records", POINTER(CNewRecord)),
+        ("record_count", c_size_t),
+        ("count_max", c_uint32),
     ]
 
 
-class CAppendOptions(ctypes.Structure):
-    _fields_ = [("timeout_ms", c_uint32), ("after", POINTER(c_uint64)), ("tag", c_uint64)]
-
-
-class CReadOptions(ctypes.Structure):
-    _fields_ = [("timeout_ms", c_uint32), ("wait_ms", c_uint32), ("tag", c_uint64)]
+class CCall(ctypes.Structure):
+    _fields_ = [
+        *_fields(c_int, "state error"),
+        ("detail", c_char_p),
+        ("arg", c_size_t),
+        *_fields(c_uint64, "z writer"),
+        ("data", _BYTES),
+        ("size", c_size_t),
+        ("sum", c_int64),
+        *_fields(c_uint64, "token id"),
+        ("attempt", c_uint32),
+        *_fields(c_uint64, "position trimmed waiting_count taken_count"),
+        ("count", c_size_t),
+        ("keys", POINTER(CKey)),
+        ("records", POINTER(CRecord)),
+        ("jobs", POINTER(CJob)),
+    ]
 
 
 class CBackupReport(ctypes.Structure):
     _fields_ = [
         ("struct_bytes", c_size_t),
-        ("id", c_uint64),
-        ("since_id", c_uint64),
-        ("begin_ms", c_uint64),
-        ("file_bytes", c_uint64),
-        ("total_bytes", c_uint64),
-        ("value_count", c_uint64),
-        ("value_bytes", c_uint64),
-        ("deleted_count", c_uint64),
-        ("unchanged_count", c_uint64),
-        ("kept_count", c_uint64),
-        ("resumed_count", c_uint64),
-        ("unreadable_count", c_uint64),
-        ("damage_count", c_uint64),
-        ("skipped_count", c_uint64),
+        *_fields(c_uint64, "id since_id begin_ms file_bytes total_bytes value_count value_bytes deleted_count"),
+        *_fields(c_uint64, "unchanged_count kept_count resumed_count unreadable_count damage_count skipped_count"),
         ("plain_count", c_uint64),
         ("detail", c_char * 512),
         ("prefix_bytes", c_size_t),
@@ -171,9 +185,7 @@ class CProblem(ctypes.Structure):
     _fields_ = [("kind", c_int), ("key", c_void_p), ("key_bytes", c_size_t), ("offset", c_uint64), ("detail", c_char_p)]
 
 
-UPDATE_FN = ctypes.CFUNCTYPE(c_int, c_void_p, c_size_t, c_void_p, c_void_p)
-RECORD_FN = ctypes.CFUNCTYPE(c_bool, POINTER(CRecord), c_void_p)
-KEY_FN = ctypes.CFUNCTYPE(c_bool, POINTER(c_char), c_size_t, CTag, c_void_p)
+CALL = POINTER(CCall)
 HOST_FN = ctypes.CFUNCTYPE(None, POINTER(CHost), c_void_p)
 PROGRESS_FN = ctypes.CFUNCTYPE(c_bool, POINTER(CBackupReport), c_void_p)
 PROBLEM_FN = ctypes.CFUNCTYPE(None, POINTER(CProblem), c_void_p)
@@ -197,54 +209,29 @@ class CImportOptions(ctypes.Structure):
     _fields_ = [*_BACKUP_BEGIN, ("flags", c_uint64), *_BACKUP_END]
 
 
-_ON_KEY = [c_void_p, c_char_p, c_size_t]
-_OPTIONS, _LEASE, _NUMBER = POINTER(COpOptions), POINTER(CLeaseOptions), POINTER(c_uint64)
-
 # name -> return type and argument types
 FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
     "areg_version": (c_char_p, []),
     "areg_strerror": (c_char_p, [c_int]),
-    "areg_open": (c_int, [POINTER(c_void_p), c_char_p, POINTER(COptions)]),
     "areg_open_with_keys": (c_int, [POINTER(c_void_p), c_char_p, POINTER(COptions), POINTER(CKeys)]),
+    "areg_clone": (c_int, [POINTER(c_void_p), c_void_p]),
     "areg_close": (None, [c_void_p]),
     "areg_detail": (c_char_p, [c_void_p]),
-    "areg_submit": (c_int, [c_void_p, POINTER(CRequest), c_size_t, POINTER(c_uint64)]),
-    "areg_next": (c_bool, [c_void_p, c_uint32, POINTER(CResult)]),
-    "areg_cancel": (c_int, [c_void_p, c_uint64]),
     "areg_run": (c_size_t, [c_void_p, c_uint32]),
     "areg_interrupt": (None, [c_void_p]),
     "areg_fd": (c_int, [c_void_p]),
-    "areg_value_bytes": (c_size_t, [c_void_p]),
-    "areg_value_data": (c_void_p, [c_void_p]),
-    "areg_value_free": (None, [c_void_p]),
-    "areg_list": (c_int, [c_void_p, c_char_p, c_size_t, POINTER(COpOptions), KEY_FN, c_void_p]),
+    "areg_call_begin": (c_int, [c_void_p, POINTER(CRequest), POINTER(CALL)]),
+    "areg_call_wait": (c_int, [c_void_p, CALL, c_uint32]),
+    "areg_call_next": (c_bool, [c_void_p, c_uint32, POINTER(CALL)]),
+    "areg_call_resume": (c_int, [c_void_p, CALL, c_int, c_char_p, c_size_t]),
+    "areg_call_cancel": (c_int, [c_void_p, CALL]),
+    "areg_call_lease_left_ms": (c_uint32, [CALL]),
+    "areg_call_free": (None, [CALL]),
     "areg_ping": (c_int, [c_void_p, POINTER(COpOptions), HOST_FN, c_void_p]),
-    "areg_update": (c_int, [*_ON_KEY, _OPTIONS, UPDATE_FN, c_void_p, POINTER(CTag)]),
-    "areg_increment": (c_int, [*_ON_KEY, c_int64, _OPTIONS, POINTER(c_int64)]),
-    "areg_lock_acquire": (c_int, [*_ON_KEY, _LEASE, _NUMBER]),
-    "areg_lock_renew": (c_int, [*_ON_KEY, c_uint64, _LEASE]),
-    "areg_lock_release": (c_int, [*_ON_KEY, c_uint64, _OPTIONS]),
-    "areg_fenced_get": (c_int, [*_ON_KEY, c_uint64, _OPTIONS, POINTER(c_void_p)]),
-    "areg_fenced_put": (c_int, [*_ON_KEY, c_uint64, c_char_p, c_size_t, _OPTIONS]),
-    "areg_queue_push": (c_int, [*_ON_KEY, c_char_p, c_size_t, _OPTIONS, _NUMBER]),
-    "areg_queue_take": (c_int, [*_ON_KEY, _LEASE, POINTER(CJob)]),
-    "areg_queue_renew": (c_int, [*_ON_KEY, c_uint64, _LEASE]),
-    "areg_queue_finish": (c_int, [*_ON_KEY, c_uint64, _OPTIONS]),
-    "areg_queue_release": (c_int, [*_ON_KEY, c_uint64, _OPTIONS]),
-    "areg_queue_count": (c_int, [*_ON_KEY, _OPTIONS, _NUMBER, _NUMBER]),
-    "areg_log_append": (c_int, [*_ON_KEY, POINTER(CRecord), c_size_t, POINTER(CAppendOptions), _NUMBER]),
-    "areg_log_next": (c_int, [*_ON_KEY, c_uint64, POINTER(CReadOptions), RECORD_FN, c_void_p, _NUMBER]),
-    "areg_log_prev": (c_int, [*_ON_KEY, c_uint64, POINTER(CReadOptions), RECORD_FN, c_void_p]),
-    "areg_log_tail": (c_int, [*_ON_KEY, _OPTIONS, _NUMBER, _NUMBER]),
-    "areg_log_trim": (c_int, [*_ON_KEY, c_uint64, _OPTIONS]),
     "areg_export": (c_int, [c_void_p, c_char_p, POINTER(CExportOptions), POINTER(CBackupReport)]),
     "areg_import": (c_int, [c_void_p, c_char_p, POINTER(CImportOptions), POINTER(CBackupReport)]),
     "areg_import_check": (c_int, [c_char_p, POINTER(CImportOptions), POINTER(CBackupReport)]),
 }
-
-
-def _refuse(path: str, name: str, *_: object) -> None:
-    raise OtherVersion(f"{path} is older than this package, and lacks {name}(): upgrade the library to use this call")
 
 
 def _load() -> ctypes.CDLL:
@@ -259,8 +246,7 @@ def _load() -> ctypes.CDLL:
         raise ImportError(f"{path} is not areg's C library: name the path of libareg.so.0 in $AREG_LIBRARY")
     for name, (result, arguments) in FUNCTIONS.items():
         if not hasattr(library, name):
-            setattr(library, name, functools.partial(_refuse, path, name))
-            continue
+            raise ImportError(f"{path} is older than this package, and lacks {name}(): upgrade the library")
         function = getattr(library, name)
         function.restype = result
         function.argtypes = arguments
@@ -272,48 +258,18 @@ lib = _load()
 
 def library_version() -> str:
     """The version of the C library."""
-    return _text(lib.areg_version())
+    return text(lib.areg_version())
 
 
-def _text(bytes_or_none: bytes | None) -> str:
+def text(bytes_or_none: bytes | None) -> str:
     return (bytes_or_none or b"").decode(errors="replace")
 
 
-def error_of(code: int, detail: bytes | None, tag: CTag | None = None) -> Error:
-    """The exception for an outcome that is not AREG_OK."""
-    sentence = _text(lib.areg_strerror(code))
-    more = _text(detail)
-    message = f"{sentence}: {more}" if more and more != sentence else sentence
-    return BY_CODE.get(code, Error)(message, tag_of(tag) if tag is not None and tag.z else None)
-
-
-def coordination_error_of(code: int, detail: bytes | None) -> Error:
-    """The same for locks, queues and logs. Their details are complete, unless they list hosts or omit the outcome."""
-    kind = BY_CODE.get(code, Error)
-    if not detail or b"://" in detail or kind in (MaybeApplied, Canceled):
-        return error_of(code, detail)
-    return kind(_text(detail))
-
-
-def tag_of(tag: CTag) -> Tag:
-    return Tag(tag.z, tag.writer)
-
-
-def take_bytes(result: CResult) -> bytes:
-    """Copy the value that was read, and free the library's memory."""
-    value, result.value = result.value, None
-    return take_value(value, result.value_bytes)
-
-
-def take_value(value: int | None, value_bytes: int | None = None) -> bytes:
-    """Copy a struct areg_value, and free it."""
-    try:
-        data = lib.areg_value_data(value)
-        if not data:
-            raise error_of(12, None)
-        return ctypes.string_at(data, lib.areg_value_bytes(value) if value_bytes is None else value_bytes)
-    finally:
-        lib.areg_value_free(value)
+def error_of(code: int, detail: bytes | None, tag: Tag | None = None, *, is_complete: bool = False) -> Error:
+    """The exception for an outcome that is not AREG_OK. `is_complete`: the detail needs no introduction."""
+    sentence, more = text(lib.areg_strerror(code)), text(detail)
+    message = more if more and (is_complete or more == sentence) else f"{sentence}: {more}" if more else sentence
+    return BY_CODE.get(code, Error)(message, tag if tag and tag.z else None)
 
 
 def key_bytes(key: str | bytes) -> bytes:
@@ -324,10 +280,24 @@ def key_bytes(key: str | bytes) -> bytes:
     raise TypeError(f"a key is bytes or text, not {type(key).__name__}")
 
 
-def data_bytes(data: bytes | bytearray | memoryview) -> bytes:
+def data_bytes(data: Data) -> bytes:
     if isinstance(data, str):
         raise TypeError("a value is bytes: encode the text first")
     return data if isinstance(data, bytes) else bytes(memoryview(data))
+
+
+def path_bytes(path: Path | None) -> bytes | None:
+    encoded = None if path is None else os.fsencode(path)
+    if encoded and b"\0" in encoded:
+        raise InvalidArgument("a path or a name contains a zero byte")
+    return encoded
+
+
+def integer(what: str, number: int, low: int = 0, high: int = 2**64 - 1) -> int:
+    """ctypes would silently cut a number that does not fit."""
+    if not low <= operator.index(number) <= high:
+        raise InvalidArgument(f"{what} must be between {low} and {high}, not {number}")
+    return number
 
 
 def milliseconds(timeout: float | None, what: str = "a timeout") -> int:
@@ -345,9 +315,13 @@ def lease_milliseconds(lease: float) -> int:
     return milliseconds(lease, "a lease")
 
 
-def wait_milliseconds(wait: float) -> int:
+def wait_milliseconds(wait: float, what: str = "a time to wait") -> int:
     if wait is None:
         raise TypeError("wait is a number of seconds, not None; 0 does not wait, and math.inf waits without limit")
     if not wait >= 0:
-        raise ValueError("a time to wait is 0 seconds or more")
+        raise ValueError(f"{what} is 0 seconds or more")
     return milliseconds(wait) if wait else NO_WAIT
+
+
+def seconds(time_ms: int) -> float:
+    return math.inf if time_ms == FOREVER else time_ms / 1000

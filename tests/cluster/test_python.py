@@ -119,7 +119,7 @@ class Blocking(unittest.TestCase):
     def test_an_outage_after_a_block_is_not_reported_as_no_effect(self):
         self.addCleanup(cluster.resume)
         with self.assertRaisesRegex(areg.LeaseError, "no quorum"), self.client.lock(self.key) as lock:
-            lock._twin._timeout = 0.2  # only for the release
+            lock._timeout = 0.2  # only for the release
             cluster.pause()
 
     def test_a_released_job_moves_to_the_back(self):
@@ -186,9 +186,9 @@ class Blocking(unittest.TestCase):
         early, late = log.follow(2), log.follow(2)
         self.assertEqual(next(early), next(late))
         del self.client[self.key]
-        self.assertRaisesRegex(areg.Stale, "deleted after position 2", next, early)
+        self.assertRaisesRegex(areg.Stale, "the log was deleted;", next, early)
         log.append(b"new")
-        self.assertRaisesRegex(areg.Stale, "deleted after position 2", next, late)
+        self.assertRaisesRegex(areg.Stale, "deleted and made anew", next, late)
 
     def test_a_trim_beyond_the_end_removes_nothing(self):
         log = self.client.log(self.key)
@@ -237,17 +237,12 @@ class Blocking(unittest.TestCase):
                 wait()
             self.assertEqual(self.client.increment("empty", 0), 0)
 
-    def test_an_older_library_fails_only_the_calls_that_it_lacks(self):
-        library = pathlib.Path(os.environ["AREG_LIBRARY"]).read_bytes()
-        for name in (b"update", b"increment", b"lock_", b"fenced_", b"queue_", b"log_", b"export", b"import"):
-            library = library.replace(b"\0areg_" + name, b"\0gone_" + name)
+    def test_an_older_library_is_named_at_the_import(self):
         older = cluster.dir / "older.so"
-        older.write_bytes(library)
-        script = "import areg; c = areg.Client(); c['old'] = b'1'; print(c['old']); c.increment('old')"
-        variables = harness.environment(cluster.seeds) | {"AREG_LIBRARY": str(older), "PYTHONPATH": sys.path[0]}
-        result = subprocess.run([sys.executable, "-c", script], env=variables, capture_output=True, timeout=60)
-        self.assertEqual(result.stdout, b"b'1'\n", result.stderr)
-        self.assertRegex(result.stderr, b"OtherVersion: .* lacks areg_increment.*upgrade")
+        older.write_bytes(pathlib.Path(os.environ["AREG_LIBRARY"]).read_bytes().replace(b"\0areg_call", b"\0gone_call"))
+        variables = os.environ | {"AREG_LIBRARY": str(older), "PYTHONPATH": sys.path[0]}
+        result = subprocess.run([sys.executable, "-c", "import areg"], env=variables, capture_output=True, timeout=60)
+        self.assertRegex(result.stderr, b"ImportError: .* lacks areg_call_begin.*upgrade")
 
     def test_an_update_refuses_a_plain_pool(self):
         with harness.Cluster(3, "repl:3", sync="none") as plain, areg.Client(plain.seeds) as client:
@@ -259,7 +254,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.client = await self.enterAsyncContext(areg.AsyncClient(cluster.seeds, timeout=30))
         self.key = self.id()
 
-    async def test_more_tasks_than_threads_take_turns_with_a_lock(self):
+    async def test_many_tasks_take_turns_with_a_lock(self):
         async def work():
             async with self.client.lock(self.key, lease=60) as lock:
                 old = await self.client.fenced_get("turns", token=lock.token)
@@ -289,16 +284,12 @@ class Async(unittest.IsolatedAsyncioTestCase):
         )
         self.assertEqual((await self.client.get(self.key), len(runs)), (b"100", 50))
 
-    async def test_the_timeout_covers_the_wait_for_a_thread_or_a_key(self):
+    async def test_the_timeout_covers_the_wait_for_a_key(self):
         cluster.pause()
         self.addCleanup(cluster.resume)
         earlier = asyncio.gather(*(self.client.increment(f"{self.key}{i}") for i in range(8)))
-        for call in (
-            self.client.increment(self.key, timeout=0.05),
-            self.client.update(f"{self.key}0", self.fail, timeout=0.05),
-        ):
-            with self.assertRaisesRegex(areg.Unavailable, "earlier calls"):
-                await asyncio.create_task(call)
+        with self.assertRaisesRegex(areg.Unavailable, "earlier calls"):
+            await asyncio.create_task(self.client.update(f"{self.key}0", self.fail, timeout=0.05))
         cluster.resume()
         self.assertEqual(await earlier, [1] * 8)
         self.assertEqual(await self.client.increment(f"{self.key}0"), 2)
@@ -374,7 +365,7 @@ class Keys(unittest.TestCase):
             self.assertRaisesRegex(areg.AccessDenied, "prefix", writer.list_keys, "other/")
             self.assertEqual(writer["app/key"], b"value")
 
-    def test_every_handle_of_an_async_client_has_its_key(self):
+    def test_an_async_client_finds_its_key_after_a_change_of_directory(self):
         async def use(name):
             with contextlib.chdir(self.cluster.dir):
                 unopened = areg.AsyncClient(self.cluster.seed("s1"), secret=f"{name}.secret", timeout=30)

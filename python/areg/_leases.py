@@ -1,0 +1,330 @@
+"""Locks, queues and jobs, apart from waiting. A method that returns a call documents the public method of its name."""
+
+from __future__ import annotations
+
+import math
+import time
+import weakref
+from collections.abc import Callable
+from typing import Any, ClassVar, Generic, NamedTuple, TypeVar
+
+from . import _library as c
+from ._calls import GIVE_BACK_MS, Call, Finalizer, Lookup
+from ._errors import Error, LeaseError, NoEffect, Stale
+from ._library import Data, Kind
+from ._registers import data_of, nothing, with_data
+
+T = TypeVar("T")
+L = TypeVar("L", bound="BaseLock")
+Q = TypeVar("Q", bound="BaseQueue")
+G = TypeVar("G")
+
+
+class JobCounts(NamedTuple):
+    """The jobs that can be taken, and those that are taken or delayed. Dead jobs are in neither count."""
+
+    waiting: int
+    taken: int
+
+
+class JobStatus(NamedTuple):
+    """One job of a queue. `state` is "waiting", "taken", "delayed" or "dead"; `left` is of its lease or its delay."""
+
+    id: int
+    state: str
+    attempt: int
+    left: float
+    data: bytes
+
+
+def limit_wait(wait: float | None, usual: float, timeout: float | None) -> int:
+    """As with the locks of `threading`, a timeout ends a wait, unless the same call says how long to wait."""
+    return c.wait_milliseconds(wait if wait is not None else min(usual, timeout) if timeout else usual)
+
+
+class _LeaseCall(Call[T]):
+    """Tells its lock or job of all ways in which it may end."""
+
+    on_error: Callable[[Error], bool] | None = None  # returns whether to ignore the error
+    on_abandon: Callable[[], None] | None = None
+
+    def finish(self) -> T:
+        state = self.at.contents
+        if state.error and self.on_error and self.on_error(self.error_of(state)):
+            self.is_open = False
+            return self.result(state)
+        return super().finish()
+
+    def abandon(self) -> None:
+        super().abandon()
+        if self.on_abandon:
+            self.on_abandon()
+
+
+class Lease:
+    """What locks and jobs share."""
+
+    _RENEW: ClassVar[Kind]
+    _KEEP: ClassVar[Kind]
+    _ACTION: ClassVar[str]
+    lost: Any
+    token: Any
+
+    def __init__(self, client: Any, key: str | bytes, lease: float, timeout: float | None, auto_renew: bool) -> None:
+        self._client, self._key, self._lease, self._timeout, self._auto_renew = client, key, lease, timeout, auto_renew
+        self.lost = client._Event()
+        self._end = 0.0  # by time.monotonic()
+        self._keeping: Call[None] | None = None
+        self._keeper: Finalizer | None = None  # renews the lease until it is dropped
+        self._is_unsure = False  # a call may have ended the lease
+
+    @property
+    def lease_left(self) -> float:
+        """The seconds until the lease ends, unless it is renewed; 0 if it has ended."""
+        kept = c.seconds(c.lib.areg_call_lease_left_ms(self._keeping.at)) if self._keeping and self._keeper else 0
+        return 0 if self.lost.is_set() else max(self._end - time.monotonic(), kept, 0)
+
+    def _call(self, kind: Kind, timeout: float | None, result: Callable[[c.CCall], T], **fields: Any) -> _LeaseCall[T]:
+        timeout = self._timeout if timeout is None else timeout
+        return _LeaseCall(kind, self._key, timeout, result, lease_ms=c.lease_milliseconds(self._lease), **fields)
+
+    def _note_lease(self, state: c.CCall) -> None:
+        self._end = time.monotonic() + c.seconds(c.lib.areg_call_lease_left_ms(state))
+
+    def _hold(self, state: c.CCall) -> None:
+        self._note_lease(state)
+        if self._auto_renew:
+            self._keeping = self._call(self._KEEP, None, nothing, token=state.token)
+            self._keeper = self._client._keep(self._keeping, self._end, self.lost)
+
+    def _let_go(self) -> None:
+        self._end, self._keeper, self._is_unsure = time.monotonic() + self.lease_left, None, True
+
+    def _ending(self, kind: Kind, timeout: float | None, on_end: Callable[[], None], **fields: Any) -> _LeaseCall[None]:
+        was_unsure = self._is_unsure
+
+        def end(_: object = None) -> None:
+            self._end = 0
+            on_end()
+
+        def on_error(error: Error) -> bool:
+            self._is_unsure = was_unsure or not isinstance(error, NoEffect)
+            if isinstance(error, Stale):
+                end()
+            return isinstance(error, Stale) and was_unsure and kind != Kind.FINISH
+
+        call = self._call(kind, timeout, end, token=self.token, **fields)
+        call.on_error = on_error
+        self._let_go()
+        return call
+
+    def _renew(self, *, timeout: float | None = None) -> Call[None]:
+        """Begin a new lease. Raises Stale if another client has the lock or the job."""
+        return self._call(self._RENEW, timeout, self._note_lease, token=self.token)
+
+    def _after_interruption(self) -> Call[None] | None:
+        """A short call for the end of a `with` block that an exception has hit."""
+        return None
+
+    def _leave(self, raised: type[BaseException] | None, was_lost: bool, error: Error | None) -> None:
+        """After a `with` block. A NoEffect error would invite the caller to run the block again."""
+        if raised:  # The block's own exception matters more.
+            return
+        if was_lost and self._keeping and self._keeping.at and self._keeping.at.contents.error:
+            error = self._keeping.error_of(self._keeping.at.contents)
+        if error or was_lost:
+            failure = "its lease was lost" if was_lost else f"{self._ACTION} failed"
+            reason = f" ({error})" if error else ""
+            raise LeaseError(f"the block has run, and its effects stay, but {failure}{reason}") from error
+
+
+class BaseLock(Lease):
+    """
+    A lock with a lease, for one holder. As a context manager, it raises LeaseError after the block if the lease was
+    lost, or if the release fails. With auto_renew, the event `lost` is set when the lease could not be kept.
+    """
+
+    _RENEW, _KEEP, _ACTION = Kind.LOCK_RENEW, Kind.LOCK_KEEP, "releasing the lock"
+    _token: int | None = None  # it may be possible to release the lock with it
+    _is_held = False
+    _acquiring: Callable[[], Call[Any] | None] = staticmethod(lambda: None)
+
+    def __init__(
+        self, client: Any, key: str | bytes, lease: float, wait: float, timeout: float | None, auto_renew: bool
+    ) -> None:
+        super().__init__(client, key, lease, timeout, auto_renew)
+        self._wait = wait
+
+    @property
+    def token(self) -> int:
+        """The fencing token, which is larger than that of every earlier holder."""
+        if self._token is None:
+            raise RuntimeError("the lock is not acquired")
+        return self._token
+
+    def _acquire(self, *, wait: float | None = None, timeout: float | None = None) -> Call[int]:
+        """Wait for the lock, also through an outage, and return the token. Raises Busy after `wait` or `timeout`."""
+        if self._is_held or ((earlier := self._acquiring()) and earlier.is_open):
+            raise RuntimeError("this lock object is in use: call client.lock() for each holder")
+
+        def hold(state: c.CCall) -> int:
+            if self.lost.is_set():
+                self.lost.clear()
+            self._token, self._is_held, self._is_unsure = state.token, True, False
+            self._hold(state)
+            return self.token
+
+        call = self._call(Kind.ACQUIRE, timeout, hold, wait_ms=limit_wait(wait, self._wait, timeout))
+        call.on_abandon = self._give_up
+        self._acquiring = weakref.ref(call)
+        return call
+
+    def _enter(self) -> Call[Any]:
+        call: Call[Any] = self._acquire()
+        hold = call.result
+        call.result = lambda state: hold(state) and self
+        return call
+
+    def _give_up(self) -> None:
+        self._is_held = False
+        self._let_go()
+        self._end = 0
+
+    def _release(self, *, timeout: float | None = None) -> Call[None]:
+        """Raises Stale like renew(). After any other exception, it can be repeated."""
+        token, self._is_held = self.token, False
+        call = self._ending(Kind.LOCK_RELEASE, timeout, lambda: setattr(self, "_token", None))
+        call.on_abandon = lambda: setattr(self, "_token", token)
+        return call
+
+    def _exit(self, raised: type[BaseException] | None) -> Call[None] | None:
+        return None if self._token is None else self._release()
+
+    def _after_interruption(self) -> Call[None] | None:
+        return None if self._token is None else self._release(timeout=GIVE_BACK_MS / 1000)
+
+
+class BaseJob(Lease):
+    """
+    A job that was taken; `attempt` is 1 the first time. As a context manager, it is finished at the end of the block,
+    or released if the block raises or its lease was lost. Its methods raise Stale if another worker has taken it; the
+    end of the block raises LeaseError instead, as for any other failure to finish the job. With auto_renew, the event
+    `lost` is set when the lease could not be kept.
+    """
+
+    _RENEW, _KEEP, _ACTION = Kind.JOB_RENEW, Kind.JOB_KEEP, "finishing the job"
+    _has_ended = False  # or the application has tried to end it
+    token: int
+
+    def __init__(self, queue: BaseQueue, state: c.CCall) -> None:
+        super().__init__(queue._client, queue._key, queue._lease, queue._timeout, queue._auto_renew)
+        self.id: int = state.id
+        self.attempt: int = state.attempt
+        self.token, self.data = state.token, data_of(state)
+        self._hold(state)
+
+    def _finish(self, *, timeout: float | None = None) -> Call[None]:
+        """Remove the job from the queue. After NoEffect, it can be repeated."""
+        self._has_ended = True
+        return self._ending(Kind.FINISH, timeout, lambda: None)
+
+    def _release(self, *, delay: float = 0, timeout: float | None = None) -> Call[None]:
+        """End the lease, and move the job to the back of the queue. It cannot be taken for `delay` seconds."""
+        self._has_ended = True
+        return self._ending(Kind.JOB_RELEASE, timeout, lambda: None, delay_ms=c.wait_milliseconds(delay, "a delay"))
+
+    def _exit(self, raised: type[BaseException] | None) -> Call[None] | None:
+        return None if self._has_ended else self._release() if raised or self.lost.is_set() else self._finish()
+
+
+class BaseQueue:
+    """Gives each job to one worker at a time."""
+
+    _Job: ClassVar[type[BaseJob]]
+
+    def __init__(
+        self, client: Any, key: str | bytes, lease: float, timeout: float | None, attempts: int | None, auto_renew: bool
+    ) -> None:
+        self._client, self._key, self._lease, self._timeout, self._auto_renew = client, key, lease, timeout, auto_renew
+        self._attempt_max = 0 if attempts is None else c.integer("max_attempts", attempts, 1, 2**32 - 1)
+
+    def _call(self, kind: Kind, timeout: float | None, result: Callable[[c.CCall], T], **fields: Any) -> Call[T]:
+        make: Any = Lookup if kind == Kind.TAKE else Call
+        call: Call[T] = make(kind, self._key, self._timeout if timeout is None else timeout, result, **fields)
+        return call
+
+    def _push(self, data: Data, *, delay: float = 0, timeout: float | None = None) -> Call[int]:
+        """Add a job, and return its id. It cannot be taken for `delay` seconds."""
+        delay_ms = c.wait_milliseconds(delay, "a delay")
+        return self._call(Kind.PUSH, timeout, lambda state: int(state.id), delay_ms=delay_ms, **with_data(data))
+
+    def _take(self, wait: float, timeout: float | None) -> Call[Any]:
+        """The first waiting job; None if there is none after `wait` seconds. The wait goes on through an outage."""
+        call = self._call(Kind.TAKE, timeout, lambda state: self._Job(self, state), attempt_max=self._attempt_max)
+        call.request.wait_ms, call.request.lease_ms = c.wait_milliseconds(wait), c.lease_milliseconds(self._lease)
+        return call
+
+    def _counts(self, *, timeout: float | None = None) -> Call[JobCounts]:
+        """How many jobs are waiting, and how many are taken or delayed."""
+        return self._call(Kind.COUNT, timeout, lambda state: JobCounts(state.waiting_count, state.taken_count))
+
+    def _jobs(self, *, timeout: float | None = None) -> Call[list[JobStatus]]:
+        """All jobs, in the queue's order, including the dead ones."""
+
+        def status_of(job: c.CJob) -> JobStatus:
+            state = ("waiting", "taken", "delayed", "dead")[job.state]
+            return JobStatus(job.id, state, job.attempt, c.seconds(job.left_ms), job.data[: job.size])
+
+        return self._call(Kind.JOBS, timeout, lambda state: list(map(status_of, state.jobs[: state.count])))
+
+    def _retry(self, job_id: int, *, timeout: float | None = None) -> Call[None]:
+        """Make a job wait again, with no attempts. Raises NotFound, or Busy if a worker has it."""
+        return self._call(Kind.RETRY, timeout, nothing, id=c.integer("a job's id", job_id))
+
+    def _drop(self, job_id: int, *, timeout: float | None = None) -> Call[None]:
+        """Remove a job. Raises like retry()."""
+        return self._call(Kind.DROP, timeout, nothing, id=c.integer("a job's id", job_id))
+
+
+def keep_request(call: Call[None], end: float) -> None:
+    """Tell a call that keeps a lease how much of it is left now."""
+    left = max(end - time.monotonic(), 0)
+    call.request.left_ms = c.FOREVER if left == math.inf else int(left * 1000)
+
+
+class BaseClient(Generic[L, Q, G]):
+    _Lock: type[L]
+    _Queue: type[Q]
+    _Log: Callable[..., G]
+
+    @property
+    def _client(self) -> Any:
+        return self
+
+    def lock(
+        self,
+        key: str | bytes,
+        *,
+        lease: float = 10,
+        wait: float = math.inf,
+        timeout: float | None = None,
+        auto_renew: bool = False,
+    ) -> L:
+        """The lock in this register, not yet acquired. Acquiring it raises Busy after `wait` seconds."""
+        return self._Lock(self, key, lease, wait, timeout, auto_renew)
+
+    def queue(
+        self,
+        key: str | bytes,
+        *,
+        lease: float = 10,
+        timeout: float | None = None,
+        max_attempts: int | None = None,
+        auto_renew: bool = False,
+    ) -> Q:
+        """The queue in this register. A job whose lease ends is given out again, up to `max_attempts` times in all."""
+        return self._Queue(self, key, lease, timeout, max_attempts, auto_renew)
+
+    def log(self, name: str | bytes, *, timeout: float | None = None) -> G:
+        """The log with this name. The first append creates it."""
+        return self._Log(self, name, timeout)

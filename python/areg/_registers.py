@@ -1,0 +1,142 @@
+"""The calls on single registers. Each function makes the call for the method of its name, and documents it."""
+
+from __future__ import annotations
+
+import ctypes
+from collections.abc import Callable
+from typing import Any, Optional, TypeVar, Union
+
+from . import _library as c
+from ._calls import DELETE, LEAVE, Call, Change, Lookup
+from ._library import Data, Kind, Tag
+
+T = TypeVar("T")
+Base = Union[Tag, str, "list[int]", None]
+
+
+def data_of(state: c.CCall) -> bytes:
+    data: bytes = state.data[: state.size]
+    return data
+
+
+def nothing(_: c.CCall) -> None:
+    return None
+
+
+def with_data(data: Data) -> dict[str, Any]:
+    content = c.data_bytes(data)
+    return {"data": content, "data_bytes": len(content)}
+
+
+def _tag_of(state: c.CCall) -> Tag:
+    return Tag(state.z, state.writer)
+
+
+def _on_base(call: Call[Tag], base: Base) -> Call[Tag]:
+    if base is not None:
+        call.request.base = ctypes.pointer(c.CTag(*Tag.parse(base)))
+    return call
+
+
+def read(self: object, key: str | bytes, *, timeout: float | None = None) -> Call[c.Value]:
+    """The value and its tag."""
+    return Call(Kind.GET, key, timeout, lambda state: c.Value(state.data[: state.size], Tag(state.z, state.writer)))
+
+
+def get(self: object, key: str | bytes, default: Any = None, *, timeout: float | None = None) -> Call[bytes | None]:
+    """The register's value, or `default` if it holds none."""
+    call: Lookup[bytes | None] = Lookup(Kind.GET, key, timeout, data_of)
+    call.default = default
+    return call
+
+
+def put(self: object, key: str | bytes, data: Data, *, base: Base = None, timeout: float | None = None) -> Call[Tag]:
+    """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
+    content = c.data_bytes(data)
+    return _on_base(Call(Kind.PUT, key, timeout, _tag_of, data=content, data_bytes=len(content)), base)
+
+
+def delete(self: object, key: str | bytes, *, base: Base = None, timeout: float | None = None) -> Call[Tag]:
+    """Delete the register's value."""
+    return _on_base(Call(Kind.DEL, key, timeout, _tag_of), base)
+
+
+def stat(self: object, key: str | bytes, *, timeout: float | None = None) -> Call[c.Size]:
+    """The value's size and tag, without transferring the value."""
+    return Call(Kind.STAT, key, timeout, lambda state: c.Size(state.size, _tag_of(state)))
+
+
+class _Asking(Call[T]):
+    def has_question(self) -> bool:
+        return bool(self.at.contents.state == c.PAUSED)
+
+
+class _Listing(_Asking["list[c.Key]"]):
+    def ask(self) -> None:
+        self.result(self.at.contents)
+
+
+def list_keys(self: object, prefix: str | bytes = b"", *, timeout: float | None = None) -> Call[list[c.Key]]:
+    """The keys that begin with a prefix, in order. `timeout` is for each page of keys."""
+    keys: list[c.Key] = []
+
+    def collect(state: c.CCall) -> list[c.Key]:
+        keys.extend([c.Key(each.key[: each.key_bytes], Tag(each.z, each.writer)) for each in state.keys[: state.count]])
+        return keys
+
+    return _Listing(Kind.LIST, prefix, timeout, collect)
+
+
+def create(self: object, key: str | bytes, data: Data, *, timeout: float | None = None) -> Call[Tag]:
+    """Write only if the register holds no value, also after a delete; else raise Stale. Needs a decided pool."""
+    return Call(Kind.CREATE, key, timeout, _tag_of, **with_data(data))
+
+
+class _Update(_Asking[Optional[bytes]]):
+    change: Callable[[bytes | None], Any]
+    old: bytes | None
+
+    def ask(self) -> Any:
+        self.old = data_of(self.at.contents) if self.at.contents.data else None
+        return self.change(self.old)
+
+    def take_answer(self, answer: Any) -> None:
+        """A forgotten `return` must not delete the register."""
+        if not isinstance(answer, (bytes, bytearray, memoryview, Change)):
+            raise TypeError(f"the function must return bytes, areg.DELETE or areg.LEAVE, not {type(answer).__name__}")
+        self.answer = answer if isinstance(answer, Change) else bytes(answer)
+
+    def finish(self) -> bytes | None:
+        super().finish()
+        return self.old if self.answer is LEAVE else None if self.answer is DELETE else self.answer
+
+
+def update(
+    self: object, key: str | bytes, change: Callable[[bytes | None], Any], *, timeout: float | None = None
+) -> Call[bytes | None]:
+    """
+    Replace the value by change(value) in one atomic step, and return the new value. None stands for no value.
+
+    `change` returns bytes, areg.DELETE or areg.LEAVE; with AsyncClient it may be a coroutine function. It runs again
+    after each conflict, and never after MaybeApplied. If it raises, nothing is written. `timeout` covers the whole
+    call, including `change`.
+    """
+    call = _Update(Kind.UPDATE, key, timeout, nothing)
+    call.change = change
+    return call
+
+
+def increment(self: object, key: str | bytes, delta: int = 1, *, timeout: float | None = None) -> Call[int]:
+    """Add to a counter, which begins at 0, and return the sum. A delta of 0 only reads."""
+    delta = c.integer("delta", delta, -(2**63), 2**63 - 1)
+    return Call(Kind.INCREMENT, key, timeout, lambda state: int(state.sum), delta=delta)
+
+
+def fenced_get(self: Any, key: str | bytes, *, token: int | None, timeout: float | None = None) -> Call[bytes | None]:
+    """Read a fenced register, which refuses smaller tokens from now on. token=None only reads."""
+    return Lookup(Kind.FENCED_GET, key, timeout, data_of, token=0 if token is None else c.integer("a token", token, 1))
+
+
+def fenced_put(self: object, key: str | bytes, data: Data, *, token: int, timeout: float | None = None) -> Call[None]:
+    """Write a fenced register. Raises Stale if a larger token has read or written it."""
+    return Call(Kind.FENCED_PUT, key, timeout, nothing, token=c.integer("a token", token, 1), **with_data(data))
