@@ -1,7 +1,7 @@
 /*
  * The holder's view of the lease of a lock or a job: how long it lasts, renewing it, and giving it back
- * (docs/use/coordination.md, "Clocks and waiting"). A lease counts from the moment at which its write was computed, so the holder
- * sees it end no later than others do.
+ * (docs/use/coordination.md, "Clocks and waiting"). A lease counts from the moment at which its write was computed, so
+ * the holder sees it end no later than others do.
  */
 #include "client/call/inside.h"
 
