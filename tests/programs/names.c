@@ -99,6 +99,7 @@ static void a_silent_name_server_blocks_no_fork_and_survives_dlclose(void)
         _exit(count_own("fd") != fd_count);
     await(child);
     close_handle(client);
+    MUST(dlclose(library) == 0);
     sem_post(&answered);
     while (count_own("task") > 1)
         usleep(1000);
