@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
+#include <resolv.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -93,12 +94,22 @@ static void numbers_find(const char *address, struct numbers *numbers)
     freeaddrinfo(found);
 }
 
+/* Free this thread's resolver state. Otherwise glibc does it as the thread ends, under the resolver's lock. */
+static void close_resolver(void)
+{
+    if (_res.nscount == 0)
+        return;
+    res_nclose(&_res);
+    _res.nscount = 0;
+}
+
 static void *run(void *arg)
 {
     struct lookup *lookup = arg;
     const uint64_t one = 1;
     const struct fork_guard guard = fork_guard_enter();
     numbers_find(lookup->address, &lookup->numbers);
+    close_resolver();
     fork_guard_leave(guard);
     atomic_store(&lookup->is_answered, true);
     const ssize_t written = write(lookup->fd, &one, sizeof one);

@@ -1,9 +1,12 @@
 /* Resolving host names with the system's resolver. */
+#include "core/os/fork_guard.h"
 #include "net/socket/lookup.h"
 
 #include <poll.h>
+#include <resolv.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -57,6 +60,25 @@ static void an_answer_that_nobody_waits_for_is_dropped(void **state)
     }
 }
 
+static atomic_bool has_left_resolver_state;
+
+void __real_fork_guard_leave(struct fork_guard guard);
+void __wrap_fork_guard_leave(struct fork_guard guard);
+
+void __wrap_fork_guard_leave(struct fork_guard guard)
+{
+    if (_res.nscount > 0)
+        has_left_resolver_state = true;
+    __real_fork_guard_leave(guard);
+}
+
+/* glibc would free it under the resolver's lock, which a fork at that instant would copy. */
+static void a_thread_has_no_resolver_state_when_forks_may_go_on(void **state)
+{
+    a_name_is_looked_up_on_another_thread(state);
+    assert_false(has_left_resolver_state);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -64,6 +86,7 @@ int main(void)
         cmocka_unit_test(a_name_is_no_number),
         cmocka_unit_test(a_name_is_looked_up_on_another_thread),
         cmocka_unit_test(an_answer_that_nobody_waits_for_is_dropped),
+        cmocka_unit_test(a_thread_has_no_resolver_state_when_forks_may_go_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
