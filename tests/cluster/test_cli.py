@@ -268,6 +268,7 @@ class Usage(unittest.TestCase):
     def test_every_command_has_a_page_with_examples(self):
         pages = [[], ["get"], ["put"], ["del"], ["stat"], ["ls"], ["ping"], ["log"]]
         pages += [["log", command] for command in ("append", "read", "tail", "trim", "follow", "del")]
+        pages += [["queue"], *(["queue", command] for command in ("push", "ls", "retry", "drop"))]
         for page in pages:
             result = harness.must(harness.run([harness.program("areg"), *page, "--help"]))
             self.assertIn(b"examples:\n  ", result.stdout)

@@ -47,6 +47,9 @@ class Log(unittest.TestCase):
     def document(self, *arguments, **options):
         return json.loads(self.run_log(*arguments, "--json", **options).stdout)
 
+    def log_id(self) -> str:
+        return str(int(self.run_log("tail", "--id").stdout))
+
     def follow(self, *flags):
         return self.cluster.areg_begin("log", "follow", self.name, *flags)
 
@@ -109,6 +112,57 @@ class Log(unittest.TestCase):
         self.assertEqual((result.returncode, result.stdout), (5, b""))
         self.assertIn(b"deleted after position 2", result.stderr)
 
+    def test_a_position_beyond_the_next_one_is_refused(self) -> None:
+        self.append("a", "b")
+        self.assertEqual(self.values("--from", 3), [])
+        for command in ("read", "follow"):
+            self.assertRegex(self.run_log(command, "--from", 4, exit_code=5).stderr, b"4 is beyond the end.* at 2;")
+
+    def test_the_id_tells_a_log_from_a_new_one_with_the_same_positions(self) -> None:
+        self.append("a", "b")
+        old = self.log_id()
+        for flags in ([], ["--backward"]):
+            records = self.document("read", "--log-id", old, *flags)["records"]
+            self.assertEqual([record["log_id"] for record in records], [old, old])
+        self.assertEqual(self.document("follow", "-n", 1)["log_id"], old)
+        self.run_log("del")
+        self.assertEqual(self.log_id(), "0")
+        self.assertIn(b"was deleted;", self.run_log("read", "--log-id", old, exit_code=5).stderr)
+        self.append("c", "d", "e")
+        self.run_log("trim", "--before", 3)
+        for line in ("read --from 2", "read --backward", "follow --from 3", "follow --from 2", "follow --new"):
+            result = self.run_log(*line.split(), "--log-id", old, exit_code=5)
+            self.assertEqual(result.stdout, b"")
+            self.assertRegex(result.stderr, b"and made anew;.*leave out --from and --log-id")
+
+    def test_follow_waits_through_an_outage_at_its_start(self) -> None:
+        self.append("old")
+        self.kill("s1", "s2")
+        old, new, stopped = (self.follow("--lines", "-n", 1, "--timeout", 500, *own) for own in ([], ["--new"], []))
+        for follower in (old, new, stopped):
+            self.assertIn(b"retrying", next_line(follower.stderr))
+        stopped.terminate()
+        result = harness.finish(stopped, 30)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn(b"interrupted after 0 of 1 records", result.stderr)
+        self.doCleanups()
+        while b"after position 1" not in next_line(new.stderr):
+            continue
+        self.append("new")
+        self.assertEqual([harness.must(harness.finish(each, 30)).stdout for each in (old, new)], [b"old\n", b"new\n"])
+
+    def test_a_signal_ends_a_command_whose_output_is_full_and_never_with_success(self) -> None:
+        self.append(stdin=bytes(2 << 20))
+        keys = [f"many/{i:0900}" for i in range(200)]
+        harness.must(self.cluster.areg("put", "--stdin", stdin="".join(f"{key}\tx\n" for key in keys).encode()))
+        for words in (["log", "follow", self.name], ["log", "read", self.name], ["ls", "-q", "many/"], ["get", *keys]):
+            ends = os.pipe()
+            command = [harness.program("areg"), *words, "--seeds", self.cluster.seeds]
+            with subprocess.Popen(command, stdout=ends[1]) as process, open(ends[0]), open(ends[1], "w") as pipe:
+                harness.wait_until(lambda: not select.select([], [pipe], [], 0)[1], 30, "a full pipe")
+                process.terminate()
+                self.assertEqual(process.wait(30), -signal.SIGTERM, words[:2])
+
     def test_each_line_of_stdin_becomes_a_record(self):
         lines = ["", "x" * 100_000, *(f"line {i:090}" for i in range(1000))]
         appended = self.document("append", "--lines", "--after", 0, stdin="\n".join(lines).encode())
@@ -166,7 +220,8 @@ class Log(unittest.TestCase):
         self.assertEqual(followed.stdout, b"3\t-\tc\n")
         self.assertIn(b"1 to 2 were trimmed", followed.stderr)
         self.run_log("trim", "--all")
-        self.assertEqual(self.document("tail"), {"v": 1, "log": self.name, "last": 3, "trimmed": 3})
+        tail = {"v": 1, "log": self.name, "last": 3, "trimmed": 3, "log_id": self.log_id()}
+        self.assertEqual(self.document("tail"), tail)
 
     def test_a_trim_with_an_unknown_outcome_names_the_cause(self):
         """An outage cannot be timed to begin within a trim, so a stub gives the library's answer."""

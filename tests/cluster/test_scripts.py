@@ -47,6 +47,32 @@ class ManyKeys(unittest.TestCase):
         lines = self.areg("get", "a/1", "a/2", "--json", exit_code=3).stdout.splitlines()
         self.assertEqual([json.loads(line)["error"] for line in lines], ["AREG_ENOTFOUND"] * 2)
 
+    def test_one_of_several_creates_wins_also_after_a_delete(self) -> None:
+        for _ in range(2):
+            rivals = [self.cluster.areg_begin("put", "leader", i, "--if-absent") for i in range(4)]
+            codes = [harness.finish(rival, 30).returncode for rival in rivals]
+            self.assertEqual(sorted(codes), [0, 5, 5, 5])
+            self.assertEqual(int(self.areg("get", "leader").stdout), codes.index(0))
+            self.areg("del", "leader")
+        for words in (["--base", "0.0"], ["other", "y"]):
+            self.assertIn(b"--if-absent", self.areg("put", "leader", "x", "--if-absent", *words, exit_code=2).stderr)
+        self.areg("get", "leader", exit_code=3)
+
+    def test_jobs_are_pushed_listed_retried_and_dropped(self) -> None:
+        late = int(self.areg("queue", "push", "jobs", "late", "--delay", "3600s").stdout)
+        odd = json.loads(self.areg("queue", "push", "jobs", "--json", stdin="\x1b[2J\x9b\n".encode()).stdout)["id"]
+        first, second = self.areg("queue", "ls", "jobs").stdout.decode().splitlines()
+        self.assertRegex(first, rf"^{late}\tdelayed\t0\t3\d{{6}}\tlate$")
+        self.assertEqual(second, f"{odd}\twaiting\t0\t-\t" + r"\x1b[2J\xc2\x9b\x0a")
+        self.assertEqual(self.areg("queue", "ls", "jobs", "--dead").stdout, b"")
+        self.areg("queue", "retry", "jobs", late)
+        self.areg("queue", "drop", "jobs", odd)
+        self.areg("queue", "drop", "jobs", odd, exit_code=3)
+        self.areg("queue", "retry", "jobs", "first", exit_code=2)
+        jobs = [{"id": late, "state": "waiting", "attempt": 0, "left_ms": None, "data": "late"}]
+        document = json.loads(self.areg("queue", "ls", "jobs", "--json").stdout)
+        self.assertEqual(document, {"v": 1, "queue": "jobs", "jobs": jobs, "error": None})
+
     def test_keys_and_values_of_any_bytes_pass_through_json(self) -> None:
         random = harness.seeded_random()
         items = {b"b/%d" % i + random.randbytes(i % 5): random.randbytes(i % 50) for i in range(700)}

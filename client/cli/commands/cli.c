@@ -8,6 +8,21 @@
 #include <inttypes.h>
 #include <string.h>
 
+enum exit_code cli_run_group(struct call *call, const struct program *group)
+{
+    static const char *const unsupported_commands[] = {NULL};
+    struct program program = *call->program;
+    program.name = group->name;
+    program.help_begin = group->help_begin;
+    program.help_end = group->help_end;
+    program.commands = group->commands;
+    program.unsupported_commands = unsupported_commands;
+    struct call inner = {.program = &program};
+    const int code = program_main(&inner, call->argc + 1, call->argv - 1);
+    clearerr(stdout); /* A failed write has been reported. */
+    return (enum exit_code)code;
+}
+
 static void say_costs(const struct call *call, const struct areg_client *client)
 {
     const uint64_t rounds =
@@ -62,6 +77,25 @@ enum exit_code cli_fail(const struct call *call, const struct areg_client *clien
         return call_fail_error(call, error, "no quorum of hosts answered in time%s%s%s",
                                call->command->is_write ? "; nothing was written" : "", colon, detail);
     return call_fail_error(call, error, "%s%s%s%s", areg_strerror(error), colon, detail, cli_next_step(error));
+}
+
+const char *cli_why(enum areg_error error, const char *detail, char why[CLI_WHY_BYTES])
+{
+    const bool lacks_quorum = error == AREG_EUNAVAIL || error == AREG_EMAYBE;
+    const char *sentence = lacks_quorum ? "no quorum of hosts answered in time" : areg_strerror(error);
+    /* A list of hosts needs the error's sentence. Other details are complete, and the sentence may not fit them. */
+    if (strstr(detail, "://"))
+        snprintf(why, CLI_WHY_BYTES, "%s: %s", sentence, detail);
+    else
+        snprintf(why, CLI_WHY_BYTES, "%s", detail[0] ? detail : sentence);
+    return why;
+}
+
+enum exit_code cli_fail_why(const struct call *call, enum areg_error error, const char *detail)
+{
+    char why[CLI_WHY_BYTES];
+    return call_fail_error(call, error, "%s%s", cli_why(error, detail, why),
+                           error == AREG_EUNAVAIL && call->command->is_write ? "; nothing was written" : "");
 }
 
 const char *cli_next_step(enum areg_error error)

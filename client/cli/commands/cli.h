@@ -14,8 +14,13 @@ extern const struct command command_log;
 extern const struct command command_ls;
 extern const struct command command_ping;
 extern const struct command command_put;
+extern const struct command command_queue;
 extern const struct command command_stat;
 
+enum { CLI_WHY_BYTES = 1024 };
+
+/** Run the rest of the command line as a program, of which `group` has the name, the help and the commands. */
+enum exit_code cli_run_group(struct call *call, const struct program *group);
 /** Close the handle. With --verbose, first print the costs: time, round trips and bytes. */
 void cli_close(const struct call *call, struct areg_client *client);
 /** Print why an operation on the register words[0] has failed: the error, and the handle's detail. */
@@ -23,6 +28,10 @@ enum exit_code cli_fail_operation(const struct call *call, const struct areg_cli
                                   struct areg_tag tag);
 /** The same for errors whose message names no register and no tag. */
 enum exit_code cli_fail(const struct call *call, const struct areg_client *client, enum areg_error error);
+/** Write the reason why a call on a log or a queue has failed to `why`, and return `why`. */
+const char *cli_why(enum areg_error error, const char *detail, char why[CLI_WHY_BYTES]);
+/** Print that reason. */
+enum exit_code cli_fail_why(const struct call *call, enum areg_error error, const char *detail);
 /** The end of an error's message: what to do next. It may be empty. */
 const char *cli_next_step(enum areg_error error);
 /** Begin a JSON document about the register words[0], up to its tag. */

@@ -6,9 +6,11 @@
 #include "client/cli/commands/batch.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <unistd.h>
 
 /* ---------------------------------------------------------------- for all commands */
 
@@ -17,11 +19,14 @@ static atomic_bool is_interrupted;
 
 static void interrupt(int number)
 {
-    (void)number;
+    struct pollfd output = {.fd = STDOUT_FILENO, .events = POLLOUT};
     struct areg_client *client = open_client;
     is_interrupted = true;
     if (client)
         areg_interrupt(client);
+    /* An orderly end would wait for the reader of a full pipe. */
+    if (poll(&output, 1, 0) == 0)
+        raise(number);
 }
 
 static void catch_once(int number)
@@ -51,24 +56,36 @@ bool cli_log_is_interrupted(void)
     return is_interrupted;
 }
 
-const char *cli_log_why(const struct areg_client *client, enum areg_error error, char why[CLI_LOG_WHY_BYTES])
+static const char *detail_of(const struct areg_client *client)
 {
-    const char *detail = is_interrupted ? "interrupted" : areg_detail(client);
-    const bool lacks_quorum = error == AREG_EUNAVAIL || error == AREG_EMAYBE;
-    const char *sentence = lacks_quorum ? "no quorum of hosts answered in time" : areg_strerror(error);
-    /* A list of hosts needs the error's sentence. Other details are complete, and the sentence may not fit them. */
-    if (strstr(detail, "://"))
-        snprintf(why, CLI_LOG_WHY_BYTES, "%s: %s", sentence, detail);
-    else
-        snprintf(why, CLI_LOG_WHY_BYTES, "%s", detail[0] ? detail : sentence);
-    return why;
+    return is_interrupted ? "interrupted" : areg_detail(client);
 }
 
-enum exit_code cli_log_fail(const struct call *call, const struct areg_client *client, enum areg_error error)
+const char *cli_log_why(const struct areg_client *client, enum areg_error error, char why[CLI_WHY_BYTES])
 {
-    char why[CLI_LOG_WHY_BYTES];
-    return call_fail_error(call, error, "%s%s", cli_log_why(client, error, why),
-                           error == AREG_EUNAVAIL && call->command->is_write ? "; nothing was written" : "");
+    return cli_why(error, detail_of(client), why);
+}
+
+enum areg_error cli_log_await(struct areg_client *client, struct areg_call *running, char detail[CLI_WHY_BYTES])
+{
+    const enum areg_error error = areg_call_wait(client, running, AREG_FOREVER);
+    snprintf(detail, CLI_WHY_BYTES, "%s", error ? detail_of(client) : running->detail);
+    return error ? error : running->error;
+}
+
+enum areg_error cli_log_tail(const struct call *call, struct areg_client *client, struct log_tail *tail,
+                             char detail[CLI_WHY_BYTES])
+{
+    const struct areg_call_request request = {
+        .kind = AREG_CALL_LOG_TAIL, .key = call->words[0], .key_bytes = strlen(call->words[0])};
+    struct areg_call *running;
+    enum areg_error error = areg_call_begin(client, &request, &running);
+    snprintf(detail, CLI_WHY_BYTES, "%s", areg_detail(client));
+    if (!error)
+        error = cli_log_await(client, running, detail);
+    *tail = error ? (struct log_tail){0} : (struct log_tail){running->id, running->position, running->trimmed};
+    areg_call_free(running);
+    return error;
 }
 
 void cli_log_begin_json(const struct call *call)
@@ -81,20 +98,24 @@ void cli_log_begin_json(const struct call *call)
 
 static enum exit_code run_tail(struct call *call)
 {
+    bool prints_id = false;
+    const struct flag flags[] = {{"id", 0, FLAG_SWITCH, &prints_id, NULL, "print the log's id instead", 0, 0}, {0}};
     enum exit_code code;
     struct areg_client *client;
-    if (!call_parse(call, NULL, &code) || !call_open(call, &client, &code))
+    if (!call_parse(call, flags, &code) || !call_open(call, &client, &code))
         return code;
-    uint64_t last;
-    uint64_t trimmed;
-    const enum areg_error error = areg_log_tail(client, call->words[0], strlen(call->words[0]), NULL, &last, &trimmed);
+    struct log_tail tail;
+    char detail[CLI_WHY_BYTES];
+    const enum areg_error error = cli_log_tail(call, client, &tail, detail);
     if (error) {
-        code = cli_log_fail(call, client, error);
+        code = cli_fail_why(call, error, detail);
     } else if (call->flags.json) {
         cli_log_begin_json(call);
-        printf(",\"last\":%" PRIu64 ",\"trimmed\":%" PRIu64 "}\n", last, trimmed);
+        /* The id is a string, since many parsers round numbers of 64 bits. */
+        printf(",\"last\":%" PRIu64 ",\"trimmed\":%" PRIu64 ",\"log_id\":\"%" PRIu64 "\"}\n", tail.last, tail.trimmed,
+               tail.id);
     } else {
-        printf("%" PRIu64 "\n", last);
+        printf("%" PRIu64 "\n", prints_id ? tail.id : tail.last);
     }
     cli_close(call, client);
     return code;
@@ -104,9 +125,12 @@ static const struct command command_log_tail = {
     .name = "tail",
     .synopsis = "tail [FLAG...] LOG",
     .summary = "print the position of the last record",
-    .text = "Print the position of the last record that was appended to LOG, or 0 for a new log. --json also shows\n"
-            "the last position that was trimmed. For the last records themselves, use read --backward.",
-    .examples = "  areg log tail orders\n",
+    .text =
+        "Print the position of the last record that was appended to LOG, or 0 for a new log. --json also shows\n"
+        "the last position that was trimmed, and the log's id. The first append chooses the id; until then it is 0.\n"
+        "For the last records themselves, use read --backward.",
+    .examples = "  areg log tail orders\n"
+                "  areg log tail orders --id\n",
     .word_count_min = 1,
     .word_count_max = 1,
     .run = run_tail,
@@ -144,12 +168,12 @@ static enum exit_code run_trim(struct call *call)
             call, AREG_EINVAL,
             "the log ends at position %" PRIu64 "; nothing was removed. To remove all records, use --all", last);
     } else if (error == AREG_EMAYBE) {
-        char why[CLI_LOG_WHY_BYTES];
+        char why[CLI_WHY_BYTES];
         code =
             call_fail_error(call, error, "outcome unknown: %s. To complete the trim, repeat it with --before %" PRIu64,
                             cli_log_why(client, error, why), before);
     } else if (error) {
-        code = cli_log_fail(call, client, error);
+        code = cli_fail_why(call, error, detail_of(client));
     } else if (call->flags.json) {
         cli_log_begin_json(call);
         printf(",\"before\":%" PRIu64 "}\n", before);
@@ -178,7 +202,7 @@ static enum exit_code delete_log(const struct call *call, struct areg_client *cl
     const char *log = call->words[0];
     enum areg_error error = areg_log_tail(client, log, strlen(log), NULL, NULL, NULL);
     if (error && error != AREG_ECORRUPT)
-        return cli_log_fail(call, client, error);
+        return cli_fail_why(call, error, detail_of(client));
     uint64_t count;
     /* The keys of all other registers begin with the name and a zero byte. */
     const enum exit_code code = batch_delete_prefix(call, client, slice_borrow(log, strlen(log) + 1), &count);
@@ -186,7 +210,7 @@ static enum exit_code delete_log(const struct call *call, struct areg_client *cl
         return call_fail(call, code, "the log may be partly deleted; repeat the command");
     error = areg_del(client, log, strlen(log), NULL, NULL);
     if (error) {
-        char why[CLI_LOG_WHY_BYTES];
+        char why[CLI_WHY_BYTES];
         return call_fail_error(call, error, "the log may be partly deleted; repeat the command: %s",
                                cli_log_why(client, error, why));
     }
@@ -223,7 +247,6 @@ static const struct command command_log_del = {
 
 /* ---------------------------------------------------------------- log */
 
-/* The rest of the command line is that of a program with its own commands. */
 static enum exit_code run_log(struct call *call)
 {
     static const struct command *const commands[] = {&command_log_append,
@@ -233,23 +256,19 @@ static enum exit_code run_log(struct call *call)
                                                      &command_log_follow,
                                                      &command_log_del,
                                                      NULL};
-    static const char *const unsupported_commands[] = {NULL};
-    struct program program = *call->program;
-    program.name = "areg log";
-    program.help_begin =
-        "usage: areg log COMMAND [FLAG...] LOG [WORD...]\n\n"
-        "A log is a sequence of records, in the same order for all readers. Positions begin at 1 and rise, with\n"
-        "gaps. The name LOG is a key in a decided pool; the first append creates the log.\n\ncommands:\n";
-    program.help_end = "\nFor the flags of a command: areg log COMMAND --help. For exit codes: areg --help.\n\n"
-                       "examples:\n"
-                       "  areg log append orders \"2 apples\"\n"
-                       "  areg log follow orders\n";
-    program.commands = commands;
-    program.unsupported_commands = unsupported_commands;
-    struct call inner = {.program = &program};
-    const int code = program_main(&inner, call->argc + 1, call->argv - 1);
-    clearerr(stdout); /* A failed write has been reported. */
-    return (enum exit_code)code;
+    static const struct program group = {
+        .name = "areg log",
+        .help_begin =
+            "usage: areg log COMMAND [FLAG...] LOG [WORD...]\n\n"
+            "A log is a sequence of records, in the same order for all readers. Positions begin at 1 and rise, with\n"
+            "gaps. The name LOG is a key in a decided pool; the first append creates the log.\n\ncommands:\n",
+        .help_end = "\nFor the flags of a command: areg log COMMAND --help. For exit codes: areg --help.\n\n"
+                    "examples:\n"
+                    "  areg log append orders \"2 apples\"\n"
+                    "  areg log follow orders\n",
+        .commands = commands,
+    };
+    return cli_run_group(call, &group);
 }
 
 const struct command command_log = {

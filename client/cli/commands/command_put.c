@@ -13,20 +13,41 @@
 #include <strings.h>
 #include <unistd.h>
 
+/* The flags that make a write conditional. */
+struct condition {
+    const char *base_text;
+    struct areg_tag base;
+    bool is_create;
+};
+
+static enum areg_error create(struct areg_client *client, const char *key, struct areg_value *value,
+                              struct areg_tag *tag)
+{
+    const void *data = areg_value_data(value);
+    return data ? areg_create(client, key, strlen(key), data, areg_value_bytes(value), NULL, tag) : AREG_ENOMEM;
+}
+
 /* Write the value, or delete the register if it is NULL, and print the tag. */
-static enum exit_code write_register(const struct call *call, struct areg_value *value, const struct areg_tag *base)
+static enum exit_code write_register(const struct call *call, struct areg_value *value,
+                                     const struct condition *condition)
 {
     enum exit_code code = EXIT_CODE_OK;
     struct areg_client *client;
     if (!call_open(call, &client, &code))
         return code;
     const char *key = call->words[0];
-    const struct areg_op_options options = {.base = base};
-    struct areg_tag tag;
+    const struct areg_op_options options = {.base = condition->base_text ? &condition->base : NULL};
+    struct areg_tag tag = {0};
     char tag_text[AREG_TAG_TEXT_BYTES];
-    const enum areg_error error = value ? areg_put_value(client, key, strlen(key), value, &options, &tag)
-                                        : areg_del(client, key, strlen(key), &options, &tag);
-    if (error) {
+    const enum areg_error error = condition->is_create ? create(client, key, value, &tag)
+                                  : value              ? areg_put_value(client, key, strlen(key), value, &options, &tag)
+                                                       : areg_del(client, key, strlen(key), &options, &tag);
+    if (error == AREG_ESTALE && condition->is_create) {
+        code = call_fail_error(call, error,
+                               "conflict: the register has a value, with tag %s; nothing was written. To replace the "
+                               "value, leave out --if-absent",
+                               areg_tag_print(tag, tag_text));
+    } else if (error) {
         code = cli_fail_operation(call, client, error, tag);
     } else if (call->flags.json) {
         cli_begin_json(call, tag);
@@ -43,13 +64,17 @@ static enum exit_code write_register(const struct call *call, struct areg_value 
         "base", 0, FLAG_TEXT, to, "TAG", "refuse the write (exit code 5) if the register has another tag", 0, 0        \
     }
 
-static enum exit_code run_write(struct call *call, enum areg_op op, const char *base_text,
+static enum exit_code run_write(struct call *call, enum areg_op op, struct condition *condition,
                                 const struct batch_flags *many)
 {
+    const char *base_text = condition->base_text;
+    if (base_text && condition->is_create)
+        return call_fail_usage(call, "give only one of --base and --if-absent");
+    if (batch_is_wanted(call, op, many) && (base_text || condition->is_create))
+        return call_fail_usage(call, "%s takes a single KEY", base_text ? "--base" : "--if-absent");
     if (batch_is_wanted(call, op, many))
-        return base_text ? call_fail_usage(call, "--base takes a single KEY") : batch_run(call, op, many);
-    struct areg_tag base;
-    if (base_text && areg_tag_parse(base_text, &base) != AREG_OK)
+        return batch_run(call, op, many);
+    if (base_text && areg_tag_parse(base_text, &condition->base) != AREG_OK)
         return call_fail_usage(call, "--base takes a tag as put, stat and get --json print it, not \"%s\"", base_text);
     char why[CONTENT_WHY_BYTES];
     struct areg_value *value = NULL;
@@ -57,7 +82,7 @@ static enum exit_code run_write(struct call *call, enum areg_op op, const char *
         op == AREG_PUT ? content_read(call->word_count > 1 ? call->words[1] : "-", &value, why) : AREG_OK;
     if (error)
         return call_fail_error(call, error, "%s", why);
-    const enum exit_code code = write_register(call, value, base_text ? &base : NULL);
+    const enum exit_code code = write_register(call, value, condition);
     areg_value_free(value);
     return code;
 }
@@ -66,12 +91,15 @@ static enum exit_code run_write(struct call *call, enum areg_op op, const char *
 
 static enum exit_code run_put(struct call *call)
 {
-    const char *base_text = NULL;
+    struct condition condition = {0};
     struct batch_flags many = {0};
-    const struct flag flags[] = {
-        BASE_FLAG(&base_text), BATCH_FLAGS(&many, "read lines of KEY, a tab and VALUE from stdin"), {0}};
+    const struct flag flags[] = {BASE_FLAG(&condition.base_text),
+                                 {"if-absent", 0, FLAG_SWITCH, &condition.is_create, NULL,
+                                  "refuse the write (exit code 5) if the register has a value", 0, 0},
+                                 BATCH_FLAGS(&many, "read lines of KEY, a tab and VALUE from stdin"),
+                                 {0}};
     enum exit_code code;
-    return call_parse(call, flags, &code) ? run_write(call, AREG_PUT, base_text, &many) : code;
+    return call_parse(call, flags, &code) ? run_write(call, AREG_PUT, &condition, &many) : code;
 }
 
 const struct command command_put = {
@@ -82,13 +110,14 @@ const struct command command_put = {
             "the new value's tag. A value has up to 16 MiB. Exit code 6 means that the outcome is unknown: the write\n"
             "may take effect now, later, or never. Put -- before a key or value that begins with -.\n\n"
             "In a decided pool, --base is a compare-and-set: at most one write on a tag takes effect, and\n"
-            "--base 0.0 creates a register that was never written. In a plain pool, several concurrent writes\n"
-            "with the same --base may all succeed, and the last one stays.\n\n"
+            "--if-absent creates a register, also after a delete. In a plain pool, several concurrent writes\n"
+            "with the same --base may all succeed, and the last one stays; --if-absent is refused there.\n\n"
             "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each write." BATCH_HELP,
     .examples = "  areg put greeting hello\n"
                 "  areg put backup @disk.img\n"
                 "  date | areg put today\n"
                 "  areg put greeting bye --base 1.9f3a7c52e1000000\n"
+                "  areg put leader web1 --if-absent\n"
                 "  areg put width 80 height 24\n"
                 "  areg put --stdin-json <values.jsonl\n",
     .is_write = true,
@@ -157,12 +186,12 @@ static enum exit_code delete_prefix(const struct call *call, bool is_confirmed)
 
 static enum exit_code run_del(struct call *call)
 {
-    const char *base_text = NULL;
+    struct condition condition = {0};
     struct batch_flags many = {0};
     bool is_prefix = false;
     bool is_confirmed = false;
     const struct flag flags[] = {
-        BASE_FLAG(&base_text),
+        BASE_FLAG(&condition.base_text),
         {"prefix", 0, FLAG_SWITCH, &is_prefix, NULL, "delete all keys that begin with KEY", 0, 0},
         {"yes", 'y', FLAG_SWITCH, &is_confirmed, NULL, "with --prefix, do not ask", 0, 0},
         BATCH_FLAGS(&many, "read keys from stdin, one a line"),
@@ -171,8 +200,8 @@ static enum exit_code run_del(struct call *call)
     if (!call_parse(call, flags, &code))
         return code;
     if (!is_prefix)
-        return run_write(call, AREG_DEL, base_text, &many);
-    if (base_text || batch_is_wanted(call, AREG_DEL, &many))
+        return run_write(call, AREG_DEL, &condition, &many);
+    if (condition.base_text || batch_is_wanted(call, AREG_DEL, &many))
         return call_fail_usage(call, "--prefix takes one PREFIX, and none of --base, --stdin and -0");
     return delete_prefix(call, is_confirmed);
 }

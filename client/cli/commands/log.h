@@ -6,7 +6,11 @@
 
 #include "client/cli/commands/cli.h"
 
-enum { CLI_LOG_WHY_BYTES = 1024 };
+struct log_tail {
+    uint64_t id; /* 0: there is no log */
+    uint64_t last;
+    uint64_t trimmed;
+};
 
 extern const struct command command_log_append;
 extern const struct command command_log_follow;
@@ -17,10 +21,13 @@ bool cli_log_open(const struct call *call, struct areg_client **client, enum exi
 void cli_log_close(const struct call *call, struct areg_client *client);
 /** Whether such a signal has arrived. */
 bool cli_log_is_interrupted(void);
-/** Write the reason why a call on a log has failed to `why`, and return `why`. */
-const char *cli_log_why(const struct areg_client *client, enum areg_error error, char why[CLI_LOG_WHY_BYTES]);
-/** Print that reason. */
-enum exit_code cli_log_fail(const struct call *call, const struct areg_client *client, enum areg_error error);
+/** Like cli_why(), with the handle's detail, or with the signal as the reason. */
+const char *cli_log_why(const struct areg_client *client, enum areg_error error, char why[CLI_WHY_BYTES]);
+/** Wait until a call has paused or ended. Returns its error, and copies its detail. */
+enum areg_error cli_log_await(struct areg_client *client, struct areg_call *running, char detail[CLI_WHY_BYTES]);
+/** Like areg_log_tail(), with the log's id. */
+enum areg_error cli_log_tail(const struct call *call, struct areg_client *client, struct log_tail *tail,
+                             char detail[CLI_WHY_BYTES]);
 /** Print the beginning of a JSON document: its version and the log's name. */
 void cli_log_begin_json(const struct call *call);
 

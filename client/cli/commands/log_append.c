@@ -76,7 +76,7 @@ static enum exit_code append_batch(struct appender *appender)
     const enum areg_error error = areg_log_append(appender->client, log, strlen(log), appender->batch,
                                                   appender->batch_count, &appender->options, &position);
     if (error) {
-        char why[CLI_LOG_WHY_BYTES];
+        char why[CLI_WHY_BYTES];
         return fail(appender, error, cli_log_why(appender->client, error, why));
     }
     appender->position = position;
@@ -133,9 +133,10 @@ static enum exit_code append_stdin(struct appender *appender, char *text)
 {
     size_t kept_bytes = 0;
     while (!cli_log_is_interrupted()) {
-        /* A signal that arrives just before read() would not interrupt it. */
+        /* A signal that arrives just before read() would not interrupt it. Ctrl-C also ends the writer of a pipe,
+         * and that is not the end of the input. */
         struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-        if (poll(&input, 1, INPUT_WAIT_MS) <= 0)
+        if (poll(&input, 1, INPUT_WAIT_MS) <= 0 || cli_log_is_interrupted())
             continue;
         const ssize_t new_bytes = read(STDIN_FILENO, text + kept_bytes, READ_BYTES);
         if (new_bytes < 0 && errno == EINTR)

@@ -2,7 +2,6 @@
  * areg log read and areg log follow: print records. Neither skips a record without a message.
  */
 #include "client/cli/commands/log.h"
-#include "core/minmax.h"
 #include "core/text/escape.h"
 
 #include <inttypes.h>
@@ -16,22 +15,27 @@ enum { FOLLOW_WAIT_MS = 500 };
 struct reader {
     const struct call *call;
     struct areg_read_options options;
-    uint64_t from; /* AREG_LOG_END: --from was not given */
+    struct areg_client *client;
+    struct areg_log_cursor cursor; /* at AREG_LOG_END if --from was not given */
     uint64_t count_max;
     bool prints_lines;
     bool prints_raw;
     bool is_following;
     uint64_t printed_count;
-    uint64_t reached; /* the highest position that the log has had */
+    bool is_unavailable;
+    struct log_tail tail;       /* as last read */
+    char detail[CLI_WHY_BYTES]; /* of the last error */
 };
 
 /* Parse the flags of both commands, and the one in which they differ. */
 static bool parse(struct call *call, struct reader *reader, struct flag own, enum exit_code *code)
 {
-    *reader = (struct reader){.call = call, .from = AREG_LOG_END, .count_max = UINT64_MAX};
+    *reader = (struct reader){.call = call, .cursor = {.position = AREG_LOG_END}, .count_max = UINT64_MAX};
     const struct flag flags[] = {
-        {"from", 0, FLAG_COUNT, &reader->from, "POSITION", "begin at POSITION (default: the oldest record)", 0,
-         AREG_LOG_END - 1},
+        {"from", 0, FLAG_COUNT, &reader->cursor.position, "POSITION", "begin at POSITION (default: the oldest record)",
+         0, AREG_LOG_END - 1},
+        {"log-id", 0, FLAG_COUNT, &reader->cursor.log_id, "ID", "fail unless the log has this id, as tail shows it", 0,
+         0},
         own,
         {"tag", 0, FLAG_COUNT, &reader->options.tag, "N", "only records with this tag", 1, 0},
         {"count", 'n', FLAG_COUNT, &reader->count_max, "N", "exit after N records (default: no limit)", 1, 0},
@@ -63,7 +67,7 @@ static void print_json(const struct reader *reader, const struct areg_record *re
         fputs("{\"v\":1,", stdout);
     else
         fputs(reader->printed_count > 0 ? ",{" : "{", stdout);
-    printf("\"position\":%" PRIu64 ",\"tags\":[", record->position);
+    printf("\"position\":%" PRIu64 ",\"log_id\":\"%" PRIu64 "\",\"tags\":[", record->position, reader->cursor.log_id);
     print_tags(record);
     fputs("],", stdout);
     cli_print_escaped_member("value", record->data, record->data_bytes);
@@ -87,19 +91,90 @@ static bool print_record(const struct areg_record *record, void *arg)
         escape_print_bytes(stdout, record->data, record->data_bytes);
         putchar('\n');
     }
-    reader->reached = u64_max(reader->reached, record->position);
     reader->printed_count++;
     return wants_more(reader);
 }
 
-static enum areg_error print_next(struct areg_client *client, struct reader *reader)
+static enum areg_error print_forward(struct reader *reader)
 {
     const char *log = reader->call->words[0];
-    const uint64_t from = reader->from == AREG_LOG_END ? 0 : reader->from;
-    return areg_log_next(client, log, strlen(log), from, &reader->options, print_record, reader, &reader->from);
+    if (reader->cursor.position == AREG_LOG_END)
+        reader->cursor.position = 0;
+    const enum areg_error error =
+        areg_log_follow(reader->client, log, strlen(log), &reader->cursor, &reader->options, print_record, reader);
+    snprintf(reader->detail, sizeof reader->detail, "%s", areg_detail(reader->client));
+    return error;
+}
+
+static enum areg_error read_tail(struct reader *reader)
+{
+    return cli_log_tail(reader->call, reader->client, &reader->tail, reader->detail);
+}
+
+/* ---------------------------------------------------------------- the causes of AREG_ESTALE, from the tail after it */
+
+static bool is_other_log(const struct reader *reader)
+{
+    return reader->cursor.log_id != 0 && reader->cursor.log_id != reader->tail.id;
+}
+
+static bool is_trimmed(const struct reader *reader)
+{
+    return !is_other_log(reader) && reader->cursor.position <= reader->tail.trimmed;
+}
+
+static enum exit_code fail(const struct reader *reader, enum areg_error error)
+{
+    const struct call *call = reader->call;
+    const uint64_t position = reader->cursor.position;
+    char after[sizeof " after position 18446744073709551615"] = "";
+    if (error != AREG_ESTALE)
+        return cli_fail_why(call, error, reader->detail);
+    if (reader->is_following && position > 1)
+        snprintf(after, sizeof after, " after position %" PRIu64, position - 1);
+    if (is_other_log(reader))
+        return call_fail_error(call, error,
+                               "the log with id %" PRIu64 " was deleted%s%s; to read a new log of this name from its "
+                               "beginning, leave out --from and --log-id",
+                               reader->cursor.log_id, after, reader->tail.id ? ", and made anew" : "");
+    if (is_trimmed(reader))
+        return call_fail_error(call, error,
+                               "position %" PRIu64
+                               " was trimmed; without --from, read begins at the oldest record that is kept",
+                               position);
+    return call_fail_error(call, error,
+                           "position %" PRIu64 " is beyond the end of the log, at %" PRIu64 "; the log may have been "
+                           "deleted or restored. To read it from its oldest record, leave out --from",
+                           position, reader->tail.last);
 }
 
 /* ---------------------------------------------------------------- read */
+
+/* areg_log_prev() neither takes nor gives the log's id. */
+static enum areg_error print_backward(struct reader *reader)
+{
+    const struct areg_call_request request = {.kind = AREG_CALL_LOG_PREV,
+                                              .key = reader->call->words[0],
+                                              .key_bytes = strlen(reader->call->words[0]),
+                                              .id = reader->cursor.log_id,
+                                              .position = reader->cursor.position,
+                                              .tag = reader->options.tag,
+                                              .count_max = 1};
+    struct areg_call *running;
+    enum areg_error error = areg_call_begin(reader->client, &request, &running);
+    snprintf(reader->detail, sizeof reader->detail, "%s", areg_detail(reader->client));
+    while (!error) {
+        error = cli_log_await(reader->client, running, reader->detail);
+        if (error || running->state == AREG_CALL_ENDED)
+            break;
+        reader->cursor.log_id = running->id;
+        if (!print_record(running->records, reader))
+            break;
+        error = areg_call_resume(reader->client, running, AREG_LEAVE, NULL, 0);
+    }
+    areg_call_free(running);
+    return error;
+}
 
 static enum exit_code run_read(struct call *call)
 {
@@ -108,26 +183,21 @@ static enum exit_code run_read(struct call *call)
         "backward", 0, FLAG_SWITCH, &is_backward, NULL, "read towards older records, by default from the newest", 0, 0};
     struct reader reader;
     enum exit_code code;
-    struct areg_client *client;
-    if (!parse(call, &reader, own, &code) || !call_open(call, &client, &code))
+    if (!parse(call, &reader, own, &code) || !call_open(call, &reader.client, &code))
         return code;
     if (call->flags.json) {
         cli_log_begin_json(call);
         fputs(",\"records\":[", stdout);
     }
-    const char *log = call->words[0];
-    const enum areg_error error =
-        is_backward ? areg_log_prev(client, log, strlen(log), reader.from, &reader.options, print_record, &reader)
-                    : print_next(client, &reader);
+    enum areg_error error = is_backward ? print_backward(&reader) : print_forward(&reader);
+    if (error == AREG_ESTALE) {
+        const enum areg_error tail_error = read_tail(&reader);
+        error = tail_error ? tail_error : error;
+    }
     cli_end_json_list(call, error);
-    if (error == AREG_ESTALE)
-        code = call_fail_error(call, error,
-                               "position %" PRIu64
-                               " was trimmed; without --from, read begins at the oldest record that is kept",
-                               reader.from);
-    else if (error)
-        code = cli_log_fail(call, client, error);
-    cli_close(call, client);
+    if (error)
+        code = fail(&reader, error);
+    cli_close(call, reader.client);
     return code;
 }
 
@@ -137,7 +207,7 @@ const struct command command_log_read = {
     .summary = "print records, forward or backward",
     .text = "Print the records of LOG, one on each line: position, tags (- for none) and value, separated by tabs.\n"
             "Backslashes and bytes that are not printable text appear as \\xNN. Exit code 5 means that the next\n"
-            "record was trimmed.",
+            "record was trimmed, that --from is beyond the next position, or that the log does not have --log-id.",
     .examples = "  areg log read orders --tag 7\n"
                 "  areg log read orders --backward -n 10\n"
                 "  areg log read orders --from 17 -n 1 --raw > order.json\n",
@@ -154,53 +224,70 @@ static bool is_output_closed(int wait_ms)
     return poll(&output, 1, wait_ms) > 0;
 }
 
-static enum areg_error skip_trimmed(struct areg_client *client, struct reader *reader)
+/* Whether the error is an outage. Its beginning and its end are reported once. */
+static bool note_outage(struct reader *reader, enum areg_error error)
 {
-    const struct call *call = reader->call;
-    uint64_t trimmed;
-    const enum areg_error error = areg_log_tail(client, call->words[0], strlen(call->words[0]), NULL, NULL, &trimmed);
-    if (error)
-        return error;
-    call_warn(call, "positions %" PRIu64 " to %" PRIu64 " were trimmed before they were read; continuing after them",
-              reader->from, trimmed);
-    reader->from = trimmed + 1;
-    return AREG_OK;
+    const bool is_unavailable = error == AREG_EUNAVAIL;
+    if (is_unavailable && !reader->is_unavailable)
+        call_say(reader->call, "the log is unavailable; retrying: %s", reader->detail);
+    if (!error && reader->is_unavailable)
+        call_say(reader->call, "the log is available again");
+    reader->is_unavailable = is_unavailable;
+    return is_unavailable;
 }
 
-/* AREG_ESTALE if the tail has gone back, which only deleting the log can cause. */
-static enum areg_error check_tail(struct areg_client *client, struct reader *reader)
+static bool goes_on(const struct reader *reader)
 {
-    const char *log = reader->call->words[0];
-    uint64_t last;
-    const enum areg_error error = areg_log_tail(client, log, strlen(log), NULL, &last, NULL);
+    return wants_more(reader) && !is_output_closed(reader->is_unavailable ? FOLLOW_WAIT_MS : 0);
+}
+
+/* AREG_ECANCELED if the command is to end first. */
+static enum areg_error await_tail(struct reader *reader)
+{
+    while (goes_on(reader)) {
+        const enum areg_error error = read_tail(reader);
+        if (!note_outage(reader, error))
+            return error;
+    }
+    return AREG_ECANCELED;
+}
+
+static enum areg_error skip_old(struct reader *reader)
+{
+    const enum areg_error error = await_tail(reader);
     if (error)
         return error;
-    if (last < reader->reached)
+    if (is_other_log(reader)) {
+        reader->cursor.position = 0;
         return AREG_ESTALE;
-    reader->reached = last;
+    }
+    reader->cursor = (struct areg_log_cursor){.log_id = reader->tail.id, .position = reader->tail.last + 1};
+    call_say(reader->call, "waiting for records after position %" PRIu64, reader->tail.last);
     return AREG_OK;
 }
 
-static enum areg_error follow(struct areg_client *client, struct reader *reader)
+/* After AREG_ESTALE, which stays if it has another cause. */
+static enum areg_error skip_trimmed(struct reader *reader)
 {
-    bool is_unavailable = false;
-    reader->is_following = true;
-    reader->options.wait_ms = FOLLOW_WAIT_MS;
-    while (wants_more(reader) && !is_output_closed(is_unavailable ? FOLLOW_WAIT_MS : 0)) {
-        const uint64_t earlier_count = reader->printed_count;
-        enum areg_error error = print_next(client, reader);
+    const enum areg_error error = await_tail(reader);
+    if (error || !is_trimmed(reader))
+        return error ? error : AREG_ESTALE;
+    call_warn(reader->call,
+              "positions %" PRIu64 " to %" PRIu64 " were trimmed before they were read; continuing after them",
+              reader->cursor.position, reader->tail.trimmed);
+    reader->cursor = (struct areg_log_cursor){.log_id = reader->tail.id, .position = reader->tail.trimmed + 1};
+    return AREG_OK;
+}
+
+static enum areg_error follow(struct reader *reader)
+{
+    while (goes_on(reader)) {
+        enum areg_error error = print_forward(reader);
         fflush(stdout);
         if (error == AREG_ESTALE)
-            error = skip_trimmed(client, reader);
-        else if (!error && reader->printed_count == earlier_count)
-            error = check_tail(client, reader);
-        if (error && error != AREG_EUNAVAIL)
+            error = skip_trimmed(reader);
+        if (!note_outage(reader, error) && error)
             return error;
-        if (error && !is_unavailable)
-            call_say(reader->call, "the log is unavailable; retrying: %s", areg_detail(client));
-        if (!error && is_unavailable)
-            call_say(reader->call, "the log is available again");
-        is_unavailable = error != AREG_OK;
     }
     return AREG_OK;
 }
@@ -211,29 +298,23 @@ static enum exit_code run_follow(struct call *call)
     const struct flag own = {"new", 0, FLAG_SWITCH, &wants_new, NULL, "begin after the newest record", 0, 0};
     struct reader reader;
     enum exit_code code;
-    struct areg_client *client;
     if (!parse(call, &reader, own, &code))
         return code;
-    if (wants_new && reader.from != AREG_LOG_END)
+    if (wants_new && reader.cursor.position != AREG_LOG_END)
         return call_fail_usage(call, "give only one of --from and --new");
-    if (!cli_log_open(call, &client, &code))
+    if (!cli_log_open(call, &reader.client, &code))
         return code;
-    /* This first read is not retried, so that a wrong address is an error. */
-    enum areg_error error = check_tail(client, &reader);
-    if (!error && wants_new) {
-        reader.from = reader.reached + 1;
-        call_say(call, "waiting for records after position %" PRIu64, reader.reached);
-    }
+    reader.is_following = true;
+    reader.options.wait_ms = FOLLOW_WAIT_MS;
+    enum areg_error error = wants_new ? skip_old(&reader) : AREG_OK;
     if (!error)
-        error = follow(client, &reader);
-    if (error == AREG_ESTALE)
-        code = call_fail_error(call, error,
-                               "the log was deleted after position %" PRIu64
-                               "; to read a new log of this name, follow it from its beginning",
-                               reader.reached);
-    else if (error && !cli_log_is_interrupted())
-        code = cli_log_fail(call, client, error);
-    cli_log_close(call, client);
+        error = follow(&reader);
+    if (error && error != AREG_ECANCELED)
+        code = fail(&reader, error);
+    else if (cli_log_is_interrupted() && reader.count_max != UINT64_MAX && reader.printed_count < reader.count_max)
+        code = call_fail_error(call, AREG_ECANCELED, "interrupted after %" PRIu64 " of %" PRIu64 " records",
+                               reader.printed_count, reader.count_max);
+    cli_log_close(call, reader.client);
     return code;
 }
 
@@ -242,11 +323,13 @@ const struct command command_log_follow = {
     .synopsis = "follow [FLAG...] LOG",
     .summary = "print records, and wait for more",
     .text = "Print the records of LOG as read does, then each new one, until Ctrl-C or until the output is closed.\n"
-            "Once started, it retries through any outage. If records are trimmed before they are read, it warns on\n"
-            "stderr and continues. Exit code 5 means that the log was deleted.\n"
+            "It waits through any outage. If records are trimmed before they are read, it warns on stderr and\n"
+            "continues. Exit code 5 means that the log was deleted, or that --from is beyond the next position.\n"
+            "To go on later, give --log-id with --from: a new log of this name may have the same positions.\n"
             "--json prints one document for each record, each on its own line.",
     .examples = "  areg log follow orders\n"
-                "  areg log follow orders --new --tag 7 --json\n",
+                "  areg log follow orders --new --tag 7 --json\n"
+                "  areg log follow orders --from 18 --log-id 7215463091158604113\n",
     .word_count_min = 1,
     .word_count_max = 1,
     .run = run_follow,

@@ -1,0 +1,242 @@
+/*
+ * areg queue: what an admin does with jobs. Workers take them through the library. The queue's key is words[0].
+ */
+#include "client/cli/commands/cli.h"
+
+#include "client/cli/commands/content.h"
+#include "core/text/escape.h"
+#include "core/text/units.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+static void begin_json(const struct call *call)
+{
+    fputs("{\"v\":1,", stdout);
+    cli_print_escaped_member("queue", call->words[0], strlen(call->words[0]));
+}
+
+/* Report the outcome of a change of one job, and close the handle. */
+static enum exit_code finish(const struct call *call, struct areg_client *client, enum areg_error error, uint64_t id)
+{
+    char why[CLI_WHY_BYTES];
+    enum exit_code code = EXIT_CODE_OK;
+    if (error == AREG_EMAYBE) {
+        code = call_fail_error(call, error,
+                               "outcome unknown: the change may take effect now, later, or never. Check with \"areg "
+                               "queue ls\" before you repeat it: %s",
+                               cli_why(error, areg_detail(client), why));
+    } else if (error == AREG_ENOTFOUND) {
+        code = call_fail_error(call, error, "the queue has no job %" PRIu64 "; \"areg queue ls\" lists its jobs", id);
+    } else if (error) {
+        code = cli_fail_why(call, error, areg_detail(client));
+    } else if (call->flags.json) {
+        begin_json(call);
+        printf(",\"id\":%" PRIu64 "}\n", id);
+    }
+    cli_close(call, client);
+    return code;
+}
+
+/* ---------------------------------------------------------------- push */
+
+static enum exit_code push(const struct call *call, struct areg_value *value, uint32_t delay_ms)
+{
+    enum exit_code code;
+    struct areg_client *client;
+    if (!call_open(call, &client, &code))
+        return code;
+    const char *key = call->words[0];
+    uint64_t id = 0;
+    const enum areg_error error = areg_queue_push_after(client, key, strlen(key), areg_value_data(value),
+                                                        areg_value_bytes(value), delay_ms, NULL, &id);
+    if (!error && !call->flags.json)
+        printf("%" PRIu64 "\n", id);
+    return finish(call, client, error, id);
+}
+
+static enum exit_code run_push(struct call *call)
+{
+    uint64_t delay_ms = 0;
+    const struct flag flags[] = {{"delay", 0, FLAG_MILLISECONDS, &delay_ms, "TIME",
+                                  "keep the job from workers for TIME: 30s, or milliseconds (default: 0)", 0,
+                                  AREG_FOREVER - 1},
+                                 {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
+        return code;
+    char why[CONTENT_WHY_BYTES];
+    struct areg_value *value = NULL;
+    const enum areg_error error = content_read(call->word_count > 1 ? call->words[1] : "-", &value, why);
+    code = error ? call_fail_error(call, error, "%s", why) : push(call, value, (uint32_t)delay_ms);
+    areg_value_free(value);
+    return code;
+}
+
+static const struct command command_queue_push = {
+    .name = "push",
+    .synopsis = "push [FLAG...] QUEUE [DATA|@FILE|-]",
+    .summary = "add a job and print its id",
+    .text = "Add a job with DATA, the content of FILE, or stdin (with -, or without DATA) to the back of QUEUE, and\n"
+            "print the job's id. A job has up to 64 KiB.",
+    .examples = "  areg queue push thumbnails cat.jpg\n"
+                "  areg queue push reminders @mail.json --delay 90s\n",
+    .is_write = true,
+    .word_count_min = 1,
+    .word_count_max = 2,
+    .run = run_push,
+};
+
+/* ---------------------------------------------------------------- ls */
+
+struct printer {
+    bool is_json;
+    bool wants_dead;
+    bool is_first;
+};
+
+static bool print_job(const struct areg_job_status *job, void *arg)
+{
+    static const char *const states[] = {[AREG_JOB_WAITING] = "waiting",
+                                         [AREG_JOB_TAKEN] = "taken",
+                                         [AREG_JOB_DELAYED] = "delayed",
+                                         [AREG_JOB_DEAD] = "dead"};
+    struct printer *printer = arg;
+    if (printer->wants_dead && job->state != AREG_JOB_DEAD)
+        return true;
+    char left[sizeof "4294967295"];
+    if (job->state == AREG_JOB_WAITING || job->left_ms == AREG_FOREVER)
+        snprintf(left, sizeof left, "%s", printer->is_json ? "null" : "-");
+    else
+        snprintf(left, sizeof left, "%" PRIu32, job->left_ms);
+    if (printer->is_json) {
+        printf("%s{\"id\":%" PRIu64 ",\"state\":\"%s\",\"attempt\":%" PRIu32 ",\"left_ms\":%s,",
+               printer->is_first ? "" : ",", job->id, states[job->state], job->attempt, left);
+        cli_print_escaped_member("data", job->data, job->data_bytes);
+        putchar('}');
+    } else {
+        printf("%" PRIu64 "\t%s\t%" PRIu32 "\t%s\t", job->id, states[job->state], job->attempt, left);
+        escape_print_bytes(stdout, job->data, job->data_bytes);
+        putchar('\n');
+    }
+    printer->is_first = false;
+    return !ferror(stdout);
+}
+
+static enum exit_code run_ls(struct call *call)
+{
+    struct printer printer = {.is_first = true};
+    const struct flag flags[] = {{"dead", 0, FLAG_SWITCH, &printer.wants_dead, NULL, "list only dead jobs", 0, 0}, {0}};
+    enum exit_code code;
+    struct areg_client *client;
+    if (!call_parse(call, flags, &code) || !call_open(call, &client, &code))
+        return code;
+    printer.is_json = call->flags.json;
+    if (printer.is_json) {
+        begin_json(call);
+        fputs(",\"jobs\":[", stdout);
+    }
+    const char *key = call->words[0];
+    const enum areg_error error = areg_queue_list(client, key, strlen(key), NULL, print_job, &printer);
+    cli_end_json_list(call, error);
+    if (error)
+        code = cli_fail_why(call, error, areg_detail(client));
+    cli_close(call, client);
+    return code;
+}
+
+static const struct command command_queue_ls = {
+    .name = "ls",
+    .synopsis = "ls [FLAG...] QUEUE",
+    .summary = "list the jobs",
+    .text = "Print the jobs of QUEUE in their order, one on each line: id, state (waiting, taken, delayed or dead),\n"
+            "attempts, the milliseconds until the lease or the delay ends (or -), and data, separated by tabs.\n"
+            "Backslashes and bytes that are not printable text appear as \\xNN.",
+    .examples = "  areg queue ls thumbnails\n"
+                "  areg queue ls thumbnails --dead | cut -f 1 | xargs -r -n 1 areg queue retry thumbnails\n",
+    .word_count_min = 1,
+    .word_count_max = 1,
+    .run = run_ls,
+};
+
+/* ---------------------------------------------------------------- retry and drop */
+
+typedef enum areg_error change_fn(struct areg_client *client, const void *key, size_t key_bytes, uint64_t id,
+                                  const struct areg_op_options *options);
+
+static enum exit_code run_change(struct call *call, change_fn *change)
+{
+    enum exit_code code;
+    struct areg_client *client;
+    uint64_t id;
+    if (!call_parse(call, NULL, &code))
+        return code;
+    if (units_parse_count(call->words[1], &id) != AREG_OK)
+        return call_fail_usage(call, "ID is a job's number, as ls prints it, not \"%s\"", call->words[1]);
+    if (!call_open(call, &client, &code))
+        return code;
+    return finish(call, client, change(client, call->words[0], strlen(call->words[0]), id, NULL), id);
+}
+
+static enum exit_code run_retry(struct call *call)
+{
+    return run_change(call, areg_queue_retry);
+}
+
+static enum exit_code run_drop(struct call *call)
+{
+    return run_change(call, areg_queue_drop);
+}
+
+#define CHANGE_HELP                                                                                                    \
+    "\nExit code 3 if there is no such job. A job that a worker has is refused, unless its lease has no end."
+
+static const struct command command_queue_retry = {
+    .name = "retry",
+    .synopsis = "retry [FLAG...] QUEUE ID",
+    .summary = "make a dead or delayed job wait again",
+    .text = "Make the job ID wait at the back of QUEUE, with no attempts and no delay." CHANGE_HELP,
+    .examples = "  areg queue retry thumbnails 17\n",
+    .is_write = true,
+    .word_count_min = 2,
+    .word_count_max = 2,
+    .run = run_retry,
+};
+
+static const struct command command_queue_drop = {
+    .name = "drop",
+    .synopsis = "drop [FLAG...] QUEUE ID",
+    .summary = "remove a job",
+    .text = "Remove the job ID from QUEUE for ever." CHANGE_HELP,
+    .examples = "  areg queue drop thumbnails 17\n",
+    .is_write = true,
+    .word_count_min = 2,
+    .word_count_max = 2,
+    .run = run_drop,
+};
+
+/* ---------------------------------------------------------------- queue */
+
+static enum exit_code run_queue(struct call *call)
+{
+    static const struct command *const commands[] = {&command_queue_push, &command_queue_ls, &command_queue_retry,
+                                                     &command_queue_drop, NULL};
+    static const struct program group = {
+        .name = "areg queue",
+        .help_begin = "usage: areg queue COMMAND [FLAG...] QUEUE [WORD]\n\n"
+                      "A queue gives each job to one worker at a time; workers use the library or Python. The name\n"
+                      "QUEUE is a key in a decided pool; the first push creates the queue.\n\ncommands:\n",
+        .help_end = "\nFor the flags of a command: areg queue COMMAND --help. For exit codes: areg --help.\n\n"
+                    "examples:\n"
+                    "  areg queue push thumbnails cat.jpg\n"
+                    "  areg queue ls thumbnails\n",
+        .commands = commands,
+    };
+    return cli_run_group(call, &group);
+}
+
+const struct command command_queue = {
+    .name = "queue",
+    .summary = "push, list, retry or drop the jobs of a queue",
+    .run = run_queue,
+};
