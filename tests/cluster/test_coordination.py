@@ -148,6 +148,17 @@ class Coordination(unittest.TestCase):
         kept = harness.must(self.cluster.areg("log", "read", "orders", "--lines"))
         self.assertEqual(kept.stdout, b"3 pears\n1\n2\n3\n")
 
+    def test_the_shell_example_of_the_queue_works(self) -> None:
+        script = 'PATH="$0:$PATH"\n' + examples("use/coordination.md", "sh")
+        result = harness.must(harness.run(["sh", "-ec", script, harness.BIN_DIR], self.cluster.seeds))
+        self.assertRegex(result.stdout, rb"^\d+\tdelayed\t0\t\d+\tremind ann\n$")
+
+    def test_the_example_of_calls_that_do_not_block_works(self) -> None:
+        source = self.cluster.dir / "calls.c"
+        source.write_text("#include <areg.h>" + examples("use/c.md", "c").rpartition("#include <areg.h>")[2])
+        result = harness.must(harness.run([build(self.cluster.dir, source, "cc")], self.cluster.seeds))
+        self.assertCountEqual(result.stdout.splitlines(), [b"a is 5", b"b is 5", b"c is 5"])
+
     def test_callbacks_may_throw_fork_and_end_their_thread(self):
         program = build(self.cluster.dir, "unwinding.cc", "c++", "-std=c++17")
         result = harness.run([program], self.cluster.seeds, cwd=self.cluster.dir)
