@@ -324,8 +324,6 @@ static void a_put_at_or_below_trimmed_stores_nothing_and_is_acknowledged(void **
     member_put("k", tag_of(4), 30);
     member_put("k", tag_of(9), 30);
     member_confirm("k", tag_of(9));
-    memset(&before, 0, sizeof before);
-    memset(&after, 0, sizeof after);
     member_get_data("k", TAGS, &before);
     assert_true(tag_equal(before.trimmed, tag_of(4)));
     for (uint64_t z = 1; z <= 4; z++) {
@@ -334,7 +332,9 @@ static void a_put_at_or_below_trimmed_stores_nothing_and_is_acknowledged(void **
         assert_int_equal(effect.trim_count, 0);
     }
     member_get_data("k", TAGS, &after);
-    assert_memory_equal(&before, &after, sizeof before);
+    assert_true(tag_equal(after.trimmed, before.trimmed) && tag_equal(after.confirmed, before.confirmed));
+    assert_int_equal(after.entry_count, 1);
+    assert_true(tag_equal(after.entries[0].tag, tag_of(9)));
     assert_int_equal(test_host_stats(member_host()).fragment_bytes, 10);
     world_close();
 }

@@ -58,6 +58,7 @@ static void commit_as_former_release(const struct site *site, const char body[3]
     memcpy(record + RECORD_SEAL_BYTES, body, 3);
     record_seal(record, 3);
     assert_int_equal(mdb_env_create(&env), 0);
+    assert_int_equal(mdb_env_set_mapsize(env, 64 << 20), 0); /* The stored size is too large for a sanitizer. */
     assert_int_equal(mdb_env_open(env, site->path, MDB_NOSYNC, 0600), 0);
     assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
     assert_int_equal(mdb_dbi_open(txn, NULL, 0, &table), 0);
