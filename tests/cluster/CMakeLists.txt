@@ -92,6 +92,7 @@ areg_cluster_test(demo LABELS install)
 # Others' programs, which are built without a sanitizer, or with one that the library knows nothing of.
 areg_cluster_test(coordination LABELS install)
 areg_cluster_test(programs LABELS install)
+areg_cluster_test(many_leases WAITS LABELS install)
 areg_cluster_test(python WAITS LABELS install)
 areg_cluster_test(values WAITS LABELS install)
 areg_cluster_test(languages LABELS install)
