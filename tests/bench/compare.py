@@ -12,7 +12,7 @@ cases:
   large      16 large puts at once on one handle, beside a bare loop that keeps its memory
   beside     small operations of one thread while another thread puts or gets large values; also throttled
   slow       large puts over slow links, and small gets of the same process meanwhile
-  python     small puts of the Python package with asyncio, beside the C library's
+  python     small puts of the Python package with asyncio, beside the C library's; with --against, all kinds of call
   decided    compare-and-set by 1 to 32 writers of one register, beside etcd; a decided pool beside a plain one
   sealed     sealed connections with each cipher library, beside open ones; only with the first mode of --sync
   scrub      puts while all hosts scrub, beside puts while none does; only with the first mode of --sync
@@ -170,6 +170,27 @@ def measure_python(options, results):
     print(f"{CROWD} puts of 256 B outstanding: {statistics.median(runs['python']):.0f}/s with Python's asyncio, "
           f"{statistics.median(runs['c']):.0f}/s with the C library, {ratio:.2f} times as many")
     results.write(json.dumps({"case": "python"} | runs) + "\n")
+    if options.against:
+        measure_python_against(options, results)
+
+
+def measure_python_against(options, results):
+    """Each package with the library of its own build, on the same hosts."""
+    command = [sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), "python_calls.py")]
+    runs = {name: [] for name in options.builds}
+    pool = "--code", "rs:5,3", "--decided"
+    with Areg(options.bin, options.bin, os.path.join(options.dir, "python"), "none", pool) as side:
+        for _ in range(options.repeat):
+            for name, build in options.builds.items():
+                variables = {"PYTHONPATH": os.path.join(build, "..", "..", "..", "python"),
+                             "AREG_LIBRARY": os.path.join(build, "..", "lib", "libareg.so.0")}
+                runs[name].append(run_json(command, AREG_SEEDS=side.seeds, **variables))
+    print(f"Python, as a multiple of {options.against}:\n{'call':18} {'rate':>6} {'CPU':>6}")
+    for call in runs["areg"][0]:
+        pairs = list(zip(runs["areg"], runs["before"]))
+        rate, cpu = (statistics.median(a[call][f] / b[call][f] for a, b in pairs) for f in ("per_s", "cpu_us"))
+        print(f"{call:18} {rate:6.2f} {cpu:6.2f}")
+    results.write(json.dumps({"case": "python_against"} | runs) + "\n")
 
 
 # ---------------------------------------------------------------- the program
