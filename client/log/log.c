@@ -141,8 +141,9 @@ static void after_head(struct log_op *op, const struct log_outcome *outcome)
         log_fail(op, error, "the register holds something other than a log, and is unchanged; use another name");
     else if (op->request.log_id != 0 && op->request.log_id != op->head.header.log_id)
         log_fail(op, AREG_ESTALE,
-                 op->head.header.log_id ? "the log was deleted and made anew; to read the new log, begin at position 0"
-                                        : "the log was deleted; to wait for a new log, begin at position 0");
+                 op->head.header.log_id
+                     ? "the log was deleted and made anew; to read the new log, begin at position 0, without an id"
+                     : "the log was deleted; to wait for a new log, begin at position 0, without an id");
     else if ((log_id != 0 && log_id != op->head.header.log_id) || log_part_last(&op->head) < last)
         log_fail(op, AREG_ECORRUPT, "the log's register was deleted or overwritten during this call");
     else if (op->missing > op->head.header.trimmed && !log_trim_passes_missing(op))
