@@ -45,7 +45,7 @@ def _metadata() -> bytes:
 
 def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
     """The package and its metadata; returns the archive's name."""
-    files = {path.relative_to(FOLDER).as_posix(): path.read_bytes() for path in sorted(FOLDER.glob("areg*/*.py*"))
+    files = {path.relative_to(FOLDER).as_posix(): path.read_bytes() for path in sorted(FOLDER.glob("areg*/*py*"))
              if path.is_file()}  # fmt: skip
     info = f"{NAME}.dist-info"
     files[f"{info}/METADATA"] = _metadata()
@@ -66,7 +66,7 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
     """The sources; returns the archive's name."""
     sdist = f"{NAME}.tar.gz"
     with tarfile.open(pathlib.Path(sdist_directory) / sdist, "w:gz") as archive:
-        for path in [FOLDER / "pyproject.toml", FOLDER / "backend.py", *sorted(FOLDER.glob("areg*/*.py*"))]:
+        for path in [FOLDER / "pyproject.toml", FOLDER / "backend.py", *sorted(FOLDER.glob("areg*/*py*"))]:
             if path.is_file():
                 archive.add(path, f"{NAME}/{path.relative_to(FOLDER)}")
         info = tarfile.TarInfo(f"{NAME}/PKG-INFO")

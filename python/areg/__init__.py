@@ -12,7 +12,7 @@ Client waits for each operation, AsyncClient is for asyncio. Keys are bytes or t
 
 from ._aio import AsyncClient, AsyncJob, AsyncLock, AsyncLog, AsyncQueue
 from ._backup import Problem, Report, check_export
-from ._calls import DELETE, LEAVE, Change
+from ._calls import DELETE, LEAVE, Change, JobCounts, Record, Tail
 from ._client import Client, Job, Lock, Log, Pending, Queue
 from ._errors import (
     AccessDenied,
@@ -34,54 +34,13 @@ from ._errors import (
     TooBig,
     Unavailable,
 )
-from ._leases import JobCounts, JobStatus
+from ._leases import JobStatus
 from ._library import Host, Key, Size, Tag, Value, library_version
-from ._logs import Record, Tail
 
 __all__ = [
-    "AccessDenied",
-    "AsyncClient",
-    "AsyncJob",
-    "AsyncLock",
-    "AsyncLog",
-    "AsyncQueue",
-    "Busy",
-    "Canceled",
-    "Change",
-    "Client",
-    "Corrupt",
-    "DELETE",
-    "Error",
-    "Full",
-    "Host",
-    "Incomplete",
-    "InvalidArgument",
-    "Job",
-    "JobCounts",
-    "JobStatus",
-    "Key",
-    "LEAVE",
-    "LeaseError",
-    "LocalFailure",
-    "Lock",
-    "Log",
-    "MaybeApplied",
-    "NoEffect",
-    "NotFound",
-    "OtherVersion",
-    "OutOfMemory",
-    "Pending",
-    "Problem",
-    "Queue",
-    "Record",
-    "Report",
-    "Size",
-    "Stale",
-    "Tag",
-    "Tail",
-    "TooBig",
-    "Unavailable",
-    "Value",
-    "check_export",
-    "library_version",
-]
+    "AccessDenied", "AsyncClient", "AsyncJob", "AsyncLock", "AsyncLog", "AsyncQueue", "Busy", "Canceled", "Change",
+    "Client", "Corrupt", "DELETE", "Error", "Full", "Host", "Incomplete", "InvalidArgument", "Job", "JobCounts",
+    "JobStatus", "Key", "LEAVE", "LeaseError", "LocalFailure", "Lock", "Log", "MaybeApplied", "NoEffect", "NotFound",
+    "OtherVersion", "OutOfMemory", "Pending", "Problem", "Queue", "Record", "Report", "Size", "Stale", "Tag", "Tail",
+    "TooBig", "Unavailable", "Value", "check_export", "library_version",
+]  # fmt: skip

@@ -8,18 +8,18 @@ import functools
 import inspect
 import os
 import pathlib
-import weakref
 from collections.abc import AsyncIterator, Callable, Coroutine
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from . import _backup as backup
 from . import _library as c
 from . import _registers as registers
-from ._calls import GIVE_BACK_MS, Call, Finalizer, Handle, Seeds, Work, clone, like
-from ._errors import Error, InvalidArgument
-from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, keep_request
+from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, STOP_SECONDS, Call, Finalizer, Handle, Record, Seeds, Work
+from ._calls import clone, like, public
+from ._errors import Error, InvalidArgument, NotFound
+from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, begin_keeping
 from ._library import Kind, lib
-from ._logs import BaseLog, Reading, Record
+from ._logs import BaseLog, Reading
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
     from typing_extensions import Concatenate, ParamSpec
@@ -34,7 +34,7 @@ def _awaitable(
     make: Callable[Concatenate[Any, P], Call[T] | Work[T]],
 ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
     async def run(self: Any, /, *args: Any, **kwargs: Any) -> Any:
-        return await self._client._run(make(self, *args, **kwargs))
+        return await self._run(make(self, *args, **kwargs))
 
     return like(make, run)  # type: ignore
 
@@ -43,31 +43,32 @@ def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concate
     async def iterate(self: AsyncLog, /, *args: Any, **kwargs: Any) -> AsyncIterator[Record]:
         call: Reading | None = make(self, *args, **kwargs)
         while call:
-            for record in await self._client._run(call):
+            for record in await self._run(call):
                 yield record
             call = call.next()
 
-    return like(make, iterate)  # type: ignore
+    return like(make, iterate, "AsyncIterator[Record]")  # type: ignore
 
 
 async def _exit(self: AsyncLock | AsyncJob, raised: type[BaseException] | None, *_: object) -> None:
     try:
         was_lost, error = self.lost.is_set(), None
-        if call := self._exit(raised):
-            await self._client._run(call)
+        if method := self._way_out(raised):
+            await getattr(self, method)()
     except Error as failure:
         error = failure
     except BaseException:
-        self._keeper = None
-        if call := self._after_interruption():
-            with contextlib.suppress(Error):
-                await self._client._run(call)
+        method = self._way_out(raised)
+        self._let_go()
+        with contextlib.suppress(Error):
+            if method:
+                await getattr(self, method)(timeout=GIVE_BACK_MS / 1000)
         raise
     self._leave(raised, was_lost, error)
 
 
+@public
 class AsyncLock(BaseLock):
-    __doc__ = BaseLock.__doc__
     lost: asyncio.Event
     acquire = _awaitable(BaseLock._acquire)
     renew = _awaitable(Lease._renew)
@@ -75,11 +76,11 @@ class AsyncLock(BaseLock):
     __aexit__ = _exit
 
     async def __aenter__(self) -> AsyncLock:
-        return await self._client._run(self._enter())  # type: ignore[no-any-return]
+        return (await self.acquire(), self)[1]  # An exception between two lines would leave the lock held.
 
 
+@public
 class AsyncJob(BaseJob):
-    __doc__ = BaseJob.__doc__
     lost: asyncio.Event
     renew = _awaitable(Lease._renew)
     finish = _awaitable(BaseJob._finish)
@@ -90,8 +91,8 @@ class AsyncJob(BaseJob):
         return self
 
 
+@public
 class AsyncQueue(BaseQueue):
-    __doc__ = BaseQueue.__doc__
     _Job = AsyncJob
     push = _awaitable(BaseQueue._push)
     counts = _awaitable(BaseQueue._counts)
@@ -100,13 +101,13 @@ class AsyncQueue(BaseQueue):
     drop = _awaitable(BaseQueue._drop)
 
     async def take(self, *, wait: float = 0, timeout: float | None = None) -> AsyncJob | None:
-        return await self._client._run(self._take(wait, timeout))  # type: ignore[no-any-return]
+        return await self._run(self._take(wait, timeout))  # type: ignore[no-any-return]
 
     take.__doc__ = BaseQueue._take.__doc__
 
 
+@public
 class AsyncLog(BaseLog):
-    __doc__ = BaseLog.__doc__
     append = _awaitable(BaseLog._append)
     extend = _awaitable(BaseLog._extend)
     tail = _awaitable(BaseLog._tail)
@@ -118,6 +119,7 @@ class AsyncLog(BaseLog):
         return self.read()
 
 
+@public
 class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     """
     Like Client, for asyncio:
@@ -142,7 +144,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
         seeds = seeds if seeds is None or isinstance(seeds, (str, os.PathLike)) else list(seeds)
         keys = [path and pathlib.Path(path).absolute() for path in (secret, values)]
         self._options = seeds, keys, timeout, inflight_max
-        self._handle = Handle()
+        self._handle, self._fd = Handle(), -1
         self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
         self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one
         self._works: set[Work[Any]] = set()
@@ -151,7 +153,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     async def __aenter__(self) -> AsyncClient:
         if self._handle.at:
             raise RuntimeError("the client is open already: tasks share it within one 'async with'")
-        self._loop, self._fd = asyncio.get_running_loop(), -1
+        self._loop = asyncio.get_running_loop()
         try:
             self._handle = Handle().open(*self._options)
             self._fd = lib.areg_fd(self._handle.at)
@@ -170,19 +172,24 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
         """Cancel the operations in progress, stop renewing leases, and release the connections."""
         if self._handle.at and not self._loop.is_closed():
             self._check()
-            if self._fd >= 0:
-                self._loop.remove_reader(self._fd)
-            for call, future in self._running.values():
-                if call.kind <= Kind.STAT:
-                    future.cancel()
-        self._handle.at.value = None
-        for work in self._works.copy():
-            work.stop()
-        closing = asyncio.get_running_loop().run_in_executor(None, self._handle.close)  # it may wait for slow hosts
-        closing.add_done_callback(self._wake_all)
-        await asyncio.shield(closing)
+        try:
+            await asyncio.shield(self._shut())
+        except BaseException:
+            self._shut()  # Tasks would wait forever for a client that is half closed.
+            raise
 
-    get = _awaitable(registers.get)
+    @overload
+    async def get(self, key: str | bytes, *, timeout: float | None = None) -> bytes | None: ...
+    @overload
+    async def get(self, key: str | bytes, default: T, *, timeout: float | None = None) -> bytes | T: ...
+
+    async def get(self, key: str | bytes, default: object = None, *, timeout: float | None = None) -> object:
+        """The register's value, or `default` if it holds none."""
+        try:
+            return (await self.read(key, timeout=timeout)).data
+        except NotFound:
+            return default
+
     read = _awaitable(registers.read)
     put = _awaitable(registers.put)
     delete = _awaitable(registers.delete)
@@ -207,6 +214,20 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
             raise InvalidArgument("the client is not open: use it within 'async with'")
         if asyncio.get_running_loop() is not self._loop:
             raise RuntimeError("this client belongs to another event loop: open one for each loop")
+
+    def _shut(self) -> asyncio.Future[None]:
+        self._handle.at.value = None
+        if self._fd >= 0:
+            self._loop.remove_reader(self._fd)
+            self._fd = -1
+        for call, future in self._running.values():
+            if call.kind <= Kind.STAT and not self._loop.is_closed():
+                future.cancel()
+        for work in self._works.copy():
+            work.stop()
+        closing = asyncio.get_running_loop().run_in_executor(None, self._handle.close)  # it may wait for slow hosts
+        closing.add_done_callback(self._wake_all)
+        return closing
 
     def _expect(self, call: Call[Any]) -> asyncio.Future[None]:
         """A future for the call's next pause or end. Until then, the client holds what the call has borrowed."""
@@ -240,29 +261,27 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
             raise
 
     async def _work(self, work: Work[T]) -> T:
-        def call_on_loop(*call: Any) -> None:
+        def on_end() -> None:
             with contextlib.suppress(RuntimeError):  # The loop is closed.
-                loop.call_soon_threadsafe(*call)
+                ended.get_loop().call_soon_threadsafe(ended.set_result, None)
 
-        loop, ended = self._loop, asyncio.Event()
-        work.call_application = call_on_loop
+        ended = self._loop.create_future()
         try:
-            work.start(clone(self._handle.at), self._works, lambda: call_on_loop(ended.set))
-            await ended.wait()
+            work.start(clone(self._handle.at), self._works, on_end)
+            while not work.has_ended:
+                await asyncio.wait([ended], timeout=SIGNAL_WAIT_MS / 1000)
+                work.tell()
             return work.finish()
         except BaseException as error:
-            work.stop()
-            if not isinstance(error, GeneratorExit) and not work.has_ended():  # Its caller may close the file next.
-                await asyncio.wait([waiting := asyncio.create_task(ended.wait())], timeout=5 * GIVE_BACK_MS / 1000)
-                waiting.cancel()
+            if work.stop() and not isinstance(error, GeneratorExit):
+                await asyncio.wait([ended], timeout=STOP_SECONDS)
             raise
 
-    def _keep(self, call: Call[None], end: float, lost: asyncio.Event) -> Finalizer:
+    def _keep(self, call: Call[None], end: float, on_end: Callable[[], None]) -> Finalizer:
         keeper = Finalizer(functools.partial(self._dropped.append, call))
-        is_wanted = weakref.ref(keeper)
-        self._expect(call).add_done_callback(lambda _: lost.set() if is_wanted() else None)
-        keep_request(call, end)
-        call.proceed(self._handle.at)
+        self._expect(call).add_done_callback(lambda _: on_end())
+        begin_keeping(call, end, self._handle.at)
+        call.is_open = False  # No task waits for it.
         return keeper
 
     def _cancel_dropped(self) -> None:
@@ -277,12 +296,12 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     def _wake(self, number: int) -> None:
         call, future = self._running.get(number, (None, None))
         if call and future and not call.is_running():
-            if not future.done():
+            if not future.done() and not future.get_loop().is_closed():
                 future.set_result(None)
             del self._running[number]
 
     def _wake_all(self, *_: object) -> None:
-        for number in list(self._running) if not self._loop.is_closed() else ():
+        for number in list(self._running):
             self._wake(number)
 
     def _turn(self) -> None:
@@ -291,6 +310,9 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
             self._cancel_dropped()
             while lib.areg_call_next(self._handle.at, c.NO_WAIT, self._next):
                 self._wake(self._next.contents.arg)
-        except BaseException:
+        except BaseException as error:
             self._loop.call_soon(self._wake_all)
-            raise
+            waiting = [each for call, each in self._running.values() if call.at and call.is_open and not each.done()]
+            if not waiting or isinstance(error, (KeyboardInterrupt, SystemExit)):
+                raise
+            waiting[0].set_exception(error)  # The loop would only log the exception of a signal handler.

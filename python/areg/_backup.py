@@ -63,10 +63,10 @@ class _Copy(Work[Report]):
     """areg_export(), areg_import() or areg_import_check()."""
 
     def __init__(self, function: Any, file: File, options: Any, progress: Progress, timeout: float | None) -> None:
-        super().__init__()
         self._function, self._options, self._progress = function, options, progress
         self._path = None if isinstance(file, int) else c.path_bytes(file)
         self._problems: list[Problem] = []
+        self._reports: list[Report] = []  # of progress
         options.struct_bytes, options.timeout_ms = ctypes.sizeof(options), c.milliseconds(timeout)
         options.fd = file if isinstance(file, int) else -1
 
@@ -74,9 +74,13 @@ class _Copy(Work[Report]):
         numbers = (getattr(report, name) for name in Report._fields[:-2])
         return Report._make([*numbers, bytes(report.prefix)[: report.prefix_bytes], self._problems])
 
+    def tell(self) -> None:
+        while self._progress and self._reports:
+            self._progress(self._reports.pop(0))
+
     def _note_progress(self, report: c.CBackupReport) -> None:
         if self._progress:
-            self.call_application(self._progress, self._report_of(report))
+            self._reports.append(self._report_of(report))
 
     def _note_problem(self, problem: c.CProblem) -> None:
         if len(self._problems) < _PROBLEM_COUNT_MAX:
@@ -110,7 +114,6 @@ class _Copy(Work[Report]):
 
 class _Ping(Work[list[c.Host]]):
     def __init__(self, timeout: float | None) -> None:
-        super().__init__()
         self._options = c.COpOptions(c.milliseconds(timeout))
 
     def run(self, handle: ctypes.c_void_p | None) -> list[c.Host]:
@@ -146,8 +149,7 @@ def export_to(
 
     since     an earlier export: write only what differs from it
     pool      write only the pool of this name, so that the others may be down; not with `since`
-    progress  called about ten times a second, on another thread; an exception in it ends the call. With asyncio, it is
-              a callback of the event loop instead
+    progress  called about ten times a second; an exception in it ends the call
     timeout   for each operation
     """
     name = c.key_bytes(prefix)
@@ -177,4 +179,4 @@ def import_from(
 
 def check_export(file: File, *, progress: Progress = None) -> Report:
     """Verify an export without a cluster. Raises Incomplete if it is cut or damaged."""
-    return _Copy(c.lib.areg_import_check, file, c.CImportOptions(), progress, None).wait(None, lambda: None)
+    return _Copy(c.lib.areg_import_check, file, c.CImportOptions(), progress, None).wait(None, set(), lambda: None)

@@ -7,15 +7,15 @@ the main thread runs no Python inside a callback or a destructor, and a client a
 
 from __future__ import annotations
 
+import _thread
 import ctypes
 import enum
 import functools
 import inspect
 import operator
 import os
-import threading
 from collections.abc import Callable, Iterable
-from typing import Any, Final, Generic, TypeVar, Union
+from typing import Any, Final, Generic, NamedTuple, TypeVar, Union
 
 from . import _library as c
 from ._errors import BY_CODE, Canceled, Error, InvalidArgument, MaybeApplied
@@ -26,6 +26,7 @@ Seeds = Union[c.Path, Iterable[str], None]
 
 SIGNAL_WAIT_MS = 50  # the longest time until a blocking call notices a signal
 GIVE_BACK_MS = 100  # the longest time for which an exception waits until a lease is given back
+STOP_SECONDS = 0.5  # and until an export or an import has stopped
 
 
 class Change(enum.Enum):
@@ -37,6 +38,28 @@ class Change(enum.Enum):
 
 LEAVE: Final = Change.LEAVE
 DELETE: Final = Change.DELETE
+
+
+class Record(NamedTuple):
+    """One record of a log. Log.extend() ignores `position`."""
+
+    data: bytes
+    tags: tuple[int, ...] = ()
+    position: int = 0
+
+
+class Tail(NamedTuple):
+    """The positions of the last record that was appended, and of the last one that was trimmed; 0 if there is none."""
+
+    last: int
+    trimmed: int
+
+
+class JobCounts(NamedTuple):
+    """The jobs that can be taken, and those that are taken or delayed. Dead jobs are in neither count."""
+
+    waiting: int
+    taken: int
 
 
 class Finalizer:
@@ -119,13 +142,18 @@ class Call(Finalizer, Generic[T]):
         if code:
             check(code, handle, is_complete=self.kind > Kind.LIST)
 
-    def wait(self, handle: ctypes.c_void_p, slice_ms: int = SIGNAL_WAIT_MS) -> None:
+    def wait(self, handle: ctypes.c_void_p) -> None:
         """Proceed until the next pause, or the end. Python handles signals only outside the library."""
         self.proceed(handle)
-        while (code := lib.areg_call_wait(handle, self.at, slice_ms)) == c.BUSY:
+        while (code := lib.areg_call_wait(handle, self.at, SIGNAL_WAIT_MS)) == c.BUSY:
             continue
         if code:
             check(code, handle)
+
+    def cancel(self, handle: ctypes.c_void_p) -> None:
+        """Cancel, and wait a moment for the end."""
+        if not lib.areg_call_cancel(handle, self.at):
+            lib.areg_call_wait(handle, self.at, GIVE_BACK_MS)
 
     def has_question(self) -> bool:
         """Whether it has paused, and wants ask() and a resume."""
@@ -160,42 +188,34 @@ class Call(Finalizer, Generic[T]):
 
 
 class Lookup(Call[T]):
-    """A call that gives `default` in place of NotFound."""
+    """A call that gives None in place of NotFound."""
 
-    default: Any = None
-
-    def finish(self) -> T:
-        if self.at.contents.error != c.NOT_FOUND:
-            return super().finish()
-        self.is_open = False
-        found: T = self.default
-        return found
+    def finish(self) -> Any:
+        return None if self.at.contents.error == c.NOT_FOUND else super().finish()
 
 
 class Work(Generic[T]):
     """A blocking function of the library, on a thread of its own. Signal handlers never run there."""
 
-    def __init__(self) -> None:
-        self.call_application: Callable[..., object] = lambda function, *arguments: function(*arguments)
-        self.is_stopped = False
-        self._handle: Handle | None = None
-        self._thread = threading.Thread()
-        self._results: list[T] = []
-        self._errors: list[BaseException] = []
+    _is_stopped = _is_started = has_ended = False
+    _handle: Handle | None = None
+    _error: BaseException | None = None
 
     def run(self, handle: ctypes.c_void_p | None) -> T:
         raise NotImplementedError
+
+    def tell(self) -> None:
+        """Call the application's functions, on its own thread."""
 
     def callback(self, function: Callable[[Any], None]) -> Callable[[Any, object], bool]:
         """For ctypes, which would swallow an exception."""
 
         def call(at: Any, _: object) -> bool:
             try:
-                if not self._errors:
-                    function(at.contents)
+                function(at.contents)
             except BaseException as error:
-                self._errors.append(error)
-            return not self._errors and not self.is_stopped
+                self._error = error
+            return not self._error and not self._is_stopped
 
         return call
 
@@ -204,50 +224,59 @@ class Work(Generic[T]):
 
         def work() -> None:
             try:
-                running.add(self)
-                self._results.append(self.run(self._handle.at if self._handle else None))
+                self._result = self.run(self._handle.at if self._handle else None)
             except BaseException as error:
-                self._errors.append(error)
-            self._handle = None
+                self._error = self._error or error
+            self._handle, self.has_ended = None, True
             running.discard(self)
             on_end()
 
         self._handle = handle
-        self._thread = threading.Thread(target=work, name="areg", daemon=True)
-        self._thread.start()
+        running.add(self)
+        # A threading.Thread can hang after an exception in start(), and can swallow one when it is dropped.
+        self._is_started = bool(_thread.start_new_thread(work, ()))
 
-    def stop(self) -> None:
-        self.is_stopped, handle = True, self._handle
+    def stop(self) -> bool:
+        """Returns whether it still runs. Then wait a moment, since the application may close its file next."""
+        self._is_stopped, handle = True, self._handle
         if handle:
             lib.areg_interrupt(handle.at)
-
-    def has_ended(self) -> bool:
-        return bool(self._results or self._errors) or self._thread.ident is None
+        return self._is_started and not self.has_ended
 
     def finish(self) -> T:
-        if self._errors:
-            raise self._errors[0]
-        return self._results[0]
+        self.tell()
+        if self._error:
+            raise self._error
+        return self._result
 
-    def wait(self, handle: Handle | None, meanwhile: Callable[[], object], running: set[Work[Any]] | None = None) -> T:
+    def wait(self, handle: Handle | None, running: set[Work[Any]], meanwhile: Callable[[], object]) -> T:
         """Start, and wait for the end."""
-        ended = threading.Lock()
+        ended = _thread.allocate_lock()
         ended.acquire()
         try:
-            self.start(handle, set() if running is None else running, ended.release)
+            self.start(handle, running, ended.release)
             while not ended.acquire(timeout=SIGNAL_WAIT_MS / 1000):
                 meanwhile()
+                self.tell()
             return self.finish()
         except BaseException:
-            self.stop()
-            if not self.has_ended():  # Its caller may close the file next.
-                ended.acquire(timeout=5 * GIVE_BACK_MS / 1000)
+            if self.stop():
+                ended.acquire(timeout=STOP_SECONDS)
             raise
 
 
-def like(make: Callable[..., Any], method: Any) -> Any:
-    """Give a method the name, the documentation and the parameters of the function that makes its call."""
-    name = make.__name__.lstrip("_")
-    method.__signature__ = inspect.signature(make).replace(return_annotation=inspect.Signature.empty)
-    method.__name__, method.__qualname__, method.__doc__ = name, name, make.__doc__
+def like(make: Callable[..., Any], method: Any, returns: str = "{}") -> Any:
+    """Give a method the documentation and the signature of the function that makes its call."""
+    signature = inspect.signature(make)
+    result = returns.format(signature.return_annotation.partition("[")[2][:-1])
+    method.__signature__, method.__doc__ = signature.replace(return_annotation=result), make.__doc__
     return method
+
+
+def public(cls: type[T]) -> type[T]:
+    """For help(): give a class the documentation of its base, and its methods their names."""
+    cls.__doc__ = cls.__doc__ or cls.__bases__[0].__doc__
+    for name, method in vars(cls).items():
+        if inspect.isfunction(method):
+            method.__name__, method.__qualname__ = name, f"{cls.__name__}.{name}"
+    return cls

@@ -3,46 +3,46 @@
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import functools
 import threading
-import weakref
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, overload
 
 from . import _backup as backup
 from . import _library as c
 from . import _registers as registers
-from ._calls import GIVE_BACK_MS, Call, Finalizer, Handle, Seeds, Work, clone, like
+from ._calls import GIVE_BACK_MS, Call, Finalizer, Handle, Record, Seeds, Work, clone, like, public
 from ._errors import Error, NotFound
-from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, keep_request
+from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, begin_keeping
 from ._library import lib
-from ._logs import BaseLog, Reading, Record
+from ._logs import BaseLog, Reading
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
     from typing_extensions import Concatenate, ParamSpec
 
     P = ParamSpec("P")
 T = TypeVar("T")
-D = TypeVar("D")
 
 
 def _blocking(make: Callable[Concatenate[Any, P], Call[T] | Work[T]]) -> Callable[Concatenate[Any, P], T]:
-    return like(make, lambda self, /, *args, **kwargs: self._client._run(make(self, *args, **kwargs)))  # type: ignore
+    return like(make, lambda self, /, *args, **kwargs: self._run(make(self, *args, **kwargs)))  # type: ignore
 
 
 def _beginning(make: Callable[Concatenate[Any, P], Call[T]]) -> Callable[Concatenate[Any, P], Pending[T]]:
-    return like(make, lambda self, /, *args, **kwargs: Pending(self, make(self, *args, **kwargs)))  # type: ignore
+    def begin(self: Client, /, *args: Any, **kwargs: Any) -> Pending[T]:
+        return Pending(self, make(self, *args, **kwargs))
+
+    return like(make, begin, "Pending[{}]")  # type: ignore
 
 
 def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concatenate[Any, P], Iterator[Record]]:
     def iterate(self: Log, /, *args: Any, **kwargs: Any) -> Iterator[Record]:
         call: Reading | None = make(self, *args, **kwargs)
         while call:
-            yield from self._client._run(call)
+            yield from self._run(call)
             call = call.next()
 
-    return like(make, iterate)  # type: ignore
+    return like(make, iterate, "Iterator[Record]")  # type: ignore
 
 
 class Pending(Generic[T]):
@@ -69,38 +69,32 @@ class Pending(Generic[T]):
 
 
 class _Keeper(Work[None]):
-    def __init__(self, call: Call[None], end: float) -> None:
-        super().__init__()
-        self._call, self._end = call, end
+    def __init__(self, call: Call[None]) -> None:
+        self._call = call
 
     def run(self, handle: Any) -> None:
-        keep_request(self._call, self._end)
-        self._call.wait(handle, c.FOREVER)
-
-
-def _cancel(handle: ctypes.c_void_p, call: Call[Any]) -> None:
-    if call.at and not lib.areg_call_cancel(handle, call.at):
-        lib.areg_call_wait(handle, call.at, GIVE_BACK_MS)
+        lib.areg_call_wait(handle, self._call.at, c.FOREVER)
 
 
 def _exit(self: Lock | Job, raised: type[BaseException] | None, *_: object) -> None:
     try:
         was_lost, error = self.lost.is_set(), None
-        if call := self._exit(raised):
-            self._client._run(call)
+        if method := self._way_out(raised):
+            getattr(self, method)()
     except Error as failure:
         error = failure
     except BaseException:
-        self._keeper = None
-        if call := self._after_interruption():
-            with contextlib.suppress(Error):
-                self._client._run(call)
+        method = self._way_out(raised)
+        self._let_go()
+        with contextlib.suppress(Error):
+            if method:
+                getattr(self, method)(timeout=GIVE_BACK_MS / 1000)
         raise
     self._leave(raised, was_lost, error)
 
 
+@public
 class Lock(BaseLock):
-    __doc__ = BaseLock.__doc__
     lost: threading.Event
     acquire = _blocking(BaseLock._acquire)
     renew = _blocking(Lease._renew)
@@ -108,11 +102,11 @@ class Lock(BaseLock):
     __exit__ = _exit
 
     def __enter__(self) -> Lock:
-        return self._client._run(self._enter())  # type: ignore[no-any-return]
+        return (self.acquire(), self)[1]  # An exception between two lines would leave the lock held.
 
 
+@public
 class Job(BaseJob):
-    __doc__ = BaseJob.__doc__
     lost: threading.Event
     renew = _blocking(Lease._renew)
     finish = _blocking(BaseJob._finish)
@@ -123,8 +117,8 @@ class Job(BaseJob):
         return self
 
 
+@public
 class Queue(BaseQueue):
-    __doc__ = BaseQueue.__doc__
     _Job = Job
     push = _blocking(BaseQueue._push)
     counts = _blocking(BaseQueue._counts)
@@ -133,13 +127,13 @@ class Queue(BaseQueue):
     drop = _blocking(BaseQueue._drop)
 
     def take(self, *, wait: float = 0, timeout: float | None = None) -> Job | None:
-        return self._client._run(self._take(wait, timeout))  # type: ignore[no-any-return]
+        return self._run(self._take(wait, timeout))  # type: ignore[no-any-return]
 
     take.__doc__ = BaseQueue._take.__doc__
 
 
+@public
 class Log(BaseLog):
-    __doc__ = BaseLog.__doc__
     append = _blocking(BaseLog._append)
     extend = _blocking(BaseLog._extend)
     tail = _blocking(BaseLog._tail)
@@ -154,6 +148,7 @@ class Log(BaseLog):
         return self.read(backward=True)
 
 
+@public
 class Client(BaseClient[Lock, Queue, Log]):
     """
     Reads and writes registers, and waits for each operation. Use one client per thread; all clients share
@@ -186,9 +181,9 @@ class Client(BaseClient[Lock, Queue, Log]):
 
     def close(self) -> None:
         """Cancel the operations in progress, stop renewing leases, and release the connections."""
-        self._use(lambda _: self._handle.close())
-        for work in self._works.copy():
+        for work in self._use(lambda _: self._works.copy()):
             work.stop()
+        self._use(lambda _: self._handle.close())
 
     def __enter__(self) -> Client:
         return self
@@ -217,9 +212,17 @@ class Client(BaseClient[Lock, Queue, Log]):
     def __iter__(self) -> Iterator[bytes]:
         return iter([key.key for key in self.list_keys()])
 
-    def get(self, key: str | bytes, default: D | None = None, *, timeout: float | None = None) -> bytes | D | None:
+    @overload
+    def get(self, key: str | bytes, *, timeout: float | None = None) -> bytes | None: ...
+    @overload
+    def get(self, key: str | bytes, default: T, *, timeout: float | None = None) -> bytes | T: ...
+
+    def get(self, key: str | bytes, default: object = None, *, timeout: float | None = None) -> object:
         """The register's value, or `default` if it holds none."""
-        return self._run(registers.get(self, key, default, timeout=timeout))
+        try:
+            return self.read(key, timeout=timeout).data
+        except NotFound:
+            return default
 
     read = _blocking(registers.read)
     put = _blocking(registers.put)
@@ -251,19 +254,20 @@ class Client(BaseClient[Lock, Queue, Log]):
         """Call a function with the handle. Two threads at once would crash the library. A lock could stay locked."""
         thread = threading.get_ident()
         try:
-            if self._users.setdefault(0, thread) != thread:
-                raise RuntimeError("another thread uses this client: make one for each thread")
-            result = function(self._handle.at, *arguments)
-            self._users.clear()
-            return result
-        except BaseException:
+            try:
+                if self._users.setdefault(0, thread) != thread:
+                    raise RuntimeError("another thread uses this client: make one for each thread")
+                return function(self._handle.at, *arguments)
+            finally:
+                if self._users.get(0) == thread:
+                    self._users.clear()
+        finally:  # An exception may have hit the first one.
             if self._users.get(0) == thread:
                 self._users.clear()
-            raise
 
     def _run(self, call: Call[T] | Work[T]) -> T:
         if isinstance(call, Work):
-            return call.wait(self._use(clone), self._run_pending, self._works)
+            return call.wait(self._use(clone), self._works, lambda: self._use(lib.areg_run, c.NO_WAIT))
         try:
             self._use(call.wait)
             while call.has_question():
@@ -274,17 +278,13 @@ class Client(BaseClient[Lock, Queue, Log]):
         except BaseException:
             if call.is_interrupted():
                 call.abandon()
-                with contextlib.suppress(RuntimeError):
-                    self._use(_cancel, call)
+                if call.at:
+                    self._use(call.cancel)
             raise
 
-    def _run_pending(self) -> None:
-        with contextlib.suppress(RuntimeError):  # A callback of the work is using the client.
-            self._use(lib.areg_run, c.NO_WAIT)
-
-    def _keep(self, call: Call[None], end: float, lost: threading.Event) -> Finalizer:
+    def _keep(self, call: Call[None], end: float, on_end: Callable[[], None]) -> Finalizer:
         handle = self._use(clone)
         keeper = Finalizer(functools.partial(lib.areg_interrupt, handle.at), handle)
-        is_wanted = weakref.ref(keeper)
-        _Keeper(call, end).start(handle, self._works, lambda: lost.set() if is_wanted() else None)
+        begin_keeping(call, end, handle.at)
+        _Keeper(call).start(handle, self._works, on_end)
         return keeper

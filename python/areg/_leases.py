@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import math
 import time
 import weakref
@@ -9,7 +10,7 @@ from collections.abc import Callable
 from typing import Any, ClassVar, Generic, NamedTuple, TypeVar
 
 from . import _library as c
-from ._calls import GIVE_BACK_MS, Call, Finalizer, Lookup
+from ._calls import Call, Finalizer, JobCounts, Lookup
 from ._errors import Error, LeaseError, NoEffect, Stale
 from ._library import Data, Kind
 from ._registers import data_of, nothing, with_data
@@ -18,13 +19,6 @@ T = TypeVar("T")
 L = TypeVar("L", bound="BaseLock")
 Q = TypeVar("Q", bound="BaseQueue")
 G = TypeVar("G")
-
-
-class JobCounts(NamedTuple):
-    """The jobs that can be taken, and those that are taken or delayed. Dead jobs are in neither count."""
-
-    waiting: int
-    taken: int
 
 
 class JobStatus(NamedTuple):
@@ -67,16 +61,21 @@ class Lease:
     _RENEW: ClassVar[Kind]
     _KEEP: ClassVar[Kind]
     _ACTION: ClassVar[str]
-    lost: Any
     token: Any
+    _is_held = False  # and the application has not tried to end the lease
+    _is_unsure = False  # a call may have ended the lease
+    _end = 0.0  # by time.monotonic()
+    _keeping: Call[None] | None = None
+    _keeper: Finalizer | None = None  # renews the lease until it is dropped
 
     def __init__(self, client: Any, key: str | bytes, lease: float, timeout: float | None, auto_renew: bool) -> None:
         self._client, self._key, self._lease, self._timeout, self._auto_renew = client, key, lease, timeout, auto_renew
-        self.lost = client._Event()
-        self._end = 0.0  # by time.monotonic()
-        self._keeping: Call[None] | None = None
-        self._keeper: Finalizer | None = None  # renews the lease until it is dropped
-        self._is_unsure = False  # a call may have ended the lease
+        self._run = client._run
+
+    @functools.cached_property
+    def lost(self) -> Any:  # Python 3.9 cannot make an asyncio.Event before its loop runs.
+        """An event that is set when auto_renew could not keep the lease."""
+        return self._client._Event()
 
     @property
     def lease_left(self) -> float:
@@ -93,12 +92,23 @@ class Lease:
 
     def _hold(self, state: c.CCall) -> None:
         self._note_lease(state)
-        if self._auto_renew:
-            self._keeping = self._call(self._KEEP, None, nothing, token=state.token)
-            self._keeper = self._client._keep(self._keeping, self._end, self.lost)
+        self._is_held, self._is_unsure = True, False
+        if self.lost.is_set():
+            self.lost.clear()
+        if not self._auto_renew:
+            return
+        call = self._keeping = self._call(self._KEEP, None, nothing, token=state.token)
+        holder = weakref.ref(self)  # A lease that the application has forgotten must end.
+
+        def on_end() -> None:
+            if (lease := holder()) and lease._is_held and lease._keeping is call:
+                lease.lost.set()
+
+        self._keeper = self._client._keep(call, self._end, on_end)
 
     def _let_go(self) -> None:
-        self._end, self._keeper, self._is_unsure = time.monotonic() + self.lease_left, None, True
+        self._is_held, self._is_unsure = False, True
+        self._end, self._keeper = time.monotonic() + self.lease_left, None
 
     def _ending(self, kind: Kind, timeout: float | None, on_end: Callable[[], None], **fields: Any) -> _LeaseCall[None]:
         was_unsure = self._is_unsure
@@ -122,10 +132,6 @@ class Lease:
         """Begin a new lease. Raises Stale if another client has the lock or the job."""
         return self._call(self._RENEW, timeout, self._note_lease, token=self.token)
 
-    def _after_interruption(self) -> Call[None] | None:
-        """A short call for the end of a `with` block that an exception has hit."""
-        return None
-
     def _leave(self, raised: type[BaseException] | None, was_lost: bool, error: Error | None) -> None:
         """After a `with` block. A NoEffect error would invite the caller to run the block again."""
         if raised:  # The block's own exception matters more.
@@ -141,12 +147,11 @@ class Lease:
 class BaseLock(Lease):
     """
     A lock with a lease, for one holder. As a context manager, it raises LeaseError after the block if the lease was
-    lost, or if the release fails. With auto_renew, the event `lost` is set when the lease could not be kept.
+    lost, or if the release fails.
     """
 
     _RENEW, _KEEP, _ACTION = Kind.LOCK_RENEW, Kind.LOCK_KEEP, "releasing the lock"
     _token: int | None = None  # it may be possible to release the lock with it
-    _is_held = False
     _acquiring: Callable[[], Call[Any] | None] = staticmethod(lambda: None)
 
     def __init__(
@@ -168,9 +173,7 @@ class BaseLock(Lease):
             raise RuntimeError("this lock object is in use: call client.lock() for each holder")
 
         def hold(state: c.CCall) -> int:
-            if self.lost.is_set():
-                self.lost.clear()
-            self._token, self._is_held, self._is_unsure = state.token, True, False
+            self._token = state.token
             self._hold(state)
             return self.token
 
@@ -179,41 +182,30 @@ class BaseLock(Lease):
         self._acquiring = weakref.ref(call)
         return call
 
-    def _enter(self) -> Call[Any]:
-        call: Call[Any] = self._acquire()
-        hold = call.result
-        call.result = lambda state: hold(state) and self
-        return call
-
     def _give_up(self) -> None:
-        self._is_held = False
         self._let_go()
         self._end = 0
 
     def _release(self, *, timeout: float | None = None) -> Call[None]:
         """Raises Stale like renew(). After any other exception, it can be repeated."""
-        token, self._is_held = self.token, False
+        token = self.token
         call = self._ending(Kind.LOCK_RELEASE, timeout, lambda: setattr(self, "_token", None))
         call.on_abandon = lambda: setattr(self, "_token", token)
         return call
 
-    def _exit(self, raised: type[BaseException] | None) -> Call[None] | None:
-        return None if self._token is None else self._release()
-
-    def _after_interruption(self) -> Call[None] | None:
-        return None if self._token is None else self._release(timeout=GIVE_BACK_MS / 1000)
+    def _way_out(self, raised: type[BaseException] | None) -> str | None:
+        """The method that the end of a `with` block calls."""
+        return None if self._token is None else "release"
 
 
 class BaseJob(Lease):
     """
     A job that was taken; `attempt` is 1 the first time. As a context manager, it is finished at the end of the block,
     or released if the block raises or its lease was lost. Its methods raise Stale if another worker has taken it; the
-    end of the block raises LeaseError instead, as for any other failure to finish the job. With auto_renew, the event
-    `lost` is set when the lease could not be kept.
+    end of the block raises LeaseError instead, as for any other failure to finish the job.
     """
 
     _RENEW, _KEEP, _ACTION = Kind.JOB_RENEW, Kind.JOB_KEEP, "finishing the job"
-    _has_ended = False  # or the application has tried to end it
     token: int
 
     def __init__(self, queue: BaseQueue, state: c.CCall) -> None:
@@ -225,16 +217,14 @@ class BaseJob(Lease):
 
     def _finish(self, *, timeout: float | None = None) -> Call[None]:
         """Remove the job from the queue. After NoEffect, it can be repeated."""
-        self._has_ended = True
         return self._ending(Kind.FINISH, timeout, lambda: None)
 
     def _release(self, *, delay: float = 0, timeout: float | None = None) -> Call[None]:
         """End the lease, and move the job to the back of the queue. It cannot be taken for `delay` seconds."""
-        self._has_ended = True
         return self._ending(Kind.JOB_RELEASE, timeout, lambda: None, delay_ms=c.wait_milliseconds(delay, "a delay"))
 
-    def _exit(self, raised: type[BaseException] | None) -> Call[None] | None:
-        return None if self._has_ended else self._release() if raised or self.lost.is_set() else self._finish()
+    def _way_out(self, raised: type[BaseException] | None) -> str | None:
+        return None if not self._is_held else "release" if raised or self.lost.is_set() else "finish"
 
 
 class BaseQueue:
@@ -246,6 +236,7 @@ class BaseQueue:
         self, client: Any, key: str | bytes, lease: float, timeout: float | None, attempts: int | None, auto_renew: bool
     ) -> None:
         self._client, self._key, self._lease, self._timeout, self._auto_renew = client, key, lease, timeout, auto_renew
+        self._run = client._run
         self._attempt_max = 0 if attempts is None else c.integer("max_attempts", attempts, 1, 2**32 - 1)
 
     def _call(self, kind: Kind, timeout: float | None, result: Callable[[c.CCall], T], **fields: Any) -> Call[T]:
@@ -286,20 +277,16 @@ class BaseQueue:
         return self._call(Kind.DROP, timeout, nothing, id=c.integer("a job's id", job_id))
 
 
-def keep_request(call: Call[None], end: float) -> None:
-    """Tell a call that keeps a lease how much of it is left now."""
-    left = max(end - time.monotonic(), 0)
-    call.request.left_ms = c.FOREVER if left == math.inf else int(left * 1000)
+def begin_keeping(call: Call[None], end: float, handle: Any) -> None:
+    """Begin the call that keeps a lease, with the time that is left now."""
+    call.request.left_ms = int(min(max(end - time.monotonic(), 0) * 1000, c.FOREVER))
+    call.proceed(handle)
 
 
 class BaseClient(Generic[L, Q, G]):
     _Lock: type[L]
     _Queue: type[Q]
     _Log: Callable[..., G]
-
-    @property
-    def _client(self) -> Any:
-        return self
 
     def lock(
         self,

@@ -5,29 +5,14 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable
 from ctypes import c_uint64, pointer
-from typing import Any, NamedTuple
+from typing import Any
 
 from . import _library as c
-from ._calls import Call
+from ._calls import Call, Record, Tail
 from ._errors import InvalidArgument
 from ._leases import limit_wait
 from ._library import Data, Kind
 from ._registers import nothing
-
-
-class Record(NamedTuple):
-    """One record of a log. Log.extend() ignores `position`."""
-
-    data: bytes
-    tags: tuple[int, ...] = ()
-    position: int = 0
-
-
-class Tail(NamedTuple):
-    """The positions of the last record that was appended, and of the last one that was trimmed; 0 if there is none."""
-
-    last: int
-    trimmed: int
 
 
 def _tag_filter(tag: int | None) -> int:
@@ -74,7 +59,7 @@ class BaseLog:
     """
 
     def __init__(self, client: Any, name: str | bytes, timeout: float | None) -> None:
-        self._client, self._name, self._timeout = client, name, timeout
+        self._run, self._name, self._timeout = client._run, name, timeout
         self.id: int | None = None
 
     def _limit(self, timeout: float | None) -> float | None:

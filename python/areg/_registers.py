@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ctypes
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Optional, TypeVar, Union
 
 from . import _library as c
@@ -11,7 +11,8 @@ from ._calls import DELETE, LEAVE, Call, Change, Lookup
 from ._library import Data, Kind, Tag
 
 T = TypeVar("T")
-Base = Union[Tag, str, "list[int]", None]
+Base = Union[str, Sequence[int], None]  # a tag, also as text or from JSON
+Answer = Union[Data, Change, Awaitable[Union[Data, Change]]]
 
 
 def data_of(state: c.CCall) -> bytes:
@@ -41,13 +42,6 @@ def _on_base(call: Call[Tag], base: Base) -> Call[Tag]:
 def read(self: object, key: str | bytes, *, timeout: float | None = None) -> Call[c.Value]:
     """The value and its tag."""
     return Call(Kind.GET, key, timeout, lambda state: c.Value(state.data[: state.size], Tag(state.z, state.writer)))
-
-
-def get(self: object, key: str | bytes, default: Any = None, *, timeout: float | None = None) -> Call[bytes | None]:
-    """The register's value, or `default` if it holds none."""
-    call: Lookup[bytes | None] = Lookup(Kind.GET, key, timeout, data_of)
-    call.default = default
-    return call
 
 
 def put(self: object, key: str | bytes, data: Data, *, base: Base = None, timeout: float | None = None) -> Call[Tag]:
@@ -112,7 +106,7 @@ class _Update(_Asking[Optional[bytes]]):
 
 
 def update(
-    self: object, key: str | bytes, change: Callable[[bytes | None], Any], *, timeout: float | None = None
+    self: object, key: str | bytes, change: Callable[[bytes | None], Answer], *, timeout: float | None = None
 ) -> Call[bytes | None]:
     """
     Replace the value by change(value) in one atomic step, and return the new value. None stands for no value.

@@ -5,16 +5,22 @@ import contextlib
 import functools
 import importlib
 import inspect
+import json
 import math
 import os
 import pathlib
+import pickle
+import pydoc
 import signal
 import subprocess
 import sys
 import threading
 import time
 import unittest
+import zipfile
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+from unittest import mock
 
 import harness
 
@@ -342,6 +348,284 @@ class Async(unittest.IsolatedAsyncioTestCase):
         await self.client.close()
         with self.assertRaises(areg.Canceled):
             await other
+
+
+class Ordinary(unittest.TestCase):
+    def setUp(self) -> None:
+        self.client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
+        self.key = self.id()
+
+    def test_a_tag_is_a_base_also_as_text_and_from_json(self) -> None:
+        tag = self.client.put(self.key, b"")
+        for convert in (str, lambda tag: json.loads(json.dumps(tag))):
+            base = convert(tag)
+            self.assertEqual(areg.Tag.parse(base), tag)
+            tag = self.client.put(self.key, b"", base=base)
+            self.assertRaises(areg.Stale, self.client.delete, self.key, base=base)
+        for wrong in ("", "1", "1.x", "1." + "f" * 17, [1], [-1, 1], 5):
+            self.assertRaises(areg.InvalidArgument, self.client.put, self.key, b"", base=wrong)
+
+    def test_create_writes_only_without_a_value_also_after_a_delete(self) -> None:
+        for _ in range(2):
+            tag = self.client.create(self.key, b"first")
+            with self.assertRaises(areg.Stale) as caught:
+                self.client.create(self.key, b"second")
+            self.assertEqual((self.client.read(self.key), caught.exception.tag), ((b"first", tag), tag))
+            del self.client[self.key]
+
+    @harness.open_only("the seeds are a settings file already")
+    def test_paths_are_accepted_as_file_names(self) -> None:
+        async def read() -> Any:
+            async with areg.AsyncClient(settings) as client:
+                return await client.get(self.key)
+
+        settings, export = cluster.dir / "paths.conf", cluster.dir / "paths.export"
+        settings.write_text(f"seeds = {json.dumps(cluster.seeds.split(','))};")
+        with areg.Client(settings) as client:
+            client[self.key] = b"value"
+            client.export_to(export, self.key)
+        self.assertEqual((asyncio.run(read()), areg.check_export(export).value_count), (b"value", 1))
+
+    def test_every_call_has_a_timeout(self) -> None:
+        for name in ("Client", "Lock", "Queue", "Job", "Log"):
+            for owner in (getattr(areg, name), getattr(areg, f"Async{name}")):
+                for method, function in inspect.getmembers(owner, inspect.isfunction):
+                    if not method.startswith("_") and method != "close":
+                        self.assertIn("timeout", inspect.signature(function).parameters, function)
+
+    def test_help_shows_the_names_and_results_of_methods(self) -> None:
+        text = pydoc.plain(pydoc.render_doc(areg.Client))
+        self.assertRegex(text, r"\|  begin_read\(self.*-> 'Pending\[.*Value\]'")
+        self.assertRegex(text, r"\|  put\(self.*-> 'Tag'\n.*Write")
+
+    def test_methods_that_a_subclass_or_a_mock_replaces_are_used(self) -> None:
+        with mock.patch.object(areg.Client, "read", autospec=True, return_value=areg.Value(b"mock", None)):
+            self.assertEqual((self.client.get(self.key), self.client[self.key]), (b"mock", b"mock"))
+        with mock.patch.object(areg.Lock, "release", autospec=True) as release, self.client.lock(self.key) as lock:
+            pass
+        release.assert_called_once_with(lock)
+
+    def test_pickles_of_the_first_releases_load(self) -> None:
+        for name in ("Record", "Tail", "JobCounts"):
+            self.assertIs(pickle.loads(f"careg._calls\n{name}\n.".encode()), getattr(areg, name))
+
+    def test_the_wheel_is_marked_as_typed(self) -> None:
+        wheel = importlib.import_module("backend").build_wheel(str(cluster.dir))
+        with zipfile.ZipFile(cluster.dir / wheel) as archive:
+            self.assertIn("areg/py.typed", archive.namelist())
+
+    def test_a_job_whose_lease_has_ended_goes_behind_the_waiting_ones(self) -> None:
+        queue = self.client.queue(self.key)
+        first, second = queue.push(b"a"), queue.push(b"b")
+        self.client.queue(self.key, lease=0.01).take()
+        harness.wait_until(lambda: queue.counts() == (2, 0), 30, "the lease ends")
+        self.assertEqual([queue.take().id, queue.take().id], [second, first])
+
+    def test_a_delayed_job_is_taken_only_after_its_delay(self) -> None:
+        queue = self.client.queue(self.key)
+        queue.push(b"late", delay=3600)
+        queue.push(b"soon", delay=0.05)
+        with queue.take(wait=30) as job:
+            self.assertEqual(job.data, b"soon")
+            job.release(delay=3600)
+        self.assertIsNone(queue.take())
+        self.assertEqual([(job.state, 3000 < job.left <= 3600) for job in queue.jobs()], [("delayed", True)] * 2)
+
+    def test_a_job_is_set_aside_after_its_attempts_until_it_is_retried_or_dropped(self) -> None:
+        queue = self.client.queue(self.key, max_attempts=2)
+        bad = queue.push(b"bad")
+        for mend in (queue.retry, queue.drop):
+            for _ in range(2):
+                queue.take().release()
+            self.assertIsNone(queue.take())
+            self.assertEqual([job[:3] for job in queue.jobs()], [(bad, "dead", 2)])
+            mend(bad)
+        self.assertEqual(queue.jobs(), [])
+        self.assertRaises(areg.NotFound, queue.retry, bad)
+
+    def test_a_job_is_released_after_a_refused_argument(self) -> None:
+        queue = self.client.queue(self.key)
+        queue.push(b"")
+        with self.assertRaises(ValueError), queue.take() as job:
+            job.release(delay=-1)
+        self.assertEqual(queue.counts(), (1, 0))
+
+    def test_a_reader_notices_a_position_or_an_id_of_another_log(self) -> None:
+        log = self.client.log(self.key)
+        log.append(b"a")
+        self.assertEqual(list(log.read(log.tail().last + 1)), [])
+        self.assertRaises(areg.Stale, next, log.follow(3))
+        old_id = log.id
+        del self.client[self.key]
+        log.extend([b"b", b"c"])
+        self.assertRaisesRegex(areg.Stale, "made anew", next, log.follow(2, log_id=old_id))
+        self.assertEqual(next(log.follow(2)).data, b"c")
+        self.assertNotIn(log.id, (None, old_id))
+
+    def test_the_progress_of_an_export_is_reported_on_the_calling_thread(self) -> None:
+        def progress(_: object) -> None:
+            raise LookupError(threading.current_thread())
+
+        self.client[self.key] = os.urandom(1 << 20)
+        read_fd, write_fd = os.pipe()
+        self.addCleanup(os.close, read_fd)
+        self.addCleanup(os.close, write_fd)
+        with self.assertRaises(LookupError) as caught:
+            self.client.export_to(write_fd, self.key, progress=progress)
+        self.assertEqual(caught.exception.args, (threading.current_thread(),))
+
+
+class Leases(unittest.IsolatedAsyncioTestCase):
+    """With Client. Each test awaits what a call returns, if that can be awaited."""
+
+    async def asyncSetUp(self) -> None:
+        self.client, self.key = await self.open(), self.id()
+        self.rival = await self.enterAsyncContext(areg.AsyncClient(cluster.seeds, timeout=30))
+
+    async def open(self) -> Any:
+        return self.enterContext(areg.Client(cluster.seeds, timeout=30))
+
+    async def done(self, result: Any) -> Any:
+        return await result if inspect.isawaitable(result) else result
+
+    async def until(self, claim: Any) -> None:
+        async with asyncio.timeout(30):
+            while not claim():
+                await asyncio.sleep(0.01)
+
+    async def hold(self, **options: Any) -> tuple[Any, Any]:
+        """A lock and a job."""
+        lock, queue = self.client.lock(self.key, **options), self.client.queue(self.key + " queue", **options)
+        await self.done(queue.push(b"job"))
+        await self.done(lock.acquire())
+        return lock, await self.done(queue.take())
+
+    async def take_both(self) -> None:
+        await self.rival.lock(self.key).acquire(wait=30)
+        self.assertIsNotNone(await self.rival.queue(self.key + " queue").take(wait=30))
+
+    async def test_the_holder_learns_how_much_of_its_lease_is_left(self) -> None:
+        self.assertEqual(self.client.lock(self.key).lease_left, 0)
+        for held in await self.hold(lease=100):
+            self.assertTrue(50 < held.lease_left <= 100)
+            await self.done(held.release())
+            self.assertEqual(held.lease_left, 0)
+
+    async def test_auto_renew_keeps_leases_also_through_an_outage(self) -> None:
+        lock, job = await self.hold(lease=6, auto_renew=True)
+        self.addCleanup(cluster.resume)
+        cluster.pause()
+        await self.until(lambda: job.lease_left < 3.9)  # A renewal is due.
+        cluster.resume()
+        await self.until(lambda: min(lock.lease_left, job.lease_left) > 4)
+        self.assertFalse(lock.lost.is_set() or job.lost.is_set())
+        await self.done(lock.release())
+        await self.done(job.finish())
+
+    async def test_a_block_is_told_when_its_lease_is_lost(self) -> None:
+        self.addCleanup(cluster.resume)
+        lock = self.client.lock(self.key, lease=0.2, auto_renew=True)
+        with self.assertRaisesRegex(areg.LeaseError, "its lease was lost"):
+            async with contextlib.AsyncExitStack() as stack:
+                enter = stack.enter_async_context if hasattr(lock, "__aenter__") else stack.enter_context
+                await self.done(enter(lock))
+                cluster.pause()
+                await self.until(lock.lost.is_set)
+                self.assertEqual(lock.lease_left, 0)
+                cluster.resume()
+
+    async def test_a_release_is_no_loss(self) -> None:
+        lock = self.client.lock(self.key, lease=60, auto_renew=True)
+        for _ in range(50):
+            await self.done(lock.acquire())
+            await self.done(lock.release())
+            self.assertFalse(lock.lost.is_set())
+
+    async def test_closing_the_client_ends_the_renewals(self) -> None:
+        lock, job = await self.hold(lease=0.2, auto_renew=True)
+        await self.done(self.client.close())
+        await self.until(lambda: lock.lost.is_set() and job.lost.is_set())
+        await self.take_both()
+
+    async def test_a_forgotten_lock_or_job_is_not_renewed(self) -> None:
+        await self.hold(lease=0.2, auto_renew=True)
+        await self.take_both()
+
+    async def test_a_release_and_a_finish_can_be_repeated_after_an_outage(self) -> None:
+        lock, job = await self.hold(lease=math.inf)
+        self.addCleanup(cluster.resume)
+        cluster.pause()
+        for end in (lock.release, job.finish):
+            with self.assertRaises(areg.Unavailable):
+                await self.done(end(timeout=0.05))
+        cluster.resume()
+        await self.done(lock.release())
+        await self.done(job.finish())
+        await self.rival.lock(self.key).acquire(wait=0)
+        self.assertEqual(await self.rival.queue(self.key + " queue").jobs(), [])
+
+
+class AsyncLeases(Leases):
+    async def open(self) -> Any:
+        return await self.enterAsyncContext(areg.AsyncClient(cluster.seeds, timeout=30))
+
+    async def test_another_event_loop_is_refused(self) -> None:
+        for call in (self.client.get(self.key), self.client.close()):
+            with self.assertRaisesRegex(RuntimeError, "another event loop"):
+                await asyncio.to_thread(asyncio.run, call)
+        self.assertIsNone(await self.client.get(self.key))
+
+    async def test_a_client_can_be_closed_before_it_is_opened_and_opened_again(self) -> None:
+        client = areg.AsyncClient(cluster.seeds, timeout=30)
+        await client.close()
+        for number in (1, 2):
+            async with client:
+                self.assertEqual(await client.increment(self.key), number)
+
+    @harness.open_only("it starts its own hosts")
+    async def test_many_calls_on_a_dead_pool_do_not_delay_a_healthy_one(self) -> None:
+        stack = self.enterContext(contextlib.ExitStack())
+        pools = stack.enter_context(harness.Clients("python_pools"))
+        addresses = {host: f"tcp://127.0.0.1:{harness.free_port()}" for host in ("s1", "s2")}
+        dead = '{ name = "dead"; prefix = "dead/"; code = "repl:1"; decided = true; on = [ "s2" ]; }'
+        options = {"code": "repl:1", "decided": True, "on": ["s1"], "more_pools": [dead]}
+        hosts = harness.start_genesis(stack, pools, addresses, "--sync", "none", **options)
+        async with areg.AsyncClient(pools.seeds, timeout=math.inf, inflight_max=8) as client:
+            await client.increment("dead/0")
+            hosts["s2"].kill()
+            waiting = [asyncio.create_task(client.increment(f"dead/{i}")) for i in range(500)]
+            async with asyncio.timeout(30), client.lock("lock") as lock:
+                await asyncio.gather(lock.renew(), *(client.put(f"key {i}", b"") for i in range(100)))
+            self.assertFalse(any(task.done() for task in waiting))
+        for error in await asyncio.gather(*waiting, return_exceptions=True):
+            self.assertIsInstance(error, areg.Canceled)
+
+
+class Sharing(unittest.TestCase):
+    def test_a_second_thread_is_refused_while_the_first_one_waits(self) -> None:
+        with areg.Client(cluster.seeds, timeout=30) as client, areg.Client(cluster.seeds, timeout=30) as other:
+            with ThreadPoolExecutor(1) as pool:
+                waiting = pool.submit(client.queue(self.id()).take, wait=30)
+                harness.wait_until(lambda: client._users, 30, "the thread waits")
+                self.assertRaisesRegex(RuntimeError, "another thread", client.get, self.id())
+                self.assertRaisesRegex(RuntimeError, "another thread", client.close)
+                other.queue(self.id()).push(b"job")
+            waiting.result().finish()
+
+    def test_a_forked_child_cannot_end_the_lease_of_its_parent(self) -> None:
+        with areg.Client(cluster.seeds, timeout=30) as client, client.lock(self.id(), lease=6, auto_renew=True) as lock:
+            if not (child := os.fork()):
+                try:
+                    self.assertRaises(areg.InvalidArgument, lock.release)
+                    client.close()
+                    with areg.Client(cluster.seeds, timeout=30) as own:
+                        self.assertRaises(areg.Busy, own.lock(self.id(), wait=0).acquire)
+                    os._exit(0)
+                finally:
+                    os._exit(1)
+            self.assertEqual(os.waitpid(child, 0)[1], 0)
+            end = time.monotonic() + lock.lease_left
+            harness.wait_until(lambda: time.monotonic() + lock.lease_left > end + 0.5, 30, "a renewal")
 
 
 class Keys(unittest.TestCase):

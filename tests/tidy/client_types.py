@@ -14,6 +14,10 @@ def use(client: areg.Client) -> None:
     assert_type(client.lock("key").token, int)
     assert_type(client.queue("key").take(), Optional[areg.Job])
     assert_type(client.log("name").tail(), areg.Tail)
+    assert_type(client.get("key"), Optional[bytes])
+    assert_type(client.get("key", b""), bytes)
+    assert_type(client.begin_put("key", b"", base="1.f").result(), areg.Tag)
+    client.update("key", lambda old: None)  # type: ignore[arg-type, return-value]
     # With --strict, a comment that hides no error is an error itself.
     client.increment("key", "two")  # type: ignore[arg-type]
     client.fenced_put("key", b"value")  # type: ignore[call-arg]
