@@ -94,6 +94,7 @@ areg_cluster_test(coordination LABELS install)
 areg_cluster_test(programs LABELS install)
 areg_cluster_test(many_leases WAITS LABELS install)
 areg_cluster_test(python WAITS LABELS install)
+areg_cluster_test(python_exceptions WAITS LABELS install)
 areg_cluster_test(values WAITS LABELS install)
 areg_cluster_test(languages LABELS install)
 # Its example is a plain program, which cannot load a library with a sanitizer in it.
