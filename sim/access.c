@@ -137,11 +137,12 @@ static void strike_mislead(struct sim *sim)
     }
 }
 
-/* A key is removed, and listed again later. The checks of changes and logs know no AREG_EACCES, so these are spared. */
+/* A key is removed, and listed again later. The checks of changes and calls know no AREG_EACCES, so these are spared.
+ */
 static void strike_revoke(struct sim *sim)
 {
     const uint32_t whom = draw_process(sim);
-    if (whom == PROCESS_NONE || process_role(sim, whom) == ROLE_RECONFIGURER || sim->logs)
+    if (whom == PROCESS_NONE || process_role(sim, whom) == ROLE_RECONFIGURER || sim->calls)
         return;
     sim->clients[whom].access.refused_until_ns = sim->now_ns + draw_scale(sim, 1 * MS, 2 * SECOND);
     for (uint32_t i = 0; i < sim->host_count; i++)

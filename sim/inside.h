@@ -23,7 +23,7 @@
  *   ablation.c      optimisations that a study can switch off
  *   invariants.c    invariants of registers and operations
  *   decisions.c     invariants of decided registers
- *   logs.c          operations on logs, and their invariants
+ *   calls.c         the driver of calls; leases.c, updates.c and logs.c choose and check them
  *   sequence.c      the configurations found on the disks, and their invariants
  *   trace.c         the digest and the log of events
  *
@@ -49,10 +49,10 @@
 #include "server/tasks/tasks.h"
 #include "sim/access.h"
 #include "sim/allow_lists.h"
+#include "sim/calls.h"
 #include "sim/decisions.h"
 #include "sim/disaster.h"
 #include "sim/heartbeats.h"
-#include "sim/logs.h"
 #include "sim/losses.h"
 #include "sim/repairs.h"
 #include "sim/sequence.h"
@@ -81,7 +81,6 @@ enum event_kind {
     EVENT_CONNECTION,  /* a: client, b: host, c: 1 up, 0 down; the transport detects the change */
     EVENT_FAULT,       /* a: class of the fault to inject */
     EVENT_REPAIR,      /* a: class of the fault to end, b: target, c: depends on the class */
-    EVENT_LOG_WAKE,    /* a: client, b: its life; a pause of its operation on the log ends */
     EVENT_FENCE_WAKE,  /* a: host, b: the number of its timer */
     EVENT_ADMIN,       /* an admin sends a change of the allow-list */
     EVENT_STUDY,       /* a: enum study_step, b: its argument */
@@ -708,7 +707,8 @@ struct sim {
     size_t op_room;
     uint32_t open_op_count;
     struct names names;
-    struct sim_logs *logs;                       /* NULL: this run has none */
+    struct sim_calls *calls;                     /* NULL: this run has none */
+    struct sim_logs *logs;                       /* owned by `calls`; may be NULL */
     struct packet_writer *writers[SIM_HOST_MAX]; /* scratch, one for each host */
     struct packet_writer *reply_writer;
     struct packet_writer *fence_writer;

@@ -1,10 +1,10 @@
-#include "sim/logs.h"
-
-#include "client/log/log.h"
+/*
+ * Calls on one log, and the checks of L1 to L3 (docs/internals/protocol.md, "Invariants"). The checks see only the
+ * results of appends and reads, and know nothing of the log's registers.
+ */
 #include "sim/inside.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -31,18 +31,15 @@ struct record_content {
     uint64_t words[DATA_WORD_MAX];
 };
 
-/** A client runs one operation on the log at a time. */
+/** A client's call on the log. */
 struct log_call {
-    struct log_op *op; /* NULL: none */
-    struct log_request request;
-    uint64_t deadline_ns;
+    struct areg_call_request request;
     uint64_t floor;   /* `last` of the log when it began */
     uint64_t trimmed; /* `trim_done` of the log when it began */
     struct sim_append *append;
     struct areg_record records[BATCH_MAX];
     struct record_content contents[BATCH_MAX];
     uint64_t cursor; /* of a read: the nearest position that it may deliver next */
-    uint64_t wanted_count;
 };
 
 struct sim_logs {
@@ -54,24 +51,17 @@ struct sim_logs {
     uint32_t append_count;
     struct sim_append appends[APPEND_MAX];
     struct log_call calls[SIM_CLIENT_MAX];
+    struct areg_log_cursor followers[SIM_CLIENT_MAX]; /* where the last forward read has ended */
 };
 
-struct sim_logs *logs_create(struct sim *sim)
+static void *create(struct sim *sim)
 {
-    struct sim_logs *logs = calloc(1, sizeof *logs);
-    CHECK(logs != NULL);
+    struct sim_logs *logs = calls_allocate(sizeof *logs);
     logs->part_bytes = (uint32_t)draw_scale(sim, 64, 2048);
     /* A host must be able to receive the largest head: twice this size, and one more batch. */
     sim->room_bytes += 2 * logs->part_bytes + 1024;
     logs->has_trims = random_below(&sim->random, 2);
-    return logs;
-}
-
-void logs_destroy(struct sim_logs *logs)
-{
-    for (unsigned i = 0; logs && i < SIM_CLIENT_MAX; i++)
-        log_op_destroy(logs->calls[i].op);
-    free(logs);
+    return sim->logs = logs;
 }
 
 /* ---------------------------------------------------------------- records */
@@ -169,7 +159,7 @@ static uint64_t upper_end(const struct log_call *call)
 
 static void check_record(struct sim *sim, struct log_call *call, const struct areg_record *record)
 {
-    const bool is_forward = call->request.kind == LOG_NEXT;
+    const bool is_forward = call->request.kind == AREG_CALL_LOG_NEXT;
     const uint64_t position = record->position;
     uint64_t id;
     sim->report->decided.records_read++;
@@ -189,9 +179,9 @@ static void check_record(struct sim *sim, struct log_call *call, const struct ar
 
 static bool may_be_stale(const struct sim_logs *logs, const struct log_call *call)
 {
-    const struct log_request *request = &call->request;
-    if (!request->is_conditional)
-        return request->kind == LOG_NEXT && call->cursor < logs->trim_begun;
+    const struct areg_call_request *request = &call->request;
+    if (!request->after)
+        return request->kind == AREG_CALL_LOG_NEXT && call->cursor < logs->trim_begun;
     for (uint32_t i = 0; i < logs->append_count; i++)
         if (!logs->appends[i].position && !logs->appends[i].has_failed)
             return true;
@@ -199,11 +189,12 @@ static bool may_be_stale(const struct sim_logs *logs, const struct log_call *cal
            find_record(logs, request->position + 1, UINT64_MAX, request->tag);
 }
 
-static void check_failure(struct sim *sim, uint32_t client_index, enum areg_error error)
+static void check_failure(struct sim *sim, const struct sim_call *running)
 {
-    const struct log_call *call = &sim->logs->calls[client_index];
-    const bool is_late = process_now(sim, client_index) >= call->deadline_ns;
-    const bool is_write = call->append || call->request.kind == LOG_TRIM;
+    const struct log_call *call = &sim->logs->calls[running->client_index];
+    const enum areg_error error = running->machine.result.error;
+    const bool is_late = calls_is_late(sim, running) || running->is_canceled;
+    const bool is_write = call->append || call->request.kind == AREG_CALL_LOG_TRIM;
     const bool is_full = is_write && sim->report->fault_counts[FAULT_FULL] > 0;
     if (call->append && error != AREG_EMAYBE) {
         call->append->has_failed = true;
@@ -212,155 +203,73 @@ static void check_failure(struct sim *sim, uint32_t client_index, enum areg_erro
     }
     /* An append that looks for its own records cannot find them after a trim. */
     const bool is_trimmed = call->append && sim->logs->trim_begun > call->floor + 1;
-    if (!(error == AREG_EUNAVAIL && is_late) && !(error == AREG_EFULL && is_full) &&
+    if (error != AREG_ECANCELED && !(error == AREG_EUNAVAIL && is_late) && !(error == AREG_EFULL && is_full) &&
         !(error == AREG_EMAYBE && is_write && (is_late || is_full || is_trimmed)) &&
         !(error == AREG_ESTALE && may_be_stale(sim->logs, call)))
         broken(sim, "outcome", "an operation on the log ended with the unexpected error %s", error_name(error));
 }
 
-static void check_success(struct sim *sim, const struct log_call *call, const struct log_step *step)
+static void check_success(struct sim *sim, const struct log_call *call, const struct areg_call *result)
 {
     struct sim_logs *logs = sim->logs;
     switch (call->request.kind) {
-    case LOG_APPEND:
-        learn(sim, call->append, step->position + 1 - call->append->count);
+    case AREG_CALL_LOG_APPEND:
+        learn(sim, call->append, result->position + 1 - call->append->count);
         sim->report->decided.records_appended += call->append->count;
         break;
-    case LOG_NEXT:
-        if (call->wanted_count > 0)
-            check_gap(sim, call, call->cursor, call->floor);
-        if (step->position > 0)
-            check_gap(sim, call, call->cursor, step->position - 1);
-        if (step->position < call->cursor)
-            broken(sim, "L1", "a read would resume at %" PRIu64 ", which it has passed", step->position);
+    case AREG_CALL_LOG_NEXT:
+        check_gap(sim, call, call->cursor, call->floor);
         break;
-    case LOG_PREV:
-        if (call->wanted_count > 0)
-            check_gap(sim, call, 0, upper_end(call));
+    case AREG_CALL_LOG_PREV:
+        check_gap(sim, call, 0, upper_end(call));
         break;
-    case LOG_TAIL:
-        if (step->position < call->floor)
-            broken(sim, "L2", "the log ends at %" PRIu64 ", but %" PRIu64 " was known before", step->position,
+    case AREG_CALL_LOG_TAIL:
+        if (result->position < call->floor)
+            broken(sim, "L2", "the log ends at %" PRIu64 ", but %" PRIu64 " was known before", result->position,
                    call->floor);
-        logs->last = u64_max(logs->last, step->position);
+        logs->last = u64_max(logs->last, result->position);
         break;
-    case LOG_TRIM:
+    default:
         logs->trim_done = u64_max(logs->trim_done, call->request.position);
         sim->report->decided.trims++;
         break;
     }
 }
 
-/* ---------------------------------------------------------------- the driver */
-
-static void close_call(struct sim *sim, uint32_t client_index, enum areg_error error)
+/* Also after an error, a follower continues exactly behind the records that it has got. */
+static void check_resumption(struct sim *sim, const struct sim_call *running)
 {
-    struct log_call *call = &sim->logs->calls[client_index];
-    if (call->append)
-        workload_count(&sim->report->decided.appends, error);
-    log_op_destroy(call->op);
-    call->op = NULL;
-    sim->clients[client_index].outstanding_count--;
-    sim->open_op_count--;
+    const struct log_call *call = &sim->logs->calls[running->client_index];
+    const struct areg_call *result = &running->machine.result;
+    if (result->position > 0)
+        check_gap(sim, call, call->cursor, result->position - 1);
+    if (result->position < call->cursor)
+        broken(sim, "L1", "a read would resume at %" PRIu64 ", which it has passed", result->position);
+    sim->logs->followers[running->client_index] =
+        (struct areg_log_cursor){result->id, result->error == AREG_ESTALE ? 0 : result->position};
 }
 
-static void carry_out(struct sim *sim, uint32_t client_index, const struct log_step *step)
+static void check(struct sim *sim, struct sim_call *running)
 {
-    static const enum client_op_kind kinds[] = {
-        [LOG_STEP_GET] = CLIENT_GET, [LOG_STEP_PUT] = CLIENT_PUT, [LOG_STEP_DEL] = CLIENT_DEL};
-    const struct sim_client *client = &sim->clients[client_index];
-    if (step->kind == LOG_STEP_PAUSE) {
-        const uint64_t pause_ns = draw_between(sim, 1, MS << (step->conflict_count < 6 ? step->conflict_count : 6));
-        sim_push(sim, sim->now_ns + pause_ns,
-                 (struct event){.kind = EVENT_LOG_WAKE, .a = client_index, .b = client->life});
+    struct log_call *call = &sim->logs->calls[running->client_index];
+    const struct areg_call *result = &running->machine.result;
+    for (size_t i = 0; i < result->count && !running->is_lost; i++)
+        check_record(sim, call, &result->records[i]);
+    if (result->state == AREG_CALL_PAUSED)
         return;
-    }
-    const struct client_op op = {.kind = kinds[step->kind],
-                                 .key = step->key,
-                                 .value = step->value,
-                                 .is_conditional = step->kind == LOG_STEP_PUT,
-                                 .expected_tag = step->base,
-                                 .needs_decided = true,
-                                 .deadline_ns = sim->logs->calls[client_index].deadline_ns,
-                                 .context = sim->logs};
-    uint64_t id;
-    CHECK(client_submit(client->engine, process_now(sim, client_index), &op, &id) == AREG_OK);
-}
-
-/* Take steps until the operation waits or ends. */
-static void proceed(struct sim *sim, uint32_t client_index)
-{
-    struct log_call *call = &sim->logs->calls[client_index];
-    const struct log_step *step = log_op_step(call->op);
-    for (; step->kind != LOG_STEP_DONE; step = log_op_step(call->op)) {
-        struct log_outcome outcome = {0};
-        if (step->kind == LOG_STEP_RECORD) {
-            check_record(sim, call, &step->record);
-            outcome.is_enough = --call->wanted_count == 0 || sim->is_broken;
-        } else if (process_now(sim, client_index) >= call->deadline_ns) {
-            outcome.error = AREG_EUNAVAIL;
-        } else {
-            carry_out(sim, client_index, step);
-            return;
-        }
-        log_op_resume(call->op, &outcome);
-    }
-    trace(sim, TRACE_LOG_DONE, client_index, call->request.kind, step->position, step->error);
-    if (step->error == AREG_OK)
-        check_success(sim, call, step);
+    if (call->append)
+        workload_count(&sim->report->decided.appends, result->error);
+    if (running->is_lost)
+        return;
+    if (result->error)
+        check_failure(sim, running);
     else
-        check_failure(sim, client_index, step->error);
-    close_call(sim, client_index, step->error);
-    workload_think(sim, client_index);
-}
-
-void logs_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
-{
-    uint8_t *value = malloc(done->value_bytes + 1);
-    CHECK(value != NULL);
-    size_t value_bytes = 0;
-    for (unsigned i = 0; i < done->piece_count && value_bytes < done->value_bytes; i++) {
-        memcpy(value + value_bytes, done->pieces[i].at, done->pieces[i].bytes);
-        value_bytes += done->pieces[i].bytes;
-    }
-    const struct log_outcome outcome = {
-        .error = done->error, .tag = done->tag, .value = slice_borrow(value, value_bytes)};
-    log_op_resume(sim->logs->calls[client_index].op, &outcome);
-    free(value);
-    proceed(sim, client_index);
-}
-
-void logs_wake(struct sim *sim, uint32_t client_index)
-{
-    log_op_resume(sim->logs->calls[client_index].op, &(struct log_outcome){0});
-    proceed(sim, client_index);
-    process_drain(sim, client_index);
-}
-
-void logs_client_died(struct sim *sim, uint32_t client_index)
-{
-    if (sim->logs && sim->logs->calls[client_index].op)
-        close_call(sim, client_index, AREG_EMAYBE);
+        check_success(sim, call, result);
+    if (call->request.kind == AREG_CALL_LOG_NEXT)
+        check_resumption(sim, running);
 }
 
 /* ---------------------------------------------------------------- the workload */
-
-static void begin(struct sim *sim, uint32_t client_index)
-{
-    struct log_call *call = &sim->logs->calls[client_index];
-    call->request.name = slice_borrow("log", 3);
-    call->floor = sim->logs->last;
-    call->trimmed = sim->logs->trim_done;
-    call->cursor = call->request.position;
-    call->op = log_op_create(&call->request);
-    CHECK(call->op != NULL);
-    sim->clients[client_index].outstanding_count++;
-    sim->open_op_count++;
-    sim->report->op_count++;
-    trace(sim, TRACE_LOG_BEGIN, client_index, call->request.kind, call->request.position, 0);
-    proceed(sim, client_index);
-    process_drain(sim, client_index);
-}
 
 /* The last position, or that of an append, preferably a recent one. May be 0. */
 static uint64_t draw_position(struct sim *sim)
@@ -371,64 +280,61 @@ static uint64_t draw_position(struct sim *sim)
     return logs->appends[logs->append_count - draw_scale(sim, 1, logs->append_count)].position;
 }
 
-static void draw_append(struct sim *sim, struct log_call *call)
+static void draw_append(struct sim *sim, struct log_call *call, struct areg_call_request *request)
 {
     struct sim_logs *logs = sim->logs;
-    struct log_request *request = &call->request;
-    request->is_conditional = random_below(&sim->random, 3) == 0;
-    if (!request->is_conditional)
+    const bool is_conditional = random_below(&sim->random, 3) == 0;
+    if (!is_conditional)
         request->position = request->tag = 0;
     request->records = call->records;
     request->record_count = draw_between(sim, 1, BATCH_MAX);
-    request->random_seed = random_next(&sim->random);
-    request->part_bytes = logs->part_bytes << random_below(&sim->random, 2);
-    request->inline_bytes_max = INLINE_BYTES;
     for (unsigned i = 0; i < request->record_count; i++)
         call->records[i] = make_record(logs->append_count * BATCH_MAX + i, &call->contents[i]);
     call->append = &logs->appends[logs->append_count++];
     *call->append = (struct sim_append){.count = (unsigned)request->record_count,
-                                        .is_conditional = request->is_conditional,
+                                        .is_conditional = is_conditional,
                                         .after = request->position,
                                         .tag = request->tag,
                                         .floor = logs->last};
+    request->after = is_conditional ? &call->append->after : NULL;
 }
 
-bool logs_try_next(struct sim *sim, uint32_t client_index)
+static enum areg_call_kind draw_kind(struct sim *sim, bool reads_only)
 {
-    static const enum log_op_kind kinds[] = {LOG_APPEND, LOG_APPEND, LOG_APPEND, LOG_APPEND, LOG_APPEND, LOG_APPEND,
-                                             LOG_NEXT,   LOG_NEXT,   LOG_PREV,   LOG_TAIL,   LOG_TRIM};
+    static const enum areg_call_kind others[] = {AREG_CALL_LOG_NEXT, AREG_CALL_LOG_NEXT, AREG_CALL_LOG_PREV,
+                                                 AREG_CALL_LOG_TAIL, AREG_CALL_LOG_TRIM};
+    const bool may_trim = sim->logs->has_trims && !reads_only;
+    if (!reads_only && sim->logs->append_count < APPEND_MAX && random_below(&sim->random, 11) < 6)
+        return AREG_CALL_LOG_APPEND;
+    return others[random_below(&sim->random, sizeof others / sizeof others[0] - !may_trim)];
+}
+
+static bool draw(struct sim *sim, const struct sim_call *running, bool reads_only, struct areg_call_request *request,
+                 struct machine_options *options)
+{
     struct sim_logs *logs = sim->logs;
-    const struct grant *grant = &sim->clients[client_index].access.grant;
-    if (!logs || grant->prefix_count > 0 || logs->calls[client_index].op || logs->append_count == APPEND_MAX ||
-        !decisions_apply(sim, sim->sequence.numbers[sim->sequence.base]) || random_below(&sim->random, 2))
-        return false;
-    struct log_call *call = &logs->calls[client_index];
-    struct log_request *request = &call->request;
-    *call = (struct log_call){.deadline_ns = UINT64_MAX, .wanted_count = draw_scale(sim, 1, 32)};
-    request->kind = kinds[random_below(&sim->random, sizeof kinds / sizeof kinds[0] - !logs->has_trims)];
-    if (grant->role == ROLE_READ && (request->kind == LOG_APPEND || request->kind == LOG_TRIM))
-        request->kind = LOG_NEXT;
-    request->position = draw_position(sim);
-    request->tag = random_below(&sim->random, TAG_MAX + 1);
-    if (random_below(&sim->random, 3) == 0)
-        call->deadline_ns = process_now(sim, client_index) + 2 * workload_draw_timeout(sim);
-    if (request->kind == LOG_APPEND)
-        draw_append(sim, call);
-    if (request->kind == LOG_PREV && request->position == 0)
+    struct log_call *call = &logs->calls[running->client_index];
+    *call = (struct log_call){.floor = logs->last, .trimmed = logs->trim_done};
+    options->log = (struct log_sizes){logs->part_bytes << random_below(&sim->random, 2), INLINE_BYTES};
+    request->key = "log";
+    request->kind = running->is_final ? AREG_CALL_LOG_NEXT : draw_kind(sim, reads_only);
+    request->position = running->is_final ? 0 : draw_position(sim);
+    request->tag = running->is_final ? 0 : random_below(&sim->random, TAG_MAX + 1);
+    if (request->kind == AREG_CALL_LOG_APPEND)
+        draw_append(sim, call, request);
+    if (request->kind == AREG_CALL_LOG_NEXT && !running->is_final && random_below(&sim->random, 2)) {
+        request->id = logs->followers[running->client_index].log_id;
+        request->position = logs->followers[running->client_index].position;
+    }
+    if (request->kind == AREG_CALL_LOG_PREV && request->position == 0)
         request->position = AREG_LOG_END;
-    if (request->kind == LOG_TRIM) {
+    if (request->kind == AREG_CALL_LOG_TRIM) {
         request->position += random_below(&sim->random, 2);
         logs->trim_begun = u64_max(logs->trim_begun, request->position);
     }
-    begin(sim, client_index);
+    call->request = *request;
+    call->cursor = request->position;
     return true;
 }
 
-void logs_read_all(struct sim *sim)
-{
-    if (!sim->logs || sim->logs->append_count == 0)
-        return;
-    sim->logs->calls[0] =
-        (struct log_call){.request.kind = LOG_NEXT, .deadline_ns = UINT64_MAX, .wanted_count = UINT64_MAX};
-    begin(sim, 0);
-}
+const struct call_subject subject_log = {create, draw, check, NULL};

@@ -97,6 +97,12 @@ static const struct plant_info plants[] = {
                                     .needs_disaster = true},
     [PLANT_RESCUE_OLDER_VALUE] = {"rescue-older-value", "a rescue moves an older value in place of a lost one",
                                   .needs_disaster = true},
+    [PLANT_LEASE_FROM_REPLY] = {"lease-from-reply", "a holder counts its lease from the end of the write",
+                                .needs_decided = true, .needs_calls = true},
+    [PLANT_CANCEL_KEEPS_LEASE] = {"cancel-keeps-lease", "an acquire that is canceled during its write keeps the lock",
+                                  .needs_decided = true, .needs_calls = true},
+    [PLANT_EMPTY_PAGE_ENDS] = {"empty-page-ends", "a page of deleted keys ends a listing", .needs_decided = true,
+                               .needs_calls = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");

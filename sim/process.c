@@ -104,7 +104,7 @@ static struct peer_link *link_to(struct sim *sim, uint32_t client_index, unsigne
 static void schedule_wake(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
-    uint64_t local_ns = client_wake_ns(client->engine);
+    uint64_t local_ns = u64_min(client_wake_ns(client->engine), calls_wake_ns(sim, client_index));
     if (process_role(sim, client_index) == ROLE_AGENT)
         local_ns = u64_min(local_ns, agent_wake_ns(sim, client_index));
     for (unsigned i = 0; i < client->peers_told; i++) {
@@ -135,8 +135,8 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
         has_ended = true;
         if (client_note_latency(&client->throttle, &done, now_ns))
             throttle_renew(&client->throttle, now_ns, client_hurry_ns(client->engine));
-        if (sim->logs && done.context == sim->logs)
-            logs_done(sim, client_index, &done);
+        if (sim->calls && done.context == sim->calls)
+            calls_done(sim, client_index, &done);
         else if (role == ROLE_CLIENT)
             workload_done(sim, client_index, &done);
         else if (role == ROLE_RECONFIGURER)
@@ -162,7 +162,9 @@ void process_drain(struct sim *sim, uint32_t client_index)
         while (take_outcomes(sim, client_index))
             agent_step(sim, client_index);
     } else {
-        take_outcomes(sim, client_index);
+        do
+            calls_step(sim, client_index);
+        while (take_outcomes(sim, client_index));
     }
     /* An operation that ended may have allowed the next one to start. */
     send_requests(sim, client_index);

@@ -64,15 +64,15 @@ static void await_ends(struct sim *sim, const char *what)
                sim->open_op_count, what, (unsigned long long)(LIVENESS_NS / SECOND), i, op->client_index + 1);
         return;
     }
-    broken(sim, "liveness", "an operation on the log (%s) did not end within %llu s without faults", what,
+    broken(sim, "liveness", "a call (%s) did not end within %llu s without faults", what,
            (unsigned long long)(LIVENESS_NS / SECOND));
 }
 
-/* Check that every client can read every register, and one of them the log. */
+/* Check that every client can read every register, and one of them the subjects of the calls. */
 static void read_all(struct sim *sim)
 {
-    logs_read_all(sim);
-    await_ends(sim, "final reads");
+    while (!sim->is_broken && calls_read_next(sim))
+        await_ends(sim, "final reads");
     for (uint32_t i = 0; i < sim->options.client_count; i++) {
         for (uint32_t j = 0; j < sim->options.key_count && !sim->is_broken; j++) {
             if (!access_allows(sim, i, CLIENT_GET, j))

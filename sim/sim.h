@@ -82,6 +82,12 @@ enum sim_restores {
     SIM_RESTORES_ANY, /* the seed chooses */
 };
 
+enum sim_call_use {
+    SIM_CALLS_OFF,
+    SIM_CALLS_ON,  /* clients also run calls (sim/calls.h) once the pool is decided, unless the run has a disaster */
+    SIM_CALLS_ANY, /* the seed chooses */
+};
+
 /** Numbers that are zero are chosen from the seed. */
 struct sim_options {
     uint64_t seed;
@@ -89,8 +95,8 @@ struct sim_options {
     enum sim_roles roles;
     enum sim_repairs repairs;
     enum sim_restores restores;
+    enum sim_call_use calls;
     bool has_disaster; /* one fault beyond the fault model, and an admin who recovers from it */
-    bool has_logs;     /* clients also use logs, in some runs whose pool is not plain */
     struct code code;
     unsigned host_count;  /* hosts in genesis; at least code.n */
     unsigned spare_count; /* additional hosts that start outside all configurations */
@@ -143,6 +149,8 @@ struct sim_decided {
     uint64_t switches;               /* from a plain pool */
     uint64_t op_count;               /* operations that ended in a decided configuration */
     struct sim_outcomes conditional; /* the conditional writes among them */
+    struct sim_outcomes calls;
+    uint64_t leases; /* obtained or renewed */
     struct sim_outcomes appends;
     uint64_t records_appended;
     uint64_t records_read;
@@ -234,6 +242,7 @@ struct plant_info {
     bool needs_decided;         /* it shows only in a decided pool */
     bool needs_roles;           /* it shows only in a run with roles */
     bool needs_restores;        /* it shows only in a run with FAULT_RESTORE */
+    bool needs_calls;           /* it shows only in a run with calls */
     bool needs_disaster;        /* it shows only in a run with a disaster */
 };
 

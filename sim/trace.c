@@ -43,13 +43,22 @@ static void print_op(const struct sim *sim, uint64_t client, uint64_t op_index)
             op->kind == CLIENT_LIST ? "" : sim->keys[op->key_index].text);
 }
 
-static void print_log_op(FILE *log, enum trace_kind kind, uint64_t client, uint64_t op, uint64_t position,
-                         uint64_t error)
+const char *trace_call_name(uint64_t kind)
 {
-    static const char *const names[] = {"append", "next", "prev", "tail", "trim"};
-    fprintf(log, "%-8s c%" PRIu64 "  log %s %" PRIu64, kind == TRACE_LOG_DONE ? "end" : "begin", client + 1, names[op],
-            position);
-    if (kind == TRACE_LOG_DONE)
+    static const char *const names[] = {"get",          "put",         "del",         "stat",         "list",
+                                        "create",       "update",      "increment",   "fenced get",   "fenced put",
+                                        "lock acquire", "lock renew",  "lock keep",   "lock release", "queue push",
+                                        "queue take",   "queue renew", "queue keep",  "queue finish", "queue release",
+                                        "queue count",  "queue list",  "queue retry", "queue drop",   "log append",
+                                        "log next",     "log prev",    "log tail",    "log trim"};
+    return names[kind - AREG_CALL_GET];
+}
+
+static void print_call(FILE *log, enum trace_kind kind, uint64_t client, uint64_t call, uint64_t number, uint64_t error)
+{
+    fprintf(log, "%-8s c%" PRIu64 "  %s %" PRIu64, kind == TRACE_CALL_DONE ? "end" : "begin", client + 1,
+            trace_call_name(call), number);
+    if (kind == TRACE_CALL_DONE)
         fprintf(log, "  %s", error_name((enum areg_error)error));
     fputc('\n', log);
 }
@@ -112,9 +121,9 @@ static void print(const struct sim *sim, enum trace_kind kind, uint64_t a, uint6
         fprintf(log, "moved    %s  c%u  slices %08" PRIx64 "\n", sim->hosts[a].id.text,
                 sim->sequence.configs[b]->config.index, c);
         break;
-    case TRACE_LOG_BEGIN:
-    case TRACE_LOG_DONE:
-        print_log_op(log, kind, a, b, c, d);
+    case TRACE_CALL_BEGIN:
+    case TRACE_CALL_DONE:
+        print_call(log, kind, a, b, c, d);
         break;
     case TRACE_BROKEN:
         fprintf(log, "BROKEN   %s: %s\n", sim->report->broken, sim->report->why);

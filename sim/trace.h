@@ -21,13 +21,13 @@ enum trace_kind {
     TRACE_HOST_DOWN, /* host */
     TRACE_CLIENT_UP, /* client, life */
     TRACE_BROKEN,
-    TRACE_DECIDED,   /* index, number */
-    TRACE_FINALIZED, /* index, number, the first host that recorded it, the process that finalized it */
-    TRACE_CHANGE,    /* process, change, goal */
-    TRACE_CHANGED,   /* process, change, outcome */
-    TRACE_MOVED,     /* host, number, parts */
-    TRACE_LOG_BEGIN, /* client, kind, position */
-    TRACE_LOG_DONE,  /* client, kind, position, outcome */
+    TRACE_DECIDED,    /* index, number */
+    TRACE_FINALIZED,  /* index, number, the first host that recorded it, the process that finalized it */
+    TRACE_CHANGE,     /* process, change, goal */
+    TRACE_CHANGED,    /* process, change, outcome */
+    TRACE_MOVED,      /* host, number, parts */
+    TRACE_CALL_BEGIN, /* client, kind, token or position */
+    TRACE_CALL_DONE,  /* client, kind, token or position, outcome */
 };
 
 /** Record an event. The meaning of a, b, c and d depends on `kind`. */
@@ -36,5 +36,7 @@ void trace(struct sim *sim, enum trace_kind kind, uint64_t a, uint64_t b, uint64
 void trace_note(struct sim *sim, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /** The name of a message kind in the log, such as "get-tag". */
 const char *trace_message_name(uint64_t kind);
+/** The same for an enum areg_call_kind. */
+const char *trace_call_name(uint64_t kind);
 
 #endif

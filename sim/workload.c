@@ -156,7 +156,7 @@ void workload_next(struct sim *sim, uint32_t client_index)
         client->idle_count++;
         return;
     }
-    if (logs_try_next(sim, client_index))
+    if (calls_try_next(sim, client_index))
         return;
     struct op_request request = {.kind = draw_kind(sim),
                                  .key_index = (uint32_t)random_below(&sim->random, sim->options.key_count),
@@ -309,7 +309,7 @@ void workload_think(struct sim *sim, uint32_t client_index)
 
 void workload_client_died(struct sim *sim, uint32_t client_index)
 {
-    logs_client_died(sim, client_index);
+    calls_client_died(sim, client_index);
     for (uint32_t i = 0; i < sim->op_count; i++) {
         struct sim_op *op = &sim->ops[i];
         if (op->client_index != client_index || op->has_ended || op->is_lost)

@@ -77,7 +77,6 @@ static uint64_t paused_until(const struct sim *sim, const struct event *event)
     case EVENT_CLIENT_WAKE:
     case EVENT_SUBMIT:
     case EVENT_CANCEL:
-    case EVENT_LOG_WAKE:
     case EVENT_CONNECTION:
         return process_paused_until(sim, event->a);
     default:
@@ -128,10 +127,6 @@ static void handle(struct sim *sim, const struct event *event)
         break;
     case EVENT_REPAIR:
         nemesis_repair(sim, (enum fault)event->a, event->b, event->c);
-        break;
-    case EVENT_LOG_WAKE:
-        if (sim->clients[event->a].life == event->b)
-            logs_wake(sim, event->a);
         break;
     case EVENT_FENCE_WAKE:
         heartbeats_wake(sim, event->a, event->b);
@@ -370,9 +365,9 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     access_init(sim);
     if (!options->has_disaster)
         allow_lists_init(sim);
-    if (options->has_logs && !options->has_disaster && sim->options.pool != SIM_POOL_PLAIN &&
-        random_below(&sim->random, 3) == 0)
-        sim->logs = logs_create(sim);
+    if (options->calls != SIM_CALLS_OFF && !options->has_disaster && sim->options.pool != SIM_POOL_PLAIN &&
+        (random_below(&sim->random, 3) == 0 || options->calls == SIM_CALLS_ON))
+        sim->calls = calls_create(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)
         host_start(sim, i);
     for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++) {
@@ -394,7 +389,7 @@ void sim_destroy(struct sim *sim)
         client_destroy(sim->clients[i].engine);
     }
     reconfigurer_fini(sim);
-    logs_destroy(sim->logs);
+    calls_free(sim->calls);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         host_fini(sim, i);
         packet_writer_destroy(sim->writers[i]);

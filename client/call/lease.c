@@ -6,6 +6,7 @@
 #include "client/call/inside.h"
 
 #include "core/minmax.h"
+#include "core/plant.h"
 
 #include <stdio.h>
 
@@ -150,7 +151,7 @@ bool lease_outlasts_cancel(const struct machine *machine)
 static void renew_late(struct machine *machine)
 {
     char detail[sizeof machine->detail];
-    if (++machine->late_count > LATE_COUNT_MAX) {
+    if (++machine->late_count > LATE_COUNT_MAX && !machine_may_wait(machine)) {
         snprintf(detail, sizeof detail, "a lease of %u ms ends about as fast as it is written; choose a longer one",
                  whole_ms(machine));
         end_without_lease(machine, AREG_EUNAVAIL, detail);
@@ -169,7 +170,9 @@ static void renew_late(struct machine *machine)
 static void after_obtaining(struct machine *machine, enum areg_error error, const char *detail)
 {
     const bool was_holder = machine->lease_phase == LEASE_RENEWING;
-    if (machine->is_canceled && (!error || was_holder)) {
+    if (PLANTED(PLANT_CANCEL_KEEPS_LEASE) && machine->is_canceled && !error) {
+        end_without_lease(machine, AREG_ECANCELED, "");
+    } else if (machine->is_canceled && (!error || was_holder)) {
         lease_give_back(machine);
     } else if (error == AREG_ESTALE && was_holder) {
         machine->lease_phase = LEASE_AS_REQUESTED;
@@ -187,7 +190,7 @@ void lease_after_update(struct machine *machine, enum areg_error error, const ch
     const enum lease_action action = lease_action_of(machine);
     const bool has_new_lease = !error && (action == LEASE_OBTAIN || action == LEASE_RENEW);
     if (has_new_lease)
-        set_end(machine, machine->lease_begin, whole_ms(machine));
+        set_end(machine, PLANTED(PLANT_LEASE_FROM_REPLY) ? machine->time : machine->lease_begin, whole_ms(machine));
     if (action == LEASE_UNDO)
         end_without_lease(machine, !error || error == AREG_ESTALE ? AREG_ECANCELED : AREG_EMAYBE,
                           error == AREG_ESTALE ? "" : detail);

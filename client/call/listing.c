@@ -10,6 +10,7 @@
 #include "core/check.h"
 #include "core/key.h"
 #include "core/minmax.h"
+#include "core/plant.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -161,7 +162,7 @@ static void keep_page(const struct key_merge *merge, struct key_stream *stream, 
     slice_unref(&stream->after);
     stream->page = done->page;
     stream->after = done->more_after;
-    stream->has_more = done->has_more;
+    stream->has_more = done->has_more && !(PLANTED(PLANT_EMPTY_PAGE_ENDS) && done->page.bytes == 0);
     done->page = done->more_after = (struct slice){0};
     /* A page occupies KEY_PAGE_BYTES_MAX, however short it is. */
     const struct slice copy = merge->stream_count > MACHINE_SLOT_COUNT ? slice_copy(stream->page) : (struct slice){0};

@@ -260,6 +260,8 @@ void logs_begin(struct machine *machine)
         .is_conditional = is_append && request->after,
         .records = request->records,
         .record_count = request->record_count,
+        .part_bytes = machine->log_sizes.part_bytes,
+        .inline_bytes_max = machine->log_sizes.inline_bytes_max,
     };
     machine->step.needs_turn = is_append;
     run_op(machine);

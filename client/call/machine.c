@@ -301,6 +301,7 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
                                 .request = *request,
                                 .data = slice_borrow(request->data, request->data_bytes),
                                 .list_options = options->listing,
+                                .log_sizes = options->log,
                                 .time = time,
                                 .random = {options->random_seed},
                                 .token = request->token};

@@ -48,10 +48,17 @@ struct list_options {
     uint32_t key_count_max; /* on the pages of all shards together; 0: the default */
 };
 
+/** As in struct log_request. The simulator makes them small. */
+struct log_sizes {
+    uint32_t part_bytes;
+    uint32_t inline_bytes_max;
+};
+
 struct machine_options {
     uint32_t timeout_ms; /* if the request has none */
     uint64_t random_seed;
     struct list_options listing;
+    struct log_sizes log;
 };
 
 /** The end of a lease by both clocks, since the monotonic one stands still while the machine is suspended. */
@@ -82,6 +89,7 @@ struct machine {
     struct areg_tag base;
     uint64_t after;
     struct list_options list_options;
+    struct log_sizes log_sizes;
     machine_then_fn *then;
     struct machine_time time;
     struct random_source random;

@@ -41,6 +41,7 @@ struct sim_flags {
     uint64_t run_ns;
     uint64_t jobs; /* 0: as many as there are cores */
     bool is_decided;
+    bool has_calls;
     bool has_roles;
     bool has_restores;
     bool has_repairs;
@@ -132,7 +133,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->restores = flags->has_restores ? SIM_RESTORES_ON : is_narrowed ? SIM_RESTORES_OFF : SIM_RESTORES_ANY;
     options->repairs = flags->has_repairs ? SIM_REPAIRS_ON : is_narrowed ? SIM_REPAIRS_OFF : SIM_REPAIRS_ANY;
     options->has_disaster = flags->has_disaster;
-    options->has_logs = true;
+    options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
     return true;
 }
 
@@ -162,9 +163,12 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             fprintf(to, " --%s %" PRIu64, counts[i].name, counts[i].value);
     if (flags->delta != UINT64_MAX)
         fprintf(to, " --delta %" PRIu64, flags->delta);
-    fprintf(to, "%s%s%s%s%s\n", flags->is_decided ? " --decided" : "", flags->has_roles ? " --roles" : "",
-            flags->has_repairs ? " --repairs" : "", flags->has_restores ? " --restores" : "",
-            flags->has_disaster ? " --disaster" : "");
+    fprintf(to, "%s%s%s%s%s\n",
+            flags->has_calls    ? " --calls"
+            : flags->is_decided ? " --decided"
+                                : "",
+            flags->has_roles ? " --roles" : "", flags->has_repairs ? " --repairs" : "",
+            flags->has_restores ? " --restores" : "", flags->has_disaster ? " --disaster" : "");
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -299,6 +303,8 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
     campaign.sim.restores =
         plant_info(plant)->needs_restores || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
+    if (plant_info(plant)->needs_calls)
+        campaign.sim.calls = SIM_CALLS_ON;
     campaign.sim.has_disaster |= plant_info(plant)->needs_disaster;
     if (plant_info(plant)->needs_disaster && !flags->code) {
         /* Only some codes allow a rescue without force, and runs without other faults are short. */
@@ -429,6 +435,9 @@ static int settle_and_run(struct sim_flags *flags)
 {
     struct sim_options options;
     enum plant plant;
+    flags->is_decided |= flags->has_calls;
+    if (flags->has_calls && flags->has_disaster)
+        return program_fail_usage("give --calls or --disaster, not both");
     if (!parse_options(flags, &options) || !parse_plant(flags->plant, &plant))
         return EXIT_CODE_USAGE;
     if (plant != PLANT_NONE && !flags->is_decided)
@@ -437,6 +446,8 @@ static int settle_and_run(struct sim_flags *flags)
         options.roles = SIM_ROLES_ON;
     if (plant_info(plant)->needs_restores)
         options.restores = SIM_RESTORES_ON;
+    if (plant_info(plant)->needs_calls)
+        options.calls = SIM_CALLS_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
     const bool is_many = flags->seed_count || flags->run_ns || flags->state;
     if ((is_many || flags->lists_plants) && (flags->logs || flags->diff || flags->history))
@@ -464,6 +475,8 @@ static enum exit_code run_sim(struct call *call)
         {"code", 0, FLAG_TEXT, &flags.code, "CODE", CODE_FORMS, 0, 0},
         {"decided", 0, FLAG_SWITCH, &flags.is_decided, NULL, "use a decided pool, from the start or after a switch", 0,
          0},
+        {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
+         "like --decided, with locks, queues and other calls in every run", 0, 0},
         {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL,
          "add the class restore to the faults that the seed chooses", 0, 0},
         {"roles", 0, FLAG_SWITCH, &flags.has_roles, NULL, "give clients limited roles and prefixes", 0, 0},

@@ -158,7 +158,8 @@ static void every_planted_bug_is_found(void **state)
 {
     (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
-        assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_decided && !plant_info(plant)->scenario);
+        assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_decided && !plant_info(plant)->scenario &&
+                                                      !plant_info(plant)->needs_calls);
     const struct sim_options options = {
         .seed = search_seed(), .pool = SIM_POOL_NOT_PLAIN, .client_count = 6, .key_count = 1, .op_count = 150};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
@@ -186,8 +187,12 @@ static void false_results_of_a_log_are_noticed(void **state)
 {
     (void)state;
     static const char *const names[] = {"", "L1", "L2", "L3"};
-    const struct sim_options options = {
-        .seed = 1, .pool = SIM_POOL_DECIDED, .has_logs = true, .has_faults = true, .client_count = 3, .op_count = 200};
+    const struct sim_options options = {.seed = 1,
+                                        .pool = SIM_POOL_DECIDED,
+                                        .calls = SIM_CALLS_ON,
+                                        .has_faults = true,
+                                        .client_count = 3,
+                                        .op_count = 200};
     for (lie = LIE_NONE; lie <= LIE_CUTS_RECORDS; lie++) {
         struct plant_finding finding = {0};
         plant_run_seeds(&finding, &options, lie == LIE_NONE ? 10 : 100);

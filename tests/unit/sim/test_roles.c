@@ -31,7 +31,7 @@ static void nothing_is_found_where_nothing_is_planted(void **state)
 {
     (void)state;
     const struct sim_options options = {
-        .seed = search_seed(), .pool = SIM_POOL_ANY, .roles = SIM_ROLES_ON, .has_logs = true, .op_count = 400};
+        .seed = search_seed(), .pool = SIM_POOL_ANY, .roles = SIM_ROLES_ON, .calls = SIM_CALLS_ANY, .op_count = 400};
     struct plant_finding finding = {0};
     plant_run_seeds(&finding, &options, 40);
     if (finding.report.broken[0])

@@ -110,7 +110,7 @@ static void every_planted_bug_has_a_scenario(void **state)
     for (int i = 0; i < files->count; i++)
         caught_by |= run_healthy(path_of(files, i, path));
     for (unsigned plant = 1; plant < PLANT_COUNT; plant++)
-        if (!(caught_by >> plant & 1))
+        if (!(caught_by >> plant & 1) && !plant_info((enum plant)plant)->needs_calls) /* Scenarios have no calls. */
             fail_msg("no scenario is about the planted bug %s", plant_info((enum plant)plant)->name);
 }
 

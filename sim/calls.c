@@ -1,0 +1,288 @@
+#include "sim/calls.h"
+
+#include "sim/inside.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    PAGE_KEY_COUNT_MAX = 8, /* so that listings have several pages */
+    LAST_TRY_MS = 80,       /* a call begins no new try this close to its deadline */
+};
+
+/* No lease may begin near time 0, which marks a job that was moved to the back. */
+#define WALL_BEGIN_MS UINT64_C(1700000000000)
+
+static const struct call_subject *const subjects[] = {&subject_log, &subject_lock, &subject_queue, &subject_counter,
+                                                      &subject_names};
+enum { SUBJECT_COUNT = sizeof subjects / sizeof subjects[0] };
+
+struct sim_calls {
+    unsigned used_count; /* the subjects of this run */
+    const struct call_subject *used[SUBJECT_COUNT];
+    void *states[SUBJECT_COUNT];
+    unsigned read_count; /* of these, by calls_read_next() */
+    struct sim_call of[SIM_CLIENT_MAX];
+};
+
+void *calls_allocate(size_t bytes)
+{
+    void *memory = calloc(1, bytes);
+    CHECK(memory != NULL);
+    return memory;
+}
+
+struct sim_calls *calls_create(struct sim *sim)
+{
+    struct sim_calls *calls = calls_allocate(sizeof *calls);
+    const uint64_t chosen = draw_between(sim, 1, (1 << SUBJECT_COUNT) - 1);
+    for (unsigned i = 0; i < SUBJECT_COUNT; i++) {
+        if (!(chosen >> i & 1))
+            continue;
+        calls->used[calls->used_count] = subjects[i];
+        calls->states[calls->used_count++] = subjects[i]->create(sim);
+    }
+    return calls;
+}
+
+void calls_free(struct sim_calls *calls)
+{
+    for (unsigned i = 0; calls && i < SIM_CLIENT_MAX; i++)
+        if (calls->of[i].subject)
+            machine_fini(&calls->of[i].machine);
+    for (unsigned i = 0; calls && i < calls->used_count; i++)
+        free(calls->states[i]);
+    free(calls);
+}
+
+/* NULL: the process runs no call. */
+static struct sim_call *call_of(const struct sim *sim, uint32_t client_index)
+{
+    const bool may_call = sim->calls && process_role(sim, client_index) == ROLE_CLIENT;
+    return may_call && sim->calls->of[client_index].subject ? &sim->calls->of[client_index] : NULL;
+}
+
+/* ---------------------------------------------------------------- time */
+
+struct machine_time calls_now(const struct sim *sim, uint32_t client_index)
+{
+    const uint64_t now_ns = process_now(sim, client_index);
+    return (struct machine_time){now_ns, WALL_BEGIN_MS + now_ns / MS};
+}
+
+uint32_t calls_draw_ms(struct sim *sim)
+{
+    return (uint32_t)(u64_min(2 * workload_draw_timeout(sim), 8 * SECOND) / MS + 1);
+}
+
+static bool has_lasted(const struct sim *sim, const struct sim_call *call, uint32_t time_ms)
+{
+    return time_ms != AREG_FOREVER && process_now(sim, call->client_index) >= call->begin.now_ns + time_ms * MS;
+}
+
+bool calls_is_late(const struct sim *sim, const struct sim_call *call)
+{
+    const uint32_t timeout_ms = call->machine.request.timeout_ms;
+    return timeout_ms != AREG_FOREVER && (timeout_ms < LAST_TRY_MS || has_lasted(sim, call, timeout_ms - LAST_TRY_MS));
+}
+
+/* ---------------------------------------------------------------- the end of a call */
+
+static void check_outcome(struct sim *sim, const struct sim_call *call)
+{
+    const struct areg_call_request *request = &call->machine.request;
+    const enum areg_error error = call->machine.result.error;
+    const bool has_given_up = error == AREG_EUNAVAIL || error == AREG_EBUSY || error == AREG_ENOTFOUND;
+    if (has_given_up && !call->is_canceled && !has_lasted(sim, call, request->wait_ms))
+        broken(sim, "waiting", "a call (%s) ended with %s before its wait was over: %s", trace_call_name(request->kind),
+               error_name(error), call->machine.result.detail);
+    /* A lease may end before the timeout does. */
+    const bool is_early = error == AREG_EUNAVAIL && !calls_is_late(sim, call) && request->lease_ms == 0;
+    const bool is_usual = !error || error == AREG_ESTALE || error == AREG_EMAYBE || (has_given_up && !is_early);
+    if (!is_usual && !(error == AREG_ECANCELED && call->is_canceled) &&
+        !(error == AREG_EFULL && sim->report->fault_counts[FAULT_FULL] > 0))
+        broken(sim, "outcome", "a call (%s) ended with the unexpected error %s: %s", trace_call_name(request->kind),
+               error_name(error), call->machine.result.detail);
+}
+
+static void end_call(struct sim *sim, struct sim_call *call)
+{
+    const struct areg_call *result = &call->machine.result;
+    trace(sim, TRACE_CALL_DONE, call->client_index, call->machine.request.kind, result->token + result->position,
+          result->error);
+    call->subject->check(sim, call);
+    if (!call->is_lost)
+        check_outcome(sim, call);
+    workload_count(&sim->report->decided.calls, result->error);
+    machine_fini(&call->machine);
+    call->subject = NULL;
+    sim->clients[call->client_index].outstanding_count--;
+    sim->open_op_count--;
+}
+
+void calls_client_died(struct sim *sim, uint32_t client_index)
+{
+    struct sim_call *call = call_of(sim, client_index);
+    if (!call)
+        return;
+    call->is_lost = true;
+    call->machine.result.state = AREG_CALL_ENDED;
+    call->machine.result.error = AREG_EMAYBE;
+    end_call(sim, call);
+}
+
+/* ---------------------------------------------------------------- steps */
+
+static void cancel(struct sim *sim, struct sim_call *call)
+{
+    const struct machine_time time = calls_now(sim, call->client_index);
+    call->is_canceled = true;
+    call->cancel_ns = UINT64_MAX;
+    trace_note(sim, "c%u cancels its call", call->client_index + 1);
+    if (!machine_cancel(&call->machine, time))
+        return;
+    const enum areg_error error = client_cancel(sim->clients[call->client_index].engine, time.now_ns, call->engine_id);
+    CHECK(error == AREG_OK || error == AREG_EINVAL); /* The outcome may be waiting in the engine. */
+}
+
+static void submit(struct sim *sim, struct sim_call *call)
+{
+    struct client_op op = call->machine.step.op;
+    op.context = sim->calls;
+    if (op.kind == CLIENT_LIST)
+        op.key_count_max = (uint32_t)draw_scale(sim, 1, PAGE_KEY_COUNT_MAX);
+    CHECK(client_submit(sim->clients[call->client_index].engine, process_now(sim, call->client_index), &op,
+                        &call->engine_id) == AREG_OK);
+    machine_submitted(&call->machine);
+}
+
+static void take_pause(struct sim *sim, struct sim_call *call)
+{
+    call->subject->check(sim, call);
+    if (sim->is_broken || (!call->is_final && random_below(&sim->random, 6) == 0))
+        cancel(sim, call);
+    else
+        machine_continue(&call->machine, calls_now(sim, call->client_index), AREG_WRITE, call->answer);
+    slice_unref(&call->answer);
+}
+
+/* False: the call must wait, or has ended. */
+static bool take_step(struct sim *sim, struct sim_call *call)
+{
+    struct machine *machine = &call->machine;
+    const enum machine_step_kind kind = machine->step.kind;
+    const struct machine_time time = calls_now(sim, call->client_index);
+    const struct cluster *cluster = client_cluster(sim->clients[call->client_index].engine);
+    if (time.now_ns >= call->cancel_ns || (machine_has_lease(machine) && random_below(&sim->random, 10) == 0)) {
+        cancel(sim, call);
+    } else if (kind == MACHINE_DONE) {
+        end_call(sim, call);
+        workload_think(sim, call->client_index);
+        return false;
+    } else if (kind == MACHINE_SUBMIT) {
+        submit(sim, call);
+    } else if (kind == MACHINE_PAUSE) {
+        take_pause(sim, call);
+    } else if (kind == MACHINE_GET_CLUSTER && cluster) {
+        machine_take_cluster(machine, time, cluster);
+    } else if (kind != MACHINE_AWAIT && time.now_ns >= machine->step.until_ns) {
+        machine_resume(machine, time, kind == MACHINE_SLEEP ? AREG_OK : AREG_EUNAVAIL, "");
+    } else {
+        return false;
+    }
+    return true;
+}
+
+void calls_step(struct sim *sim, uint32_t client_index)
+{
+    struct sim_call *call = call_of(sim, client_index);
+    while (call && take_step(sim, call))
+        continue;
+}
+
+uint64_t calls_wake_ns(const struct sim *sim, uint32_t client_index)
+{
+    const struct sim_call *call = call_of(sim, client_index);
+    if (!call)
+        return UINT64_MAX;
+    const struct machine_step *step = &call->machine.step;
+    return u64_min(call->cancel_ns, step->kind == MACHINE_AWAIT ? UINT64_MAX : step->until_ns);
+}
+
+void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done)
+{
+    struct sim_call *call = call_of(sim, client_index);
+    struct slice value = {0};
+    if (done->kind == CLIENT_GET && !done->error)
+        CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &value) == AREG_OK);
+    if (done->kind == CLIENT_PUT && (!done->error || done->error == AREG_EMAYBE))
+        value = slice_copy(call->machine.step.op.value);
+    if (value.bytes > 0 && call->subject->watch)
+        call->subject->watch(sim, call, done->kind, value);
+    slice_unref(&value);
+    machine_take_done(&call->machine, calls_now(sim, client_index), 0, done);
+}
+
+/* ---------------------------------------------------------------- the workload */
+
+static void draw_limits(struct sim *sim, struct sim_call *call, struct areg_call_request *request)
+{
+    const enum areg_call_kind kind = request->kind;
+    const bool may_wait = kind == AREG_CALL_LOCK_ACQUIRE || kind == AREG_CALL_QUEUE_TAKE || kind == AREG_CALL_LOG_NEXT;
+    if (may_wait && random_below(&sim->random, 2))
+        request->wait_ms = random_below(&sim->random, 4) ? calls_draw_ms(sim) : AREG_FOREVER;
+    if (random_below(&sim->random, 3) == 0)
+        request->timeout_ms = calls_draw_ms(sim);
+    if (request->wait_ms == AREG_FOREVER || kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP ||
+        random_below(&sim->random, 6) == 0)
+        call->cancel_ns = call->begin.now_ns + u64_min(workload_draw_timeout(sim), 8 * SECOND);
+}
+
+static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_index, bool is_final)
+{
+    struct sim_calls *calls = sim->calls;
+    struct sim_call *call = &calls->of[client_index];
+    *call = (struct sim_call){.state = calls->states[used_index],
+                              .client_index = client_index,
+                              .begin_ns = sim->now_ns,
+                              .begin = calls_now(sim, client_index),
+                              .cancel_ns = UINT64_MAX,
+                              .is_final = is_final};
+    struct areg_call_request request = {.count_max = (uint32_t)draw_scale(sim, 1, 16)};
+    struct machine_options options = {.timeout_ms = AREG_FOREVER, .random_seed = random_next(&sim->random)};
+    const bool reads_only = is_final || sim->clients[client_index].access.grant.role == ROLE_READ;
+    if (!calls->used[used_index]->draw(sim, call, reads_only, &request, &options))
+        return false;
+    request.key_bytes = strlen(request.key);
+    if (!is_final)
+        draw_limits(sim, call, &request);
+    call->subject = calls->used[used_index];
+    CHECK(machine_init(&call->machine, &request, &options, call->begin) == AREG_OK);
+    sim->clients[client_index].outstanding_count++;
+    sim->open_op_count++;
+    sim->report->op_count++;
+    trace(sim, TRACE_CALL_BEGIN, client_index, request.kind, request.token + request.position, 0);
+    process_drain(sim, client_index);
+    return true;
+}
+
+static bool is_decided(struct sim *sim)
+{
+    return sim->calls && decisions_apply(sim, sim->sequence.numbers[sim->sequence.base]);
+}
+
+bool calls_try_next(struct sim *sim, uint32_t client_index)
+{
+    if (!is_decided(sim) || sim->clients[client_index].access.grant.prefix_count > 0 || call_of(sim, client_index) ||
+        random_below(&sim->random, 4) == 0)
+        return false;
+    return begin_call(sim, client_index, (unsigned)random_below(&sim->random, sim->calls->used_count), false);
+}
+
+bool calls_read_next(struct sim *sim)
+{
+    if (!is_decided(sim) || sim->calls->read_count == sim->calls->used_count)
+        return false;
+    begin_call(sim, 0, sim->calls->read_count++, true);
+    return true;
+}

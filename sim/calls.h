@@ -1,0 +1,65 @@
+/*
+ * Runs the calls of client/call/ as libareg does, one at a time for each client, with random limits and cancellations.
+ * A *subject* chooses the calls on some registers and checks their results: see leases.c, updates.c and logs.c.
+ */
+#ifndef SIM_CALLS_H
+#define SIM_CALLS_H
+
+#include "client/call/machine.h"
+
+struct sim;
+
+struct sim_call {
+    struct machine machine;
+    const struct call_subject *subject; /* NULL: no call is running */
+    void *state;                        /* of the subject */
+    uint32_t client_index;
+    uint64_t begin_ns;         /* by the true clock */
+    struct machine_time begin; /* by its client's clock, like `cancel_ns` */
+    uint64_t cancel_ns;        /* UINT64_MAX: never, or already */
+    uint64_t engine_id;
+    bool is_canceled;
+    bool is_final;       /* it reads everything at the end of the run */
+    bool is_lost;        /* its client died; the result is AREG_EMAYBE */
+    struct slice answer; /* counted; what a paused update writes */
+};
+
+struct call_subject {
+    /** Returns the state, which free() releases. */
+    void *(*create)(struct sim *sim);
+    /** Choose the next call; it must only read if `reads_only`. False: there is none. */
+    bool (*draw)(struct sim *sim, const struct sim_call *call, bool reads_only, struct areg_call_request *request,
+                 struct machine_options *options);
+    /** The call has paused or ended. */
+    void (*check)(struct sim *sim, struct sim_call *call);
+    /** An operation of the call has read `value`, or may have written it. May be NULL. */
+    void (*watch)(struct sim *sim, const struct sim_call *call, enum client_op_kind kind, struct slice value);
+};
+
+extern const struct call_subject subject_log, subject_lock, subject_queue, subject_counter, subject_names;
+
+struct sim_calls *calls_create(struct sim *sim);
+/** NULL is allowed. */
+void calls_free(struct sim_calls *calls);
+/** Perhaps start a random call. Returns whether one has started. */
+bool calls_try_next(struct sim *sim, uint32_t client_index);
+/** Let the first client read all of one more subject. False: none is left. No other call may be running. */
+bool calls_read_next(struct sim *sim);
+/** Take the outcome of an operation whose context is `sim->calls`. */
+void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done);
+/** Run the client's call, if it has one, until it has to wait. */
+void calls_step(struct sim *sim, uint32_t client_index);
+uint64_t calls_wake_ns(const struct sim *sim, uint32_t client_index);
+void calls_client_died(struct sim *sim, uint32_t client_index);
+
+/* ---------------------------------------------------------------- for subjects */
+
+/** Zeroed memory. */
+void *calls_allocate(size_t bytes);
+struct machine_time calls_now(const struct sim *sim, uint32_t client_index);
+/** A time between the latency of an operation and several seconds. */
+uint32_t calls_draw_ms(struct sim *sim);
+/** Whether the call's timeout has ended, or is too near for another try. */
+bool calls_is_late(const struct sim *sim, const struct sim_call *call);
+
+#endif

@@ -1,0 +1,318 @@
+/*
+ * Calls on one lock and on one queue, and the checks of their tokens, leases and jobs. The lock counts as job 0 of a
+ * queue of its own.
+ */
+#include "sim/inside.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+enum { JOB_MAX = 150, TOKEN_MAX = 4096 };
+
+/** A job's data is its index. Times are true ones, and 0 means "not yet". */
+struct sim_job {
+    uint64_t pushed_ns;
+    uint64_t finished_ns;
+    uint64_t due_wall_ms;
+    bool has_failed;       /* its push has no effect */
+    unsigned finish_count; /* calls that are running, or may have had effect */
+    unsigned take_count;
+};
+
+/** What a client believes. */
+struct holder {
+    uint32_t life;
+    uint64_t token; /* 0: it holds nothing */
+    uint32_t job;
+    uint32_t lease_ms;
+    struct lease_end end;
+    const struct lease_end *kept_end; /* instead of `end`, while a keep runs */
+    uint64_t overtaken_ns;            /* when another client got the lease; 0: never */
+    /* Of its running call. */
+    uint32_t pushed_job;
+    uint64_t token_floor;
+    uint64_t written_token; /* of the last lease that it may have written */
+    bool is_stored;         /* that lease is in the last value that it has read or written */
+};
+
+struct leases {
+    bool is_queue;
+    uint32_t attempt_max;
+    uint64_t token_max;
+    uint32_t token_count;
+    uint64_t tokens[TOKEN_MAX]; /* the latest ones */
+    uint32_t job_count;
+    struct sim_job jobs[JOB_MAX];
+    struct holder holders[SIM_CLIENT_MAX];
+};
+
+static bool has_true_clocks(const struct sim *sim)
+{
+    return sim->report->fault_counts[FAULT_CLOCK] == 0;
+}
+
+static uint32_t left_ms_of(const struct sim *sim, const struct leases *leases, uint32_t client_index)
+{
+    const struct holder *holder = &leases->holders[client_index];
+    if (!holder->token || holder->life != sim->clients[client_index].life)
+        return 0;
+    return lease_left_ms(holder->kept_end ? holder->kept_end : &holder->end, calls_now(sim, client_index));
+}
+
+/* ---------------------------------------------------------------- leases */
+
+static void check_token(struct sim *sim, struct leases *leases, const struct holder *holder)
+{
+    bool is_new = holder->token > holder->token_floor;
+    for (uint32_t i = 0; i < u64_min(leases->token_count, TOKEN_MAX); i++)
+        is_new &= leases->tokens[i] != holder->token;
+    if (!is_new)
+        broken(sim, "token", "token %" PRIu64 " was given out twice, or after a larger one", holder->token);
+    leases->tokens[leases->token_count++ % TOKEN_MAX] = holder->token;
+    leases->token_max = u64_max(leases->token_max, holder->token);
+}
+
+/* The call has obtained or renewed a lease. */
+static void check_lease(struct sim *sim, const struct sim_call *call)
+{
+    struct leases *leases = call->state;
+    const struct holder *holder = &leases->holders[call->client_index];
+    sim->report->decided.leases++;
+    if (left_ms_of(sim, leases, call->client_index) == 0)
+        broken(sim, "lease", "the lease of token %" PRIu64 " has ended before its call", holder->token);
+    for (uint32_t i = 0; i < sim->options.client_count && has_true_clocks(sim); i++) {
+        struct holder *other = &leases->holders[i];
+        if (other == holder || other->job != holder->job)
+            continue;
+        if (left_ms_of(sim, leases, i) > 0)
+            broken(sim, "lease", "both tokens %" PRIu64 " and %" PRIu64 " have lease left", other->token,
+                   holder->token);
+        if (other->kept_end && !other->overtaken_ns)
+            other->overtaken_ns = sim->now_ns;
+    }
+}
+
+/* Wall clocks count whole milliseconds, and a paused process cannot report anything. */
+static void check_keep(struct sim *sim, const struct sim_call *call, const struct holder *holder)
+{
+    if (holder->overtaken_ns && sim->now_ns > holder->overtaken_ns + MS && has_true_clocks(sim) &&
+        sim->report->fault_counts[FAULT_PAUSE] == 0)
+        broken(sim, "lease", "token %" PRIu64 " was still kept after another client got the lease", holder->token);
+    if (call->machine.result.error == AREG_EUNAVAIL &&
+        call->machine.lease.end_wall_ms > calls_now(sim, call->client_index).wall_ms + 1)
+        broken(sim, "lease", "the keep of token %" PRIu64 " gave up with lease left", holder->token);
+}
+
+static bool stores_lease(struct slice value, uint64_t token)
+{
+    struct stored_job job;
+    struct stored_queue queue;
+    if (stored_lock_decode(value, &job.lease))
+        return lease_is_held_by(&job.lease, token);
+    CHECK(stored_queue_decode(value, &queue));
+    for (struct bytes_reader reader = bytes_reader_on(queue.jobs.at, queue.jobs.bytes); stored_job_get(&reader, &job);)
+        if (lease_is_held_by(&job.lease, token))
+            return true;
+    return false;
+}
+
+static void watch(struct sim *sim, const struct sim_call *call, enum client_op_kind kind, struct slice value)
+{
+    (void)sim;
+    struct holder *holder = &((struct leases *)call->state)->holders[call->client_index];
+    if (kind == CLIENT_PUT)
+        holder->written_token = call->machine.token;
+    holder->is_stored = stores_lease(value, holder->written_token);
+}
+
+/* ---------------------------------------------------------------- jobs */
+
+/* The index of the job with this data. It was pushed, and was not finished when the call began. */
+static uint32_t check_job(struct sim *sim, const struct sim_call *call, struct slice data)
+{
+    const struct leases *leases = call->state;
+    uint32_t index = UINT32_MAX;
+    if (data.bytes == sizeof index)
+        memcpy(&index, data.at, sizeof index);
+    if (index >= leases->job_count || leases->jobs[index].has_failed) {
+        broken(sim, "job", "the queue has a job that was never pushed");
+        return 0;
+    }
+    if (leases->jobs[index].finished_ns && leases->jobs[index].finished_ns < call->begin_ns)
+        broken(sim, "job", "job %u is in the queue after it was finished", index);
+    return index;
+}
+
+static uint32_t check_take(struct sim *sim, const struct sim_call *call)
+{
+    struct leases *leases = call->state;
+    const struct areg_call *result = &call->machine.result;
+    const uint32_t index = check_job(sim, call, slice_borrow(result->data, result->data_bytes));
+    struct sim_job *job = &leases->jobs[index];
+    if (has_true_clocks(sim) && calls_now(sim, call->client_index).wall_ms < job->due_wall_ms)
+        broken(sim, "job", "job %u was taken before its delay was over", index);
+    if (leases->attempt_max > 0 && u64_max(++job->take_count, result->attempt) > leases->attempt_max)
+        broken(sim, "job", "job %u was taken more than %u times", index, leases->attempt_max);
+    return index;
+}
+
+static void check_jobs(struct sim *sim, const struct sim_call *call)
+{
+    const struct leases *leases = call->state;
+    const struct areg_call *result = &call->machine.result;
+    unsigned counts[JOB_MAX] = {0};
+    for (size_t i = 0; i < result->count; i++)
+        counts[check_job(sim, call, slice_borrow(result->jobs[i].data, result->jobs[i].data_bytes))]++;
+    for (uint32_t i = 0; i < leases->job_count; i++) {
+        const struct sim_job *job = &leases->jobs[i];
+        const bool is_certain = job->pushed_ns && job->pushed_ns < call->begin_ns && job->finish_count == 0;
+        if (counts[i] > 1 || (is_certain && counts[i] == 0))
+            broken(sim, "job", "job %u is in the queue %u times", i, counts[i]);
+    }
+}
+
+static void check_finish(struct sim *sim, struct sim_job *job, enum areg_error error)
+{
+    if (!error && job->finished_ns)
+        broken(sim, "job", "a job was finished twice");
+    if (!error)
+        job->finished_ns = sim->now_ns;
+    job->finish_count -= error && error != AREG_EMAYBE;
+}
+
+/* ---------------------------------------------------------------- results */
+
+static void check_obtaining(struct sim *sim, const struct sim_call *call, struct holder *holder)
+{
+    struct leases *leases = call->state;
+    const struct areg_call *result = &call->machine.result;
+    if (result->error == AREG_ECANCELED && holder->is_stored)
+        broken(sim, "cancel", "a canceled call has left the lease of token %" PRIu64, holder->written_token);
+    if (result->error)
+        return;
+    holder->token = result->token;
+    holder->job = leases->is_queue ? check_take(sim, call) : 0;
+    holder->end = call->machine.lease;
+    check_token(sim, leases, holder);
+    check_lease(sim, call);
+}
+
+static void check(struct sim *sim, struct sim_call *call)
+{
+    struct leases *leases = call->state;
+    struct holder *holder = &leases->holders[call->client_index];
+    const enum areg_call_kind kind = call->machine.request.kind;
+    const enum areg_error error = call->machine.result.error;
+    if (kind == AREG_CALL_LOCK_ACQUIRE || kind == AREG_CALL_QUEUE_TAKE) {
+        check_obtaining(sim, call, holder);
+    } else if (kind == AREG_CALL_LOCK_RENEW || kind == AREG_CALL_QUEUE_RENEW) {
+        holder->end = call->machine.lease;
+        if (!error)
+            check_lease(sim, call);
+    } else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP) {
+        check_keep(sim, call, holder);
+        holder->end = call->machine.lease;
+        holder->kept_end = NULL;
+    } else if (kind == AREG_CALL_QUEUE_PUSH) {
+        leases->jobs[holder->pushed_job].pushed_ns = error ? 0 : sim->now_ns;
+        leases->jobs[holder->pushed_job].has_failed = error && error != AREG_EMAYBE;
+    } else if (kind == AREG_CALL_QUEUE_FINISH) {
+        check_finish(sim, &leases->jobs[holder->job], error);
+    } else if (kind == AREG_CALL_QUEUE_RELEASE && !error) {
+        leases->jobs[holder->job].due_wall_ms = call->begin.wall_ms + call->machine.request.delay_ms;
+    } else if (kind == AREG_CALL_QUEUE_LIST && !error) {
+        check_jobs(sim, call);
+    }
+}
+
+/* ---------------------------------------------------------------- the workload */
+
+static uint32_t draw_delay_ms(struct sim *sim)
+{
+    return random_below(&sim->random, 3) ? 0 : calls_draw_ms(sim);
+}
+
+static void draw_push(struct sim *sim, const struct sim_call *call, struct areg_call_request *request)
+{
+    struct leases *leases = call->state;
+    struct holder *holder = &leases->holders[call->client_index];
+    holder->pushed_job = leases->job_count++;
+    request->kind = AREG_CALL_QUEUE_PUSH;
+    request->data = &holder->pushed_job;
+    request->data_bytes = sizeof holder->pushed_job;
+    request->delay_ms = draw_delay_ms(sim);
+    leases->jobs[holder->pushed_job].due_wall_ms = call->begin.wall_ms + request->delay_ms;
+}
+
+/* A holder goes on after its lease has ended, as a slow one does. */
+static void draw_for_holder(struct sim *sim, const struct sim_call *call, struct areg_call_request *request)
+{
+    struct leases *leases = call->state;
+    struct holder *holder = &leases->holders[call->client_index];
+    const uint64_t dice = random_below(&sim->random, 6);
+    request->token = holder->token;
+    request->left_ms = left_ms_of(sim, leases, call->client_index);
+    if (dice == 0) {
+        request->kind = leases->is_queue ? AREG_CALL_QUEUE_RENEW : AREG_CALL_LOCK_RENEW;
+        holder->end.end_ns = 0; /* The new lease may be shorter than a lengthened one. */
+    } else if (dice <= 2) {
+        request->kind = leases->is_queue ? AREG_CALL_QUEUE_KEEP : AREG_CALL_LOCK_KEEP;
+        holder->kept_end = &call->machine.lease;
+    } else if (leases->is_queue && dice > 3) {
+        request->kind = AREG_CALL_QUEUE_FINISH;
+        leases->jobs[holder->job].finish_count++;
+    } else {
+        request->kind = leases->is_queue ? AREG_CALL_QUEUE_RELEASE : AREG_CALL_LOCK_RELEASE;
+        request->delay_ms = draw_delay_ms(sim);
+    }
+    holder->token = dice <= 2 ? holder->token : 0;
+}
+
+static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, struct areg_call_request *request,
+                 struct machine_options *options)
+{
+    (void)options;
+    struct leases *leases = call->state;
+    struct holder *holder = &leases->holders[call->client_index];
+    const uint32_t life = sim->clients[call->client_index].life;
+    const uint64_t dice = random_below(&sim->random, 8);
+    if (holder->life != life)
+        *holder = (struct holder){.life = life};
+    holder->token_floor = leases->token_max;
+    holder->written_token = holder->overtaken_ns = 0;
+    holder->is_stored = false;
+    request->key = leases->is_queue ? "queue" : "lock";
+    if (reads_only || (leases->is_queue && dice == 0)) {
+        request->kind = AREG_CALL_QUEUE_LIST;
+        return leases->is_queue;
+    }
+    if (holder->token) {
+        draw_for_holder(sim, call, request);
+    } else if (leases->is_queue && dice < 4 && leases->job_count < JOB_MAX) {
+        draw_push(sim, call, request);
+    } else {
+        request->kind = leases->is_queue ? AREG_CALL_QUEUE_TAKE : AREG_CALL_LOCK_ACQUIRE;
+        request->attempt_max = leases->attempt_max;
+        holder->lease_ms = calls_draw_ms(sim) / 4 + 1;
+    }
+    request->lease_ms = holder->lease_ms;
+    return true;
+}
+
+static void *create_lock(struct sim *sim)
+{
+    sim->room_bytes += LOCK_BYTES;
+    return calls_allocate(sizeof(struct leases));
+}
+
+static void *create_queue(struct sim *sim)
+{
+    struct leases *leases = calls_allocate(sizeof *leases);
+    leases->is_queue = true;
+    leases->attempt_max = (uint32_t)random_below(&sim->random, 4);
+    sim->room_bytes += QUEUE_HEADER_BYTES + JOB_MAX * (JOB_HEADER_BYTES + sizeof(uint32_t));
+    return leases;
+}
+
+const struct call_subject subject_lock = {create_lock, draw, check, watch};
+const struct call_subject subject_queue = {create_queue, draw, check, watch};
