@@ -526,6 +526,7 @@ AREG_API enum areg_error areg_queue_take(struct areg_client *client, const void 
 struct areg_take_options {
     size_t struct_bytes;  /* its size, since later releases add fields; 0 = its size in 0.2.0 */
     uint32_t attempt_max; /* a waiting job that was taken so often is set aside as dead; 0 = no limit */
+    uint32_t reserved;    /* must be 0 */
 };
 
 /** Like areg_queue_take(), with further options. */
@@ -680,9 +681,9 @@ AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *l
  * A *call* is the non-blocking form of a function above, with the same rules and errors. A handle runs any number of
  * calls at once, while a thread waits in the library or calls it when areg_fd() is readable. There are no callbacks.
  *
- * Order    Calls beyond `inflight_max` wait, for each shard separately; their timeout starts again while earlier ones
- *          succeed. Calls that change the same lock, queue, counter or log take turns. Two puts or deletes of one key
- *          take effect in the order in which they began.
+ * Order    Calls beyond `inflight_max` wait, for each shard separately. Calls that change the same lock, queue, counter
+ *          or log take turns. The timeout of a call that waits so starts again while others on its shard succeed. Two
+ *          puts or deletes of one key take effect in the order in which they began.
  * NULL     A NULL handle gives AREG_EINVAL, so that a binding can refuse a closed one without a race.
  * Pauses   A call pauses when it has a full batch of keys or records, or a value to update: see areg_call_resume().
  */
@@ -754,6 +755,7 @@ struct areg_call_request {
     const struct areg_record *records;
     size_t record_count;
     uint32_t count_max; /* in one batch; 0 = AREG_CALL_BATCH_MAX */
+    uint32_t reserved;  /* must be 0 */
 };
 
 enum areg_call_state {
@@ -802,7 +804,8 @@ AREG_API enum areg_error areg_call_begin(struct areg_client *client, const struc
                                          struct areg_call **call) AREG_MUST_USE;
 /**
  * areg_run() until the call has paused or ended (AREG_OK), until `wait_ms` is over (AREG_EBUSY), or until
- * areg_interrupt() (AREG_ECANCELED; the call goes on). AREG_EINVAL in a callback, or in a forked child.
+ * areg_interrupt() (AREG_ECANCELED; the call goes on). AREG_EINVAL in a callback, in a forked child, or with another
+ * handle than the call's.
  */
 AREG_API enum areg_error areg_call_wait(struct areg_client *client, struct areg_call *call,
                                         uint32_t wait_ms) AREG_MUST_USE;

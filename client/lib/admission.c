@@ -4,7 +4,8 @@
  * Calls that write the same key take turns, since they would only conflict. Correctness does not depend on that.
  *
  * A handle has `inflight_max` tickets for any number of calls. A shard gets another ticket only while it has fewer than
- * are free. So shards that are down never use them all, however many calls wait for them.
+ * are free, so a shard that is down holds at most half of them. Since many shards may be down together, a share of
+ * their pool's tickets counts against each of them, too: a pool always leaves a fifth to the other pools.
  */
 #include "client/lib/calls.h"
 
@@ -12,9 +13,19 @@
 
 #include <stdlib.h>
 
+enum { POOL_SHARE = 4 };
+
+/* Whether a lease depends on the call, or on one that waits for its turn. */
+static bool is_urgent(const struct handle_call *call)
+{
+    const struct handle_call *next = ring_first(&call->turn_waiters);
+    return call->machine.step.is_urgent || (next && next->machine.step.is_urgent);
+}
+
 static void enqueue(struct ring *head, struct handle_call *call)
 {
-    ring_insert(call->machine.step.is_urgent ? head->next : head, &call->queued);
+    ring_remove(&call->queued);
+    ring_insert(is_urgent(call) ? head->next : head, &call->queued);
 }
 
 /* ---------------------------------------------------------------- turns */
@@ -37,6 +48,8 @@ bool admission_take_turn(struct handle_call *call)
     if (*place) {
         call->has_waited_for_turn = true;
         enqueue(&(*place)->turn_waiters, call);
+        if (is_urgent(call) && (*place)->lane)
+            enqueue(&(*place)->lane->waiting, *place);
         return false;
     }
     *place = call;
@@ -89,11 +102,13 @@ static struct lane *lane_of(struct calls *calls, const struct client_op *op)
 
 static bool has_room(const struct areg_client *client, const struct lane *lane)
 {
-    return lane->running_count < client->ticket_max - client->ticket_count;
+    const uint32_t pool_count = lane->pool_ticket_count ? *lane->pool_ticket_count : 0;
+    return lane->ticket_count + (pool_count + POOL_SHARE - 1) / POOL_SHARE < client->ticket_max - client->ticket_count;
 }
 
-static void note_queued(struct handle_call *call, struct lane *lane)
+static void wait_in(struct lane *lane, struct handle_call *call)
 {
+    enqueue(&lane->waiting, call);
     call->lane = lane;
     if (ring_is_empty(&lane->blocked))
         ring_insert(&call->client->calls->blocked, &lane->blocked);
@@ -102,19 +117,25 @@ static void note_queued(struct handle_call *call, struct lane *lane)
 struct lane *admission_enter(struct handle_call *call)
 {
     struct lane *lane = lane_of(call->client->calls, &call->machine.step.op);
-    const bool is_first = call->is_admitted || call->machine.step.is_urgent || ring_is_empty(&lane->waiting);
+    const bool is_first = call->is_admitted || is_urgent(call) || ring_is_empty(&lane->waiting);
     call->is_admitted = false;
     if (is_first && has_room(call->client, lane))
         return lane;
-    enqueue(&lane->waiting, call);
-    note_queued(call, lane);
+    wait_in(lane, call);
     return NULL;
 }
 
-void admission_requeue(struct handle_call *call, struct lane *lane)
+void admission_count(struct lane *lane, int change)
 {
-    ring_insert(lane->waiting.next, &call->queued);
-    note_queued(call, lane);
+    lane->ticket_count += (uint32_t)change;
+    if (lane->pool_ticket_count)
+        *lane->pool_ticket_count += (uint32_t)change;
+}
+
+void admission_extend(struct handle_call *call)
+{
+    if (call->machine.step.kind == MACHINE_SUBMIT)
+        machine_extend(&call->machine, lane_of(call->client->calls, &call->machine.step.op)->progress_ns);
 }
 
 void admission_leave(struct handle_call *call)
@@ -128,22 +149,22 @@ void admission_leave(struct handle_call *call)
 /* Without memory, all shards go on sharing one lane. */
 void admission_take_cluster(struct calls *calls)
 {
-    calls->lanes = calloc(calls->cluster->shard_count, sizeof *calls->lanes);
+    const struct cluster *cluster = calls->cluster;
+    calls->lanes = calloc(cluster->shard_count, sizeof *calls->lanes);
     if (!calls->lanes)
         return;
-    for (unsigned i = 0; i < calls->cluster->shard_count; i++)
+    for (unsigned i = 0; i < cluster->shard_count; i++) {
+        const ptrdiff_t pool_index = cluster_pool_of_shard(cluster, i) - cluster->pools;
         lane_init(&calls->lanes[i]);
+        calls->lanes[i].pool_ticket_count = cluster->pool_count > 1 ? &calls->pool_ticket_counts[pool_index] : NULL;
+    }
     struct ring waiting;
     ring_init(&waiting, NULL);
     ring_insert(&calls->first_lane.waiting, &waiting);
     ring_remove(&calls->first_lane.waiting);
     ring_remove(&calls->first_lane.blocked);
-    for (struct handle_call *call; (call = ring_first(&waiting));) {
-        struct lane *lane = lane_of(calls, &call->machine.step.op);
-        ring_remove(&call->queued);
-        enqueue(&lane->waiting, call);
-        note_queued(call, lane);
-    }
+    for (struct handle_call *call; (call = ring_first(&waiting));)
+        wait_in(lane_of(calls, &call->machine.step.op), call);
 }
 
 /* The lanes are served in a circle, one call each, until none of them can go on. */
@@ -160,13 +181,10 @@ size_t admission_run(struct areg_client *client)
             first_stuck = first_stuck ? first_stuck : lane;
             continue;
         }
-        const uint32_t ticket_count = client->ticket_count;
         admission_leave(call);
-        machine_extend(&call->machine, lane->progress_ns);
+        admission_extend(call);
         call->is_admitted = true;
         calls_advance(call);
-        if (client->ticket_count == ticket_count && ring_first(&lane->waiting) == call)
-            break; /* The engine has no room. */
         first_stuck = NULL;
         count++;
     }

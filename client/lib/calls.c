@@ -1,12 +1,14 @@
 #include "client/lib/calls.h"
 
-#include "core/check.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum { NS_PER_MS = 1000000 };
+/* areg_call_free() cannot reach the handle. So a call that pauses with a turn looks this often whether it was freed. */
+enum { FREED_LOOK_NS = 100 * NS_PER_MS };
 #define KNOWN_FLAGS (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT)
 
 struct machine_time calls_time(void)
@@ -33,11 +35,28 @@ void areg_call_free(struct areg_call *call)
         unref(handle_call_of(call));
 }
 
+/* Whether only the handle still refers to the call. */
+static bool is_freed(const struct handle_call *call)
+{
+    return call->reference_count == (call->client ? 1U : 0U) + (ring_is_empty(&call->reported) ? 0U : 1U);
+}
+
+static enum areg_error check_owner(struct areg_client *client, const struct handle_call *call)
+{
+    return call->client == client ? AREG_OK : handle_detail(client, AREG_EINVAL, "the call belongs to another handle");
+}
+
+static void set_running(struct handle_call *call, bool is_running)
+{
+    call->client->calls->running_count += (uint32_t)is_running - (uint32_t)call->is_running;
+    call->is_running = is_running;
+}
+
 static enum areg_error attach(struct areg_client *client, struct handle_call *call)
 {
     struct calls *calls = client->calls;
     if (call->client)
-        return AREG_OK;
+        return check_owner(client, call);
     if (timer_heap_reserve(&calls->timers, calls->attached_count + 1) != AREG_OK)
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
     calls->attached_count++;
@@ -58,13 +77,14 @@ static void detach(struct handle_call *call)
     for (struct call_slot *slot = call->slots; slot < call->slots + slot_count_of(call); slot++) {
         if (slot->ticket_id && !hub_is_inherited(client)) {
             ticket_abandon(client, slot->ticket_id);
-            slot->lane->running_count--;
+            admission_count(slot->lane, -1);
         }
         slot->ticket_id = 0;
     }
     admission_leave(call);
     admission_leave_turn(call);
     timer_heap_remove(&client->calls->timers, &call->timer_place);
+    set_running(call, false);
     ring_remove(&call->attached);
     client->calls->attached_count--;
     call->client = NULL;
@@ -88,7 +108,7 @@ static void take_outcome(struct areg_client *client, struct client_done *done, v
     struct handle_call *call = slot->call;
     const struct machine_time time = calls_time();
     slot->ticket_id = 0;
-    slot->lane->running_count--;
+    admission_count(slot->lane, -1);
     if (!done->error || done->error == AREG_ENOTFOUND || done->error == AREG_ESTALE)
         slot->lane->progress_ns = time.now_ns;
     admission_leave(call);
@@ -117,15 +137,13 @@ static bool submit(struct handle_call *call)
         .outcome = take_outcome, .arg = slot, .is_stat = machine->request.kind == AREG_CALL_STAT};
     const char *detail;
     const enum areg_error error = ticket_try_register(call->client, machine->step.op, how, &slot->ticket_id, &detail);
-    if (error == AREG_EBUSY) {
-        admission_requeue(call, lane);
-    } else if (error) {
+    if (error) {
         machine_resume(machine, calls_time(), error, detail);
     } else {
-        lane->running_count++;
+        admission_count(lane, 1);
         machine_submitted(machine);
     }
-    return error != AREG_EBUSY;
+    return true;
 }
 
 /* False: the call must wait, or has paused or ended. */
@@ -149,7 +167,9 @@ static bool carry_out(struct handle_call *call)
 static void set_timer(struct handle_call *call)
 {
     struct timer_heap *timers = &call->client->calls->timers;
-    const struct timer timer = {.due_ns = call->machine.step.until_ns, .place = &call->timer_place, .subject = call};
+    struct timer timer = {.due_ns = call->machine.step.until_ns, .place = &call->timer_place, .subject = call};
+    if (call->machine.step.kind == MACHINE_PAUSE)
+        timer.due_ns = u64_min(timer.due_ns, clock_now_ns() + FREED_LOOK_NS);
     if (call->machine.step.kind == MACHINE_AWAIT || timer.due_ns == UINT64_MAX)
         timer_heap_remove(timers, &call->timer_place);
     else
@@ -160,10 +180,10 @@ void calls_advance(struct handle_call *call)
 {
     while (carry_out(call))
         continue;
-    const bool is_running = call->machine.result.state == AREG_CALL_RUNNING;
-    if (!is_running)
+    set_running(call, call->machine.result.state == AREG_CALL_RUNNING);
+    if (!call->is_running)
         report(call);
-    if (is_running || call->has_turn)
+    if (call->is_running || call->has_turn)
         set_timer(call);
     else
         detach(call);
@@ -186,12 +206,12 @@ static void end_wait_for_cluster(struct handle_call *call)
 static void take_timer(struct handle_call *call, struct machine_time time)
 {
     struct machine *machine = &call->machine;
-    if (call->lane)
-        machine_extend(machine, call->lane->progress_ns);
-    if (machine->step.until_ns > time.now_ns) {
-        set_timer(call);
-    } else if (machine->step.kind == MACHINE_PAUSE) {
+    admission_extend(call);
+    const bool is_due = machine->step.until_ns <= time.now_ns;
+    if (machine->step.kind == MACHINE_PAUSE && (is_due || is_freed(call))) {
         detach(call);
+    } else if (!is_due) {
+        set_timer(call);
     } else if (machine->step.kind == MACHINE_GET_CLUSTER) {
         end_wait_for_cluster(call);
     } else {
@@ -215,6 +235,7 @@ static size_t run_due(struct areg_client *client, bool has_map_news)
         take_timer(due.subject, time);
     for (struct handle_call *call; (call = ring_first(&calls->ready)); count++) {
         admission_leave(call);
+        admission_extend(call);
         calls_advance(call);
     }
     return count + admission_run(client);
@@ -245,7 +266,9 @@ void calls_plan(struct areg_client *client)
     if (!calls)
         return;
     client->seat.wants_cluster = !calls->cluster && calls->attached_count > 0;
-    hub_set_alarm(client, ring_is_empty(&calls->ready) ? timer_heap_due_ns(&calls->timers) : 0);
+    /* Another thread may have received the map while this one ran calls. */
+    const bool is_due = !ring_is_empty(&calls->ready) || (client->seat.wants_cluster && client_cluster(client->engine));
+    hub_set_alarm(client, is_due ? 0 : timer_heap_due_ns(&calls->timers));
 }
 
 bool calls_have_news(const struct areg_client *client)
@@ -255,7 +278,7 @@ bool calls_have_news(const struct areg_client *client)
 
 bool calls_are_running(const struct areg_client *client)
 {
-    return client->calls && client->calls->attached_count > 0;
+    return client->calls && client->calls->running_count > 0;
 }
 
 /* ---------------------------------------------------------------- beginning */
@@ -345,14 +368,12 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
     return attach(client, call);
 }
 
-/* An event loop learns that the handle has to take a turn. */
+/* Make areg_fd() readable until the handle has taken a turn. */
 static void ask_for_turn(struct areg_client *client)
 {
-    if (client->seat.watched_fd < 0)
-        return;
-    hub_lock(client);
-    hub_rest(client, true);
-    hub_unlock(client);
+    client->is_behind = true;
+    if (client->seat.watched_fd >= 0)
+        handle_rest(client);
 }
 
 static enum areg_error may_change_calls(struct areg_client *client)
@@ -373,7 +394,7 @@ enum areg_error calls_begin(struct areg_client *client, const struct areg_call_r
     enum areg_error error = may_change_calls(client);
     if (error)
         return error;
-    if ((request->flags & AREG_CALL_LIMIT) && client->calls->attached_count >= client->ticket_max)
+    if ((request->flags & AREG_CALL_LIMIT) && client->calls->running_count >= client->ticket_max)
         return handle_detail(client, AREG_EBUSY, "the handle has reached inflight_max; wait for an operation to end");
     struct handle_call *made = calloc(1, sizeof *made);
     if (!made)
@@ -402,7 +423,7 @@ enum areg_error areg_call_begin(struct areg_client *client, const struct areg_ca
     *call = NULL;
     if (!client)
         return AREG_EINVAL;
-    if (!options_copy(&known, sizeof known, request) || (known.flags & ~KNOWN_FLAGS))
+    if (!options_copy(&known, sizeof known, request) || (known.flags & ~KNOWN_FLAGS) || known.reserved)
         return handle_detail(client, AREG_EINVAL, "an option needs a later release of the library");
     return calls_begin(client, &known, NULL, call);
 }
@@ -491,9 +512,12 @@ void calls_abort(struct areg_call *call)
 
 void calls_drop(struct areg_call *call)
 {
-    if (call && handle_call_of(call)->client)
+    struct areg_client *client = call ? handle_call_of(call)->client : NULL;
+    if (client) {
         detach(handle_call_of(call));
-    areg_call_free(call);
+        ask_for_turn(client);
+    }
+    areg_call_free(call); /* NOLINT(clang-analyzer-unix.Malloc): the caller has a reference */
 }
 
 /* ---------------------------------------------------------------- waiting */
@@ -509,6 +533,7 @@ static void skip_turns(struct handle_call *call)
     call->skips_turns = true;
     if (!call->has_waited_for_turn || call->has_turn || call->machine.step.kind != MACHINE_SUBMIT)
         return;
+    call->client->is_behind = true;
     admission_leave(call);
     calls_advance(call);
 }
@@ -518,6 +543,8 @@ enum areg_error areg_call_wait(struct areg_client *client, struct areg_call *cal
     if (call->state != AREG_CALL_RUNNING)
         return AREG_OK;
     enum areg_error error = client ? handle_may_block(client) : AREG_EINVAL;
+    if (!error)
+        error = check_owner(client, handle_call_of(call));
     if (error)
         return error;
     const uint64_t until_ns = wait_end_ns(wait_ms);
@@ -539,8 +566,7 @@ enum areg_error areg_call_wait(struct areg_client *client, struct areg_call *cal
 static struct areg_call *take_reported(struct calls *calls)
 {
     for (struct handle_call *call; calls && (call = ring_first(&calls->reported));) {
-        const bool is_wanted =
-            call->reference_count > (call->client ? 2U : 1U) && call->machine.result.state != AREG_CALL_RUNNING;
+        const bool is_wanted = !is_freed(call) && call->machine.result.state != AREG_CALL_RUNNING;
         ring_remove(&call->reported);
         unref(call);
         if (is_wanted)

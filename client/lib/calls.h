@@ -53,10 +53,11 @@ static inline void *ring_first(const struct ring *head)
 
 /** The operations of the calls on one shard. */
 struct lane {
-    uint32_t running_count;
-    uint64_t progress_ns; /* when one has last succeeded */
-    struct ring waiting;  /* calls */
-    struct ring blocked;  /* its place among the lanes that have waiting calls */
+    uint32_t ticket_count;
+    uint32_t *pool_ticket_count; /* NULL: the cluster has no other pool */
+    uint64_t progress_ns;        /* when one has last succeeded */
+    struct ring waiting;         /* calls */
+    struct ring blocked;         /* its place among the lanes that have waiting calls */
 };
 
 struct call_slot {
@@ -79,6 +80,7 @@ struct handle_call {
     struct lane *lane;  /* in which it is queued; or NULL */
     size_t timer_place;
     bool is_admitted; /* its lane has chosen it */
+    bool is_running;  /* it is part of `running_count` */
 
     bool has_turn;
     bool has_waited_for_turn;
@@ -96,6 +98,7 @@ enum { TURN_BUCKET_COUNT = 1024 };
 
 struct calls {
     uint32_t attached_count;
+    uint32_t running_count;
     struct ring attached;
     struct ring reported;
     struct ring ready;
@@ -105,6 +108,7 @@ struct calls {
     const struct cluster *cluster; /* lent by the engine; NULL: not known yet */
     struct lane *lanes;            /* by shard */
     struct lane first_lane;        /* for all shards while `lanes` is NULL */
+    uint32_t pool_ticket_counts[POOL_COUNT_MAX];
     struct ring blocked;
     struct handle_call *turns[TURN_BUCKET_COUNT];
 };
@@ -134,7 +138,7 @@ void calls_drop(struct areg_call *call);
 size_t calls_turn(struct areg_client *client);
 /** With the hub's lock: make the hub wake the handle when a call is due. */
 void calls_plan(struct areg_client *client);
-/** Whether areg_run() or areg_call_next() has something to do for calls at once. */
+/** Whether areg_call_next() may have a call to return at once. */
 bool calls_have_news(const struct areg_client *client);
 bool calls_are_running(const struct areg_client *client);
 /** For areg_close(): cancel all calls, give them a moment to return their leases, and abort the rest. */
@@ -151,8 +155,10 @@ bool admission_take_turn(struct handle_call *call);
 void admission_leave_turn(struct handle_call *call);
 /** The lane in which the call may submit its operation now. NULL: the call is queued. */
 struct lane *admission_enter(struct handle_call *call);
-/** Queue a call at the front of its lane. */
-void admission_requeue(struct handle_call *call, struct lane *lane);
+/** An operation of the lane has begun (+1) or ended (-1). */
+void admission_count(struct lane *lane, int change);
+/** Start the timeout of a queued call again from the last success on its shard. */
+void admission_extend(struct handle_call *call);
 /** Take the call out of any queue. */
 void admission_leave(struct handle_call *call);
 /** Advance the calls for which their lanes have room. Returns their number. */

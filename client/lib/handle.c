@@ -225,7 +225,6 @@ enum areg_error areg_open_with_keys(struct areg_client **client, const char *whe
 
 enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client)
 {
-    const struct areg_options options = {.inflight_max = client->ticket_max};
     struct encryption *encryption = NULL;
     int cancel_state;
     *copy = NULL;
@@ -233,6 +232,7 @@ enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client
         return AREG_EINVAL;
     if (hub_is_inherited(client))
         return handle_may_block(client);
+    const struct areg_options options = {.inflight_max = client->ticket_max};
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     enum areg_error error = client->encryption ? encryption_copy(&encryption, client->encryption) : AREG_OK;
     if (!error)

@@ -84,7 +84,7 @@ struct areg_client {
 
     bool is_in_turn;     /* handle_turn() runs: a callback may be on the stack */
     bool is_closing;     /* areg_close() runs: nothing new is admitted */
-    bool is_behind;      /* the last turn left completions for the next one */
+    bool is_behind;      /* there is work for the next turn that no socket or timer signals */
     unsigned call_depth; /* calls such as areg_list() that run now; their callbacks may block, but not close */
 
     char detail[HANDLE_DETAIL_BYTES]; /* of the last blocking call or areg_submit() */

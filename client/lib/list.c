@@ -47,9 +47,10 @@ enum areg_error listing_next(struct listing *listing, struct listed_key *listed)
         listing->next = 0;
         listing->error = blocking_resume(&listing->blocking, AREG_LEAVE, (struct slice){0});
     }
+    if (listing->error == AREG_ECANCELED)
+        return handle_interrupted(listing->blocking.client);
     if (listing->error)
-        return call->error && call->detail[0] ? handle_detail(listing->blocking.client, listing->error, call->detail)
-                                              : listing->error;
+        return call->error ? handle_detail(listing->blocking.client, listing->error, call->detail) : listing->error;
     if (listing->next == call->count)
         return AREG_ENOTFOUND;
     *listed = machine_listed_keys(&handle_call_of(call)->machine)[listing->next++];

@@ -3,6 +3,7 @@
  */
 #include "client/lib/handle.h"
 
+#include "client/lib/calls.h"
 #include "client/lib/encryption.h"
 #include "client/lib/value.h"
 #include "codec/codec.h"
@@ -176,6 +177,7 @@ bool areg_next(struct areg_client *client, uint32_t wait_ms, struct areg_result 
     while (client->kept_count == 0 && handle_run(client, until_ns) > 0)
         continue;
     const bool has_result = take_kept(client, result);
+    client->is_behind |= has_result && calls_are_running(client); /* one of them may wait for this ticket */
     if (!has_result && wait_ms != AREG_NO_WAIT)
         hub_take_interrupt(client);
     handle_rest(client);

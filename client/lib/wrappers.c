@@ -36,6 +36,8 @@ enum areg_error blocking_run(struct blocking_call *blocking, struct areg_client 
 {
     request.flags = AREG_CALL_BORROW;
     enum areg_error error = handle_may_block(client);
+    if (!error && request.kind != AREG_CALL_LIST && client->ticket_count == client->ticket_max)
+        error = handle_detail(client, AREG_EBUSY, "the handle has reached inflight_max; wait for an operation to end");
     if (!error)
         error = calls_begin(client, &request, listing, &blocking->call);
     if (error)
@@ -271,7 +273,7 @@ enum areg_error areg_queue_take_with(struct areg_client *client, const void *key
     struct areg_take_options chosen = {0};
     struct areg_call_request request = lease_request(client, AREG_CALL_QUEUE_TAKE, key, key_bytes, lease);
     *job = (struct areg_job){0};
-    if (!options_copy(&chosen, sizeof chosen, options))
+    if (!options_copy(&chosen, sizeof chosen, options) || chosen.reserved)
         return handle_detail(client, AREG_EINVAL, "an option needs a later release of the library");
     request.attempt_max = chosen.attempt_max;
     const enum areg_error error = run(client, request, &result, &job->value);
