@@ -2,6 +2,8 @@
 
 #include "core/check.h"
 #include "core/os/clock.h"
+#include "net/crypto/cipher.h"
+#include "net/server/gate.h"
 #include "net/server/tcp_server.h"
 #include "net/wire/packet.h"
 #include "tests/unit/fixture/host.h"
@@ -15,6 +17,7 @@
 struct local_host {
     struct test_host host;
     struct tcp_server *server;
+    struct key_pair key;
     atomic_uint faults;
     atomic_uint_least64_t puts;
     pthread_t thread;
@@ -25,6 +28,7 @@ struct local_hosts {
     struct cluster cluster;
     unsigned count;
     struct local_host hosts[LOCAL_HOST_MAX];
+    struct allow_list *allowed; /* NULL: the hosts have no keys */
     atomic_bool is_ending;
     char seeds[LOCAL_SEEDS_BYTES];
 };
@@ -46,6 +50,10 @@ static bool answer(struct local_host *host, const struct request *request, struc
         reply->payload = slice_copy(slice_borrow(status, strlen(status)));
         return true;
     }
+    if ((faults & LOCAL_NO_SHARD_0) && request->key.bytes > 0 && request->shard == 0)
+        return false;
+    if ((faults & LOCAL_NO_POOL_B) && request->key.bytes >= 2 && memcmp(request->key.at, "b/", 2) == 0)
+        return false;
     if (request->kind == MESSAGE_PUT_DATA) {
         atomic_fetch_add(&host->puts, 1);
         if (faults & LOCAL_DROPS_PUTS)
@@ -123,15 +131,43 @@ static void *serve(void *arg)
     return NULL;
 }
 
+static void make_keys(struct local_hosts *hosts, const char *secret_path)
+{
+    char why[KEY_FILE_WHY_BYTES];
+    struct key_pair writer;
+    CHECK(cipher_load(why) == AREG_OK && key_pair_generate(&writer, "writer") == AREG_OK);
+    CHECK(key_file_write(secret_path, &writer, why) == AREG_OK);
+    struct allow_record records[1 + LOCAL_HOST_MAX] = {
+        {.key = writer.public, .name = "writer", .grant.role = ROLE_WRITE}};
+    for (unsigned i = 0; i < hosts->count; i++) {
+        const char *name = hosts->cluster.hosts[i].id.text;
+        CHECK(key_pair_generate(&hosts->hosts[i].key, name) == AREG_OK);
+        records[1 + i] = (struct allow_record){.key = hosts->hosts[i].key.public, .grant.role = ROLE_HOST};
+        snprintf(records[1 + i].name, sizeof records[1 + i].name, "%s", name);
+    }
+    CHECK(allow_create(&hosts->allowed, records, 1 + hosts->count, (struct allow_closing){0}) == AREG_OK);
+}
+
+static void ignore_refusal(enum refusal refusal, const struct caller *caller, void *arg)
+{
+    (void)refusal, (void)caller, (void)arg;
+}
+
 static void open_routers(struct local_hosts *hosts)
 {
     for (unsigned i = 0; i < hosts->count; i++) {
         char why[NET_WHY_BYTES];
-        CHECK(tcp_server_open(&hosts->hosts[i].server, "tcp://127.0.0.1:*", NULL, why) == AREG_OK);
+        char key[1 + PUBLIC_KEY_TEXT_BYTES] = "/";
         struct cluster_host *host = &hosts->cluster.hosts[i];
+        const struct gate_options gate = {
+            .host = host->id, .own = &hosts->hosts[i].key, .list = hosts->allowed, .refused = ignore_refusal};
+        CHECK(tcp_server_open(&hosts->hosts[i].server, "tcp://127.0.0.1:*", gate.list ? &gate : NULL, why) == AREG_OK);
+        if (gate.list)
+            gate_set_list(gate_of(hosts->hosts[i].server), gate.list, true);
+        public_key_print(&gate.own->public, key + 1);
         snprintf(host->address, sizeof host->address, "%s", tcp_server_address(hosts->hosts[i].server));
-        snprintf(hosts->seeds + strlen(hosts->seeds), sizeof hosts->seeds - strlen(hosts->seeds), "%s%s",
-                 i > 0 ? "," : "", host->address);
+        snprintf(hosts->seeds + strlen(hosts->seeds), sizeof hosts->seeds - strlen(hosts->seeds), "%s%s%s",
+                 i > 0 ? "," : "", host->address, gate.list ? key : "");
     }
 }
 
@@ -145,7 +181,8 @@ static void start_host(struct local_hosts *hosts, unsigned host_index)
     CHECK(pthread_create(&host->thread, NULL, serve, host) == 0);
 }
 
-static struct local_hosts *start_pool(const char *code, const struct pool *wanted)
+/* `pools` ends with one that has no shards. */
+static struct local_hosts *start_pools(const char *code, const struct pool *pools, const char *secret_path)
 {
     struct local_hosts *hosts = calloc(1, sizeof *hosts);
     CHECK(hosts != NULL);
@@ -153,8 +190,11 @@ static struct local_hosts *start_pool(const char *code, const struct pool *wante
     CHECK(code_parse(code, &parsed) == AREG_OK && parsed.n <= LOCAL_HOST_MAX);
     hosts->count = parsed.n;
     test_cluster_init(&hosts->cluster, 1, hosts->count);
+    if (secret_path)
+        make_keys(hosts, secret_path);
     open_routers(hosts);
-    test_cluster_add_pool(&hosts->cluster, *wanted, code, NULL);
+    for (const struct pool *pool = pools; pool->shard_count > 0; pool++)
+        test_cluster_add_pool(&hosts->cluster, *pool, code, NULL);
     for (unsigned i = 0; i < hosts->count; i++)
         start_host(hosts, i);
     return hosts;
@@ -162,13 +202,26 @@ static struct local_hosts *start_pool(const char *code, const struct pool *wante
 
 struct local_hosts *local_hosts_start(const char *code, unsigned shard_count)
 {
-    return start_pool(code, &(struct pool){.name = "default", .shard_count = (uint16_t)shard_count});
+    return start_pools(code, (struct pool[2]){{.name = "default", .shard_count = (uint16_t)shard_count}}, NULL);
 }
 
 struct local_hosts *local_hosts_start_decided(const char *code, unsigned shard_count)
 {
-    return start_pool(code,
-                      &(struct pool){.name = "default", .shard_count = (uint16_t)shard_count, .is_decided = true});
+    const struct pool pools[2] = {{.name = "default", .shard_count = (uint16_t)shard_count, .is_decided = true}};
+    return start_pools(code, pools, NULL);
+}
+
+struct local_hosts *local_hosts_start_two_pools(const char *code, unsigned shard_count)
+{
+    const struct pool pools[3] = {
+        {.name = "default", .shard_count = (uint16_t)shard_count, .is_decided = true},
+        {.name = "b", .prefix = "b/", .shard_count = (uint16_t)shard_count, .is_decided = true}};
+    return start_pools(code, pools, NULL);
+}
+
+struct local_hosts *local_hosts_start_sealed(const char *code, const char *secret_path)
+{
+    return start_pools(code, (struct pool[2]){{.name = "default", .shard_count = 1, .is_decided = true}}, secret_path);
 }
 
 void local_hosts_stop(struct local_hosts *hosts)
@@ -182,6 +235,7 @@ void local_hosts_stop(struct local_hosts *hosts)
         tcp_server_close(host->server, 0);
         test_host_close(&host->host);
     }
+    allow_unref(hosts->allowed);
     free(hosts);
 }
 
@@ -193,6 +247,11 @@ const char *local_hosts_seeds(const struct local_hosts *hosts)
 const char *local_hosts_address(const struct local_hosts *hosts, unsigned host_index)
 {
     return hosts->cluster.hosts[host_index].address;
+}
+
+unsigned local_hosts_shard_of(const struct local_hosts *hosts, const char *key)
+{
+    return (unsigned)cluster_shard_of_key(&hosts->cluster, slice_borrow(key, strlen(key)));
 }
 
 void local_hosts_set_faults(struct local_hosts *hosts, unsigned host_index, unsigned faults)

@@ -313,6 +313,83 @@ static void a_recipe_that_reports_no_memory_has_no_effect(void **state)
     areg_close(client);
 }
 
+/* Returns the error of the call, or that of the function which has refused it. */
+static enum areg_error run_call(struct areg_client *client, const struct areg_call_request *request)
+{
+    struct areg_call *call;
+    enum areg_error error = areg_call_begin(client, request, &call);
+    while (!error && (error = areg_call_wait(client, call, AREG_FOREVER)) == AREG_OK && call->state == AREG_CALL_PAUSED)
+        error = areg_call_resume(client, call, AREG_WRITE, "v", 1);
+    error = error ? error : call->error;
+    areg_call_free(call);
+    return error;
+}
+
+/* On a new handle, whose first call allocates more. Returns whether the call reached its `nth` allocation. */
+static bool fail_a_kind(struct areg_client *model, enum areg_call_kind kind, unsigned nth)
+{
+    static const struct areg_record record = {.data = "r", .data_bytes = 1};
+    const bool reads_log = kind > AREG_CALL_LOG_APPEND;
+    char key[32];
+    struct areg_call_request request = {.key = key, .records = &record, .record_count = 1, .count_max = 1};
+    request.key_bytes = (size_t)snprintf(key, sizeof key, "%d-%u.", kind, nth);
+    request.kind = reads_log ? AREG_CALL_LOG_APPEND : AREG_CALL_QUEUE_PUSH;
+    if (kind != AREG_CALL_CREATE && kind != AREG_CALL_LOG_APPEND)
+        assert_int_equal(run_call(model, &request), AREG_OK);
+    request.kind = kind;
+    request.data = "0";
+    request.data_bytes = kind != AREG_CALL_GET;
+    struct areg_tag before, after;
+    const enum areg_error found = areg_stat(model, key, request.key_bytes, NULL, &before, NULL);
+    struct areg_client *client;
+    assert_int_equal(areg_clone(&client, model), AREG_OK);
+    fail_allocation(nth);
+    const enum areg_error error = run_call(client, &request);
+    const bool has_failed_now = failure_came();
+    areg_close(client);
+    if (error && (!has_failed_now || (error != AREG_ENOMEM && error != AREG_EMAYBE)))
+        fail_msg("kind %d, allocation %u: %s", kind, nth, areg_error_name(error));
+    if (error == AREG_ENOMEM) {
+        assert_int_equal(areg_stat(model, key, request.key_bytes, NULL, &after, NULL), found);
+        assert_memory_equal(&before, &after, sizeof before);
+    }
+    return has_failed_now;
+}
+
+static void a_call_that_reports_no_memory_has_no_effect(void **state)
+{
+    static const enum areg_call_kind kinds[] = {
+        AREG_CALL_GET,        AREG_CALL_PUT,        AREG_CALL_LIST,       AREG_CALL_CREATE,     AREG_CALL_UPDATE,
+        AREG_CALL_QUEUE_PUSH, AREG_CALL_QUEUE_TAKE, AREG_CALL_QUEUE_LIST, AREG_CALL_LOG_APPEND, AREG_CALL_LOG_NEXT};
+    struct areg_client *model;
+    *state = local_hosts_start_decided("repl:3", 2);
+    assert_int_equal(areg_open(&model, local_hosts_seeds(*state), NULL), AREG_OK);
+    spares_engine = true;
+    for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        for (unsigned nth = 1; fail_a_kind(model, kinds[i], nth); nth++)
+            assert_true(nth < ALLOCATION_COUNT_MAX);
+    spares_engine = false;
+    areg_close(model);
+}
+
+static void cloning_fails_cleanly(void **state)
+{
+    struct areg_client *model;
+    assert_int_equal(areg_open(&model, local_hosts_seeds(*state), NULL), AREG_OK);
+    assert_int_equal(areg_put(model, "k", 1, "v", 1, NULL, NULL), AREG_OK);
+    bool failed = true;
+    for (unsigned n = 1; failed; n++) {
+        struct areg_client *copy;
+        fail_allocation(n);
+        const enum areg_error error = areg_clone(&copy, model);
+        failed = failure_came();
+        assert_true(error == AREG_OK || (failed && error == AREG_ENOMEM));
+        assert_true((copy != NULL) == (error == AREG_OK));
+        areg_close(copy);
+    }
+    areg_close(model);
+}
+
 /* ---------------------------------------------------------------- no memory at all */
 
 enum call { CALL_GET, CALL_PUT, CALL_LIST, CALL_PING, CALL_COUNT };
@@ -367,11 +444,13 @@ int main(void)
         cmocka_unit_test_setup_teardown(opening_fails_cleanly, set_up, tear_down),
         cmocka_unit_test_setup_teardown(submissions_are_admitted_all_or_none, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_write_and_a_read_end_as_they_may, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(cloning_fails_cleanly, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_call_without_memory_does_not_blame_the_hosts, set_up, tear_down),
         cmocka_unit_test_setup_teardown(listings_and_pings_end_as_they_may, set_up, tear_down),
         cmocka_unit_test_teardown(a_recipe_that_reports_no_memory_has_no_effect, tear_down),
+        cmocka_unit_test_teardown(a_call_that_reports_no_memory_has_no_effect, tear_down),
     };
-    const struct CMUnitTest encrypted[] = {tests[0], tests[1], tests[2]};
+    const struct CMUnitTest encrypted[] = {tests[0], tests[1], tests[2], tests[3]};
     const int failed_count = cmocka_run_group_tests(tests, NULL, NULL);
     return failed_count + cmocka_run_group_tests(encrypted, encrypt_values, remove_directory);
 }
