@@ -128,7 +128,7 @@ enum areg_error areg_create(struct areg_client *client, const void *key, size_t 
     request.data_bytes = data_bytes;
     const enum areg_error error = run(client, request, &result, NULL);
     if (tag)
-        *tag = !error || error == AREG_ESTALE ? result.tag : (struct areg_tag){0, 0};
+        *tag = !error || error == AREG_ESTALE || error == AREG_EMAYBE ? result.tag : (struct areg_tag){0, 0};
     return error;
 }
 

@@ -68,6 +68,16 @@ static void a_create_succeeds_only_without_a_value(void **state)
     assert_data(RUN(GET, "k"), "");
 }
 
+static void a_create_with_an_unknown_outcome_gives_the_tag_of_its_write(void **state)
+{
+    (void)state;
+    struct areg_tag tag;
+    set_faults(LOCAL_DROPS_PUTS);
+    const enum areg_error error =
+        areg_create(client, "k", 1, "", 0, &(struct areg_op_options){.timeout_ms = 100}, &tag);
+    assert_int_equal(error, tag.z > 0 ? AREG_EMAYBE : AREG_EUNAVAIL); /* A slow machine may not reach the write. */
+}
+
 struct rival {
     struct areg_client *client;
     pthread_t thread;
@@ -535,6 +545,7 @@ int main(void)
         BOTH_WAYS(registers_are_read_written_and_deleted),
         BOTH_WAYS(counters_and_fenced_registers_keep_their_rules),
         BOTH_WAYS(a_create_succeeds_only_without_a_value),
+        WAITING(a_create_with_an_unknown_outcome_gives_the_tag_of_its_write),
         WAITING(one_of_several_rivals_creates_a_register),
         BOTH_WAYS(an_update_pauses_for_each_try),
         BOTH_WAYS(a_listing_pauses_after_each_batch),
