@@ -110,9 +110,10 @@ bool machine_back_off(struct machine *machine, machine_then_fn *then)
     return true;
 }
 
+/* A canceled call begins its sleep, too. So it ends with AREG_ECANCELED, not with the outcome of its last look. */
 bool machine_may_wait(const struct machine *machine)
 {
-    return machine->time.now_ns < machine->wait_end_ns && !machine->is_canceled;
+    return machine->time.now_ns < machine->wait_end_ns && machine->lease_phase != LEASE_GIVING_BACK;
 }
 
 void machine_poll(struct machine *machine, enum areg_error error, machine_then_fn *then)

@@ -195,6 +195,22 @@ static void a_cancel_or_a_close_after_any_step_leaves_no_lease(void **state)
     }
 }
 
+/* The last look may have found nothing just before the cancel. That is not the end of the wait. */
+static void a_wait_that_is_canceled_after_any_step_reports_the_cancel(void **state)
+{
+    (void)state;
+    const struct areg_call_request requests[] = {REQUEST(LOCK_ACQUIRE, "l", .wait_ms = AREG_FOREVER),
+                                                 REQUEST(QUEUE_TAKE, "q", .wait_ms = AREG_FOREVER),
+                                                 REQUEST(LOG_NEXT, "log", .wait_ms = AREG_FOREVER)};
+    RUN(LOCK_ACQUIRE, "l", .lease_ms = AREG_FOREVER);
+    for (unsigned i = 0; i < 30; i++) {
+        struct areg_call *call = begin(requests[i % 3]);
+        for (unsigned step = 0; step < i / 3 && is_readable(PATIENCE_MS); step++)
+            assert_int_equal(areg_call_wait(client, call, AREG_NO_WAIT), AREG_EBUSY);
+        assert_int_equal(cancel(call), AREG_ECANCELED);
+    }
+}
+
 static void a_release_outlasts_a_cancel_and_a_close(void **state)
 {
     (void)state;
@@ -351,6 +367,7 @@ int main(void)
         BOTH_WAYS(a_cancel_after_the_end_gives_the_lease_back),
         POLLING(a_cancel_during_the_write_gives_the_lease_back),
         BOTH_WAYS(a_cancel_or_a_close_after_any_step_leaves_no_lease),
+        POLLING(a_wait_that_is_canceled_after_any_step_reports_the_cancel),
         BOTH_WAYS(a_release_outlasts_a_cancel_and_a_close),
         WAITING(a_close_in_an_outage_does_not_wait_for_a_write_without_end),
         WAITING(an_interrupt_ends_a_blocking_wait_also_in_an_outage),
