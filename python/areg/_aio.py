@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import ctypes
 import functools
 import inspect
 import os
@@ -148,7 +149,6 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
         self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
         self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one
         self._works: set[Work[Any]] = set()
-        self._next = c.CALL()
 
     async def __aenter__(self) -> AsyncClient:
         if self._handle.at:
@@ -231,9 +231,9 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
 
     def _expect(self, call: Call[Any]) -> asyncio.Future[None]:
         """A future for the call's next pause or end. Until then, the client holds what the call has borrowed."""
-        future = self._loop.create_future()
-        call.request.flags, call.request.arg = c.REPORT | c.BORROW, id(call)
-        self._running[id(call)] = call, future
+        future, number = self._loop.create_future(), id(call)
+        call.request.flags, call.request.arg = c.REPORT | c.BORROW, number
+        self._running[number] = call, future
         return future
 
     async def _run(self, call: Call[T] | Work[T]) -> T:
@@ -290,26 +290,28 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
             if id(call) not in self._running:
                 self._expect(call)
             lib.areg_call_cancel(self._handle.at, call.at)
-            self._wake(id(call))
+            if not call.is_running():
+                self._wake(id(call))
             del self._dropped[0]
 
     def _wake(self, number: int) -> None:
-        call, future = self._running.get(number, (None, None))
-        if call and future and not call.is_running():
-            if not future.done() and not future.get_loop().is_closed():
-                future.set_result(None)
+        if entry := self._running.get(number):
+            if not entry[1].done():
+                entry[1].set_result(None)
             del self._running[number]
 
     def _wake_all(self, *_: object) -> None:
-        for number in list(self._running):
-            self._wake(number)
+        for number, (call, future) in list(self._running.items()):
+            if not call.is_running() and not future.get_loop().is_closed():
+                self._wake(number)
 
     def _turn(self) -> None:
         """Send new requests, and wake the tasks whose calls have paused or ended."""
         try:
             self._cancel_dropped()
-            while lib.areg_call_next(self._handle.at, c.NO_WAIT, self._next):
-                self._wake(self._next.contents.arg)
+            found = c.CALL()
+            while lib.areg_call_next(self._handle.at, c.NO_WAIT, ctypes.byref(found)):
+                self._wake(found.contents.arg)
         except BaseException as error:
             self._loop.call_soon(self._wake_all)
             waiting = [each for call, each in self._running.values() if call.at and call.is_open and not each.done()]

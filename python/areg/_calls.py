@@ -120,9 +120,13 @@ class Call(Finalizer, Generic[T]):
     def __init__(
         self, kind: Kind, key: str | bytes, timeout: float | None, result: Callable[[c.CCall], T], **fields: Any
     ) -> None:
-        name = c.key_bytes(key)
-        self.kind, self.result, self.at = kind, result, c.CALL()
-        self.request = c.CRequest(0, kind, 0, name, len(name), c.milliseconds(timeout), **fields)
+        name, request = c.key_bytes(key), c.CRequest()  # Its constructor is much slower than assignments.
+        request.kind, request.key, request.key_bytes = kind, name, len(name)
+        if timeout is not None:
+            request.timeout_ms = c.milliseconds(timeout)
+        for field in fields:
+            setattr(request, field, fields[field])
+        self.kind, self.result, self.request, self.at = kind, result, request, c.CALL()
         self.free = functools.partial(lib.areg_call_free, self.at)
 
     def is_running(self) -> bool:
@@ -132,7 +136,7 @@ class Call(Finalizer, Generic[T]):
         """Begin the call, or resume it after a pause."""
         self.is_open = True
         if not self.at:
-            code = lib.areg_call_begin(handle, self.request, self.at)
+            code = lib.areg_call_begin(handle, ctypes.byref(self.request), ctypes.byref(self.at))
         elif self.at.contents.state != c.PAUSED:
             return
         elif isinstance(self.answer, bytes):

@@ -209,8 +209,8 @@ class CImportOptions(ctypes.Structure):
     _fields_ = [*_BACKUP_BEGIN, ("flags", c_uint64), *_BACKUP_END]
 
 
-# name -> return type and argument types
-FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
+# name -> return type and argument types. The functions that every call needs are faster without those.
+FUNCTIONS: dict[str, tuple[Any, Any]] = {
     "areg_version": (c_char_p, []),
     "areg_strerror": (c_char_p, [c_int]),
     "areg_open_with_keys": (c_int, [POINTER(c_void_p), c_char_p, POINTER(COptions), POINTER(CKeys)]),
@@ -220,13 +220,13 @@ FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
     "areg_run": (c_size_t, [c_void_p, c_uint32]),
     "areg_interrupt": (None, [c_void_p]),
     "areg_fd": (c_int, [c_void_p]),
-    "areg_call_begin": (c_int, [c_void_p, POINTER(CRequest), POINTER(CALL)]),
+    "areg_call_begin": (c_int, None),
     "areg_call_wait": (c_int, [c_void_p, CALL, c_uint32]),
-    "areg_call_next": (c_bool, [c_void_p, c_uint32, POINTER(CALL)]),
+    "areg_call_next": (c_bool, None),
     "areg_call_resume": (c_int, [c_void_p, CALL, c_int, c_char_p, c_size_t]),
     "areg_call_cancel": (c_int, [c_void_p, CALL]),
     "areg_call_lease_left_ms": (c_uint32, [CALL]),
-    "areg_call_free": (None, [CALL]),
+    "areg_call_free": (None, None),
     "areg_ping": (c_int, [c_void_p, POINTER(COpOptions), HOST_FN, c_void_p]),
     "areg_export": (c_int, [c_void_p, c_char_p, POINTER(CExportOptions), POINTER(CBackupReport)]),
     "areg_import": (c_int, [c_void_p, c_char_p, POINTER(CImportOptions), POINTER(CBackupReport)]),

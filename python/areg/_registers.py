@@ -30,7 +30,7 @@ def with_data(data: Data) -> dict[str, Any]:
 
 
 def _tag_of(state: c.CCall) -> Tag:
-    return Tag(state.z, state.writer)
+    return tuple.__new__(Tag, (state.z, state.writer))  # twice as fast as Tag()
 
 
 def _on_base(call: Call[Tag], base: Base) -> Call[Tag]:
@@ -41,13 +41,14 @@ def _on_base(call: Call[Tag], base: Base) -> Call[Tag]:
 
 def read(self: object, key: str | bytes, *, timeout: float | None = None) -> Call[c.Value]:
     """The value and its tag."""
-    return Call(Kind.GET, key, timeout, lambda state: c.Value(state.data[: state.size], Tag(state.z, state.writer)))
+    return Call(Kind.GET, key, timeout, lambda state: c.Value(state.data[: state.size], _tag_of(state)))
 
 
 def put(self: object, key: str | bytes, data: Data, *, base: Base = None, timeout: float | None = None) -> Call[Tag]:
     """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
-    content = c.data_bytes(data)
-    return _on_base(Call(Kind.PUT, key, timeout, _tag_of, data=content, data_bytes=len(content)), base)
+    call, content = Call(Kind.PUT, key, timeout, _tag_of), c.data_bytes(data)
+    call.request.data, call.request.data_bytes = content, len(content)
+    return call if base is None else _on_base(call, base)
 
 
 def delete(self: object, key: str | bytes, *, base: Base = None, timeout: float | None = None) -> Call[Tag]:
