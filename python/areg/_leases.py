@@ -62,6 +62,7 @@ class Lease:
     _KEEP: ClassVar[Kind]
     _ACTION: ClassVar[str]
     token: Any
+    _token: int | None = None  # it may be possible to end the lease with it
     _is_held = False  # and the application has not tried to end the lease
     _is_unsure = False  # a call may have ended the lease
     _end = 0.0  # by time.monotonic()
@@ -92,7 +93,7 @@ class Lease:
 
     def _hold(self, state: c.CCall) -> None:
         self._note_lease(state)
-        self._is_held, self._is_unsure = True, False
+        self._token, self._is_held, self._is_unsure = state.token, True, False
         if self.lost.is_set():
             self.lost.clear()
         if not self._auto_renew:
@@ -110,12 +111,14 @@ class Lease:
         self._is_held, self._is_unsure = False, True
         self._end, self._keeper = time.monotonic() + self.lease_left, None
 
-    def _ending(self, kind: Kind, timeout: float | None, on_end: Callable[[], None], **fields: Any) -> _LeaseCall[None]:
-        was_unsure = self._is_unsure
+    def _ending(self, kind: Kind, timeout: float | None, **fields: Any) -> _LeaseCall[None]:
+        token, was_unsure = self.token, self._is_unsure
 
         def end(_: object = None) -> None:
-            self._end = 0
-            on_end()
+            self._token, self._end, self._is_unsure = None, 0, False
+
+        def on_abandon() -> None:
+            self._token, self._is_unsure = token, True
 
         def on_error(error: Error) -> bool:
             self._is_unsure = was_unsure or not isinstance(error, NoEffect)
@@ -123,8 +126,8 @@ class Lease:
                 end()
             return isinstance(error, Stale) and was_unsure and kind != Kind.FINISH
 
-        call = self._call(kind, timeout, end, token=self.token, **fields)
-        call.on_error = on_error
+        call = self._call(kind, timeout, end, token=token, **fields)
+        call.on_error, call.on_abandon = on_error, on_abandon
         self._let_go()
         return call
 
@@ -151,7 +154,6 @@ class BaseLock(Lease):
     """
 
     _RENEW, _KEEP, _ACTION = Kind.LOCK_RENEW, Kind.LOCK_KEEP, "releasing the lock"
-    _token: int | None = None  # it may be possible to release the lock with it
     _acquiring: Callable[[], Call[Any] | None] = staticmethod(lambda: None)
 
     def __init__(
@@ -173,7 +175,6 @@ class BaseLock(Lease):
             raise RuntimeError("this lock object is in use: call client.lock() for each holder")
 
         def hold(state: c.CCall) -> int:
-            self._token = state.token
             self._hold(state)
             return self.token
 
@@ -188,10 +189,7 @@ class BaseLock(Lease):
 
     def _release(self, *, timeout: float | None = None) -> Call[None]:
         """Raises Stale like renew(). After any other exception, it can be repeated."""
-        token = self.token
-        call = self._ending(Kind.LOCK_RELEASE, timeout, lambda: setattr(self, "_token", None))
-        call.on_abandon = lambda: setattr(self, "_token", token)
-        return call
+        return self._ending(Kind.LOCK_RELEASE, timeout)
 
     def _way_out(self, raised: type[BaseException] | None) -> str | None:
         """The method that the end of a `with` block calls."""
@@ -217,11 +215,11 @@ class BaseJob(Lease):
 
     def _finish(self, *, timeout: float | None = None) -> Call[None]:
         """Remove the job from the queue. After NoEffect, it can be repeated."""
-        return self._ending(Kind.FINISH, timeout, lambda: None)
+        return self._ending(Kind.FINISH, timeout)
 
     def _release(self, *, delay: float = 0, timeout: float | None = None) -> Call[None]:
         """End the lease, and move the job to the back of the queue. It cannot be taken for `delay` seconds."""
-        return self._ending(Kind.JOB_RELEASE, timeout, lambda: None, delay_ms=c.wait_milliseconds(delay, "a delay"))
+        return self._ending(Kind.JOB_RELEASE, timeout, delay_ms=c.wait_milliseconds(delay, "a delay"))
 
     def _way_out(self, raised: type[BaseException] | None) -> str | None:
         return None if not self._is_held else "release" if raised or self.lost.is_set() else "finish"

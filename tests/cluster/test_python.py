@@ -395,8 +395,8 @@ class Ordinary(unittest.TestCase):
 
     def test_help_shows_the_names_and_results_of_methods(self) -> None:
         text = pydoc.plain(pydoc.render_doc(areg.Client))
-        self.assertRegex(text, r"\|  begin_read\(self.*-> 'Pending\[.*Value\]'")
-        self.assertRegex(text, r"\|  put\(self.*-> 'Tag'\n.*Write")
+        self.assertRegex(text, r"\|  begin_read\([^)]*\) -> 'Pending\[.*Value\]'")
+        self.assertRegex(text, r"\|  put\([^)]*\) -> 'Tag'\n.*Write")
 
     def test_methods_that_a_subclass_or_a_mock_replaces_are_used(self) -> None:
         with mock.patch.object(areg.Client, "read", autospec=True, return_value=areg.Value(b"mock", None)):
@@ -442,6 +442,14 @@ class Ordinary(unittest.TestCase):
             mend(bad)
         self.assertEqual(queue.jobs(), [])
         self.assertRaises(areg.NotFound, queue.retry, bad)
+
+    def test_a_job_that_has_ended_is_stale(self) -> None:
+        queue = self.client.queue(self.key)
+        queue.push(b"")
+        with queue.take() as job:
+            pass
+        for call in (job.release, job.finish, job.renew):
+            self.assertRaises(areg.Stale, call)
 
     def test_a_job_is_released_after_a_refused_argument(self) -> None:
         queue = self.client.queue(self.key)
