@@ -15,25 +15,9 @@ from ._backup import Problem, Report, check_export
 from ._calls import DELETE, LEAVE, Change, JobCounts, Record, Tail
 from ._client import Client, Job, Lock, Log, Pending, Queue
 from ._errors import (
-    AccessDenied,
-    Busy,
-    Canceled,
-    Corrupt,
-    Error,
-    Full,
-    Incomplete,
-    InvalidArgument,
-    LeaseError,
-    LocalFailure,
-    MaybeApplied,
-    NoEffect,
-    NotFound,
-    OtherVersion,
-    OutOfMemory,
-    Stale,
-    TooBig,
-    Unavailable,
-)
+    AccessDenied, Busy, Canceled, Corrupt, Error, Full, Incomplete, InvalidArgument, LeaseError, LocalFailure,
+    MaybeApplied, NoEffect, NotFound, OtherVersion, OutOfMemory, Stale, TooBig, Unavailable,
+)  # fmt: skip
 from ._leases import JobStatus
 from ._library import Host, Key, Size, Tag, Value, library_version
 

@@ -20,7 +20,7 @@ from ._calls import clone, like, public
 from ._errors import Error, InvalidArgument, NotFound
 from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, begin_keeping
 from ._library import Kind, lib
-from ._logs import BaseLog, Reading
+from ._logs import BaseLog, Cursor, Reading
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
     from typing_extensions import Concatenate, ParamSpec
@@ -28,7 +28,7 @@ if TYPE_CHECKING:  # Python 3.9 lacks these.
     P = ParamSpec("P")
 T = TypeVar("T")
 
-_GIVING_BACK = Kind.ACQUIRE, Kind.TAKE, Kind.LOCK_RELEASE, Kind.JOB_RELEASE
+_OUTLASTING_CANCEL = Kind.ACQUIRE, Kind.TAKE, Kind.LOCK_RELEASE, Kind.JOB_RELEASE, Kind.FINISH
 
 
 def _awaitable(
@@ -40,13 +40,22 @@ def _awaitable(
     return like(make, run)  # type: ignore
 
 
+class _Records(Cursor, AsyncIterator[Record]):
+    async def __anext__(self) -> Record:
+        while call := self._needed():
+            before = self._done
+            await self._run(call)
+            if self._done is before:  # Another task may have been faster.
+                self._done = call
+        return self._pop(StopAsyncIteration)
+
+    async def aclose(self) -> None:
+        self.close()
+
+
 def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concatenate[Any, P], AsyncIterator[Record]]:
-    async def iterate(self: AsyncLog, /, *args: Any, **kwargs: Any) -> AsyncIterator[Record]:
-        call: Reading | None = make(self, *args, **kwargs)
-        while call:
-            for record in await self._run(call):
-                yield record
-            call = call.next()
+    def iterate(self: AsyncLog, /, *args: Any, **kwargs: Any) -> AsyncIterator[Record]:
+        return _Records(self, functools.partial(make, self, *args, **kwargs))
 
     return like(make, iterate, "AsyncIterator[Record]")  # type: ignore
 
@@ -198,9 +207,6 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     ping = _awaitable(backup.ping)
     export_to = _awaitable(backup.export_to)
     import_from = _awaitable(backup.import_from)
-
-    # These, and locks, queues and logs, need a decided pool. In a plain pool, they raise InvalidArgument.
-
     create = _awaitable(registers.create)
     update = _awaitable(registers.update)
     increment = _awaitable(registers.increment)
@@ -256,7 +262,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
                 self._dropped.append(call)
                 if not isinstance(error, GeneratorExit) and self._handle.at:  # The garbage collector has any thread.
                     self._cancel_dropped()
-                    if call.kind in _GIVING_BACK and call.is_running():
+                    if call.kind in _OUTLASTING_CANCEL and call.is_running():
                         await asyncio.wait([self._expect(call)], timeout=GIVE_BACK_MS / 1000)
             raise
 

@@ -63,7 +63,7 @@ class _Copy(Work[Report]):
     """areg_export(), areg_import() or areg_import_check()."""
 
     def __init__(self, function: Any, file: File, options: Any, progress: Progress, timeout: float | None) -> None:
-        self._function, self._options, self._progress = function, options, progress
+        self._function, self._options, self._progress = function, options, progress or (lambda _: None)
         self._path = None if isinstance(file, int) else c.path_bytes(file)
         self._problems: list[Problem] = []
         self._reports: list[Report] = []  # of progress
@@ -75,12 +75,8 @@ class _Copy(Work[Report]):
         return Report._make([*numbers, bytes(report.prefix)[: report.prefix_bytes], self._problems])
 
     def tell(self) -> None:
-        while self._progress and self._reports:
+        while self._reports:
             self._progress(self._reports.pop(0))
-
-    def _note_progress(self, report: c.CBackupReport) -> None:
-        if self._progress:
-            self._reports.append(self._report_of(report))
 
     def _note_problem(self, problem: c.CProblem) -> None:
         if len(self._problems) < _PROBLEM_COUNT_MAX:
@@ -90,7 +86,7 @@ class _Copy(Work[Report]):
 
     def run(self, handle: ctypes.c_void_p | None) -> Report:
         options, raw = type(self._options).from_buffer_copy(self._options), c.CBackupReport(0)
-        options.progress = c.PROGRESS_FN(self.callback(self._note_progress))
+        options.progress = c.PROGRESS_FN(self.callback(lambda report: self._reports.append(self._report_of(report))))
         options.problem = c.PROBLEM_FN(self.callback(self._note_problem))
         code = self._function(*([handle] if handle else []), self._path, options, raw)
         report = self._report_of(raw)

@@ -15,7 +15,7 @@ from ._calls import GIVE_BACK_MS, Call, Finalizer, Handle, Record, Seeds, Work, 
 from ._errors import Error, NotFound
 from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, begin_keeping
 from ._library import lib
-from ._logs import BaseLog, Reading
+from ._logs import BaseLog, Cursor, Reading
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
     from typing_extensions import Concatenate, ParamSpec
@@ -35,12 +35,17 @@ def _beginning(make: Callable[Concatenate[Any, P], Call[T]]) -> Callable[Concate
     return like(make, begin, "Pending[{}]")  # type: ignore
 
 
+class _Records(Cursor, Iterator[Record]):
+    def __next__(self) -> Record:
+        while call := self._needed():
+            self._run(call)
+            self._done = call
+        return self._pop(StopIteration)
+
+
 def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concatenate[Any, P], Iterator[Record]]:
     def iterate(self: Log, /, *args: Any, **kwargs: Any) -> Iterator[Record]:
-        call: Reading | None = make(self, *args, **kwargs)
-        while call:
-            yield from self._run(call)
-            call = call.next()
+        return _Records(self, functools.partial(make, self, *args, **kwargs))
 
     return like(make, iterate, "Iterator[Record]")  # type: ignore
 

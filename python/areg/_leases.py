@@ -1,4 +1,4 @@
-"""Locks, queues and jobs, apart from waiting. A method that returns a call documents the public method of its name."""
+"""Locks, queues and jobs, apart from waiting. A method that returns a call documents the public one."""
 
 from __future__ import annotations
 
@@ -204,6 +204,7 @@ class BaseJob(Lease):
     """
 
     _RENEW, _KEEP, _ACTION = Kind.JOB_RENEW, Kind.JOB_KEEP, "finishing the job"
+    _way: str | None = None
     token: int
 
     def __init__(self, queue: BaseQueue, state: c.CCall) -> None:
@@ -222,7 +223,9 @@ class BaseJob(Lease):
         return self._ending(Kind.JOB_RELEASE, timeout, delay_ms=c.wait_milliseconds(delay, "a delay"))
 
     def _way_out(self, raised: type[BaseException] | None) -> str | None:
-        return None if not self._is_held else "release" if raised or self.lost.is_set() else "finish"
+        if self._is_held:  # Otherwise the block has called one of them, or an exception has hit its end.
+            self._way = "release" if raised or self.lost.is_set() else "finish"
+        return self._way if self._token else None
 
 
 class BaseQueue:
@@ -238,9 +241,8 @@ class BaseQueue:
         self._attempt_max = 0 if attempts is None else c.integer("max_attempts", attempts, 1, 2**32 - 1)
 
     def _call(self, kind: Kind, timeout: float | None, result: Callable[[c.CCall], T], **fields: Any) -> Call[T]:
-        make: Any = Lookup if kind == Kind.TAKE else Call
-        call: Call[T] = make(kind, self._key, self._timeout if timeout is None else timeout, result, **fields)
-        return call
+        make: type[Call[T]] = Lookup if kind == Kind.TAKE else Call
+        return make(kind, self._key, self._timeout if timeout is None else timeout, result, **fields)
 
     def _push(self, data: Data, *, delay: float = 0, timeout: float | None = None) -> Call[int]:
         """Add a job, and return its id. It cannot be taken for `delay` seconds."""

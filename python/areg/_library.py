@@ -40,9 +40,11 @@ class Tag(NamedTuple):
 
     @classmethod
     def parse(cls, tag: str | Sequence[int]) -> Tag:
-        """The tag of which str() has made this text, or JSON this pair of numbers."""
+        """The tag of which str() has made this text, or JSON this text or pair of numbers."""
         if isinstance(tag, str) and (found := re.fullmatch("([0-9]{1,20})[.]([0-9a-f]+)", tag)):
             tag = int(found[1]), int(found[2], 16)
+        if isinstance(tag, str) and (found := re.fullmatch(r"\[\s*([0-9]{1,20}),\s*([0-9]{1,20})\s*\]", tag)):
+            tag = int(found[1]), int(found[2])
         if not isinstance(tag, (tuple, list)) or len(tag) != 2:
             raise InvalidArgument(f'a tag looks like "12.9f3a", not {tag!r}')
         return cls(integer("a tag's number", tag[0]), integer("a tag's number", tag[1]))
@@ -305,7 +307,7 @@ def milliseconds(timeout: float | None, what: str = "a timeout") -> int:
     if timeout is None:
         return 0
     if not timeout > 0:
-        raise ValueError(f"{what} is above 0 seconds")
+        raise ValueError(f"{what} must be above 0 seconds")
     return max(round(min(timeout * 1000, FOREVER)), 1)
 
 
@@ -319,7 +321,7 @@ def wait_milliseconds(wait: float, what: str = "a time to wait") -> int:
     if wait is None:
         raise TypeError("wait is a number of seconds, not None; 0 does not wait, and math.inf waits without limit")
     if not wait >= 0:
-        raise ValueError(f"{what} is 0 seconds or more")
+        raise ValueError(f"{what} must be 0 seconds or more")
     return milliseconds(wait) if wait else NO_WAIT
 
 

@@ -1,9 +1,9 @@
-"""Logs, apart from waiting. A method that returns a call documents the public method of its name."""
+"""Logs, apart from waiting. A method that returns a call documents the public one."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from ctypes import c_uint64, pointer
 from typing import Any
 
@@ -25,30 +25,53 @@ def _c_record(record: Record | Data) -> c.CNewRecord:
     return c.CNewRecord(0, (c_uint64 * len(tags))(*tags), len(tags), data, len(data))
 
 
-class Reading(Call["list[Record]"]):
-    """Each run gives one batch of records. An error comes after the records that were read before it."""
+class Reading(Call[None]):
+    """Reads one batch of records. After an error behind some records, the next batch meets that error again."""
 
     log: BaseLog
-    has_read = False
+    index = 0  # of the record that the iterator returns next
 
-    def finish(self) -> list[Record]:
+    def finish(self) -> None:
         self.is_open, state = False, self.at.contents
-        self.log.id = state.id or self.log.id
-        found = state.records[: state.count]
-        self.has_read |= bool(found)
-        return [Record(one.data[: one.data_bytes], tuple(one.tags[: one.tag_count]), one.position) for one in found]
-
-    def next(self) -> Reading | None:
-        """The call for the next batch."""
-        state, request = self.at.contents, self.request
-        if state.state == c.PAUSED:
-            return self
-        if state.error:
+        if state.error and not state.count:
             raise self.error_of(state)
-        if not request.wait_ms or not self.has_read:
+        self.log.id, found = state.id or self.log.id, state.records[: state.count]
+        self.batch = [Record(it.data[: it.data_bytes], tuple(it.tags[: it.tag_count]), it.position) for it in found]
+
+    def following(self) -> Reading | None:
+        state, request = self.at.contents, self.request
+        if not self.batch or not (state.state == c.PAUSED or state.error or request.wait_ms):
             return None
+        start = state.position if self.kind == Kind.NEXT else self.batch[-1].position - 1
         timeout = c.seconds(request.timeout_ms) or None
-        return self.log._reading(Kind.NEXT, state.position, request.tag or None, state.id, timeout, request.wait_ms)
+        return self.log._reading(self.kind, start, request.tag or None, state.id, timeout, request.wait_ms)
+
+
+class Cursor:
+    """The place of an iterator. Unlike a generator, it goes on from there after an exception."""
+
+    _done: Reading | None = None
+
+    def __init__(self, log: BaseLog, first: Callable[[], Reading | None]) -> None:
+        self._run, self._first = log._run, first
+
+    def _needed(self) -> Reading | None:
+        if not self._done:
+            return self._first()
+        return None if self._done.index < len(self._done.batch) else self._done.following()
+
+    def _pop(self, end: type[Exception]) -> Record:
+        if not (done := self._done) or (index := done.index) == len(done.batch):
+            raise end
+        try:
+            done.index += 1
+            return done.batch[index]
+        except BaseException:
+            done.index = index
+            raise
+
+    def close(self) -> None:
+        self._done, self._first = None, lambda: None
 
 
 class BaseLog:
@@ -119,11 +142,11 @@ class BaseLog:
         return Call(Kind.TAIL, self._name, self._limit(timeout), check)
 
     def _reading(
-        self, kind: Kind, start: int, tag: int | None, log_id: int | None, timeout: float | None, wait_ms: int = 0
+        self, kind: Kind, start: int, tag: int | None, log_id: int | str | None, timeout: float | None, wait_ms: int = 0
     ) -> Reading:
-        call = Reading(kind, self._name, self._limit(timeout), lambda _: [], wait_ms=wait_ms, tag=_tag_filter(tag))
-        call.request.position, call.request.id = c.integer("a position", start), c.integer("a log's id", log_id or 0)
-        call.log = self
+        call = Reading(kind, self._name, self._limit(timeout), nothing, wait_ms=wait_ms, tag=_tag_filter(tag))
+        call.request.id = c.integer("a log's id", int(log_id) if isinstance(log_id, str) else log_id or 0)
+        call.request.position, call.log = c.integer("a position", start), self
         return call
 
     def _read(
@@ -132,7 +155,7 @@ class BaseLog:
         *,
         tag: int | None = None,
         backward: bool = False,
-        log_id: int | None = None,
+        log_id: int | str | None = None,
         timeout: float | None = None,
     ) -> Reading:
         """
@@ -147,7 +170,7 @@ class BaseLog:
         start: int | None = None,
         *,
         tag: int | None = None,
-        log_id: int | None = None,
+        log_id: int | str | None = None,
         wait: float | None = None,
         timeout: float | None = None,
     ) -> Reading:

@@ -16,8 +16,7 @@ Answer = Union[Data, Change, Awaitable[Union[Data, Change]]]
 
 
 def data_of(state: c.CCall) -> bytes:
-    data: bytes = state.data[: state.size]
-    return data
+    return bytes(state.data[: state.size])
 
 
 def nothing(_: c.CCall) -> None:
@@ -33,10 +32,8 @@ def _tag_of(state: c.CCall) -> Tag:
     return tuple.__new__(Tag, (state.z, state.writer))  # twice as fast as Tag()
 
 
-def _on_base(call: Call[Tag], base: Base) -> Call[Tag]:
-    if base is not None:
-        call.request.base = ctypes.pointer(c.CTag(*Tag.parse(base)))
-    return call
+def _pointer_to(base: Base) -> Any:
+    return None if base is None else ctypes.pointer(c.CTag(*Tag.parse(base)))
 
 
 def read(self: object, key: str | bytes, *, timeout: float | None = None) -> Call[c.Value]:
@@ -48,12 +45,14 @@ def put(self: object, key: str | bytes, data: Data, *, base: Base = None, timeou
     """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
     call, content = Call(Kind.PUT, key, timeout, _tag_of), c.data_bytes(data)
     call.request.data, call.request.data_bytes = content, len(content)
-    return call if base is None else _on_base(call, base)
+    if base is not None:
+        call.request.base = _pointer_to(base)
+    return call
 
 
 def delete(self: object, key: str | bytes, *, base: Base = None, timeout: float | None = None) -> Call[Tag]:
     """Delete the register's value."""
-    return _on_base(Call(Kind.DEL, key, timeout, _tag_of), base)
+    return Call(Kind.DEL, key, timeout, _tag_of, base=_pointer_to(base))
 
 
 def stat(self: object, key: str | bytes, *, timeout: float | None = None) -> Call[c.Size]:

@@ -172,6 +172,7 @@ class Blocking(unittest.TestCase):
             last = log.extend(values[i : i + 250])
         self.assertEqual([record.data for record in log], values)
         self.assertEqual([record.data for record in reversed(log)], values[::-1])
+        self.assertEqual(len(list(log.read(1024, backward=True))), len([r for r in log if r.position <= 1024]))
         position = log.append(b"x", tags=[7, 2**64 - 1], after=last)
         self.assertRaises(areg.Stale, log.append, b"y", after=last, after_tag=7)
         self.assertEqual(list(log.read(tag=7)), [(b"x", (7, 2**64 - 1), position)])
@@ -332,6 +333,16 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([record], [each async for each in log])
         self.assertEqual((record.data, await queue.counts()), (b"job", (0, 0)))
 
+    async def test_a_follower_goes_on_after_a_time_limit(self) -> None:
+        log = self.client.log(self.key)
+        async with contextlib.aclosing(log.follow()) as records:
+            for data in (b"a", b"b"):
+                with self.assertRaises(asyncio.TimeoutError):
+                    await asyncio.wait_for(anext(records), 0.02)
+                await log.append(data)
+                self.assertEqual((await anext(records)).data, data)
+        self.assertIsNone(await anext(records, None))
+
     async def test_a_cancellation_does_not_affect_the_next_call(self):
         for i in range(50):
             task = asyncio.create_task(self.client.increment(self.key, 0))
@@ -357,7 +368,7 @@ class Ordinary(unittest.TestCase):
 
     def test_a_tag_is_a_base_also_as_text_and_from_json(self) -> None:
         tag = self.client.put(self.key, b"")
-        for convert in (str, lambda tag: json.loads(json.dumps(tag))):
+        for convert in (str, json.dumps, lambda tag: json.loads(json.dumps(tag))):
             base = convert(tag)
             self.assertEqual(areg.Tag.parse(base), tag)
             tag = self.client.put(self.key, b"", base=base)
@@ -466,7 +477,7 @@ class Ordinary(unittest.TestCase):
         old_id = log.id
         del self.client[self.key]
         log.extend([b"b", b"c"])
-        self.assertRaisesRegex(areg.Stale, "made anew", next, log.follow(2, log_id=old_id))
+        self.assertRaisesRegex(areg.Stale, "made anew", next, log.follow(2, log_id=str(old_id)))
         self.assertEqual(next(log.follow(2)).data, b"c")
         self.assertNotIn(log.id, (None, old_id))
 

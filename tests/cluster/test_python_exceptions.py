@@ -274,17 +274,24 @@ class Blocking(unittest.TestCase):
     def opened(self, client: Any) -> Any:
         return self.wait(client.__aenter__()) if self.is_async else client
 
-    def wait(self, result: Any) -> Any:
-        """The outcome of either kind of call; an iterator gives a list."""
+    def wait(self, result: Any, items: Any = None) -> Any:
+        """The outcome of either kind of call. An iterator extends `items`."""
 
         async def outcome() -> tuple[Any, BaseException | None]:
             try:
-                return [each async for each in result] if isinstance(result, AsyncIterator) else await result, None
+                if not isinstance(result, AsyncIterator):
+                    return await result, None
+                async for each in result:
+                    items.append(each)
+                return items, None
             except BaseException as error:
                 return None, error
 
+        if isinstance(result, Iterator):
+            items.extend(result)
+            return items
         if not inspect.isawaitable(result) and not isinstance(result, AsyncIterator):
-            return list(result) if isinstance(result, Iterator) else result
+            return result
         task = self.loop.create_task(outcome())
         deadline = self.loop.call_later(2 * SECONDS, self.loop.stop)
         while not task.done():
@@ -328,10 +335,14 @@ class Blocking(unittest.TestCase):
         name, key = ASYNC_NAMES.get(member, member), next(KEYS)
         subject = self.prepare(owner, name, key, auto_renew)
         arguments = [cluster.seeds] if name == "__init__" else [key if one is NEW else one for one in case.arguments]
+        iterator: Any = None
+        items: list[Any] = []
         try:
             trap.arm()
             result = getattr(subject, member)
-            result = self.wait(result(*arguments, **case.options) if callable(result) else result)
+            result = result(*arguments, **case.options) if callable(result) else result
+            iterator = result if owner == "Log" and isinstance(result, (Iterator, AsyncIterator)) else None
+            result = self.wait(result, items)
         except (*INJECTED, areg.Error) as error:
             result = error.with_traceback(None)
         finally:
@@ -340,6 +351,8 @@ class Blocking(unittest.TestCase):
             has_arrived = isinstance(result, INJECTED)
             if not has_arrived:
                 self.check_result(result, case.expected)
+            elif iterator and case.expected is not areg.Stale and not trap.is_between_lines:
+                self.assertEqual(self.wait(iterator, items), case.expected, "the iterator goes on")
             self.check_object(owner, name, key, subject, has_arrived, trap)
             if name == "take" and not has_arrived:
                 self.wait(result.finish())
