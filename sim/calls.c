@@ -7,6 +7,7 @@
 
 enum {
     PAGE_KEY_COUNT_MAX = 8, /* so that listings have several pages */
+    TIMEOUT_MS = 10000,     /* Many writers of one register on a slow network can need minutes. */
     LAST_TRY_MS = 80,       /* a call begins no new try this close to its deadline */
 };
 
@@ -30,6 +31,13 @@ void *calls_allocate(size_t bytes)
     void *memory = calloc(1, bytes);
     CHECK(memory != NULL);
     return memory;
+}
+
+/* The same bounds as for the workload's values (draw_links() in nemesis.c). */
+void calls_expect_value(struct sim *sim, size_t value_bytes)
+{
+    sim->room_bytes += value_bytes;
+    sim->piece_bytes = u64_max(sim->piece_bytes, 64 + value_bytes / 16);
 }
 
 struct sim_calls *calls_create(struct sim *sim)
@@ -249,7 +257,8 @@ static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_ind
                               .cancel_ns = UINT64_MAX,
                               .is_final = is_final};
     struct areg_call_request request = {.count_max = (uint32_t)draw_scale(sim, 1, 16)};
-    struct machine_options options = {.timeout_ms = AREG_FOREVER, .random_seed = random_next(&sim->random)};
+    struct machine_options options = {.timeout_ms = is_final ? AREG_FOREVER : TIMEOUT_MS,
+                                      .random_seed = random_next(&sim->random)};
     const bool reads_only = is_final || sim->clients[client_index].access.grant.role == ROLE_READ;
     if (!calls->used[used_index]->draw(sim, call, reads_only, &request, &options))
         return false;

@@ -56,6 +56,8 @@ void calls_client_died(struct sim *sim, uint32_t client_index);
 
 /** Zeroed memory. */
 void *calls_allocate(size_t bytes);
+/** Let hosts and links cope with values of this size. */
+void calls_expect_value(struct sim *sim, size_t value_bytes);
 struct machine_time calls_now(const struct sim *sim, uint32_t client_index);
 /** A time between the latency of an operation and several seconds. */
 uint32_t calls_draw_ms(struct sim *sim);

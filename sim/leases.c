@@ -301,7 +301,7 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
 
 static void *create_lock(struct sim *sim)
 {
-    sim->room_bytes += LOCK_BYTES;
+    calls_expect_value(sim, LOCK_BYTES);
     return calls_allocate(sizeof(struct leases));
 }
 
@@ -310,7 +310,7 @@ static void *create_queue(struct sim *sim)
     struct leases *leases = calls_allocate(sizeof *leases);
     leases->is_queue = true;
     leases->attempt_max = (uint32_t)random_below(&sim->random, 4);
-    sim->room_bytes += QUEUE_HEADER_BYTES + JOB_MAX * (JOB_HEADER_BYTES + sizeof(uint32_t));
+    calls_expect_value(sim, QUEUE_HEADER_BYTES + JOB_MAX * (JOB_HEADER_BYTES + sizeof(uint32_t)));
     return leases;
 }
 

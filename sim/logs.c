@@ -59,7 +59,7 @@ static void *create(struct sim *sim)
     struct sim_logs *logs = calls_allocate(sizeof *logs);
     logs->part_bytes = (uint32_t)draw_scale(sim, 64, 2048);
     /* A host must be able to receive the largest head: twice this size, and one more batch. */
-    sim->room_bytes += 2 * logs->part_bytes + 1024;
+    calls_expect_value(sim, 2 * logs->part_bytes + 1024);
     logs->has_trims = random_below(&sim->random, 2);
     return sim->logs = logs;
 }
