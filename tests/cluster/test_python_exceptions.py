@@ -293,10 +293,12 @@ class Blocking(unittest.TestCase):
         if not inspect.isawaitable(result) and not isinstance(result, AsyncIterator):
             return result
         task = self.loop.create_task(outcome())
+        task.add_done_callback(lambda _: self.loop.stop())  # After CtrlC, this may stop a later run.
         deadline = self.loop.call_later(2 * SECONDS, self.loop.stop)
         while not task.done():
+            self.assertLess(self.loop.time(), deadline.when(), "the call hangs")
             try:
-                self.loop.run_until_complete(task)
+                self.loop.run_forever()
             except CtrlC as error:  # It has ended the loop, but the call must survive.
                 self.logged.append(error)
         deadline.cancel()
