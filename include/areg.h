@@ -819,7 +819,7 @@ AREG_API enum areg_error areg_call_resume(struct areg_client *client, struct are
                                           const void *data, size_t data_bytes) AREG_MUST_USE;
 /**
  * Make a call end soon: with AREG_ECANCELED, or with the outcome of a write that was under way. No lease is left
- * behind: a release goes on, and an acquire or a take gives back its lock or job, even if it has ended already.
+ * behind: a release or a finish goes on, and an acquire or a take gives back its lock or job, even if it has ended.
  * NULL is allowed. Returns AREG_ENOMEM, or AREG_EINVAL in a forked child.
  */
 AREG_API enum areg_error areg_call_cancel(struct areg_client *client, struct areg_call *call);

@@ -31,11 +31,6 @@ static bool keeps(const struct machine *machine)
     return machine->request.kind == AREG_CALL_LOCK_KEEP || machine->request.kind == AREG_CALL_QUEUE_KEEP;
 }
 
-static bool releases(const struct machine *machine)
-{
-    return machine->request.kind == AREG_CALL_LOCK_RELEASE || machine->request.kind == AREG_CALL_QUEUE_RELEASE;
-}
-
 enum lease_action lease_action_of(const struct machine *machine)
 {
     const enum areg_call_kind kind = machine->request.kind;
@@ -44,7 +39,7 @@ enum lease_action lease_action_of(const struct machine *machine)
     if (machine->lease_phase == LEASE_RENEWING || keeps(machine) || kind == AREG_CALL_LOCK_RENEW ||
         kind == AREG_CALL_QUEUE_RENEW)
         return LEASE_RENEW;
-    if (releases(machine) || kind == AREG_CALL_QUEUE_FINISH)
+    if (kind == AREG_CALL_LOCK_RELEASE || kind == AREG_CALL_QUEUE_RELEASE || kind == AREG_CALL_QUEUE_FINISH)
         return LEASE_END;
     return obtains(machine) ? LEASE_OBTAIN : LEASE_NONE;
 }
@@ -143,7 +138,8 @@ bool machine_has_lease(const struct machine *machine)
 bool lease_outlasts_cancel(const struct machine *machine)
 {
     const bool is_writing = machine->step.kind == MACHINE_AWAIT && machine->step.op.kind == CLIENT_PUT;
-    return releases(machine) || machine->lease_phase == LEASE_GIVING_BACK || (obtains(machine) && is_writing);
+    const enum lease_action action = lease_action_of(machine);
+    return action == LEASE_END || action == LEASE_UNDO || (obtains(machine) && is_writing);
 }
 
 /* ---------------------------------------------------------------- the end of an update */

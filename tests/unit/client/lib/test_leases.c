@@ -222,6 +222,15 @@ static void a_release_outlasts_a_cancel_and_a_close(void **state)
     RUN(LOCK_ACQUIRE, "l");
 }
 
+static void a_finish_outlasts_a_cancel(void **state)
+{
+    (void)state;
+    RUN(QUEUE_PUSH, "q", .data = "a", .data_bytes = 1);
+    const uint64_t token = RUN(QUEUE_TAKE, "q", .lease_ms = HOUR_MS)->token;
+    assert_ok(cancel(BEGIN(QUEUE_FINISH, "q", .token = token)));
+    assert_jobs("");
+}
+
 static void a_close_in_an_outage_does_not_wait_for_a_write_without_end(void **state)
 {
     (void)state;
@@ -369,6 +378,7 @@ int main(void)
         BOTH_WAYS(a_cancel_or_a_close_after_any_step_leaves_no_lease),
         POLLING(a_wait_that_is_canceled_after_any_step_reports_the_cancel),
         BOTH_WAYS(a_release_outlasts_a_cancel_and_a_close),
+        BOTH_WAYS(a_finish_outlasts_a_cancel),
         WAITING(a_close_in_an_outage_does_not_wait_for_a_write_without_end),
         WAITING(an_interrupt_ends_a_blocking_wait_also_in_an_outage),
         BOTH_WAYS(a_job_whose_lease_has_ended_goes_behind_the_waiting_ones),
