@@ -20,6 +20,7 @@ struct peer {
     struct peer *older;  /* list ordered by `heard_ns` */
     struct peer *newer;
     uint64_t heard_ns;
+    uint32_t shard;         /* of its last request for a register; UINT32_MAX: none */
     struct peer_link *link; /* NULL: it was forgotten */
     struct ledger *ledger;  /* its bytes queued in the socket */
     bool is_due;
@@ -149,6 +150,7 @@ static struct peer *add_peer(struct peers *peers, const struct peer_id *id, uint
     }
     struct peer **bucket = bucket_of(peers, id);
     peer->id = *id;
+    peer->shard = UINT32_MAX;
     peer->last_parked = &peer->first_parked;
     peer->next = *bucket;
     *bucket = peer;
@@ -228,6 +230,25 @@ void peers_send(struct peers *peers, uint64_t now_ns)
     if (peers->parked_count > 0 && used_reply_bytes(peers) >= peers->reply_bytes_max / 2)
         while (peers->oldest && peers->oldest->heard_ns + STALLED_NS < now_ns)
             forget(peers, peers->oldest);
+}
+
+void peer_note_shard(struct peer *peer, uint32_t shard)
+{
+    peer->shard = shard;
+}
+
+/* One shard is enough: a host that leaves the cluster leaves that one too, and the new hosts know the others. */
+void peers_hint(struct peers *peers, uint64_t now_ns, const struct config_snapshot *before,
+                const struct config_snapshot *configs)
+{
+    for (struct peer *peer = peers->oldest; peer; peer = peer->newer) {
+        if (peer->shard >= before->shard_count || configs->final[peer->shard].index <= before->final[peer->shard].index)
+            continue;
+        const struct reply hint = {.kind = MESSAGE_HINT,
+                                   .next = {LINK_FINALIZED, configs->final[peer->shard].descriptor}};
+        if (link_post_reply(peer->link, now_ns, &hint) == AREG_OK)
+            peers_note_due(peers, peer);
+    }
 }
 
 /* ---------------------------------------------------------------- replies with fragments */

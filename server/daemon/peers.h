@@ -10,6 +10,7 @@
 
 #include "net/link/link.h"
 #include "net/server/tcp_server.h"
+#include "server/replica/config_snapshot.h"
 
 struct peers;
 struct peer;
@@ -31,6 +32,12 @@ struct peer_link *peer_link_of(const struct peer *peer);
 /** Mark the peer for the next peers_send(), after posting to its link or receiving from it. */
 void peers_note_due(struct peers *peers, struct peer *peer);
 void peers_send(struct peers *peers, uint64_t now_ns);
+
+/** Remember the shard of the peer's last request for a register. */
+void peer_note_shard(struct peer *peer, uint32_t shard);
+/** Send a HINT to each peer whose shard has another finalized configuration than `before`. */
+void peers_hint(struct peers *peers, uint64_t now_ns, const struct config_snapshot *before,
+                const struct config_snapshot *configs);
 
 /** Reference counting for jobs: a held peer stays allocated, even if it is forgotten. */
 void peer_hold(struct peer *peer);

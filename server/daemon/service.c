@@ -36,6 +36,7 @@ struct service {
     struct heartbeat_driver *heartbeat;
     struct refusals *refusals;
     struct peers *peers;
+    struct config_snapshot *hinted; /* the configurations that peers were told of */
     struct work_queue *jobs;     /* for the writer */
     struct work_queue *requests; /* for tasks */
     struct done_queue *done;
@@ -112,6 +113,16 @@ static void take_done(struct service *service)
     }
     deliveries_destroy(deliveries);
     jobs_destroy(jobs);
+}
+
+/** Tell clients of new hosts at once, because the old ones may be gone before the next request. */
+static void hint_clients(struct service *service)
+{
+    struct config_snapshot *configs = host_configs(service->host);
+    if (service->hinted && configs != service->hinted)
+        peers_hint(service->peers, service->now_ns, service->hinted, configs);
+    config_snapshot_unref(service->hinted);
+    service->hinted = configs;
 }
 
 /* ---------------------------------------------------------------- reading */
@@ -386,6 +397,8 @@ static void take_request(struct service *service, const struct sender *from, con
 {
     const struct message_row row = message_row(request->kind);
     const enum denial denial = guard_judge(from->grant, request);
+    if (denial == DENIAL_NONE && row.traits & TRAIT_KEY)
+        peer_note_shard(from->peer, request->shard);
     if (!row.name)
         answer_unsupported(service, from->peer, request);
     else if (denial != DENIAL_NONE)
@@ -488,6 +501,7 @@ static bool take_turn(struct service *service)
     store_abort(service->txn);
     service->txn = NULL;
     take_done(service);
+    hint_clients(service);
     peers_send(service->peers, service->now_ns);
     return has_more || has_parked;
 }
@@ -557,6 +571,7 @@ static void free_parts(struct service *service, uint32_t linger_ms)
     tcp_server_close(service->server, linger_ms);
     refusals_destroy(service->refusals);
     peers_destroy(service->peers);
+    config_snapshot_unref(service->hinted);
     work_queue_destroy(service->jobs);
     work_queue_destroy(service->requests);
     done_queue_destroy(service->done);

@@ -42,6 +42,21 @@ def make_damaged_log(name):
         client.delete(client.list_keys(name + "\0")[0].key)
 
 
+class Moves(unittest.TestCase):
+    def test_idle_clients_follow_a_cluster_whose_hosts_are_all_replaced_and_stopped(self):
+        with harness.Cluster(3, "repl:3", name="python-move", sync="none", decided=True, shards=4) as moving:
+            client = self.enterContext(areg.Client(moving.seeds, timeout=30))
+            lock = client.lock("lock", lease=600)
+            lock.acquire()
+            new = moving.add_hosts("s4", "s5", "s6")
+            changes = [word for i in range(3) for word in ("replace", f"s{i + 1}", new[i])]
+            harness.must(moving.reconfig("apply", *changes))
+            moving.stop("s1", "s2", "s3")
+            self.assertEqual([client.increment(f"counter {i}") for i in range(16)], [1] * 16)
+            lock.release()
+            client.close()
+
+
 class Blocking(unittest.TestCase):
     def setUp(self):
         self.client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
