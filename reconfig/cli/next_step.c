@@ -362,6 +362,8 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
         break;
     case REMEDY_START_HOSTS:
         print_hosts(to, "bring back", remedy, "\n");
+        if (remedy->meets_restored)
+            fputs("  other members were restored: start a host only with its accepted copy, or empty\n", to);
         break;
     }
 }

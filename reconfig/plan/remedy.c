@@ -86,6 +86,7 @@ void remedy_add(struct remedy *remedy, const struct remedy *more)
     remedy->needs_force |= more->needs_force;
     remedy->may_hide_lost |= more->may_hide_lost;
     remedy->loses_values |= more->loses_values;
+    remedy->meets_restored |= more->meets_restored;
     for (unsigned i = 0; i < more->host_count; i++)
         add_host(remedy, more->hosts[i]);
 }
@@ -187,8 +188,11 @@ static bool leaves_behind_all_down(const struct shard_facts *facts)
 struct remedy remedy_of(const struct shard_facts *facts)
 {
     const bool has_quorums = has_quorum(&facts->current) && has_quorum(&facts->pending);
-    if (has_any(facts, STANDING_DOWN) && !(has_quorums && leaves_behind_all_down(facts)))
-        return step_for_all(REMEDY_START_HOSTS, facts, STANDING_DOWN);
+    if (has_any(facts, STANDING_DOWN) && !(has_quorums && leaves_behind_all_down(facts))) {
+        struct remedy start = step_for_all(REMEDY_START_HOSTS, facts, STANDING_DOWN);
+        start.meets_restored = facts->is_restored;
+        return start;
+    }
     if (has_quorums && has_any(facts, STANDING_STARTING))
         return step_for_all(REMEDY_WAIT_FOR_HOSTS, facts, STANDING_STARTING);
     if (lacks_room(facts))

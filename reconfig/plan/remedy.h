@@ -79,6 +79,7 @@ struct remedy {
     bool needs_force;
     bool may_hide_lost; /* the rescue may stop at lost registers that only its new hosts report */
     bool loses_values;  /* fewer than k members of a shard survive */
+    bool meets_restored; /* the hosts to be started would meet restored ones */
     unsigned host_count;
     struct remedy_host hosts[2 * MEMBER_COUNT_MAX]; /* those to which the step applies */
 };

@@ -346,7 +346,9 @@ class Rows(DisasterTest):
         self.cluster.stop("s1", "s2")
         self.destroy("s3")
         self.accept("s1", "s2")
-        self.cluster.start_hosts("s1", "s2", "s3")
+        self.cluster.start_hosts("s1", "s2")
+        self.await_status("start a host only with its accepted copy, or empty")
+        self.cluster.start_hosts("s3")
         self.admin(0, *self.advised(self.await_status("rescue s3=s3 --force")))
         for host in "s1", "s2":
             self.assertEqual(self.cluster.own_status(host)["kept_shards"], [])
