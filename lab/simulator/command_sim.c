@@ -118,6 +118,8 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     }
     if (!parse_nemesis(flags->nemesis, options))
         return false;
+    if (flags->has_restores && options->has_faults)
+        options->faults |= UINT32_C(1) << FAULT_RESTORE;
     if (options->reconfigurer_count && options->has_faults && !(options->faults >> FAULT_RECONFIG & 1)) {
         program_fail_usage("--reconfigurers requires the class reconfig in --nemesis");
         return false;
@@ -477,8 +479,7 @@ static enum exit_code run_sim(struct call *call)
          0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},
-        {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL,
-         "add the class restore to the faults that the seed chooses", 0, 0},
+        {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL, "add the class restore to the faults", 0, 0},
         {"roles", 0, FLAG_SWITCH, &flags.has_roles, NULL, "give clients limited roles and prefixes", 0, 0},
         {"repairs", 0, FLAG_SWITCH, &flags.has_repairs, NULL, "let hosts scrub and repair their fragments", 0, 0},
         {"disaster", 0, FLAG_SWITCH, &flags.has_disaster, NULL,
