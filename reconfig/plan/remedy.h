@@ -77,8 +77,8 @@ struct remedy {
     enum remedy_step step;
     bool needs_rescue; /* the step is a rescue that names `hosts`, which may be none */
     bool needs_force;
-    bool may_hide_lost; /* the rescue may stop at lost registers that only its new hosts report */
-    bool loses_values;  /* fewer than k members of a shard survive */
+    bool may_hide_lost;  /* the rescue may stop at lost registers that only its new hosts report */
+    bool loses_values;   /* fewer than k members of a shard survive */
     bool meets_restored; /* the hosts to be started would meet restored ones */
     unsigned host_count;
     struct remedy_host hosts[2 * MEMBER_COUNT_MAX]; /* those to which the step applies */

@@ -37,8 +37,8 @@ struct service {
     struct refusals *refusals;
     struct peers *peers;
     struct config_snapshot *hinted; /* the configurations that peers were told of */
-    struct work_queue *jobs;     /* for the writer */
-    struct work_queue *requests; /* for tasks */
+    struct work_queue *jobs;        /* for the writer */
+    struct work_queue *requests;    /* for tasks */
     struct done_queue *done;
     struct writer *writer;
     struct task_runner *runner;
