@@ -316,7 +316,8 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
         try:
             self._cancel_dropped()
             found = c.CALL()
-            while lib.areg_call_next(self._handle.at, c.NO_WAIT, ctypes.byref(found)):
+            arguments = self._handle.at, c.NO_WAIT, ctypes.byref(found)
+            while lib.areg_call_next(*arguments):
                 self._wake(found.contents.arg)
         except BaseException as error:
             self._loop.call_soon(self._wake_all)

@@ -32,13 +32,17 @@ def _tag_of(state: c.CCall) -> Tag:
     return tuple.__new__(Tag, (state.z, state.writer))  # twice as fast as Tag()
 
 
+def _value_of(state: c.CCall) -> c.Value:
+    return tuple.__new__(c.Value, (state.data[: state.size], _tag_of(state)))
+
+
 def _pointer_to(base: Base) -> Any:
     return None if base is None else ctypes.pointer(c.CTag(*Tag.parse(base)))
 
 
 def read(self: object, key: str | bytes, *, timeout: float | None = None) -> Call[c.Value]:
     """The value and its tag."""
-    return Call(Kind.GET, key, timeout, lambda state: c.Value(state.data[: state.size], _tag_of(state)))
+    return Call(Kind.GET, key, timeout, _value_of)
 
 
 def put(self: object, key: str | bytes, data: Data, *, base: Base = None, timeout: float | None = None) -> Call[Tag]:
