@@ -818,9 +818,9 @@ AREG_API bool areg_call_next(struct areg_client *client, uint32_t wait_ms, struc
 AREG_API enum areg_error areg_call_resume(struct areg_client *client, struct areg_call *call, enum areg_change change,
                                           const void *data, size_t data_bytes) AREG_MUST_USE;
 /**
- * Make a call end soon: with AREG_ECANCELED, or with the outcome of a write that was under way. No lease is left
- * behind: a release or a finish goes on, and an acquire or a take gives back its lock or job, even if it has ended.
- * NULL is allowed. Returns AREG_ENOMEM, or AREG_EINVAL in a forked child.
+ * Make a call end: with AREG_ECANCELED, or with its own outcome if it was done or writing. No lease is left behind: a
+ * release or a finish goes on, and an acquire or a take gives back its lock or job, even if it has ended. In an outage,
+ * these take up to their time limit. NULL is allowed. Returns AREG_ENOMEM, or AREG_EINVAL in a forked child.
  */
 AREG_API enum areg_error areg_call_cancel(struct areg_client *client, struct areg_call *call);
 /** What is left now of the lease that the call has obtained, renewed or kept; else 0. On any thread. */

@@ -9,8 +9,9 @@ enum areg_error edit_lock(struct edit *edit)
     const enum lease_action action = lease_action_of(machine);
     struct lease lease = {0};
     if (edit->has_value && !stored_lock_decode(edit->value, &lease))
-        return edit_refuse(edit, AREG_EINVAL,
-                           "the register holds something other than a lock, and is unchanged; use another key");
+        return edit_refuse(
+            edit, AREG_EINVAL,
+            "the register holds something other than a lock (or it is encrypted), and is unchanged; use another key");
     if (action == LEASE_OBTAIN && lease_is_running(&lease, machine->time.wall_ms))
         return edit_refuse(edit, AREG_EBUSY, "the lock is held, and its lease has not ended; try again later");
     if (action == LEASE_OBTAIN)
@@ -35,7 +36,8 @@ enum areg_error edit_fenced(struct edit *edit)
     struct fenced fenced = {0};
     if (edit->has_value && !stored_fenced_decode(edit->value, &fenced))
         return edit_refuse(edit, AREG_EINVAL,
-                           "the register holds something other than a fenced value, and is unchanged; use another key");
+                           "the register holds something other than a fenced value (or it is encrypted), and is "
+                           "unchanged; use another key");
     if (machine->token != 0 && machine->token < fenced.token)
         return edit_refuse(edit, AREG_ESTALE,
                            "a newer token has used the register, which is unchanged; the lease is lost");

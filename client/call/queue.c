@@ -205,8 +205,9 @@ enum areg_error edit_queue(struct edit *edit)
     const enum areg_call_kind kind = edit->machine->request.kind;
     struct stored_queue queue = {0};
     if (edit->has_value && !stored_queue_decode(edit->value, &queue))
-        return edit_refuse(edit, AREG_EINVAL,
-                           "the register holds something other than a queue, and is unchanged; use another key");
+        return edit_refuse(
+            edit, AREG_EINVAL,
+            "the register holds something other than a queue (or it is encrypted), and is unchanged; use another key");
     if (kind == AREG_CALL_QUEUE_COUNT || kind == AREG_CALL_QUEUE_LIST)
         return show_jobs(edit, &queue);
     if (kind == AREG_CALL_QUEUE_PUSH)

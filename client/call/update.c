@@ -39,7 +39,8 @@ static enum areg_error edit_counter(struct edit *edit)
     *sum = 0;
     if (edit->has_value && !stored_counter_decode(digits, sum))
         return edit_refuse(edit, AREG_EINVAL,
-                           "the register holds something other than a counter, and is unchanged; use another key");
+                           "the register holds something other than a counter (or it is encrypted), and is unchanged; "
+                           "use another key");
     if (__builtin_add_overflow(*sum, delta, sum))
         return edit_refuse(edit, AREG_EINVAL, "the sum does not fit into 64 bits; the counter is unchanged");
     if (delta == 0)

@@ -138,7 +138,9 @@ static void after_head(struct log_op *op, const struct log_outcome *outcome)
     op->head_tag = outcome->tag;
     const enum areg_error error = outcome->error ? AREG_OK : log_part_init(&op->head, outcome->value);
     if (error)
-        log_fail(op, error, "the register holds something other than a log, and is unchanged; use another name");
+        log_fail(
+            op, error,
+            "the register holds something other than a log (or it is encrypted), and is unchanged; use another name");
     else if (op->request.log_id != 0 && op->request.log_id != op->head.header.log_id)
         log_fail(op, AREG_ESTALE,
                  op->head.header.log_id
