@@ -65,6 +65,8 @@ enum ask_state {
 /* Backoff of an undecided get-data, doubling, with jitter. It starts at about the duration of one write. */
 #define ASK_AGAIN_NS_MIN UINT64_C(1000000)
 #define ASK_AGAIN_NS_MAX UINT64_C(100000000)
+/* Before that, fragments that were asked for get this time for each byte, as on a link of 100 kB/s. */
+#define ASK_SLOW_BYTE_NS UINT64_C(10000)
 
 /** Whether a put makes its register larger. The client finds that out only if members are full. */
 enum growth {

@@ -433,7 +433,7 @@ static int next_replica(const struct ask *ask)
 }
 
 /* Ask one replica for the value, or wait for the one already asked. If none is left, start another round or give up. */
-static void fetch(struct ask *ask, uint64_t now_ns)
+static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_ns)
 {
     bool is_hedge = false;
     for (unsigned i = 0; i < ask->config->member_count; i++) {
@@ -447,7 +447,7 @@ static void fetch(struct ask *ask, uint64_t now_ns)
     if (replica < 0) {
         if (list_is_hopeless(ask))
             list_fail_lost(ask);
-        else
+        else if (!list_awaits_late(ask, 1, target->value.entry.value_bytes, now_ns))
             list_plan_again(ask, now_ns);
         return;
     }
@@ -541,7 +541,7 @@ static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
     if (target < 0)
         list_plan_again(ask, now_ns);
     else if (!is_at_hand && needs_value(ask, complete || !goes_on_elsewhere(ask)))
-        fetch(ask, now_ns);
+        fetch(ask, &ask->candidates[target], now_ns);
     return AREG_OK;
 }
 

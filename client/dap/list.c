@@ -255,6 +255,22 @@ bool list_awaits_payload(struct ask *ask, unsigned member_index, uint64_t payloa
     return true;
 }
 
+bool list_awaits_late(struct ask *ask, unsigned missing_count, uint64_t payload_bytes, uint64_t now_ns)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        const struct ask_member *member = &ask->members[i];
+        const bool may_answer = voters_has(ask->due, i) || (member->is_awaited && member->sent_ns != 0);
+        count += may_answer && member->wanted.want != WANT_TAGS;
+    }
+    const uint64_t until_ns = ask->quorum_ns + ask_limit_patience_ns(ask, payload_bytes * ASK_SLOW_BYTE_NS);
+    if (count < missing_count || now_ns >= until_ns)
+        return false;
+    ask->again_ns = UINT64_MAX;
+    ask_wake_at(ask, until_ns);
+    return true;
+}
+
 bool list_is_late(const struct ask *ask, uint64_t since_ns, uint64_t now_ns)
 {
     return now_ns >= since_ns + ask->hedge_ns;

@@ -29,6 +29,11 @@ void list_plan_again(struct ask *ask, uint64_t now_ns);
 uint64_t list_payload_late_ns(const struct ask *ask, unsigned member_index, uint64_t payload_bytes);
 /** Whether the payload that a member was asked for may still come in time. If so, wake up when it is late. */
 bool list_awaits_payload(struct ask *ask, unsigned member_index, uint64_t payload_bytes, uint64_t now_ns);
+/**
+ * No member is left to ask: whether enough late payloads may still come over a slow link. A new round would queue more
+ * copies behind them, and so make the next read even later.
+ */
+bool list_awaits_late(struct ask *ask, unsigned missing_count, uint64_t payload_bytes, uint64_t now_ns);
 /** Whether `hedge_ns` has passed since `since_ns`. */
 bool list_is_late(const struct ask *ask, uint64_t since_ns, uint64_t now_ns);
 /**

@@ -394,10 +394,11 @@ static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_
         ask->round_count++;
         ask->hedge_count += is_hedge ? asked_count : 0;
     }
-    if (count < target->needed_count)
-        list_plan_again(ask, now_ns);
-    else
+    const unsigned missing_count = target->needed_count - voters_count(target->value.present);
+    if (count >= target->needed_count)
         ask->again_ns = UINT64_MAX;
+    else if (!list_awaits_late(ask, missing_count, candidate_fragment_bytes(ask, target), now_ns))
+        list_plan_again(ask, now_ns);
 }
 
 /* ---------------------------------------------------------------- get-data: decoding */

@@ -120,6 +120,30 @@ static void the_late_one_may_still_be_the_first_to_answer(void **state)
     script_close();
 }
 
+static void on_a_slow_link_late_fragments_get_time_before_they_are_asked_for_again(void **state)
+{
+    (void)state;
+    script_open("repl:3");
+    script_hold_all(3);
+    asks.options.hedge_ns = 1000;
+    asks.options.hedge_ns_max = UINT64_MAX;
+    script_begin_get(true);
+    script_take();
+    script_answer(1);
+    script_answer(2);
+    const uint64_t until_ns = world.now_ns + script.fragments[3][0].bytes * ASK_SLOW_BYTE_NS;
+    for (unsigned i = 0; i < 3; i++) {
+        script_pass(asks.options.hedge_ns);
+        script_take();
+    }
+    assert_int_equal(ask->hedge_count, 2);
+    assert_int_equal(ask->wake_ns, until_ns);
+    script_pass(until_ns - world.now_ns);
+    script_pass(2 * ASK_AGAIN_NS_MAX);
+    assert_int_equal(voters_count(script_take()), 3);
+    script_close();
+}
+
 static void one_that_can_not_be_reached_is_replaced_at_once(void **state)
 {
     (void)state;
@@ -611,6 +635,7 @@ int main(void)
         cmocka_unit_test(a_silent_member_is_replaced_after_the_hedge_by_exactly_one),
         cmocka_unit_test(a_large_fragment_has_the_time_that_its_bytes_take),
         cmocka_unit_test(the_late_one_may_still_be_the_first_to_answer),
+        cmocka_unit_test(on_a_slow_link_late_fragments_get_time_before_they_are_asked_for_again),
         cmocka_unit_test(one_that_can_not_be_reached_is_replaced_at_once),
         cmocka_unit_test(nobody_who_can_be_reached_is_no_reason_to_spin),
         cmocka_unit_test(a_busy_member_is_replaced_at_once),
