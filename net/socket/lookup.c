@@ -101,6 +101,7 @@ static void close_resolver(void)
         return;
     res_nclose(&_res);
     _res.nscount = 0;
+    _res.options = 0; /* or the next thread that gets this stack would take it for a state without name servers */
 }
 
 static void *run(void *arg)
