@@ -167,7 +167,8 @@ class Refusals(SecurityTest):
     def test_an_admin_that_becomes_a_writer_cannot_go_on_with_its_change(self) -> None:
         # areg-reconfig checks its role only at the start, so here the hosts must refuse.
         self.cluster.bench("--mix", "w", "--dist", "in-turn", "--keys", 500, "--ops", 500)
-        change = admit(self.cluster, "ops", "admin").reconfig_begin("apply", "recode", "rs:3,1", "--rate", "1KiB/s")
+        recode = "recode", "rs:3,2", "--force", "--rate", "1KiB/s"  # With the same k, no bytes would be sent.
+        change = admit(self.cluster, "ops", "admin").reconfig_begin("apply", *recode)
         self.assertIn(b"decided", change.stdout.readline())
         key = harness.public_key(self.cluster.dir, "ops")
         harness.must(self.cluster.reconfig("allow", "add", "ops", key, "--role", "write"))
