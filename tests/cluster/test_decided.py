@@ -135,7 +135,7 @@ class Switch(Case):
             cluster.bench("--prefix", "cold/", "--keys", 60, "--value", "16KiB", "--mix", "c", "--ops", 1)
             tags = listed_tags(cluster, "cold/")
             load = harness.Load(cluster, KEYS, flags=PATIENT)
-            admin = cluster.reconfig_begin("apply", "decided", "--rate", "1 kB/s")
+            admin = cluster.reconfig_begin("apply", "decided", "recode", "rs:5,2", "--rate", "1 kB/s")
             harness.wait_until(lambda: cluster.shard()["pending"], 20, "a pending configuration")
             admin.kill()
             cluster.kill("s3")
