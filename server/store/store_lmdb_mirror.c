@@ -204,7 +204,7 @@ static void plan_free(struct plan *plan)
     free(plan);
 }
 
-/** The patches that make the whole index pass its check; NULL if there are none. */
+/** Find patches that repair the whole index. NULL: there are none. */
 static struct plan *plan_make(int file)
 {
     struct plan *const plan = file >= 0 ? calloc(1, sizeof *plan) : NULL;

@@ -99,7 +99,7 @@ int main(int argc, char **argv)
     IN(crypto, CRYPTO_get_mem_functions)(&allocator, NULL, NULL);
     MUST(allocator == own_malloc);
     MUST(ERR_GET_REASON(IN(crypto, ERR_get_error)()) == 42 && IN(crypto, ERR_get_error)() == 0);
-    /* The first provider that a program loads is its only one, unless somebody has used the default before. */
+    /* If libareg had used the default provider, it would be available here, too. */
     MUST(IN(crypto, OSSL_PROVIDER_load)(NULL, "null") && !IN(crypto, OSSL_PROVIDER_available)(NULL, "default"));
     MUST(sodium_uses_own_randomness() == had_own_randomness);
     MUST(uselocale((locale_t)0) == locale);
