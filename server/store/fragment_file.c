@@ -3,6 +3,8 @@
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/limits.h"
+#include "core/minmax.h"
+#include "core/os/clock.h"
 #include "server/store/backend.h"
 
 #include <errno.h>
@@ -10,10 +12,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum { LIST_ROOM_MIN = 64 };
+enum {
+    LIST_ROOM_MIN = 64,
+    HEADROOM_BLOCKS = HEADROOM_BYTES / BLOCK_BYTES,
+    RECLAIM_NS_MAX = 100 * 1000 * 1000,
+};
+
+/* Beyond any store, and far from an overflow. */
+#define DISK_UNLIMITED_BYTES (UINT64_C(1) << 60)
 
 enum areg_error disk_error(int code)
 {
@@ -29,6 +39,153 @@ enum areg_error disk_error(int code)
     }
 }
 
+int disk_free_bytes(int descriptor, uint64_t *bytes)
+{
+    struct statvfs file_system;
+    if (fstatvfs(descriptor, &file_system) != 0)
+        return errno;
+    *bytes = file_system.f_blocks == 0 ? DISK_UNLIMITED_BYTES : (uint64_t)file_system.f_bavail * file_system.f_frsize;
+    return 0;
+}
+
+/* ---------------------------------------------------------------- space on the disk */
+
+static uint64_t headroom_blocks(const struct fragment_file *file)
+{
+    return u64_max(file->headroom_end, file->blocks.end) - file->blocks.end;
+}
+
+static void publish(struct fragment_file *file)
+{
+    const uint64_t file_count = file->blocks.used + file->blocks.spare;
+    atomic_store(&file->used_count, file->blocks.used - file->dropped_blocks - file->reclaimed.block_count);
+    atomic_store(&file->end_count, file_count);
+    atomic_store(&file->allocated_bytes, (file_count + headroom_blocks(file)) * BLOCK_BYTES);
+}
+
+struct fragment_usage fragment_file_usage(const struct fragment_file *file)
+{
+    const uint64_t used_bytes = atomic_load(&file->used_count) * BLOCK_BYTES;
+    const uint64_t file_bytes = u64_max(atomic_load(&file->end_count) * BLOCK_BYTES, used_bytes);
+    return (struct fragment_usage){
+        .used_bytes = used_bytes,
+        .file_bytes = file_bytes,
+        .headroom_bytes = u64_max(atomic_load(&file->allocated_bytes), file_bytes) - file_bytes,
+    };
+}
+
+/** Of the unused blocks from `begin` to `end`, those that are no holes in the file become spare. AREG_ENOMEM. */
+static enum areg_error spare_find(struct fragment_file *file, uint64_t begin, uint64_t end)
+{
+    enum areg_error error = AREG_OK;
+    while (begin < end && error == AREG_OK) {
+        const off_t data = lseek(file->descriptor, (off_t)(begin * BLOCK_BYTES), SEEK_DATA);
+        if (data < 0 && errno == ENXIO)
+            break;
+        const off_t hole = data < 0 ? data : lseek(file->descriptor, data, SEEK_HOLE);
+        if (hole <= data) /* the file system cannot tell */
+            return blocks_add_spare(&file->blocks, begin, end);
+        begin = u64_min(((uint64_t)hole + BLOCK_BYTES - 1) / BLOCK_BYTES, end);
+        error = blocks_add_spare(&file->blocks, (uint64_t)data / BLOCK_BYTES, begin);
+    }
+    return error;
+}
+
+/** The space that the file has on the disk beyond that of its blocks. */
+static void headroom_measure(struct fragment_file *file, const struct stat *status)
+{
+    const uint64_t file_count = file->blocks.used + file->blocks.spare;
+    const uint64_t disk_count = u64_max((uint64_t)status->st_blocks * S_BLKSIZE / BLOCK_BYTES, file_count);
+    file->headroom_end = file->blocks.end + u64_min(disk_count - file_count, HEADROOM_BLOCKS);
+}
+
+/** Returns 0 or an errno. */
+static int headroom_allocate(const struct fragment_file *file, uint64_t end)
+{
+    return fallocate(file->descriptor, FALLOC_FL_KEEP_SIZE, (off_t)(end * BLOCK_BYTES), HEADROOM_BYTES) ? errno : 0;
+}
+
+void fragment_file_keep_headroom(struct fragment_file *file)
+{
+    struct stat status;
+    if (headroom_blocks(file) >= HEADROOM_BLOCKS * 3 / 4)
+        return;
+    if (headroom_allocate(file, file->blocks.end) == 0)
+        file->headroom_end = file->blocks.end + HEADROOM_BLOCKS;
+    else if (fstat(file->descriptor, &status) == 0) /* a part may have been allocated */
+        headroom_measure(file, &status);
+    publish(file);
+}
+
+/* ---------------------------------------------------------------- returning blocks */
+
+static bool is_unsupported(int code)
+{
+    return code == EOPNOTSUPP || code == ENOSYS;
+}
+
+/** Cut off the holes at the end. The new headroom comes first, since another program may take all that is freed. */
+static void end_cut(struct fragment_file *file)
+{
+    const uint64_t end = blocks_end_min(&file->blocks);
+    if (file->blocks.end - end < HEADROOM_BLOCKS)
+        return;
+    const int code = headroom_allocate(file, end);
+    const uint64_t headroom_end = code ? end : end + HEADROOM_BLOCKS;
+    if ((code && !is_unsupported(code)) || ftruncate(file->descriptor, (off_t)(headroom_end * BLOCK_BYTES)) != 0)
+        return;
+    file->blocks.end = end;
+    file->headroom_end = headroom_end;
+}
+
+bool fragment_file_reclaim_begin(struct fragment_file *file, uint64_t now_ns)
+{
+    CHECK(file->reclaimed.count == 0);
+    const struct idle_limits limits = {
+        /* On a full disk, the blocks that a replacement has freed stand in for the headroom that it has used. */
+        .spare_min = HEADROOM_BLOCKS - u64_min(headroom_blocks(file), HEADROOM_BLOCKS),
+        /* Without holes, only the end can be returned. That needs the lock, so one group at a time. */
+        .group_min = file->cannot_punch ? (u64_max(blocks_end_min(&file->blocks), 1) - 1) / BLOCK_GROUP_COUNT : 0,
+    };
+    blocks_take_idle(&file->blocks, now_ns, limits, &file->reclaimed);
+    return file->reclaimed.count > 0;
+}
+
+void fragment_file_reclaim(struct fragment_file *file)
+{
+    const uint64_t deadline_ns = clock_now_ns() + RECLAIM_NS_MAX;
+    file->punched_count = 0;
+    file->punch_errno = 0;
+    do {
+        const struct extent run = file->reclaimed.at[file->punched_count];
+        if (fallocate(file->descriptor, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)(run.block * BLOCK_BYTES),
+                      (off_t)run.count * BLOCK_BYTES) != 0) {
+            file->punch_errno = errno;
+            return;
+        }
+    } while (++file->punched_count < file->reclaimed.count && clock_now_ns() < deadline_ns);
+}
+
+void fragment_file_reclaim_end(struct fragment_file *file)
+{
+    /* Without holes, the runs at the end are left to end_cut(). */
+    uint64_t end = file->cannot_punch ? blocks_end_min(&file->blocks) : 0;
+    for (uint32_t i = 0; i < file->reclaimed.count; i++) {
+        const struct extent run = file->reclaimed.at[i];
+        const bool is_last = run.block + run.count == end;
+        end = is_last ? run.block : end;
+        if (i < file->punched_count || is_last)
+            blocks_free(&file->blocks, run, BLOCK_HOLE);
+        else
+            blocks_free(&file->blocks, run, file->punch_errno ? BLOCK_FREED : BLOCK_IDLE);
+    }
+    file->reclaimed.count = 0;
+    file->reclaimed.block_count = 0;
+    file->cannot_punch = is_unsupported(file->punch_errno);
+    end_cut(file);
+    publish(file);
+}
+
 /* ---------------------------------------------------------------- open, close */
 
 enum areg_error fragment_file_open(struct fragment_file *file, int directory)
@@ -39,8 +196,10 @@ enum areg_error fragment_file_open(struct fragment_file *file, int directory)
     struct stat status;
     if (file->descriptor < 0 || fstat(file->descriptor, &status) != 0)
         return disk_error(errno);
-    atomic_store(&file->allocated_bytes, (uint64_t)status.st_blocks * S_BLKSIZE);
-    return AREG_OK;
+    const enum areg_error error = spare_find(file, 0, ((uint64_t)status.st_size + BLOCK_BYTES - 1) / BLOCK_BYTES);
+    headroom_measure(file, &status);
+    publish(file);
+    return error;
 }
 
 void fragment_file_allow_direct(struct fragment_file *file, int directory)
@@ -60,12 +219,6 @@ void fragment_file_close(struct fragment_file *file)
     free(file->dropped);
 }
 
-static void publish(struct fragment_file *file)
-{
-    atomic_store(&file->used_count, file->blocks.used - file->dropped_blocks);
-    atomic_store(&file->end_count, file->blocks.end);
-}
-
 enum areg_error fragment_file_claim(struct fragment_file *file, struct extent extent)
 {
     const enum areg_error error = blocks_claim(&file->blocks, extent);
@@ -80,7 +233,7 @@ void fragment_file_begin(struct fragment_file *file, uint64_t commit_seen)
     CHECK(file->written_count == 0 && file->dropped_committed == file->dropped_count);
     uint64_t freed = 0;
     for (; freed < file->dropped_count && file->dropped[freed].commit <= commit_seen; freed++) {
-        blocks_free(&file->blocks, file->dropped[freed].extent);
+        blocks_free(&file->blocks, file->dropped[freed].extent, BLOCK_FREED);
         file->dropped_blocks -= file->dropped[freed].extent.count;
     }
     if (freed == 0)
@@ -88,18 +241,6 @@ void fragment_file_begin(struct fragment_file *file, uint64_t commit_seen)
     file->dropped_count -= freed;
     file->dropped_committed = file->dropped_count;
     memmove(file->dropped, file->dropped + freed, file->dropped_count * sizeof *file->dropped);
-}
-
-void fragment_file_keep_headroom(struct fragment_file *file)
-{
-    const uint64_t end_bytes = file->blocks.end * BLOCK_BYTES;
-    struct stat status;
-    if (atomic_load(&file->allocated_bytes) >= end_bytes + HEADROOM_BYTES * 3 / 4)
-        return;
-    if (fallocate(file->descriptor, FALLOC_FL_KEEP_SIZE, (off_t)end_bytes, HEADROOM_BYTES) == 0)
-        atomic_store(&file->allocated_bytes, end_bytes + HEADROOM_BYTES);
-    else if (fstat(file->descriptor, &status) == 0) /* a part may have been allocated */
-        atomic_store(&file->allocated_bytes, (uint64_t)status.st_blocks * S_BLKSIZE);
 }
 
 enum areg_error fragment_file_drop(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
@@ -136,7 +277,7 @@ void fragment_file_end(struct fragment_file *file, bool is_committed)
         while (file->dropped_count > file->dropped_committed)
             file->dropped_blocks -= file->dropped[--file->dropped_count].extent.count;
         for (uint32_t i = 0; i < file->written_count; i++)
-            blocks_free(&file->blocks, file->written[i]);
+            blocks_free(&file->blocks, file->written[i], BLOCK_FREED);
     }
     file->written_count = 0;
     publish(file);
@@ -213,32 +354,58 @@ static enum areg_error written_reserve(struct fragment_file *file, uint32_t exte
     return AREG_OK;
 }
 
+/** Returns 0 or an errno. */
+static int write_extents(struct fragment_file *file, struct slice fragment, const struct extent *extents,
+                         uint32_t extent_count)
+{
+    const bool is_streamed =
+        is_large(fragment.bytes) && atomic_fetch_add(&file->unread_bytes, fragment.bytes) >= STREAM_BYTES_MIN;
+    size_t offset = 0;
+    int code = 0;
+    for (uint32_t i = 0; i < extent_count && code == 0; i++) {
+        const size_t bytes = u64_min((size_t)extents[i].count * BLOCK_BYTES, fragment.bytes - offset);
+        const struct slice part = slice_borrow(fragment.at + offset, bytes);
+        code = is_streamed ? write_streamed(file, extents[i], part) : write_cached(file, extents[i], part);
+        offset += bytes;
+    }
+    return code;
+}
+
+/** After an error, the blocks are free again. */
+static enum areg_error allocate_and_write(struct fragment_file *file, struct slice fragment, enum block_choice choice,
+                                          struct extent extents[EXTENT_COUNT_MAX], uint32_t *extent_count)
+{
+    const uint64_t end = file->blocks.end;
+    const uint32_t block_count = (uint32_t)((fragment.bytes + BLOCK_BYTES - 1) / BLOCK_BYTES);
+    enum areg_error error = blocks_allocate(&file->blocks, block_count, choice, extents, extent_count);
+    const int code = error ? 0 : write_extents(file, fragment, extents, *extent_count);
+    if (code == 0)
+        return error;
+    /* Only the file system can tell which of the blocks have space on the disk now. */
+    for (uint32_t i = 0; i < *extent_count; i++) {
+        blocks_free(&file->blocks, extents[i], BLOCK_HOLE);
+        error = spare_find(file, extents[i].block, extents[i].block + extents[i].count);
+        CHECK(error == AREG_OK); /* the bitmap has these blocks already */
+    }
+    file->blocks.end = u64_max(end, blocks_end_min(&file->blocks));
+    return disk_error(code);
+}
+
 enum areg_error fragment_file_write(struct fragment_file *file, struct slice fragment,
                                     struct extent extents[EXTENT_COUNT_MAX], uint32_t *extent_count)
 {
     CHECK(fragment.bytes > 0);
-    const uint32_t block_count = (uint32_t)((fragment.bytes + BLOCK_BYTES - 1) / BLOCK_BYTES);
+    const bool has_holes = file->blocks.used + file->blocks.spare < file->blocks.end;
     enum areg_error error = written_reserve(file, EXTENT_COUNT_MAX);
     if (error == AREG_OK)
-        error = blocks_allocate(&file->blocks, block_count, extents, extent_count);
-    if (error)
-        return error;
-    memcpy(file->written + file->written_count, extents, *extent_count * sizeof *extents);
-    file->written_count += *extent_count;
-    publish(file);
-
-    const bool is_streamed =
-        is_large(fragment.bytes) && atomic_fetch_add(&file->unread_bytes, fragment.bytes) >= STREAM_BYTES_MIN;
-    size_t offset = 0;
-    for (uint32_t i = 0; i < *extent_count && error == AREG_OK; i++) {
-        const size_t extent_bytes = (size_t)extents[i].count * BLOCK_BYTES;
-        const size_t left_bytes = fragment.bytes - offset;
-        const size_t bytes = extent_bytes < left_bytes ? extent_bytes : left_bytes;
-        const struct slice part = slice_borrow(fragment.at + offset, bytes);
-        const int code = is_streamed ? write_streamed(file, extents[i], part) : write_cached(file, extents[i], part);
-        error = code ? disk_error(code) : AREG_OK;
-        offset += bytes;
+        error = allocate_and_write(file, fragment, BLOCKS_ANY, extents, extent_count);
+    if (error == AREG_EFULL && has_holes)
+        error = allocate_and_write(file, fragment, BLOCKS_NO_HOLES, extents, extent_count);
+    if (error == AREG_OK) {
+        memcpy(file->written + file->written_count, extents, *extent_count * sizeof *extents);
+        file->written_count += *extent_count;
     }
+    publish(file);
     return error;
 }
 

@@ -6,7 +6,9 @@
  * when the file is opened. Blocks of deleted fragments may still be read by transactions that began before: they are
  * given out again only when the last of those has ended.
  *
- * Only the writer thread calls these functions, except for those that read.
+ * Blocks that stay free return to the file system: they become holes, and holes at the end are cut off.
+ *
+ * The caller holds the writer's lock, unless a function says otherwise.
  */
 #ifndef SERVER_STORE_FRAGMENT_FILE_H
 #define SERVER_STORE_FRAGMENT_FILE_H
@@ -45,10 +47,24 @@ struct fragment_file {
     uint64_t dropped_room;
     uint64_t dropped_blocks;
 
-    /* For any thread: blocks in use but not dropped, and the end of the file. */
+    uint64_t headroom_end; /* the blocks from blocks.end to this one are preallocated */
+
+    /* From fragment_file_reclaim_begin() to fragment_file_reclaim_end(), these runs count as used in `blocks`. */
+    struct idle_runs reclaimed;
+    uint32_t punched_count; /* the first of them are holes now */
+    int punch_errno;        /* of the run after those; 0: the time was up */
+    bool cannot_punch;      /* the file system has no holes */
+
+    /* For fragment_file_usage(). */
     atomic_uint_fast64_t used_count;
     atomic_uint_fast64_t end_count;
-    atomic_uint_fast64_t allocated_bytes; /* of the disk, including the headroom */
+    atomic_uint_fast64_t allocated_bytes;
+};
+
+struct fragment_usage {
+    uint64_t used_bytes;     /* the blocks of fragments that are not dropped */
+    uint64_t file_bytes;     /* those, and the free blocks that still have their space on the disk */
+    uint64_t headroom_bytes; /* preallocated beyond the end */
 };
 
 /** What the errno of a write or a flush means: AREG_EFULL (the disk, a quota, or the limit on the size of a file),
@@ -56,8 +72,10 @@ struct fragment_file {
 enum areg_error disk_error(int code) MUST_USE;
 /** Read all of a range of a file. Returns 0 or an errno: ENODATA if the file ends before. */
 int disk_read(int descriptor, uint64_t offset, uint8_t *to, size_t bytes) MUST_USE;
+/** The free space of a file's file system; more than any store needs if it reports no size. Returns 0 or an errno. */
+int disk_free_bytes(int descriptor, uint64_t *bytes) MUST_USE;
 
-/** Open or make the file "fragments" of a directory. AREG_EFULL, AREG_EIO. */
+/** Open or make the file "fragments" of a directory. AREG_EFULL, AREG_EIO, AREG_ENOMEM. */
 enum areg_error fragment_file_open(struct fragment_file *file, int directory) MUST_USE;
 /** Let streams of large fragments bypass the page cache, if the file system allows it. Such writes wait for the disk,
  * so this suits only a store that flushes its commits. */
@@ -65,6 +83,8 @@ void fragment_file_allow_direct(struct fragment_file *file, int directory);
 void fragment_file_close(struct fragment_file *file);
 /** Before the first transaction: mark a stored fragment's blocks as used. AREG_ECORRUPT: they already are. */
 enum areg_error fragment_file_claim(struct fragment_file *file, struct extent extent) MUST_USE;
+/** Any thread, without the lock. */
+struct fragment_usage fragment_file_usage(const struct fragment_file *file);
 
 /** A write transaction begins, and all readers that are open see `commit_seen` or later. */
 void fragment_file_begin(struct fragment_file *file, uint64_t commit_seen);
@@ -79,6 +99,16 @@ enum areg_error fragment_file_drop(struct fragment_file *file, const struct exte
 /** Make what the transaction wrote durable. AREG_EFULL, AREG_EIO, AREG_ENOMEM. */
 enum areg_error fragment_file_flush(struct fragment_file *file) MUST_USE;
 void fragment_file_end(struct fragment_file *file, bool is_committed);
+
+/**
+ * Return blocks that have been free for BLOCK_IDLE_NS to the file system. One thread calls this about once a second,
+ * between transactions and after fragment_file_begin(). If it returns true, that thread calls the next two functions.
+ * Blocks that cannot be returned stay free for later fragments.
+ */
+bool fragment_file_reclaim_begin(struct fragment_file *file, uint64_t now_ns) MUST_USE;
+/** Punch the holes, for up to a tenth of a second. Without the lock: transactions may run meanwhile. */
+void fragment_file_reclaim(struct fragment_file *file);
+void fragment_file_reclaim_end(struct fragment_file *file);
 
 /** Any thread, in a transaction that sees the fragment. AREG_ECORRUPT: the bytes are not there, or cannot be read. */
 enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,

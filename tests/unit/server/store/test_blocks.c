@@ -46,7 +46,8 @@ static int teardown(void **state)
 static void allocate(struct fixture *fixture, uint32_t count)
 {
     struct request *const request = &fixture->requests[fixture->request_count++];
-    assert_int_equal(blocks_allocate(&fixture->blocks, count, request->extents, &request->extent_count), AREG_OK);
+    assert_int_equal(blocks_allocate(&fixture->blocks, count, BLOCKS_ANY, request->extents, &request->extent_count),
+                     AREG_OK);
     assert_in_range(request->extent_count, 1, EXTENT_COUNT_MAX);
     uint64_t sum = 0;
     for (uint32_t i = 0; i < request->extent_count; i++) {
@@ -70,10 +71,25 @@ static void release(struct fixture *fixture, unsigned index)
         const struct extent extent = request->extents[i];
         memset(fixture->is_used + extent.block, 0, extent.count);
         fixture->used_count -= extent.count;
-        blocks_free(&fixture->blocks, extent);
+        blocks_free(&fixture->blocks, extent, BLOCK_FREED);
     }
     *request = fixture->requests[--fixture->request_count];
 }
+
+/** Turn the runs that are idle at this time into holes. Returns the number of their blocks. */
+static uint64_t reclaim(struct fixture *fixture, uint64_t now_ns, struct idle_limits limits)
+{
+    struct idle_runs runs;
+    blocks_take_idle(&fixture->blocks, now_ns, limits, &runs);
+    for (uint32_t i = 0; i < runs.count; i++) {
+        assert_in_range(runs.at[i].count, 1, IDLE_RUN_BLOCKS_MAX);
+        assert_null(memchr(fixture->is_used + runs.at[i].block, 1, runs.at[i].count));
+        blocks_free(&fixture->blocks, runs.at[i], BLOCK_HOLE);
+    }
+    return runs.block_count;
+}
+
+static const struct idle_limits NO_LIMITS = {0};
 
 /* ---------------------------------------------------------------- cases */
 
@@ -88,10 +104,50 @@ static void no_block_is_given_out_twice(void **state)
             release(fixture, (unsigned)random_below(&random, fixture->request_count));
         else
             allocate(fixture, 1 + (uint32_t)random_below(&random, limit));
+        if (i % 50 == 0)
+            reclaim(fixture, (uint64_t)i * BLOCK_IDLE_NS / 100, NO_LIMITS);
     }
     while (fixture->request_count > 0)
         release(fixture, 0);
     assert_int_equal(fixture->blocks.used, 0);
+    for (uint64_t i = 1000; i < 1010; i++)
+        reclaim(fixture, i * BLOCK_IDLE_NS, NO_LIMITS);
+    assert_int_equal(fixture->blocks.spare, 0);
+    assert_int_equal(blocks_end_min(&fixture->blocks), 0);
+}
+
+static void only_blocks_that_stay_free_become_holes(void **state)
+{
+    struct fixture *const fixture = *state;
+    allocate(fixture, 100);
+    release(fixture, 0);
+    assert_int_equal(reclaim(fixture, 0, NO_LIMITS), 0);
+    allocate(fixture, 30);
+    release(fixture, 0);
+    assert_int_equal(reclaim(fixture, BLOCK_IDLE_NS - 1, NO_LIMITS), 0);
+    assert_int_equal(reclaim(fixture, BLOCK_IDLE_NS, (struct idle_limits){.group_min = 1}), 0);
+    assert_int_equal(reclaim(fixture, BLOCK_IDLE_NS, (struct idle_limits){.spare_min = 90}), 10);
+    assert_int_equal(blocks_end_min(&fixture->blocks), 90);
+    assert_int_equal(reclaim(fixture, BLOCK_IDLE_NS, NO_LIMITS), 60);
+    for (uint64_t i = 2; i < 10; i++) {
+        assert_int_equal(reclaim(fixture, i * BLOCK_IDLE_NS, NO_LIMITS), 0);
+        allocate(fixture, 30);
+        release(fixture, 0);
+    }
+}
+
+static void spare_blocks_are_used_before_holes_and_holes_before_the_file_grows(void **state)
+{
+    struct fixture *const fixture = *state;
+    struct extent extents[EXTENT_COUNT_MAX];
+    uint32_t extent_count;
+    assert_int_equal(blocks_add_spare(&fixture->blocks, 200, 300), AREG_OK);
+    allocate(fixture, 100);
+    assert_int_equal(fixture->requests[0].extents[0].block, 200);
+    allocate(fixture, 100);
+    assert_int_equal(fixture->requests[1].extents[0].block, 0);
+    assert_int_equal(blocks_allocate(&fixture->blocks, 100, BLOCKS_NO_HOLES, extents, &extent_count), AREG_OK);
+    assert_int_equal(extents[0].block, 300);
 }
 
 static void the_first_free_run_that_is_long_enough_is_taken(void **state)
@@ -99,16 +155,16 @@ static void the_first_free_run_that_is_long_enough_is_taken(void **state)
     struct fixture *const fixture = *state;
     for (int i = 0; i < 10; i++)
         allocate(fixture, 100);
-    blocks_free(&fixture->blocks, (struct extent){.block = 110, .count = 5});
-    blocks_free(&fixture->blocks, (struct extent){.block = 250, .count = 60});
+    blocks_free(&fixture->blocks, (struct extent){.block = 110, .count = 5}, BLOCK_FREED);
+    blocks_free(&fixture->blocks, (struct extent){.block = 250, .count = 60}, BLOCK_FREED);
     struct extent extents[EXTENT_COUNT_MAX];
     uint32_t extent_count;
-    assert_int_equal(blocks_allocate(&fixture->blocks, 6, extents, &extent_count), AREG_OK);
+    assert_int_equal(blocks_allocate(&fixture->blocks, 6, BLOCKS_ANY, extents, &extent_count), AREG_OK);
     assert_int_equal(extent_count, 1);
     assert_int_equal(extents[0].block, 250);
-    assert_int_equal(blocks_allocate(&fixture->blocks, 5, extents, &extent_count), AREG_OK);
+    assert_int_equal(blocks_allocate(&fixture->blocks, 5, BLOCKS_ANY, extents, &extent_count), AREG_OK);
     assert_int_equal(extents[0].block, 110);
-    assert_int_equal(blocks_allocate(&fixture->blocks, 55, extents, &extent_count), AREG_OK);
+    assert_int_equal(blocks_allocate(&fixture->blocks, 55, BLOCKS_ANY, extents, &extent_count), AREG_OK);
     assert_int_equal(extents[0].block, 1000);
 }
 
@@ -144,7 +200,7 @@ static void what_takes_too_many_runs_is_put_behind_them_and_they_stay_free(void 
     for (int i = 0; i < 1000; i++)
         allocate(fixture, 1);
     for (uint64_t block = 0; block < 1000; block += 2) {
-        blocks_free(&fixture->blocks, (struct extent){.block = block, .count = 1});
+        blocks_free(&fixture->blocks, (struct extent){.block = block, .count = 1}, BLOCK_FREED);
         fixture->is_used[block] = 0;
         fixture->used_count--;
     }
@@ -186,6 +242,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(no_block_is_given_out_twice, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_blocks_that_stay_free_become_holes, setup, teardown),
+        cmocka_unit_test_setup_teardown(spare_blocks_are_used_before_holes_and_holes_before_the_file_grows, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(the_first_free_run_that_is_long_enough_is_taken, setup, teardown),
         cmocka_unit_test_setup_teardown(a_file_full_of_holes_is_used_up_before_it_grows, setup, teardown),
         cmocka_unit_test_setup_teardown(a_file_with_few_holes_grows_rather_than_cut_a_request_up, setup, teardown),

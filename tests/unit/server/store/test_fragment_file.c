@@ -1,9 +1,10 @@
-/* Which fragments bypass the page cache, and that they read back like all others. */
+/* Which fragments bypass the page cache, that they read back like all others, and how free blocks return. */
 #include "server/store/fragment_file.h"
 
 #include "bench.h"
 #include "codec/checksum.h"
 #include "core/limits.h"
+#include "server/store/backend.h"
 #include "tests/unit/seed.h"
 
 #include <errno.h>
@@ -12,6 +13,8 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -27,6 +30,11 @@ static struct {
     struct random_source random;
     unsigned direct_count;
     int direct_errno; /* with which direct writes fail; 0: they work */
+    int punch_errno;  /* likewise */
+    unsigned punch_count;
+    bool is_full; /* only blocks from `headroom_begin` on, and those with data, can be written */
+    off_t headroom_begin;
+    uint64_t now_ns;
     struct extent extents[EXTENT_COUNT_MAX];
     uint32_t extent_count;
     uint8_t read[LARGE_BYTES];
@@ -41,9 +49,24 @@ __attribute__((visibility("default"))) ssize_t pwritev(int descriptor, const str
         errno = disk.direct_errno;
         return -1;
     }
+    if (disk.is_full && offset < disk.headroom_begin && lseek(descriptor, offset, SEEK_DATA) != offset) {
+        errno = ENOSPC;
+        return -1;
+    }
     const ssize_t written = syscall(SYS_pwritev, descriptor, parts, count, offset, (off_t)0);
     disk.direct_count += is_direct && written > 0;
     return written;
+}
+
+__attribute__((visibility("default"))) int fallocate(int descriptor, int mode, off_t offset, off_t bytes)
+{
+    const bool is_punch = mode & FALLOC_FL_PUNCH_HOLE;
+    disk.punch_count += is_punch;
+    if (is_punch ? disk.punch_errno != 0 : disk.is_full) {
+        errno = is_punch ? disk.punch_errno : ENOSPC;
+        return -1;
+    }
+    return (int)syscall(SYS_fallocate, descriptor, mode, offset, bytes);
 }
 
 /* New content, always to the same blocks. */
@@ -125,6 +148,165 @@ static void probes_vouch_only_for_fragments_that_the_disk_has_intact(void **stat
         skip();
 }
 
+/* ---------------------------------------------------------------- returning blocks */
+
+enum { STORED_COUNT = 32, LARGE_BLOCKS = LARGE_BYTES / BLOCK_BYTES, METADATA_BYTES_MAX = 64 << 10 };
+
+static struct extent extent_of(unsigned index)
+{
+    return (struct extent){.block = (uint64_t)index * LARGE_BLOCKS, .count = LARGE_BLOCKS};
+}
+
+static struct extent store_one(unsigned content)
+{
+    memset(fragment, (int)content + 1, sizeof fragment);
+    fragment_file_keep_headroom(&disk.file);
+    assert_int_equal(overwrite(LARGE_BYTES), AREG_OK);
+    fragment_file_end(&disk.file, true);
+    return disk.extents[0];
+}
+
+static void store_all(void)
+{
+    for (unsigned i = 0; i < STORED_COUNT; i++)
+        assert_int_equal(store_one(i).block, extent_of(i).block);
+    disk.file.headroom_end = 0; /* so that the headroom is complete, and no spare blocks stand in for it */
+    fragment_file_keep_headroom(&disk.file);
+}
+
+static void drop(unsigned begin, unsigned end)
+{
+    for (unsigned i = begin; i < end; i++) {
+        const struct extent extent = extent_of(i);
+        assert_int_equal(fragment_file_drop(&disk.file, &extent, 1, 1), AREG_OK);
+    }
+    fragment_file_end(&disk.file, true);
+}
+
+static void pass_a_minute(uint64_t commit_seen)
+{
+    for (unsigned i = 0; i < 60; i++) {
+        disk.now_ns += BLOCK_IDLE_NS / 10;
+        fragment_file_begin(&disk.file, commit_seen);
+        if (fragment_file_reclaim_begin(&disk.file, disk.now_ns)) {
+            fragment_file_reclaim(&disk.file);
+            fragment_file_reclaim_end(&disk.file);
+        }
+    }
+}
+
+static void assert_stored(unsigned index)
+{
+    const struct extent extent = extent_of(index);
+    assert_int_equal(fragment_file_read(&disk.file, &extent, 1, disk.read, LARGE_BYTES), AREG_OK);
+    assert_true(disk.read[1] == index + 1 && disk.read[LARGE_BYTES - 2] == index + 1);
+}
+
+/** The file has the space of so many fragments and the headroom, by its own figures and by the file system's. */
+static void assert_space(uint64_t fragment_count)
+{
+    struct stat status;
+    const struct fragment_usage usage = fragment_file_usage(&disk.file);
+    const uint64_t bytes = fragment_count * LARGE_BYTES + usage.headroom_bytes;
+    assert_int_equal(fstat(disk.file.descriptor, &status), 0);
+    assert_int_equal(usage.file_bytes, fragment_count * LARGE_BYTES);
+    assert_in_range(usage.headroom_bytes, HEADROOM_BYTES * 3 / 4, HEADROOM_BYTES);
+    assert_in_range((uint64_t)status.st_blocks * S_BLKSIZE, bytes, bytes + METADATA_BYTES_MAX);
+}
+
+static void blocks_return_to_the_file_system_when_their_last_reader_has_ended(void **state)
+{
+    (void)state;
+    store_all();
+    drop(1, 9);
+    drop(10, STORED_COUNT);
+    pass_a_minute(0);
+    assert_space(STORED_COUNT);
+    assert_stored(5);
+    pass_a_minute(1);
+    assert_space(2);
+    assert_int_equal(lseek(disk.file.descriptor, 0, SEEK_END), 10 * LARGE_BYTES + HEADROOM_BYTES);
+    assert_stored(0);
+    assert_stored(9);
+    assert_int_equal(store_one(1).block, extent_of(1).block);
+    assert_space(3);
+}
+
+static void a_write_during_the_punching_gets_other_blocks(void **state)
+{
+    (void)state;
+    store_all();
+    drop(0, STORED_COUNT);
+    fragment_file_begin(&disk.file, 1);
+    assert_false(fragment_file_reclaim_begin(&disk.file, 0));
+    assert_true(fragment_file_reclaim_begin(&disk.file, BLOCK_IDLE_NS));
+    assert_int_equal(store_one(STORED_COUNT).block, extent_of(STORED_COUNT).block);
+    assert_int_equal(fragment_file_usage(&disk.file).used_bytes, LARGE_BYTES);
+    fragment_file_reclaim(&disk.file);
+    fragment_file_reclaim_end(&disk.file);
+    assert_stored(STORED_COUNT);
+}
+
+static void a_start_returns_the_free_blocks_that_it_finds_and_skips_holes(void **state)
+{
+    (void)state;
+    store_all();
+    for (unsigned start = 0; start < 2; start++) {
+        fragment_file_close(&disk.file);
+        const int directory = open(disk.path, O_RDONLY | O_DIRECTORY);
+        assert_int_equal(fragment_file_open(&disk.file, directory), AREG_OK);
+        close(directory);
+        assert_int_equal(fragment_file_claim(&disk.file, extent_of(7)), AREG_OK);
+        disk.punch_count = 0;
+        pass_a_minute(0);
+        assert_int_equal(disk.punch_count > 0, start == 0);
+        assert_space(1);
+        assert_stored(7);
+    }
+}
+
+static void a_file_system_without_holes_gets_the_end_of_the_file_back(void **state)
+{
+    (void)state;
+    disk.punch_errno = EOPNOTSUPP;
+    store_all();
+    drop(0, 9);
+    drop(10, STORED_COUNT);
+    pass_a_minute(1);
+    assert_space(10);
+    assert_stored(9);
+}
+
+static void blocks_that_could_not_be_punched_are_tried_again(void **state)
+{
+    (void)state;
+    disk.punch_errno = ENOSPC;
+    store_all();
+    drop(0, STORED_COUNT);
+    pass_a_minute(1);
+    assert_space(STORED_COUNT);
+    disk.punch_errno = 0;
+    pass_a_minute(1);
+    assert_space(0);
+}
+
+static void replacements_work_when_another_program_takes_all_that_is_returned(void **state)
+{
+    (void)state;
+    store_all();
+    disk.is_full = true;
+    disk.headroom_begin = (off_t)STORED_COUNT * LARGE_BYTES;
+    drop(1, STORED_COUNT);
+    pass_a_minute(1);
+    for (unsigned i = 0, held = 0; i < 20; i++) {
+        const struct extent extent = store_one(i);
+        assert_true(extent.block <= extent_of(STORED_COUNT).block);
+        drop(held, held + 1);
+        held = (unsigned)(extent.block / LARGE_BLOCKS);
+        pass_a_minute(1);
+    }
+}
+
 static int set_up(void **state)
 {
     (void)state;
@@ -136,6 +318,8 @@ static int set_up(void **state)
         disk.file.direct_descriptor = dup(disk.file.descriptor);
     disk.direct_count = 0;
     disk.direct_errno = 0;
+    disk.punch_errno = 0;
+    disk.is_full = false;
     return close(directory);
 }
 
@@ -157,6 +341,12 @@ int main(void)
         WITH_FILE(a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced),
         WITH_FILE(errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache),
         WITH_FILE(probes_vouch_only_for_fragments_that_the_disk_has_intact),
+        WITH_FILE(blocks_return_to_the_file_system_when_their_last_reader_has_ended),
+        WITH_FILE(a_write_during_the_punching_gets_other_blocks),
+        WITH_FILE(a_start_returns_the_free_blocks_that_it_finds_and_skips_holes),
+        WITH_FILE(a_file_system_without_holes_gets_the_end_of_the_file_back),
+        WITH_FILE(blocks_that_could_not_be_punched_are_tried_again),
+        WITH_FILE(replacements_work_when_another_program_takes_all_that_is_returned),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
