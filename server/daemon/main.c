@@ -388,7 +388,8 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
               program->settings.data, program->host.incarnation);
     if (program->settings.sync == STORAGE_SYNC_NONE)
         log_write(&program->log, LOG_WARN,
-                  "sync = none: a power failure may lose acknowledged writes; use it only for experiments");
+                  "sync = none: a power failure may lose acknowledged writes, or damage the index so that this host "
+                  "must be rebuilt; use it only for experiments");
     say_key(program);
     say_resources(program);
     error = listen_and_serve(&program->service, &program->host, why);

@@ -4,14 +4,37 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 enum { LOCK_TEXT_BYTES = 32 };
+
+/* ---------------------------------------------------------------- copy on write */
+
+/**
+ * On btrfs, an overwrite needs new space, so a full disk would refuse deletes. Files that are made in a directory with
+ * FS_NOCOW_FL are overwritten in place. Existing files cannot be changed, but LMDB makes its lock file anew: a store
+ * into the map of that file could fail only by SIGBUS. A failure leaves all as it was, and is ignored.
+ */
+static void overwrite_in_place(int directory)
+{
+    struct statfs file_system;
+    int flags = 0;
+    if (fstatfs(directory, &file_system) != 0 || file_system.f_type != BTRFS_SUPER_MAGIC ||
+        ioctl(directory, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL))
+        return;
+    flags = (flags | FS_NOCOW_FL) & ~(FS_COMPR_FL | FS_NOCOMP_FL); /* btrfs refuses these together */
+    if (ioctl(directory, FS_IOC_SETFLAGS, &flags) == 0)
+        unlinkat(directory, "lock.mdb", 0);
+}
 
 /* ---------------------------------------------------------------- the lock */
 
@@ -24,8 +47,10 @@ enum areg_error directory_open(struct directory *directory, const char *path, ch
         snprintf(why, STORE_WHY_BYTES, "%s: cannot open the data directory: %s", path, strerror(errno));
         return AREG_EIO;
     }
-    if (flock(directory->lock_file, LOCK_EX | LOCK_NB) == 0)
+    if (flock(directory->lock_file, LOCK_EX | LOCK_NB) == 0) {
+        overwrite_in_place(directory->descriptor);
         return AREG_OK;
+    }
     if (errno != EWOULDBLOCK) {
         snprintf(why, STORE_WHY_BYTES, "%s: cannot lock the data directory: %s", path, strerror(errno));
         return AREG_EIO;
