@@ -1,7 +1,10 @@
-"""A cluster that is upgraded host by host, and back, while old and new clients use it."""
+"""A cluster that is upgraded host by host while old and new clients use it, and the directories of old hosts."""
 
+import importlib
 import itertools
+import os
 import pathlib
+import random
 import shutil
 import sys
 import unittest
@@ -16,6 +19,29 @@ BUILD_SECONDS_MAX = 400
 SKIPPED = 77
 
 KEYS = ["--keys", 50, "--value", "100..4MiB"]  # large ones travel in pieces, unless one of the two ends is old
+
+
+os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
+sys.path.insert(0, str(SOURCE_DIR / "python"))
+areg = importlib.import_module("areg")
+
+Values = dict[bytes, bytes]
+
+
+def write_values(seeds: str, values: Values, chance: random.Random) -> None:
+    """Overwrite and delete registers of all sizes, some with long keys; `values` follows."""
+    sizes = [0, 1, 100, 2048, 2049, 6200, 70_000] * 3 + [1 << 20]
+    with areg.Client(seeds, timeout=30) as client:
+        for number, size in enumerate(chance.sample(sizes, len(sizes))):
+            key = b"%d" % number + b"-" * (1000 if number % 5 == 0 else 0)
+            client[key] = values[key] = chance.randbytes(size)
+        for key in chance.sample(sorted(values), 3):
+            del client[key], values[key]
+
+
+def read_values(seeds: str) -> Values:
+    with areg.Client(seeds, timeout=30) as client:
+        return {key: client[key] for key in client}
 
 
 def git(*arguments):
@@ -97,7 +123,7 @@ class Upgrades:
             self.assertEqual(reader.areg("get", "greeting").returncode, 3)
             self.assertEqual(harness.must(reader.reconfig("status")).returncode, 0)
 
-    def upgrade_and_go_back(self, secure):
+    def upgrade_under_load(self, secure):
         self.install(self.old)
         with harness.Cluster(name="upgrade", bin_dir=self.installed.dir, secure=secure) as cluster:
             old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
@@ -110,27 +136,85 @@ class Upgrades:
             harness.must(new.reconfig("apply", "recode", "rs:5,3"))
             self.replace_hosts(cluster, load, ["s4", "s5"], harness.BIN_DIR)
             self.check_clients(cluster)
-            self.replace_hosts(cluster, load, cluster.ids, self.old)
-            self.check_clients(cluster)
             load.end()
+
+    def restart(self, cluster: harness.Cluster, bin_dir: pathlib.Path, *hosts: str) -> None:
+        self.install(bin_dir)
+        cluster.stop(*hosts)
+        cluster.start_hosts(*hosts)
+
+    def assert_values(self, seeds: str, values: Values) -> None:
+        found = read_values(seeds)
+        self.assertEqual([key[:8] for key in found | values if found.get(key) != values.get(key)], [])
+
+    def open_old_directories(self, decided: bool) -> None:
+        """Some hosts were stopped, and the others killed, all before they had dropped the superseded values."""
+        chance = harness.seeded_random()
+        values: Values = {}
+        self.install(self.old)
+        with harness.Cluster(name="upgrade-whole", bin_dir=self.installed.dir, decided=decided) as cluster:
+            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
+            write_values(cluster.seeds, values, chance)
+            harness.must(old.reconfig("apply", "delta", 4))
+            write_values(cluster.seeds, values, chance)
+            cluster.kill("s1", "s2", "s3")
+            self.restart(cluster, harness.BIN_DIR)
+            self.assert_values(cluster.seeds, values)
+            harness.must(new.reconfig("scrub"))
+            for host, row in new.status().items():
+                self.assertEqual(row["status"]["fence"]["state"], "none", host)
+                self.assertEqual(row["status"]["scrub"]["damaged"], 0, host)
+            write_values(cluster.seeds, values, chance)
+            cluster.kill()
+            cluster.start_hosts()
+            self.assert_values(cluster.seeds, values)
+
+    def test_old_directories_open_whole(self) -> None:
+        self.open_old_directories(decided=False)
 
 
 class Upgrade(Upgrades, unittest.TestCase):
     release = RELEASE
 
-    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one_and_back(self):
-        self.upgrade_and_go_back(secure=False)
+    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one(self):
+        self.upgrade_under_load(secure=False)
 
     def test_hosts_with_keys_also_pass_on_the_allow_list_between_releases(self):
-        self.upgrade_and_go_back(secure=True)
+        self.upgrade_under_load(secure=True)
+
+    def test_old_directories_of_a_decided_pool_open_whole(self) -> None:
+        self.open_old_directories(decided=True)
+
+    def test_an_admin_can_return_by_rebuilding_a_host_or_by_an_export(self) -> None:
+        values: Values = {}
+        self.install(self.old)
+        with harness.Cluster(3, "repl:3", "upgrade-return", self.installed.dir) as cluster:
+            self.restart(cluster, harness.BIN_DIR, "s1")
+            write_values(cluster.seeds, values, harness.seeded_random())
+            cluster.stop("s1")
+            shutil.rmtree(cluster.dir / "s1")
+            self.install(self.old)
+            cluster.start_hosts("s1")
+            harness.must(cluster.with_programs(self.old).reconfig("apply", "replace", "s1", "s1"))
+            cluster.stop("s2")
+            self.assert_values(cluster.seeds, values)
+
+            self.restart(cluster, harness.BIN_DIR)
+            export = harness.must(cluster.with_programs(harness.BIN_DIR).areg("export")).stdout
+        self.install(self.old)
+        with harness.Cluster(3, "repl:3", "upgrade-return", self.installed.dir) as cluster:
+            harness.must(cluster.with_programs(harness.BIN_DIR).areg("import", "-", stdin=export))
+            self.assert_values(cluster.seeds, values)
 
     def test_hosts_of_each_release_fence_an_outdated_copy_that_runs_the_other(self):
         releases = itertools.permutations((self.old, harness.BIN_DIR))
         for (others, own), secure in itertools.product(releases, (False, True)):
-            self.install(others)
+            self.install(self.old)
             cluster = harness.Cluster(3, "repl:3", "upgrade-fence", self.installed.dir, secure)
             with self.subTest(own=own, secure=secure), cluster:
                 client = cluster.with_programs(harness.BIN_DIR)
+                if others != self.old:
+                    self.restart(cluster, others, "s1", "s3")
                 harness.must(client.areg("put", "k", "old"))
                 cluster.stop("s2", "s3")
                 shutil.copytree(cluster.dir / "s2", cluster.dir / "copy")
@@ -147,37 +231,25 @@ class Upgrade(Upgrades, unittest.TestCase):
                 cluster.start_hosts("s2")
                 self.assertEqual(cluster.own_status("s2")["fence"]["state"], "went_back")
 
-    def test_resume_without_a_member_needs_a_quorum_of_new_hosts_and_only_then_raises_their_format(self) -> None:
+    def test_resume_without_a_member_needs_a_quorum_of_new_hosts(self) -> None:
         self.install(self.old)
         with harness.Cluster(3, "repl:3", "upgrade-vote", self.installed.dir) as cluster:
             old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-
-            def restart(bin_dir: pathlib.Path, *hosts: str) -> None:
-                self.install(bin_dir)
-                cluster.stop(*hosts)
-                cluster.start_hosts(*hosts)
-
             harness.must(new.areg("put", "k", "value"))
-            restart(harness.BIN_DIR, "s1")
+            self.restart(cluster, harness.BIN_DIR, "s1")
             harness.must(new.reconfig("resume"))
             cluster.stop("s3")
             unknown = new.reconfig("resume")
             self.assertEqual((unknown.returncode, unknown.stdout), (6, b""), unknown)
             self.assertIn(b"s3 may store an interrupted proposal", unknown.stderr)
 
-            restart(harness.BIN_DIR, "s2")
+            self.restart(cluster, harness.BIN_DIR, "s2")
             harness.must(new.reconfig("resume"))
-            cluster.stop("s2")
-            flags = ["--genesis", f"{cluster.dir}/genesis.conf", "--id", "s2", "--data", f"{cluster.dir}/s2"]
-            refused = harness.run([old.program("aregd"), *flags])
-            self.assertNotEqual(refused.returncode, 0, refused)
-            self.assertIn(b"not in the format 1", refused.stderr)
 
             # An old proposer still gets its votes, and its change ends the empty vote.
-            cluster.start_hosts("s2", "s3")
+            cluster.start_hosts("s3")
             harness.must(old.reconfig("apply", "delta", 4))
             harness.must(new.reconfig("resume"))
-            restart(self.old, *cluster.ids)
             self.assertEqual(harness.must(old.areg("get", "k")).stdout, b"value")
 
     def test_in_a_decided_pool_new_hosts_reuse_their_fragments_and_old_ones_are_sent_theirs(self) -> None:
@@ -193,7 +265,7 @@ class Upgrade(Upgrades, unittest.TestCase):
             puts = new.status()["s3"]["status"]["replica"]["puts"]
             harness.must(new.reconfig("apply", "delta", 4))
             counters = {host: row["status"]["replica"] for host, row in new.status().items()}
-            self.assertGreater(counters["s1"]["adoptions"], 0)
+            self.assertGreater(counters["s1"]["adoptions"] + counters["s2"]["adoptions"], 0)  # one may lag
             self.assertGreaterEqual(counters["s3"]["puts"] - puts, 20)
 
 

@@ -13,8 +13,8 @@ class UpgradeFromFirstRelease(test_upgrade.Upgrades, unittest.TestCase):
     release = RELEASE
 
     @harness.open_only("the older release has no keys")
-    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one_and_back(self):
-        self.upgrade_and_go_back(secure=False)
+    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one(self):
+        self.upgrade_under_load(secure=False)
 
     @harness.open_only("the older release has no keys")
     def test_a_decided_pool_takes_no_old_host_or_client_and_other_pools_keep_both(self):
