@@ -2,7 +2,7 @@
 # The common part of the scripts. Each sets `peer`, sources this file, sets `mode`, defines these functions, and calls
 # main:
 #   prepare        check for packages, and build the load generator
-#   start_servers  start the cluster, and wait until it serves
+#   start_servers  start the cluster, with its data if there is any, and wait until it serves
 #   load           run the load generator with the store's options and the given ones
 set -euo pipefail
 export LC_ALL=C
@@ -12,8 +12,9 @@ root=$(realpath "$here/../..")
 PEERS_TMP=$(realpath -m "${PEERS_TMP:-$root/build/peers}")
 : "${STORE:=disk}" "${SIZES:=256 4096 65536 1048576 4194304}" "${CONCS:=1 16 64}" "${OPS:=put get}"
 
-bin=$PEERS_TMP/bin/${peer:?}
-run=$PEERS_TMP/run/$peer
+cluster=${peer:?}${CLUSTER:+-$CLUSTER}
+bin=$PEERS_TMP/bin/$cluster
+run=$PEERS_TMP/run/$cluster
 data=$run/data # with STORE=shm, a link to a directory in memory
 results=$PEERS_TMP/results/$peer.jsonl
 
@@ -90,27 +91,36 @@ all_have_exited() {
     [[ -z $(running_servers) ]]
 }
 
-# The data is deleted, so the servers need no clean shutdown.
-down() {
+# stop SIGNAL
+stop() {
     local pid
     disown -a
     for pid in $(running_servers); do
-        kill -KILL "$pid" 2>/dev/null || true
+        kill "-$1" "$pid" 2>/dev/null || true
     done
     await all_have_exited
-    rm -rf "$(realpath -m "$data")" "$data" "$run/servers"
+    rm -f "$run/servers"
+}
+
+# The data is deleted, so the servers need no clean shutdown.
+down() {
+    stop KILL
+    rm -rf "$(realpath -m "$data")" "$data"
+}
+
+start() {
+    prepare
+    if [[ $STORE == shm && ! -e $data ]]; then
+        ln -s "$(mktemp -d /dev/shm/areg-peers.XXXXXX)" "$data"
+    fi
+    mkdir -p "$data"
+    start_servers
 }
 
 up() {
-    prepare
     down
     trap down EXIT
-    if [[ $STORE == shm ]]; then
-        ln -s "$(mktemp -d /dev/shm/areg-peers.XXXXXX)" "$data"
-    else
-        mkdir "$data"
-    fi
-    start_servers
+    start
 }
 
 # ---------------------------------------------------------------- measurements
@@ -164,10 +174,12 @@ main() {
     all) up; bench ;;
     alldisk) up; disk ;;
     up) up; trap - EXIT ;;
-    bench | disk | down) "$1" ;;
+    start) stop KILL; start ;;
+    stop) stop "${2:-TERM}" ;;
+    bench | disk | down | measure) "$@" ;;
     pids) running_servers ;;
     *)
-        echo "usage: $0 all|alldisk|up|bench|disk|pids|down"
+        echo "usage: $0 all|alldisk|up|bench|disk|measure|pids|stop|start|down"
         sed -n '2,/^$/s/^# \?//p' "$0"
         [[ ${1:-} == --help ]] || exit 2
         ;;

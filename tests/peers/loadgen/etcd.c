@@ -26,10 +26,17 @@ enum {
     OP_PUT = 2 << 3 | TYPE_BYTES,
 };
 enum { TARGET_REVISION = 2 };
-enum { REQUEST_BYTES_MAX = KEY_BYTES_MAX + 32 };
+enum { REQUEST_BYTES_MAX = KEY_BYTES_MAX + 32, REPLY_FRAMING_BYTES_MAX = 512 };
 
 struct message {
     const uint8_t *at, *end;
+};
+
+struct pending {
+    struct grpc_call call; /* first, so that end_one() finds the rest */
+    struct operation *operation;
+    uint8_t request[REQUEST_BYTES_MAX];
+    uint8_t reply[];
 };
 
 static bool is_serializable;
@@ -96,30 +103,64 @@ static void *open_connection(unsigned thread_index)
     return grpc_open(thread_index);
 }
 
+/* Without the space for the reply. */
+static struct grpc_call encode_call(uint8_t request[REQUEST_BYTES_MAX], const struct operation *operation)
+{
+    uint8_t *end = encode_key(request, operation->key);
+    if (!operation->is_put) {
+        end = encode_field(end, RANGE_SERIALIZABLE, is_serializable);
+        return (struct grpc_call){.path = "/etcdserverpb.KV/Range", .request = {{request, end - request}}};
+    }
+    end = encode_field(end, PUT_VALUE, operation->value_bytes);
+    return (struct grpc_call){.path = "/etcdserverpb.KV/Put",
+                              .request = {{request, end - request}, {operation->value, operation->value_bytes}}};
+}
+
+static bool has_value(const struct grpc_call *call, const struct operation *operation)
+{
+    const struct message reply = {call->reply + GRPC_PREFIX_BYTES, call->reply + call->reply_bytes};
+    const struct message value = find_field(find_field(reply, RANGE_REPLY_PAIR), PAIR_VALUE);
+    return (size_t)(value.end - value.at) == operation->value_bytes;
+}
+
 static bool put(void *connection, const struct operation *operation)
 {
-    uint8_t request[REQUEST_BYTES_MAX], reply[4096];
-    const uint8_t *end = encode_field(encode_key(request, operation->key), PUT_VALUE, operation->value_bytes);
-    struct grpc_call call = {.path = "/etcdserverpb.KV/Put",
-                             .request = {{request, end - request}, {operation->value, operation->value_bytes}},
-                             .reply = reply,
-                             .reply_bytes_max = sizeof reply};
+    uint8_t request[REQUEST_BYTES_MAX], reply[REPLY_FRAMING_BYTES_MAX];
+    struct grpc_call call = encode_call(request, operation);
+    call.reply = reply;
+    call.reply_bytes_max = sizeof reply;
     return grpc_call(connection, &call);
 }
 
 static bool get(void *connection, const struct operation *operation)
 {
     uint8_t request[REQUEST_BYTES_MAX];
-    const uint8_t *end = encode_field(encode_key(request, operation->key), RANGE_SERIALIZABLE, is_serializable);
-    struct grpc_call call = {.path = "/etcdserverpb.KV/Range",
-                             .request = {{request, end - request}},
-                             .reply = operation->value,
-                             .reply_bytes_max = operation->value_bytes + SPARE_BYTES};
-    if (!grpc_call(connection, &call))
-        return false;
-    const struct message reply = {call.reply + GRPC_PREFIX_BYTES, call.reply + call.reply_bytes};
-    const struct message value = find_field(find_field(reply, RANGE_REPLY_PAIR), PAIR_VALUE);
-    return (size_t)(value.end - value.at) == operation->value_bytes;
+    struct grpc_call call = encode_call(request, operation);
+    call.reply = operation->value;
+    call.reply_bytes_max = operation->value_bytes + SPARE_BYTES;
+    return grpc_call(connection, &call) && has_value(&call, operation);
+}
+
+static bool begin(void *connection, struct operation *operation)
+{
+    const size_t reply_bytes_max = operation->value_bytes + REPLY_FRAMING_BYTES_MAX;
+    struct pending *pending = allocated(malloc(sizeof *pending + reply_bytes_max));
+    pending->operation = operation;
+    pending->call = encode_call(pending->request, operation);
+    pending->call.reply = pending->reply;
+    pending->call.reply_bytes_max = reply_bytes_max;
+    grpc_begin(connection, &pending->call);
+    return true;
+}
+
+static void end_one(void *connection)
+{
+    struct pending *pending = (struct pending *)grpc_await(connection);
+    struct operation *operation = pending->operation;
+    const bool has_succeeded =
+        pending->call.reply_bytes >= GRPC_PREFIX_BYTES && (operation->is_put || has_value(&pending->call, operation));
+    free(pending);
+    operation_end(operation, has_succeeded);
 }
 
 /* If the key still has this revision, put the sum; else read the key, which saves the next try a call. */
@@ -163,5 +204,10 @@ static bool increment(void *connection, const char *key, struct update *update)
     }
 }
 
-const struct backend backend = {
-    .open = open_connection, .close = grpc_close, .put = put, .get = get, .update = increment};
+const struct backend backend = {.open = open_connection,
+                                .close = grpc_close,
+                                .put = put,
+                                .get = get,
+                                .update = increment,
+                                .begin = begin,
+                                .poll = end_one};

@@ -20,7 +20,7 @@ enum { FLAG_END_STREAM = 1, FLAG_ACK = 1, FLAG_END_HEADERS = 4 };
 enum { SETTING_TABLE = 1, SETTING_PUSH = 2, SETTING_WINDOW = 4, SETTING_FRAME = 5, SETTING_BYTES = 6 };
 enum { HEAD_BYTES = 9, DEFAULT_FRAME_BYTES = 16384, DEFAULT_WINDOW_BYTES = 65535, GRANT_BYTES = 1 << 28 };
 /* A frame has up to three parts, and writev() takes 1024. */
-enum { BATCH_FRAME_COUNT_MAX = 330 };
+enum { BATCH_FRAME_COUNT_MAX = 330, HEADERS_BYTES_MAX = 160 };
 
 struct frame {
     uint32_t bytes;
@@ -35,6 +35,8 @@ struct connection {
     long window_bytes, stream_window_bytes, initial_window_bytes; /* flow control of requests */
     long frame_bytes_max;
     long received_bytes; /* since the last grant */
+    /* The calls of grpc_begin(), oldest first. Those from `unsent` on are still queued. */
+    struct grpc_call *calls, *unsent;
 };
 
 static void encode_number(uint8_t *to, unsigned bytes, uint32_t number)
@@ -139,22 +141,36 @@ static bool read_control(struct connection *connection, struct frame frame)
     }
 }
 
-static bool read_frame(struct connection *connection, struct grpc_call *call)
+static bool read_head(struct connection *connection, struct frame *frame)
 {
     uint8_t head[HEAD_BYTES];
     if (!tcp_read(&connection->reader, head, sizeof head))
         return false;
-    const struct frame frame = {decode_number(head, 3), head[3], head[4], decode_number(head + 5, 4)};
-    const bool is_of_call = frame.stream == connection->stream;
-    connection->has_stream_ended = is_of_call && frame.flags & FLAG_END_STREAM;
+    *frame = (struct frame){decode_number(head, 3), head[3], head[4], decode_number(head + 5, 4)};
+    return true;
+}
+
+/* `call` is that of the frame's stream, or NULL. */
+static bool read_body(struct connection *connection, struct frame frame, struct grpc_call *call)
+{
     if (frame.type != FRAME_DATA)
         return read_control(connection, frame);
-    if (!is_of_call || call->reply_bytes + frame.bytes > call->reply_bytes_max ||
+    if (!call || call->reply_bytes + frame.bytes > call->reply_bytes_max ||
         !tcp_read(&connection->reader, call->reply + call->reply_bytes, frame.bytes))
         return false;
     call->reply_bytes += frame.bytes;
     connection->received_bytes += frame.bytes;
     return connection->received_bytes < GRANT_BYTES || grant(connection, connection->received_bytes);
+}
+
+static bool read_frame(struct connection *connection, struct grpc_call *call)
+{
+    struct frame frame;
+    if (!read_head(connection, &frame))
+        return false;
+    const bool is_of_call = frame.stream == connection->stream;
+    connection->has_stream_ended = is_of_call && frame.flags & FLAG_END_STREAM;
+    return read_body(connection, frame, is_of_call ? call : NULL);
 }
 
 /* ---------------------------------------------------------------- requests */
@@ -218,18 +234,79 @@ static bool send_batch(struct connection *connection, struct grpc_call *call, st
     return tcp_send_parts(connection->reader.fd, parts, part_count);
 }
 
+static void open_stream(struct connection *connection, struct grpc_call *call)
+{
+    connection->stream += connection->stream == 0 ? 1 : 2; /* a client's streams are odd */
+    call->stream = connection->stream;
+    /* The prefix is a zero for "not compressed", and the size in four bytes. */
+    encode_number(call->request[0].iov_base, GRPC_PREFIX_BYTES, unsent_bytes(call) - GRPC_PREFIX_BYTES);
+}
+
 bool grpc_call(void *arg, struct grpc_call *call)
 {
     struct connection *connection = arg;
-    connection->stream += connection->stream == 0 ? 1 : 2; /* a client's streams are odd */
+    open_stream(connection, call);
     connection->stream_window_bytes = connection->initial_window_bytes;
     connection->has_stream_ended = false;
-    /* The prefix is a zero for "not compressed", and the size in four bytes. */
-    encode_number(call->request[0].iov_base, GRPC_PREFIX_BYTES, unsent_bytes(call) - GRPC_PREFIX_BYTES);
-    uint8_t headers[160];
+    uint8_t headers[HEADERS_BYTES_MAX];
     bool is_good = send_batch(connection, call, encode_headers(headers, connection->stream, call->path));
     while (is_good && !connection->has_stream_ended)
         is_good = next_frame_bytes(connection, call) > 0 ? send_batch(connection, call, (struct iovec){0})
                                                          : read_frame(connection, call);
     return is_good && call->reply_bytes >= GRPC_PREFIX_BYTES; /* an error has trailers only */
+}
+
+/* ---------------------------------------------------------------- many calls at once */
+
+void grpc_begin(void *arg, struct grpc_call *call)
+{
+    struct connection *connection = arg;
+    if (unsent_bytes(call) > GRPC_SMALL_BYTES_MAX)
+        errx(2, "values of this size need blocking calls (-a 0)");
+    open_stream(connection, call);
+    struct grpc_call **link = &connection->calls;
+    while (*link)
+        link = &(*link)->next;
+    *link = call;
+    call->next = NULL;
+    if (!connection->unsent)
+        connection->unsent = call;
+}
+
+/* Send as many queued calls as flow control allows, in one system call. */
+static bool send_queued(struct connection *connection)
+{
+    uint8_t output[4 * GRPC_SMALL_BYTES_MAX], *at = output;
+    for (const struct grpc_call *call; (call = connection->unsent) != NULL; connection->unsent = call->next) {
+        const long bytes = unsent_bytes(call);
+        if (bytes > connection->window_bytes || HEADERS_BYTES_MAX + HEAD_BYTES + bytes > output + sizeof output - at)
+            break;
+        connection->window_bytes -= bytes;
+        at += encode_headers(at, call->stream, call->path).iov_len;
+        at += encode_head(at, (struct frame){bytes, FRAME_DATA, FLAG_END_STREAM, call->stream}).iov_len;
+        for (unsigned i = 0; i < 2 && call->request[i].iov_len > 0; i++)
+            at = mempcpy(at, call->request[i].iov_base, call->request[i].iov_len);
+    }
+    return at == output || tcp_send(connection->reader.fd, output, at - output);
+}
+
+struct grpc_call *grpc_await(void *arg)
+{
+    struct connection *connection = arg;
+    for (;;) {
+        struct frame frame;
+        const bool would_wait = connection->reader.begin == connection->reader.end;
+        if ((would_wait && !send_queued(connection)) || !read_head(connection, &frame))
+            errx(1, "the connection has failed");
+        struct grpc_call **link = &connection->calls;
+        while (*link && (*link)->stream != frame.stream)
+            link = &(*link)->next;
+        struct grpc_call *call = *link;
+        if (!read_body(connection, frame, call) || (call && frame.type == FRAME_RESET))
+            errx(1, "the server has ended the connection or a call");
+        if (call && frame.flags & FLAG_END_STREAM) {
+            *link = call->next;
+            return call;
+        }
+    }
 }

@@ -10,10 +10,13 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/param.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-enum { ERROR_COUNT_MAX = 50, BACKEND_OPTION_COUNT_MAX = 16, VALUE_OFFSET_MAX = 4096, WARM_UP_US = 300000 };
+enum { ERROR_COUNT_MAX = 50, BACKEND_OPTION_COUNT_MAX = 16, VALUE_OFFSET_MAX = 4096, LATENCY_COUNT_MAX = 1 << 28 };
 /* A slow store gets up to this long to complete enough operations for a median. */
 enum { EXTENDED_RUN_S = 8 };
 
@@ -22,8 +25,10 @@ static struct {
     long value_bytes;        /* -s */
     long user_count;         /* -c */
     long depth;              /* -a: users per thread, if the backend has begin(); 0: blocking calls */
+    bool has_processes;      /* -p: a process for each user, with blocking calls */
     long key_count;          /* -k */
     const char *key_prefix;  /* -K */
+    double warm_up_s;        /* -w */
     double run_s;            /* -t */
     long written_mib_max;    /* -b: stop early after writing this much, or reading 8 times as much */
     double quiet_wait_s;     /* -q: the longest wait for other processes to become idle */
@@ -32,7 +37,7 @@ static struct {
     const char *label;       /* -L: JSON members that begin the output, each followed by a comma */
     const char *for_backend[BACKEND_OPTION_COUNT_MAX]; /* -x NAME=VALUE */
     unsigned for_backend_count;
-} options = {.op = "", .key_prefix = "k", .server_pids = "", .data_dir = "", .label = ""};
+} options = {.op = "", .key_prefix = "k", .warm_up_s = 0.3, .server_pids = "", .data_dir = "", .label = ""};
 
 struct user {
     struct operation operation; /* first, so that operation_end() finds the user */
@@ -40,8 +45,7 @@ struct user {
     long index, begun_count;
     unsigned random;
     double begin_s;
-    float *latencies_ms;
-    size_t latency_count, latency_count_max;
+    long done_count;
 };
 
 struct thread {
@@ -51,8 +55,14 @@ struct thread {
     long user_count, active_count;
 };
 
-static _Atomic enum { WARMING_UP, MEASURING, STOPPING } phase;
-static atomic_long done_count, error_count;
+/* In memory that the users' processes share. */
+static struct {
+    _Atomic enum { WARMING_UP, MEASURING, STOPPING } phase;
+    atomic_long done_count, error_count, connected_count;
+    float latencies_ms[LATENCY_COUNT_MAX];
+} * shared;
+
+static pid_t processes[CONCURRENCY_MAX + 1];   /* ends with 0 */
 static atomic_long conflict_count;             /* of the measured updates */
 static atomic_long added_count, unknown_count; /* updates in all phases */
 static bool is_fill, is_get, is_update;
@@ -86,11 +96,17 @@ static void set_option(int flag, const char *text)
     case 'a':
         options.depth = backend.begin ? atol(text) : 0;
         break;
+    case 'p':
+        options.has_processes = true;
+        break;
     case 'k':
         options.key_count = atol(text);
         break;
     case 'K':
         options.key_prefix = text;
+        break;
+    case 'w':
+        options.warm_up_s = atof(text);
         break;
     case 't':
         options.run_s = atof(text);
@@ -122,7 +138,7 @@ static void set_option(int flag, const char *text)
 
 static void parse_options(int argument_count, char **arguments)
 {
-    for (int flag; (flag = getopt(argument_count, arguments, "o:s:c:a:k:K:t:b:q:P:d:L:x:")) != -1;)
+    for (int flag; (flag = getopt(argument_count, arguments, "o:s:c:a:pk:K:w:t:b:q:P:d:L:x:")) != -1;)
         set_option(flag, optarg);
     is_fill = strcmp(options.op, "fill") == 0;
     is_get = strcmp(options.op, "get") == 0;
@@ -131,6 +147,8 @@ static void parse_options(int argument_count, char **arguments)
         errx(2, "update needs a store with compare-and-set, blocking calls, and one key (-k 1)");
     if (!is_fill && !is_get && !is_update && strcmp(options.op, "put") != 0)
         errx(2, "the operation (-o) must be put, get, fill or update");
+    if (options.has_processes && (is_fill || is_update || options.depth))
+        errx(2, "processes (-p) make only puts and gets, with blocking calls (-a 0)");
     if (options.value_bytes < 1 || options.key_count < 1 || options.written_mib_max < 1)
         errx(2, "the value size (-s), the number of keys (-k) and the limit in MiB (-b) must be at least 1");
     if (options.user_count < 1 || options.user_count > CONCURRENCY_MAX)
@@ -146,7 +164,8 @@ static bool prepare(struct user *user)
     const long own_key_count = MAX(1, options.key_count / options.user_count);
     const long own_index = is_fill ? user->begun_count++ : rand_r(&user->random) % own_key_count;
     const long key_index = user->index + own_index * options.user_count;
-    if (phase == STOPPING || error_count > ERROR_COUNT_MAX || (is_fill && key_index >= options.key_count))
+    if (shared->phase == STOPPING || shared->error_count > ERROR_COUNT_MAX ||
+        (is_fill && key_index >= options.key_count))
         return false;
     snprintf(user->operation.key, KEY_BYTES_MAX, "%s%ld-%ld", options.key_prefix, options.value_bytes,
              key_index % options.key_count);
@@ -159,16 +178,12 @@ static bool prepare(struct user *user)
 static void record(struct user *user, bool has_succeeded)
 {
     const double latency_s = usage_now_s() - user->begin_s;
-    if (!has_succeeded && error_count++ == 0)
+    if (!has_succeeded && shared->error_count++ == 0)
         warnx("%s of %s failed", options.op, user->operation.key);
-    if (!has_succeeded || phase != MEASURING)
+    if (!has_succeeded || shared->phase != MEASURING)
         return;
-    if (user->latency_count == user->latency_count_max) {
-        user->latency_count_max = MAX(4096, 2 * user->latency_count_max);
-        user->latencies_ms = allocated(reallocarray(user->latencies_ms, user->latency_count_max, sizeof(float)));
-    }
-    user->latencies_ms[user->latency_count++] = latency_s * 1e3;
-    done_count++;
+    shared->latencies_ms[shared->done_count++ % LATENCY_COUNT_MAX] = latency_s * 1e3;
+    user->done_count++;
 }
 
 static void begin_next(struct user *user)
@@ -205,7 +220,7 @@ static void update_once(struct user *user)
     const bool has_succeeded = backend.update(user->thread->connection, user->operation.key, &update);
     added_count += has_succeeded;
     unknown_count += update.is_unknown;
-    if (has_succeeded && phase == MEASURING)
+    if (has_succeeded && shared->phase == MEASURING)
         conflict_count += update.try_count - 1;
     if (!update.is_unknown)
         record(user, has_succeeded);
@@ -242,7 +257,7 @@ static void *run_one_user(void *arg)
 
 static struct usage measure(void)
 {
-    return usage_read(options.server_pids, options.data_dir);
+    return usage_read(options.server_pids, processes, options.data_dir);
 }
 
 static void await_quiet_machine(void)
@@ -261,29 +276,59 @@ static bool is_over(double elapsed_s)
 {
     const long count_min = MAX(30, 3 * options.user_count);
     const long count_max = (options.written_mib_max << 20) * (is_get ? 8 : 1) / options.value_bytes;
-    if (error_count > ERROR_COUNT_MAX || elapsed_s >= MAX(options.run_s, EXTENDED_RUN_S))
+    if (shared->error_count > ERROR_COUNT_MAX || elapsed_s >= MAX(options.run_s, EXTENDED_RUN_S))
         return true;
-    return done_count >= count_min && (elapsed_s >= options.run_s || done_count >= count_max);
+    return shared->done_count >= count_min && (elapsed_s >= options.run_s || shared->done_count >= count_max);
+}
+
+static void start_user_process(struct thread *thread, long index)
+{
+    const pid_t pid = fork();
+    if (pid < 0)
+        err(2, "cannot start a process");
+    if (pid > 0) {
+        processes[index] = pid;
+        return;
+    }
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    thread->connection = backend.open(index);
+    shared->connected_count++;
+    run_one_user(thread);
+    pause(); /* Its CPU time can be read only while it lives. */
+    _exit(0);
+}
+
+static void start_users(struct thread *threads, long thread_count)
+{
+    for (long i = 0; i < thread_count; i++)
+        if (options.has_processes)
+            start_user_process(&threads[i], i);
+        else if (pthread_create(&threads[i].id, NULL, options.depth ? run_many_users : run_one_user, &threads[i]) != 0)
+            errx(2, "cannot start a thread");
+    for (; options.has_processes && shared->connected_count < thread_count; usleep(5000))
+        if (waitpid(-1, NULL, WNOHANG) > 0)
+            errx(2, "a user's process has ended");
 }
 
 static void run(struct thread *threads, long thread_count, struct usage *before, struct usage *after)
 {
-    phase = is_fill ? MEASURING : WARMING_UP;
+    shared->phase = is_fill ? MEASURING : WARMING_UP;
     *before = measure();
-    for (long i = 0; i < thread_count; i++)
-        if (pthread_create(&threads[i].id, NULL, options.depth ? run_many_users : run_one_user, &threads[i]) != 0)
-            errx(2, "cannot start a thread");
+    start_users(threads, thread_count);
     if (!is_fill) {
-        usleep(WARM_UP_US);
-        phase = MEASURING;
+        usleep(options.warm_up_s * 1e6);
+        shared->phase = MEASURING;
         *before = measure();
         while (!is_over(usage_now_s() - before->at_s))
             usleep(5000);
-        phase = STOPPING;
+        shared->phase = STOPPING;
         *after = measure();
     }
     for (long i = 0; i < thread_count; i++)
-        pthread_join(threads[i].id, NULL);
+        if (!options.has_processes)
+            pthread_join(threads[i].id, NULL);
+        else if (kill(processes[i], SIGKILL) == 0)
+            waitpid(processes[i], NULL, 0);
     if (is_fill)
         *after = measure();
 }
@@ -294,47 +339,43 @@ static int compare_floats(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-static void print_latencies(const struct user *users)
+static void print_latencies(void)
 {
-    float *all_ms = allocated(calloc(done_count + 1, sizeof *all_ms));
-    long count = 0;
+    float *all_ms = shared->latencies_ms;
+    const long count = MIN(shared->done_count, LATENCY_COUNT_MAX);
     double sum_ms = 0;
-    for (long i = 0; i < options.user_count; i++)
-        for (size_t j = 0; j < users[i].latency_count; j++) {
-            all_ms[count++] = users[i].latencies_ms[j];
-            sum_ms += users[i].latencies_ms[j];
-        }
+    for (long i = 0; i < count; i++)
+        sum_ms += all_ms[i];
     qsort(all_ms, count, sizeof *all_ms, compare_floats);
     const long last = MAX(count - 1, 0);
     printf("\"mean_ms\":%.4f,\"p50_ms\":%.4f,\"p90_ms\":%.4f,\"p99_ms\":%.4f,\"max_ms\":%.3f,", sum_ms / (last + 1),
            all_ms[last / 2], all_ms[last * 9 / 10], all_ms[last * 99 / 100], all_ms[last]);
-    free(all_ms);
 }
 
 /* Fairness is Jain's index of the users' numbers of updates. */
 static void print_contention(const struct user *users)
 {
-    const double count = MAX(done_count, 1);
+    const double count = MAX(shared->done_count, 1);
     double squares = 0;
     for (long i = 0; i < options.user_count; i++)
-        squares += (double)users[i].latency_count * users[i].latency_count;
+        squares += (double)users[i].done_count * users[i].done_count;
     printf("\"conflicts_per_op\":%.3f,\"unknown\":%ld,\"fairness\":%.3f,", conflict_count / count, (long)unknown_count,
            count * count / options.user_count / MAX(squares, 1));
 }
 
 static void print_point(const struct user *users, const struct usage *before, const struct usage *after)
 {
-    const long count = done_count;
+    const long count = shared->done_count;
     const double elapsed_s = after->at_s - before->at_s;
     printf("{%s\"op\":\"%s\",\"size\":%ld,\"conc\":%ld,", options.label, options.op, options.value_bytes,
            options.user_count);
     printf("\"ops\":%ld,\"secs\":%.3f,\"ops_s\":%.2f,\"mb_s\":%.3f,", count, elapsed_s, count / elapsed_s,
            count / elapsed_s * options.value_bytes / 1e6);
-    print_latencies(users);
+    print_latencies();
     if (is_update)
         print_contention(users);
     usage_print(before, after, MAX(count, 1));
-    printf("\"errors\":%ld}\n", (long)error_count);
+    printf("\"errors\":%ld}\n", (long)shared->error_count);
 }
 
 int main(int argument_count, char **arguments)
@@ -343,6 +384,9 @@ int main(int argument_count, char **arguments)
     static struct thread threads[CONCURRENCY_MAX];
     signal(SIGPIPE, SIG_IGN);
     parse_options(argument_count, arguments);
+    shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (shared == MAP_FAILED)
+        err(2, "cannot map memory");
 
     unsigned seed = getpid();
     const size_t pool_bytes = VALUE_OFFSET_MAX + options.value_bytes + SPARE_BYTES;
@@ -353,8 +397,8 @@ int main(int argument_count, char **arguments)
     long thread_count = 0;
     for (long i = 0; i < options.user_count; i++) {
         if (i % MAX(options.depth, 1) == 0) {
-            threads[thread_count] = (struct thread){.connection = backend.open(thread_count), .users = &users[i]};
-            thread_count++;
+            void *connection = options.has_processes ? NULL : backend.open(thread_count);
+            threads[thread_count++] = (struct thread){.connection = connection, .users = &users[i]};
         }
         users[i] = (struct user){.thread = &threads[thread_count - 1], .index = i, .random = rand_r(&seed)};
         users[i].operation = (struct operation){.is_put = !is_get, .value_bytes = options.value_bytes};
@@ -366,8 +410,8 @@ int main(int argument_count, char **arguments)
     run(threads, thread_count, &before, &after);
     if (is_update)
         check_counter(&users[0]);
-    for (long i = 0; i < thread_count; i++)
+    for (long i = 0; i < thread_count && !options.has_processes; i++)
         backend.close(threads[i].connection);
     print_point(users, &before, &after);
-    return error_count > 0;
+    return shared->error_count > 0;
 }

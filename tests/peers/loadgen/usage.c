@@ -107,9 +107,14 @@ static void add_disk(struct usage *usage, const char *data_dir)
     usage->disk_flush_count = column(text, "", DISK_FLUSHES);
 }
 
-struct usage usage_read(const char *server_pids, const char *data_dir)
+struct usage usage_read(const char *server_pids, const pid_t *client_pids, const char *data_dir)
 {
     struct usage usage = {.at_s = usage_now_s(), .client_s = clock_s(CLOCK_PROCESS_CPUTIME_ID)};
+    for (clockid_t clock; *client_pids; client_pids++) {
+        if (clock_getcpuclockid(*client_pids, &clock) != 0)
+            errx(2, "client process %d is gone", *client_pids);
+        usage.client_s += clock_s(clock);
+    }
     for (const char *at = server_pids; *at; at += *at == ',') {
         add_server(&usage, atoi(at));
         at += strcspn(at, ",");

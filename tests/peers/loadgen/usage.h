@@ -2,6 +2,8 @@
 #ifndef TESTS_PEERS_USAGE_H
 #define TESTS_PEERS_USAGE_H
 
+#include <sys/types.h>
+
 struct usage {
     double at_s;
     double client_s, server_user_s, server_system_s; /* CPU time */
@@ -14,9 +16,11 @@ struct usage {
 };
 
 double usage_now_s(void);
-/** `server_pids` is separated by commas. Disk figures are those of the device with `data_dir`, or 0 if there is none.
+/**
+ * `server_pids` is separated by commas; `client_pids`, the clients beside this process, ends with 0. Disk figures are
+ * those of the device with `data_dir`, or 0 if there is none.
  */
-struct usage usage_read(const char *server_pids, const char *data_dir);
+struct usage usage_read(const char *server_pids, const pid_t *client_pids, const char *data_dir);
 /** Print the difference as JSON members, each followed by a comma. */
 void usage_print(const struct usage *before, const struct usage *after, double operation_count);
 
