@@ -70,14 +70,13 @@ enum areg_error host_fragment(struct sim *sim, uint32_t host_index, uint32_t num
 {
     static struct stored_register found;
     const struct sim_host *host = &sim->hosts[host_index];
-    const struct slice key = slice_borrow(sim->keys[key_index].text, sim->keys[key_index].text_bytes);
     enum areg_error error = AREG_ENOTFOUND;
     if (!host_register(sim, host_index, number, key_index, &found))
         return error;
     struct store_txn *txn = host_begin(host, STORE_READ);
     for (uint32_t i = 0; i < found.entry_count; i++)
         if (tag_equal(found.entries[i].entry.tag, tag))
-            error = store_fragment_verify(txn, host->configs[number].slot, key, &found.entries[i]);
+            error = store_fragment_verify(txn, &found.entries[i]);
     store_abort(txn);
     return error;
 }

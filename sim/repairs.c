@@ -32,7 +32,7 @@ static bool has_fragment(struct sim *sim, uint32_t host_index, uint32_t number, 
         const int order = tag_compare(found.entries[i].entry.tag, tag);
         /* A copy that an abandoned write has replaced cannot come back. */
         has = (order > 0 && code_speaks(code) == DAP_ABD) ||
-              (order == 0 && store_fragment_verify(txn, slot, name, &found.entries[i]) == AREG_OK);
+              (order == 0 && store_fragment_verify(txn, &found.entries[i]) == AREG_OK);
     }
     store_abort(txn);
     return has;

@@ -273,10 +273,6 @@ static void watch_acceptor(struct sim *sim, uint32_t host_index, uint32_t number
     struct config_shadow *shadow = &sim->hosts[host_index].configs[number];
     struct acceptor now;
     CHECK(store_acceptor_get(txn, shadow->slot, &now) == AREG_OK);
-    struct link link;
-    CHECK(store_link_get(txn, shadow->slot, &link) == AREG_OK);
-    if (link.status != LINK_NONE && now.promised.round == 0)
-        return; /* A link replaces an acceptor whose vote was empty. */
     const char *what = NULL;
     if (ballot_order(now.promised, shadow->promised) < 0)
         what = "lowered its promised ballot";

@@ -107,6 +107,7 @@ static const struct metric METRICS[] = {
     TEXT(FIGURE_FENCE_WHY, fence_why, "the cause, as a sentence; empty in the state `none`"),
     GAUGE(FIGURE_FENCE_CAN_MEND, "", can_mend, "`true`: `aregd --accept-data` can mend the damage; since 0.2.0"),
     GAUGE(FIGURE_REGISTER_COUNT, "", store.register_count, "stored registers; a deleted one stays, without a value"),
+    GAUGE("store.tombstone_count", "", store.tombstone_count, "deleted registers among them; since 0.2.0"),
     GAUGE("store.entry_count", "", store.entry_count, "entries of all registers, one for each tag"),
     GAUGE(FIGURE_FRAGMENT_BYTES, "bytes", store.fragment_bytes, "size of all fragments"),
     GAUGE(FIGURE_USED_BYTES, "bytes", store.used_bytes,

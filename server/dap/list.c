@@ -27,13 +27,13 @@ enum areg_error list_get_tag(const struct seat *seat, struct slice key, struct t
 }
 
 /* Attach the fragment of entry `index`, or mark the entry damaged. */
-static enum areg_error attach(const struct seat *seat, struct slice key, const struct stored_register *found,
-                              unsigned index, struct data_reply *reply, struct slice *payload)
+static enum areg_error attach(const struct seat *seat, const struct stored_register *found, unsigned index,
+                              struct data_reply *reply, struct slice *payload)
 {
     const struct stored_entry *stored = &found->entries[index];
     if (stored->fragment_bytes == 0)
         return AREG_OK;
-    const enum areg_error error = store_fragment_get(seat->txn, seat->slot, key, stored, payload);
+    const enum areg_error error = store_fragment_get(seat->txn, stored, payload);
     if (error == AREG_ECORRUPT) {
         /* The bytes are never sent; the tag still counts. */
         reply->entries[index].flags |= ENTRY_DAMAGED;
@@ -47,7 +47,7 @@ static enum areg_error attach(const struct seat *seat, struct slice key, const s
 }
 
 /* Attach the fragments of all entries, concatenated, newest first, as many as fit a message. */
-static enum areg_error attach_all(const struct seat *seat, struct slice key, const struct stored_register *found,
+static enum areg_error attach_all(const struct seat *seat, const struct stored_register *found,
                                   struct data_reply *reply, struct slice *payload)
 {
     struct slice fragments[ENTRY_COUNT_MAX] = {0};
@@ -56,7 +56,7 @@ static enum areg_error attach_all(const struct seat *seat, struct slice key, con
     for (unsigned i = found->entry_count; i-- > 0 && !error;) {
         if (all_bytes + found->entries[i].fragment_bytes > AREG_VALUE_BYTES_MAX)
             break;
-        error = attach(seat, key, found, i, reply, &fragments[i]);
+        error = attach(seat, found, i, reply, &fragments[i]);
         all_bytes += fragments[i].bytes;
     }
     struct buffer *all = all_bytes > 0 && !error ? buffer_create(all_bytes) : NULL;
@@ -95,12 +95,12 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
         reply->entries[i].flags &= ~(uint32_t)ENTRY_DAMAGED;
     }
     if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && asked->want != WANT_TAGS)
-        return attach_all(seat, key, &found, reply, payload);
+        return attach_all(seat, &found, reply, payload);
     if (asked->want == WANT_NEWEST && found.entry_count > 0)
-        return attach(seat, key, &found, found.entry_count - 1, reply, payload);
+        return attach(seat, &found, found.entry_count - 1, reply, payload);
     for (unsigned i = 0; asked->want == WANT_TAG && i < found.entry_count; i++)
         if (tag_equal(found.entries[i].entry.tag, asked->tag))
-            return attach(seat, key, &found, i, reply, payload);
+            return attach(seat, &found, i, reply, payload);
     return AREG_OK;
 }
 

@@ -13,7 +13,7 @@
 enum table {
     TABLE_HOST,      /* state of the store, host-wide values, configurations (store.c) */
     TABLE_REGISTERS, /* slot and sorted form of the key -> register record (register.c) */
-    TABLE_FRAGMENTS, /* private to the backend: fragment number -> its location */
+    TABLE_FRAGMENTS, /* fragment number -> its location, private to the backend; and counts of shares (share.h) */
     TABLE_COUNT,
 };
 
@@ -27,8 +27,8 @@ enum host_key_kind {
     HOST_KEY_ACCEPTOR = 6,
     HOST_KEY_TRANSFER = 7,
     HOST_KEY_INCARNATIONS = 8,
-    HOST_KEY_SUMS = 9, /* private to the backend (store_lmdb_index.h) */
-    HOST_KEY_EMPTY_VOTE = 10,
+    HOST_KEY_SUMS = 9,        /* private to the backend (store_lmdb_index.h) */
+    HOST_KEY_TOMBSTONES = 10, /* by slot; there is no record for a count of 0 */
     HOST_KEY_RESCUE_ORDER = 11,
     HOST_KEY_KEPT = 12,
 };
@@ -44,6 +44,7 @@ enum { HEADROOM_BYTES = 4 << 20 };
 
 struct usage {
     uint64_t used_bytes;      /* of the store's files, without what can be reused */
+    uint64_t index_bytes;     /* of these, the tables */
     uint64_t file_bytes;      /* of the store's files */
     uint64_t reusable_bytes;  /* free space inside the files */
     uint64_t disk_free_bytes; /* of the file system, for this process */
@@ -101,7 +102,16 @@ struct state {
     uint32_t slot_next;
     uint64_t register_count;
     uint64_t entry_count;
-    uint64_t fragment_bytes;
+    uint64_t fragment_bytes;  /* of all entries: a shared fragment counts for each */
+    uint64_t shared_bytes;    /* of these, the part that is not stored; since format 2 */
+    uint64_t tombstone_count; /* of all slots; since format 2 */
+};
+
+/** The tombstones that a walk over the registers has found. */
+struct tombstone_counts {
+    unsigned slot_count;
+    uint32_t slots[MEMBERSHIP_COUNT_MAX + 1]; /* 1: a walk that wraps around meets one slot twice */
+    uint64_t counts[MEMBERSHIP_COUNT_MAX + 1];
 };
 
 struct store_txn {
@@ -114,8 +124,18 @@ struct store_txn {
 
 /** From the body of its record. AREG_ECORRUPT, AREG_EVERSION. */
 enum areg_error state_decode(struct slice body, struct state *state) MUST_USE;
-/** For the open functions: make a new store, or check the one that is there. */
-enum areg_error store_state_settle(struct store *store) MUST_USE;
+/**
+ * For the open functions: make a new store, or raise the one that is there to STORE_FORMAT, in one commit. Format 1
+ * has no counts of tombstones, so these come from `found`, which may be NULL for a new store.
+ */
+enum areg_error store_state_settle(struct store *store, const struct tombstone_counts *found) MUST_USE;
+
+/** Count a register that a walk has found under this key of TABLE_REGISTERS, if its newest entry is a tombstone. */
+void tombstones_note(struct tombstone_counts *counts, struct slice table_key, const struct stored_register *found);
+/** Replace the counts of all slots. */
+enum areg_error tombstones_set(struct store_txn *txn, const struct tombstone_counts *found) MUST_USE;
+enum areg_error tombstones_add(struct store_txn *txn, uint32_t slot, int64_t more_count) MUST_USE;
+
 /** Keys of TABLE_FRAGMENTS: big-endian, so that they are only ever appended. */
 enum { FRAGMENT_KEY_BYTES = 8 };
 struct slice fragment_key(uint64_t number, uint8_t at[FRAGMENT_KEY_BYTES]);

@@ -24,11 +24,11 @@ enum {
     /* Fragments up to this size are stored inline in the register's record, as long as that fits one page. */
     FRAGMENT_INLINE_BYTES_MAX = 2048,
 
-    REGISTER_FIXED_BYTES = RECORD_SEAL_BYTES + 1 + 2 + 2 + 4 * 8,
-    REGISTER_ENTRY_BYTES = 2 * 8 + 8 + 4 + 4 + 1 + 4 + 8,
-    REGISTER_PROMISE_BYTES = 2 * 8,
-    REGISTER_HEAD_BYTES_MAX = REGISTER_FIXED_BYTES + REGISTER_PROMISE_BYTES + AREG_KEY_BYTES_MAX +
-                              ENTRY_COUNT_MAX * (REGISTER_ENTRY_BYTES + 2 + LINEAGE_BYTES_MAX),
+    /* Upper bounds for the head of a record, without its key, lineages and attributes. */
+    REGISTER_FIXED_BYTES_MAX = 62,
+    REGISTER_ENTRY_BYTES_MAX = 53,
+    REGISTER_HEAD_BYTES_MAX = REGISTER_FIXED_BYTES_MAX + AREG_KEY_BYTES_MAX +
+                              ENTRY_COUNT_MAX * (REGISTER_ENTRY_BYTES_MAX + LINEAGE_BYTES_MAX + ATTRIBUTES_BYTES_MAX),
     REGISTER_RECORD_BYTES_MAX =
         REGISTER_HEAD_BYTES_MAX > RECORD_PAGE_BYTES ? REGISTER_HEAD_BYTES_MAX : RECORD_PAGE_BYTES,
 };
@@ -38,23 +38,30 @@ enum {
 
 /* ---------------------------------------------------------------- registers */
 
-/** The bytes of a register's record without fragments. */
-size_t register_head_bytes(struct slice key, const struct stored_register *of);
+/** The most bytes that a register's record has without fragments, whatever the places of its entries. */
+size_t register_head_bytes_max(struct slice key, const struct stored_register *of);
 
 /**
  * Write the head of a register's record: all entries must have their places. The fragments that are inline follow it,
- * in the order of the entries. Returns the head's size, register_head_bytes().
+ * in the order of the entries. Returns the head's size.
  */
 size_t register_head_encode(struct slice key, const struct stored_register *from, uint8_t *to, size_t room_bytes);
 
 /**
- * Decode and validate a record; AREG_ECORRUPT. `*key_kept` is the full key if its sorted form is shortened, else empty.
- * It is borrowed from the record, as are the payloads of inline entries; other payloads are empty.
+ * Decode and validate a record of any release; AREG_ECORRUPT. `*key_kept` is the full key if its sorted form is
+ * shortened, else empty. It is borrowed from the record, as are the payloads of inline entries; other payloads are
+ * empty.
  */
 enum areg_error register_decode(struct slice record, struct slice *key_kept, struct stored_register *to) MUST_USE;
 
 /** `key_kept` of a corrupt record. It is not validated: compare its sorted form with the table's key. */
 struct slice register_key_kept(struct slice record);
+
+/** Whether the newest entry is a tombstone. */
+static inline bool register_is_deleted(const struct stored_register *of)
+{
+    return of->entry_count > 0 && (of->entries[of->entry_count - 1].entry.flags & ENTRY_TOMBSTONE);
+}
 
 /* ---------------------------------------------------------------- extents */
 

@@ -7,9 +7,11 @@
 #include "server/store/store.h"
 
 #include "codec/checksum.h"
+#include "core/array.h"
 #include "core/check.h"
 #include "server/store/backend.h"
 #include "server/store/record.h"
+#include "server/store/share.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -61,7 +63,7 @@ struct slice fragment_key(uint64_t number, uint8_t at[FRAGMENT_KEY_BYTES])
 uint64_t fragment_number(struct slice key)
 {
     uint64_t number = 0;
-    for (size_t i = 0; i < key.bytes; i++)
+    for (size_t i = 0; i < key.bytes && i < FRAGMENT_KEY_BYTES; i++)
         number = number << 8 | key.at[i];
     return number;
 }
@@ -120,7 +122,7 @@ enum areg_error store_register_get(struct store_txn *txn, uint32_t slot, struct 
     return register_find(txn, &table_key, found);
 }
 
-/** The entry with this tag, or NULL. Look it up again for an inline payload: the caller's copy may be invalid. */
+/** The entry with this tag, or NULL. */
 static const struct stored_entry *entry_in(const struct stored_register *in, struct tag tag)
 {
     for (uint32_t i = 0; i < in->entry_count; i++) {
@@ -130,29 +132,27 @@ static const struct stored_entry *entry_in(const struct stored_register *in, str
     return NULL;
 }
 
-enum areg_error store_fragment_get(struct store_txn *txn, uint32_t slot, struct slice key,
-                                   const struct stored_entry *entry, struct slice *fragment)
+uint64_t store_share_of(const struct stored_entry *entry)
+{
+    /* The page cache may still have a fragment that the scrub has found damaged on the disk. */
+    return entry->place == PLACE_INLINE || (entry->entry.flags & ENTRY_DAMAGED) ? 0 : entry->place;
+}
+
+enum areg_error store_fragment_get(struct store_txn *txn, const struct stored_entry *entry, struct slice *fragment)
 {
     *fragment = (struct slice){0};
     CHECK(entry->place != 0);
     if (entry->fragment_bytes == 0)
-        return entry->entry.fragment_checksum == checksum_fragment(*fragment) ? AREG_OK : AREG_ECORRUPT;
+        return store_fragment_verify(txn, entry);
 
     struct buffer *const buffer = buffer_create(entry->fragment_bytes);
     if (!buffer)
         return AREG_ENOMEM;
-    enum areg_error error;
-    if (entry->place == PLACE_INLINE) {
-        struct stored_register now;
-        error = store_register_get(txn, slot, key, &now);
-        const struct stored_entry *const from = entry_in(&now, entry->entry.tag);
-        if (error == AREG_OK) {
-            CHECK(from && from->place == PLACE_INLINE && from->fragment_bytes == entry->fragment_bytes);
-            memcpy(buffer_at(buffer), from->payload.at, from->payload.bytes);
-        }
-    } else {
+    enum areg_error error = AREG_OK;
+    if (entry->place == PLACE_INLINE)
+        memcpy(buffer_at(buffer), entry->payload.at, entry->fragment_bytes);
+    else
         error = txn->store->backend->fragment_get(txn, entry->place, buffer_at(buffer), entry->fragment_bytes);
-    }
     const struct slice copy = slice_of(buffer, 0, entry->fragment_bytes);
     if (error == AREG_OK && checksum_fragment(copy) != entry->entry.fragment_checksum)
         error = AREG_ECORRUPT;
@@ -163,18 +163,14 @@ enum areg_error store_fragment_get(struct store_txn *txn, uint32_t slot, struct 
     return error;
 }
 
-enum areg_error store_fragment_verify(struct store_txn *txn, uint32_t slot, struct slice key,
-                                      const struct stored_entry *entry)
+enum areg_error store_fragment_verify(struct store_txn *txn, const struct stored_entry *entry)
 {
-    if (entry->place == PLACE_INLINE || entry->fragment_bytes == 0) {
-        struct slice fragment;
-        const enum areg_error error = store_fragment_get(txn, slot, key, entry, &fragment);
-        slice_unref(&fragment);
-        return error;
-    }
     uint32_t checksum;
-    const enum areg_error error =
-        txn->store->backend->fragment_checksum(txn, entry->place, entry->fragment_bytes, &checksum);
+    enum areg_error error = AREG_OK;
+    if (entry->place == PLACE_INLINE || entry->fragment_bytes == 0)
+        checksum = checksum_fragment(entry->payload);
+    else
+        error = txn->store->backend->fragment_checksum(txn, entry->place, entry->fragment_bytes, &checksum);
     if (error)
         return error;
     return checksum == entry->entry.fragment_checksum ? AREG_OK : AREG_ECORRUPT;
@@ -204,7 +200,7 @@ struct register_change {
     struct stored_register before; /* payloads are in `old_record` */
     struct stored_register after;  /* with places and payloads */
     uint64_t fragment_next;
-    size_t record_bytes;
+    size_t record_bytes; /* an upper bound, until the record is encoded */
     size_t old_record_bytes;
     uint8_t old_record[REGISTER_RECORD_BYTES_MAX]; /* a copy, because the table's own is only lent */
     uint8_t record[REGISTER_RECORD_BYTES_MAX];
@@ -246,33 +242,43 @@ static bool plan_inline(struct register_change *change, struct stored_entry *ent
 /** Choose a fragment's place. An external fragment stays; an inline one may have to move out if the record grows. */
 static void plan_entry(struct register_change *change, struct stored_entry *entry)
 {
-    if (entry->place != 0) {
-        const struct stored_entry *const before = entry_in(&change->before, entry->entry.tag);
-        CHECK(before && before->place == entry->place && before->fragment_bytes == entry->fragment_bytes);
-        entry->entry.lineage = before->entry.lineage;
-        if (entry->place != PLACE_INLINE)
-            return;
-        entry->payload = before->payload;
+    if (entry->shared_place != 0) {
+        CHECK(entry->place == 0 && entry->shared_place < change->fragment_next && entry->fragment_bytes > 0);
+        entry->place = entry->shared_place;
+    } else if (entry->place == 0 || entry->place == PLACE_INLINE) {
+        CHECK(entry->fragment_bytes == entry->payload.bytes);
+        if (!plan_inline(change, entry))
+            entry->place = change->fragment_next++;
     }
-    CHECK(entry->fragment_bytes == entry->payload.bytes);
-    if (plan_inline(change, entry))
-        return;
-    entry->place = change->fragment_next++;
+}
+
+/** What a stored entry has lent may no longer be valid, so take it from the copy of the old record. */
+static void entry_renew(const struct register_change *change, struct stored_entry *entry)
+{
+    const struct stored_entry *const before = entry_in(&change->before, entry->entry.tag);
+    CHECK(before && before->place == entry->place && before->fragment_bytes == entry->fragment_bytes);
+    entry->entry.lineage = before->entry.lineage;
+    entry->attributes = before->attributes;
+    entry->payload = before->payload;
 }
 
 static void change_plan(struct register_change *change, struct slice key, const struct stored_register *now)
 {
+    struct stored_register *const after = &change->after;
     CHECK(now->entry_count <= ENTRY_COUNT_MAX);
-    change->after.trimmed = now->trimmed;
-    change->after.confirmed = now->confirmed;
-    change->after.promised = now->promised;
-    change->after.entry_count = now->entry_count;
-    change->record_bytes = register_head_bytes(key, now);
+    after->trimmed = now->trimmed;
+    after->confirmed = now->confirmed;
+    after->promised = now->promised;
+    after->entry_count = now->entry_count;
     for (uint32_t i = 0; i < now->entry_count; i++) {
         CHECK(i == 0 || tag_compare(now->entries[i - 1].entry.tag, now->entries[i].entry.tag) < 0);
-        change->after.entries[i] = now->entries[i];
-        plan_entry(change, &change->after.entries[i]);
+        after->entries[i] = now->entries[i];
+        if (after->entries[i].place != 0)
+            entry_renew(change, &after->entries[i]);
     }
+    change->record_bytes = register_head_bytes_max(key, after);
+    for (uint32_t i = 0; i < after->entry_count; i++)
+        plan_entry(change, &after->entries[i]);
 }
 
 static void change_encode(struct register_change *change, struct slice key)
@@ -286,7 +292,8 @@ static void change_encode(struct register_change *change, struct slice key)
         memcpy(change->record + at, entry->payload.at, entry->fragment_bytes);
         at += entry->fragment_bytes;
     }
-    CHECK(at == change->record_bytes);
+    CHECK(at <= change->record_bytes);
+    change->record_bytes = at;
 }
 
 static uint64_t fragment_bytes_of(const struct stored_register *of)
@@ -297,30 +304,26 @@ static uint64_t fragment_bytes_of(const struct stored_register *of)
     return sum;
 }
 
-/** Write the new fragments, and delete those that no entry has any more. */
+/** Write or share the fragments of new entries, and then drop those of removed entries. */
 static enum areg_error change_fragments(struct store_txn *txn, const struct register_change *change)
 {
-    const struct backend *const backend = txn->store->backend;
     const struct stored_register *const before = &change->before;
     const struct stored_register *const after = &change->after;
-    for (uint32_t i = 0; i < after->entry_count; i++) {
+    enum areg_error error = AREG_OK;
+    for (uint32_t i = 0; i < after->entry_count && error == AREG_OK; i++) {
         const struct stored_entry *const entry = &after->entries[i];
-        if (entry->place == PLACE_INLINE || entry->place < txn->state.fragment_next)
-            continue;
-        const enum areg_error error = backend->fragment_put(txn, entry->place, entry->payload);
-        if (error)
-            return error;
+        if (entry->shared_place != 0)
+            error = share_take(txn, entry);
+        else if (entry->place != PLACE_INLINE && entry->place >= txn->state.fragment_next)
+            error = txn->store->backend->fragment_put(txn, entry->place, entry->payload);
     }
-    for (uint32_t i = 0; i < before->entry_count; i++) {
+    for (uint32_t i = 0; i < before->entry_count && error == AREG_OK; i++) {
         const struct stored_entry *const entry = &before->entries[i];
         const struct stored_entry *const kept = entry_in(after, entry->entry.tag);
-        if (entry->place == PLACE_INLINE || (kept && kept->place == entry->place))
-            continue;
-        const enum areg_error error = backend->fragment_del(txn, entry->place);
-        if (error)
-            return error;
+        if (!kept || kept->place != entry->place || kept->shared_place != 0)
+            error = share_drop(txn, entry);
     }
-    return AREG_OK;
+    return error;
 }
 
 enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct slice key,
@@ -355,37 +358,58 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
     state->register_count += !change.was_there;
     state->entry_count += change.after.entry_count - (uint64_t)change.before.entry_count;
     state->fragment_bytes += fragment_bytes_of(&change.after) - fragment_bytes_of(&change.before);
-    return AREG_OK;
+    if (register_is_deleted(&change.after) != register_is_deleted(&change.before))
+        txn->failed = tombstones_add(txn, slot, register_is_deleted(&change.after) ? 1 : -1);
+    return txn->failed;
 }
 
 /* ---------------------------------------------------------------- delete */
+
+/** The fragment of an entry, if it is not inline. */
+struct fragment_name {
+    uint64_t place;
+    uint32_t fragment_bytes;
+};
 
 /** What the intact records of all slots refer to. */
 struct inventory {
     uint64_t entry_count;
     uint64_t fragment_bytes;
-    uint64_t *places; /* of the fragments that are not inline */
-    size_t place_count;
-    size_t place_room;
+    struct fragment_name *names;
+    size_t name_count;
+    size_t name_room;
+    struct tombstone_counts tombstones;
 };
 
 static enum areg_error inventory_add(struct inventory *inventory, const struct stored_register *found)
 {
-    if (inventory->place_room - inventory->place_count < found->entry_count) {
-        const size_t room = 2 * inventory->place_room + ENTRY_COUNT_MAX;
-        uint64_t *const places = realloc(inventory->places, room * sizeof *places);
-        if (!places)
-            return AREG_ENOMEM;
-        inventory->places = places;
-        inventory->place_room = room;
-    }
     inventory->entry_count += found->entry_count;
     inventory->fragment_bytes += fragment_bytes_of(found);
-    for (uint32_t i = 0; i < found->entry_count; i++) {
-        if (found->entries[i].place != PLACE_INLINE)
-            inventory->places[inventory->place_count++] = found->entries[i].place;
+    for (const struct stored_entry *entry = found->entries; entry < found->entries + found->entry_count; entry++) {
+        if (entry->place == PLACE_INLINE)
+            continue;
+        if (!array_grow((void **)&inventory->names, inventory->name_count, &inventory->name_room,
+                        sizeof *inventory->names))
+            return AREG_ENOMEM;
+        inventory->names[inventory->name_count++] = (struct fragment_name){entry->place, entry->fragment_bytes};
     }
     return AREG_OK;
+}
+
+void tombstones_note(struct tombstone_counts *counts, struct slice table_key, const struct stored_register *found)
+{
+    if (!register_is_deleted(found) || table_key.bytes < SLOT_BYTES)
+        return;
+    uint32_t slot = 0;
+    for (int i = 0; i < SLOT_BYTES; i++)
+        slot = slot << 8 | table_key.at[i];
+    if (counts->slot_count == 0 || counts->slots[counts->slot_count - 1] != slot) {
+        if (counts->slot_count == sizeof counts->slots / sizeof counts->slots[0])
+            return; /* No host writes such an index. */
+        counts->slots[counts->slot_count] = slot;
+        counts->counts[counts->slot_count++] = 0;
+    }
+    counts->counts[counts->slot_count - 1]++;
 }
 
 /** Add the records from `from` on that sort before `end` (empty: all). AREG_ECORRUPT at the first corrupt one. */
@@ -408,22 +432,25 @@ static enum areg_error inventory_take(struct inventory *inventory, struct store_
             error = inventory_add(inventory, &found);
         if (error)
             return error;
+        tombstones_note(&inventory->tombstones, table_key, &found);
         register_key_advance(&from, table_key);
     }
 }
 
-static int place_compare(const void *left, const void *right)
+static int name_compare(const void *left, const void *right)
 {
-    const uint64_t a = *(const uint64_t *)left;
-    const uint64_t b = *(const uint64_t *)right;
+    const uint64_t a = ((const struct fragment_name *)left)->place;
+    const uint64_t b = ((const struct fragment_name *)right)->place;
     return (a > b) - (a < b);
 }
 
-/** Delete the fragments that no record refers to. */
-static enum areg_error orphans_delete(struct store_txn *txn, struct inventory *inventory)
+/** Delete the fragments that no record refers to, and correct the shares of the others. */
+static enum areg_error fragments_correct(struct store_txn *txn, struct inventory *inventory)
 {
-    if (inventory->place_count > 0)
-        qsort(inventory->places, inventory->place_count, sizeof *inventory->places, place_compare);
+    const struct fragment_name *const names = inventory->names;
+    if (inventory->name_count > 0)
+        qsort(inventory->names, inventory->name_count, sizeof *names, name_compare);
+    txn->state.shared_bytes = 0;
     size_t next = 0;
     for (uint64_t number = 1;; number++) {
         uint8_t at[FRAGMENT_KEY_BYTES];
@@ -433,10 +460,12 @@ static enum areg_error orphans_delete(struct store_txn *txn, struct inventory *i
         if (error)
             return error == AREG_ENOTFOUND ? AREG_OK : error;
         number = fragment_number(key);
-        while (next < inventory->place_count && inventory->places[next] < number)
-            next++;
-        if (next == inventory->place_count || inventory->places[next] != number)
-            error = txn->store->backend->fragment_del(txn, number);
+        uint32_t name_count = 0;
+        for (; next < inventory->name_count && names[next].place <= number; next++) {
+            if (names[next].place == number && ++name_count > 1)
+                txn->state.shared_bytes += names[next].fragment_bytes;
+        }
+        error = share_correct(txn, number, name_count);
         if (error)
             return error;
     }
@@ -461,11 +490,13 @@ static enum areg_error corrupt_record_delete(struct store_txn *txn, const struct
     if (error == AREG_OK) {
         txn->state.entry_count = inventory.entry_count;
         txn->state.fragment_bytes = inventory.fragment_bytes;
-        txn->failed = orphans_delete(txn, &inventory);
+        txn->failed = fragments_correct(txn, &inventory);
+        if (txn->failed == AREG_OK)
+            txn->failed = tombstones_set(txn, &inventory.tombstones);
     } else if (error != AREG_ECORRUPT) {
         txn->failed = error;
     }
-    free(inventory.places);
+    free(inventory.names);
     return txn->failed;
 }
 
@@ -482,10 +513,10 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
     if (found)
         return found == AREG_ENOTFOUND ? AREG_OK : found;
 
-    for (uint32_t i = 0; i < before.entry_count && txn->failed == AREG_OK; i++) {
-        if (before.entries[i].place != PLACE_INLINE)
-            txn->failed = txn->store->backend->fragment_del(txn, before.entries[i].place);
-    }
+    for (uint32_t i = 0; i < before.entry_count && txn->failed == AREG_OK; i++)
+        txn->failed = share_drop(txn, &before.entries[i]);
+    if (txn->failed == AREG_OK && register_is_deleted(&before))
+        txn->failed = tombstones_add(txn, slot, -1);
     if (txn->failed == AREG_OK)
         txn->failed = txn->store->backend->del(txn, TABLE_REGISTERS, register_key_slice(&table_key));
     if (txn->failed)
@@ -601,12 +632,17 @@ enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice 
 {
     const struct register_key table_key = register_key(slot, key);
     struct stored_register found;
-    const enum areg_error error = register_find(txn, &table_key, &found);
+    struct slice record;
+    enum areg_error error = txn->store->backend->get(txn, TABLE_REGISTERS, register_key_slice(&table_key), &record);
+    if (error == AREG_OK)
+        error = register_validate(register_key_slice(&table_key), record, &key, &found);
     if (error)
         return error;
+    size_t head_bytes = record.bytes;
+    for (uint32_t i = 0; i < found.entry_count; i++)
+        head_bytes -= found.entries[i].payload.bytes;
     if (tag_is_zero(tag))
-        return bit_flip(txn, TABLE_REGISTERS, register_key_slice(&table_key),
-                        bit_index % (register_head_bytes(key, &found) * 8));
+        return bit_flip(txn, TABLE_REGISTERS, register_key_slice(&table_key), bit_index % (head_bytes * 8));
     const struct stored_entry *const entry = entry_in(&found, tag);
     if (!entry || entry->fragment_bytes == 0)
         return AREG_ENOTFOUND;
@@ -615,8 +651,6 @@ enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice 
         uint8_t at[FRAGMENT_KEY_BYTES];
         return bit_flip(txn, TABLE_FRAGMENTS, fragment_key(entry->place, at), bit);
     }
-    uint64_t offset = register_head_bytes(key, &found);
-    for (const struct stored_entry *before = found.entries; before < entry; before++)
-        offset += before->place == PLACE_INLINE ? before->fragment_bytes : 0;
+    const uint64_t offset = (uint64_t)(entry->payload.at - record.at);
     return bit_flip(txn, TABLE_REGISTERS, register_key_slice(&table_key), offset * 8 + bit);
 }

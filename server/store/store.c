@@ -59,43 +59,6 @@ static enum areg_error host_get(struct store_txn *txn, struct host_key key, stru
     return error ? error : record_unseal(record, body);
 }
 
-/*
- * The kinds of record that a release before 0.2.0 would overlook, with harm, and the format that keeps it out. The
- * latest format comes first.
- */
-static const struct {
-    enum host_key_kind kind;
-    uint32_t format;
-} later_kinds[] = {
-    {HOST_KEY_EMPTY_VOTE, 2},
-    {HOST_KEY_RESCUE_ORDER, 2},
-    {HOST_KEY_KEPT, 2},
-};
-
-/** After a put or a deletion: give the store the format that its records need. */
-static enum areg_error format_update(struct store_txn *txn, uint8_t changed_kind)
-{
-    const size_t kind_count = sizeof later_kinds / sizeof later_kinds[0];
-    bool matters = false;
-    for (size_t i = 0; i < kind_count; i++)
-        matters = matters || later_kinds[i].kind == changed_kind;
-    if (!matters)
-        return AREG_OK;
-    txn->state.format = 1;
-    txn->state_changed = true;
-    for (size_t i = 0; i < kind_count && txn->state.format == 1; i++) {
-        const uint8_t kind = (uint8_t)later_kinds[i].kind;
-        struct slice key;
-        struct slice record;
-        const enum areg_error error = txn->store->backend->seek(txn, TABLE_HOST, slice_borrow(&kind, 1), &key, &record);
-        if (error == AREG_OK && key.at[0] == kind)
-            txn->state.format = later_kinds[i].format;
-        else if (error != AREG_OK && error != AREG_ENOTFOUND)
-            return error;
-    }
-    return AREG_OK;
-}
-
 static enum areg_error host_put(struct store_txn *txn, struct host_key key, struct slice body)
 {
     uint8_t *room;
@@ -109,8 +72,7 @@ static enum areg_error host_put(struct store_txn *txn, struct host_key key, stru
     if (body.bytes)
         memcpy(room + RECORD_SEAL_BYTES, body.at, body.bytes);
     record_seal(room, body.bytes);
-    txn->failed = format_update(txn, key.at[0]);
-    return txn->failed;
+    return AREG_OK;
 }
 
 /** Delete a record; AREG_OK also if there is none. */
@@ -121,7 +83,7 @@ static enum areg_error host_del(struct store_txn *txn, struct host_key key)
         return txn->failed;
     const enum areg_error error = txn->store->backend->del(txn, TABLE_HOST, slice_borrow(key.at, key.bytes));
     if (error != AREG_ENOTFOUND)
-        txn->failed = error ? error : format_update(txn, key.at[0]);
+        txn->failed = error;
     return txn->failed;
 }
 
@@ -158,6 +120,8 @@ enum areg_error state_decode(struct slice body, struct state *state)
     state->register_count = bytes_get_u64(&reader);
     state->entry_count = bytes_get_u64(&reader);
     state->fragment_bytes = bytes_get_u64(&reader);
+    state->shared_bytes = state->format > 1 ? bytes_get_u64(&reader) : 0;
+    state->tombstone_count = state->format > 1 ? bytes_get_u64(&reader) : 0;
     return bytes_reader_is_done(&reader) ? AREG_OK : AREG_ECORRUPT;
 }
 
@@ -178,24 +142,82 @@ static enum areg_error state_put(struct store_txn *txn)
     bytes_put_u64(&writer, txn->state.register_count);
     bytes_put_u64(&writer, txn->state.entry_count);
     bytes_put_u64(&writer, txn->state.fragment_bytes);
+    bytes_put_u64(&writer, txn->state.shared_bytes);
+    bytes_put_u64(&writer, txn->state.tombstone_count);
     CHECK(!writer.failed);
     return host_put(txn, host_key(HOST_KEY_STATE, NULL, 0), slice_borrow(body, writer.used_bytes));
 }
 
-enum areg_error store_state_settle(struct store *store)
+static enum areg_error state_raise(struct store_txn *txn, const struct tombstone_counts *found)
+{
+    txn->state.format = STORE_FORMAT;
+    txn->state_changed = true;
+    txn->failed = found ? tombstones_set(txn, found) : AREG_OK;
+    return store_commit(txn);
+}
+
+enum areg_error store_state_settle(struct store *store, const struct tombstone_counts *found)
 {
     struct store_txn *txn;
     enum areg_error error = store->backend->begin(store, STORE_WRITE, &txn);
     if (error)
         return error;
     error = state_get(txn, &txn->state);
-    if (error != AREG_ENOTFOUND) {
-        store_abort(txn);
+    if (error == AREG_ENOTFOUND)
+        txn->state = (struct state){.fragment_next = 1, .slot_next = 1};
+    if (error == AREG_ENOTFOUND || (error == AREG_OK && txn->state.format < STORE_FORMAT))
+        return state_raise(txn, found);
+    store_abort(txn);
+    return error;
+}
+
+/* ---------------------------------------------------------------- counts of tombstones */
+
+enum areg_error store_tombstones_get(struct store_txn *txn, uint32_t slot, uint64_t *count)
+{
+    struct slice body;
+    *count = 0;
+    const enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_TOMBSTONES, slot), &body);
+    if (error)
+        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
+    *count = bytes_get_u64(&reader);
+    return bytes_reader_is_done(&reader) ? AREG_OK : AREG_ECORRUPT;
+}
+
+/* A count never goes below 0, so INT64_MIN clears it. */
+enum areg_error tombstones_add(struct store_txn *txn, uint32_t slot, int64_t more_count)
+{
+    uint64_t before;
+    const enum areg_error error = store_tombstones_get(txn, slot, &before);
+    if (error)
         return error;
-    }
-    txn->state = (struct state){.format = 1, .fragment_next = 1, .slot_next = 1};
+    const int64_t sum = (int64_t)(before + (uint64_t)more_count);
+    const uint64_t count = sum > 0 ? (uint64_t)sum : 0;
+    if (count == before)
+        return AREG_OK;
+    txn->state.tombstone_count += count - before;
     txn->state_changed = true;
-    return store_commit(txn);
+    uint8_t body[8];
+    struct bytes_writer writer = bytes_writer_on(body, sizeof body);
+    bytes_put_u64(&writer, count);
+    const struct host_key key = host_key_of_slot(HOST_KEY_TOMBSTONES, slot);
+    return count > 0 ? host_put(txn, key, slice_borrow(body, sizeof body)) : host_del(txn, key);
+}
+
+enum areg_error tombstones_set(struct store_txn *txn, const struct tombstone_counts *found)
+{
+    struct slice body;
+    enum areg_error error = AREG_OK;
+    for (uint32_t slot = 0; error == AREG_OK; slot++) {
+        error = host_next(txn, HOST_KEY_TOMBSTONES, &slot, &body);
+        if (error == AREG_OK)
+            error = tombstones_add(txn, slot, INT64_MIN);
+    }
+    error = error == AREG_ENOTFOUND ? AREG_OK : error;
+    for (unsigned i = 0; i < found->slot_count && error == AREG_OK; i++)
+        error = tombstones_add(txn, found->slots[i], (int64_t)found->counts[i]);
+    return error;
 }
 
 /* ---------------------------------------------------------------- transactions */
@@ -343,9 +365,12 @@ enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats
         return error;
     *stats = (struct store_stats){
         .register_count = state.register_count,
+        .tombstone_count = state.tombstone_count,
         .entry_count = state.entry_count,
-        .fragment_bytes = state.fragment_bytes,
+        .fragment_bytes = state.fragment_bytes - state.shared_bytes,
+        .shared_bytes = state.shared_bytes,
         .used_bytes = usage.used_bytes,
+        .index_bytes = usage.index_bytes,
         .file_bytes = usage.file_bytes,
         .quota_bytes = atomic_load(&txn->store->quota_bytes),
         .disk_free_bytes = u64_min(usage.disk_free_bytes, usage.growth_bytes),
@@ -415,13 +440,13 @@ enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct 
 
 enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, uint32_t slot)
 {
-    static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR,   HOST_KEY_LINK,         HOST_KEY_ACCEPTOR,
-                                               HOST_KEY_TRANSFER,     HOST_KEY_INCARNATIONS, HOST_KEY_EMPTY_VOTE,
-                                               HOST_KEY_RESCUE_ORDER, HOST_KEY_KEPT};
+    static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR, HOST_KEY_LINK,         HOST_KEY_ACCEPTOR,
+                                               HOST_KEY_TRANSFER,   HOST_KEY_INCARNATIONS, HOST_KEY_RESCUE_ORDER,
+                                               HOST_KEY_KEPT};
     enum areg_error error = host_del(txn, host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes));
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0] && error == AREG_OK; i++)
         error = host_del(txn, host_key_of_slot(kinds[i], slot));
-    return error;
+    return error ? error : tombstones_add(txn, slot, INT64_MIN);
 }
 
 enum areg_error store_link_get(struct store_txn *txn, uint32_t slot, struct link *link)
@@ -448,9 +473,7 @@ enum areg_error store_link_put(struct store_txn *txn, uint32_t slot, const struc
     bytes_put_u8(&writer, (uint8_t)link->status);
     bytes_put_raw(&writer, link->descriptor.at, link->descriptor.bytes);
     CHECK(!writer.failed);
-    const enum areg_error error =
-        host_put(txn, host_key_of_slot(HOST_KEY_LINK, slot), slice_borrow(body, writer.used_bytes));
-    return error ? error : host_del(txn, host_key_of_slot(HOST_KEY_EMPTY_VOTE, slot));
+    return host_put(txn, host_key_of_slot(HOST_KEY_LINK, slot), slice_borrow(body, writer.used_bytes));
 }
 
 enum areg_error store_link_delete(struct store_txn *txn, uint32_t slot)
@@ -473,20 +496,11 @@ enum areg_error store_kept_delete(struct store_txn *txn, uint32_t slot)
     return host_del(txn, host_key_of_slot(HOST_KEY_KEPT, slot));
 }
 
-/* An acceptor whose last vote is empty has the same record under another kind, so that it raises the format. */
-static enum host_key_kind acceptor_kind(const struct acceptor *acceptor)
-{
-    const bool has_voted = acceptor->accepted.round != 0 || acceptor->accepted.proposer != 0;
-    return has_voted && acceptor->descriptor.bytes == 0 ? HOST_KEY_EMPTY_VOTE : HOST_KEY_ACCEPTOR;
-}
-
 enum areg_error store_acceptor_get(struct store_txn *txn, uint32_t slot, struct acceptor *acceptor)
 {
     *acceptor = (struct acceptor){0};
     struct slice body;
-    enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_ACCEPTOR, slot), &body);
-    if (error == AREG_ENOTFOUND)
-        error = host_get(txn, host_key_of_slot(HOST_KEY_EMPTY_VOTE, slot), &body);
+    const enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_ACCEPTOR, slot), &body);
     if (error)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
@@ -508,10 +522,7 @@ enum areg_error store_acceptor_put(struct store_txn *txn, uint32_t slot, const s
     bytes_put_u64(&writer, acceptor->accepted.proposer);
     bytes_put_raw(&writer, acceptor->descriptor.at, acceptor->descriptor.bytes);
     CHECK(!writer.failed);
-    const enum host_key_kind kind = acceptor_kind(acceptor);
-    const enum host_key_kind other = kind == HOST_KEY_ACCEPTOR ? HOST_KEY_EMPTY_VOTE : HOST_KEY_ACCEPTOR;
-    const enum areg_error error = host_put(txn, host_key_of_slot(kind, slot), slice_borrow(body, writer.used_bytes));
-    return error ? error : host_del(txn, host_key_of_slot(other, slot));
+    return host_put(txn, host_key_of_slot(HOST_KEY_ACCEPTOR, slot), slice_borrow(body, writer.used_bytes));
 }
 
 /* ---------------------------------------------------------------- transfers */

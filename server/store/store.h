@@ -22,7 +22,7 @@
 struct store;
 struct store_txn;
 
-/* The latest format. A directory has the earliest one that can express its records (docs/internals/store.md). */
+/* A directory of an earlier format is raised to this one when it is opened. Earlier releases then refuse it. */
 enum { STORE_FORMAT = 2 };
 
 /* ---------------------------------------------------------------- open, close */
@@ -121,7 +121,6 @@ enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct 
 
 /** The configuration's `next`; LINK_NONE if there is none. The descriptor is lent like a meta value. */
 enum areg_error store_link_get(struct store_txn *txn, uint32_t slot, struct link *link) MUST_USE;
-/** A link ends the consensus, so this also deletes an empty vote. */
 enum areg_error store_link_put(struct store_txn *txn, uint32_t slot, const struct link *link) MUST_USE;
 enum areg_error store_link_delete(struct store_txn *txn, uint32_t slot) MUST_USE;
 
@@ -169,12 +168,16 @@ enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, 
 
 /* ---------------------------------------------------------------- registers */
 
+enum { ATTRIBUTES_BYTES_MAX = 256 };
+
 /** One entry of a register, and where its fragment is. */
 struct stored_entry {
     struct entry entry;
     uint32_t fragment_bytes; /* not stored yet: payload.bytes */
     uint64_t place;          /* private to the store; 0 for an entry that is not stored yet */
-    struct slice payload;    /* not stored yet: the fragment, borrowed; else ignored */
+    uint64_t shared_place;   /* not stored yet: store_share_of() an entry with the same fragment; 0: store a copy */
+    struct slice payload;    /* not stored yet: the fragment, borrowed; else private to the store */
+    struct slice attributes; /* up to ATTRIBUTES_BYTES_MAX, which the store does not interpret */
 };
 
 struct stored_register {
@@ -186,9 +189,15 @@ struct stored_register {
 };
 
 /** The register without fragments. AREG_ENOTFOUND: `*found` is made empty. Only entries below entry_count are written.
- * Their lineages are lent like a meta value. */
+ * Their lineages and attributes are lent like a meta value. */
 enum areg_error store_register_get(struct store_txn *txn, uint32_t slot, struct slice key,
                                    struct stored_register *found) MUST_USE;
+
+/**
+ * For `shared_place`, in the transaction that gave this entry, and while the entry is stored. The fragment then stays
+ * until no entry of any register names it. 0: the fragment is inside its record, or is marked as damaged.
+ */
+uint64_t store_share_of(const struct stored_entry *entry);
 
 /** Ascending. Only STORE_ROOM_FREE is within quota and reserve (docs/internals/store.md, "Free space"). */
 enum store_room {
@@ -201,8 +210,8 @@ enum store_room {
 enum store_room store_room_for(struct store_txn *txn, const struct stored_register *held, uint64_t fragment_bytes);
 
 /**
- * Replace the register. Entries from store_register_get() in this transaction keep their fragments, entries with place
- * 0 are stored with their payload, and the fragments of removed entries are deleted.
+ * Replace the register. Entries from store_register_get() in this transaction keep their fragments, lineages and
+ * attributes. Entries with place 0 are stored with their payload, and the fragments of removed entries are deleted.
  */
 enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct slice key,
                                    const struct stored_register *now) MUST_USE;
@@ -217,17 +226,17 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
 /** In a slot in which a scan finds no register: delete the records that scans skip. */
 enum areg_error store_register_delete_hidden(struct store_txn *txn, uint32_t slot) MUST_USE;
 /**
- * The fragment of an entry that store_register_get() gave in this transaction, as a counted copy that outlives it (one
- * reference, for the caller to drop; empty for a fragment of no bytes). AREG_ECORRUPT: its checksum does not match.
+ * The fragment of an entry that this transaction has given since its last change, as a counted copy that outlives it
+ * (one reference, for the caller to drop; empty for a fragment of no bytes). AREG_ECORRUPT: its checksum does not
+ * match.
  */
-enum areg_error store_fragment_get(struct store_txn *txn, uint32_t slot, struct slice key,
-                                   const struct stored_entry *entry, struct slice *fragment) MUST_USE;
+enum areg_error store_fragment_get(struct store_txn *txn, const struct stored_entry *entry,
+                                   struct slice *fragment) MUST_USE;
 /**
  * Like store_fragment_get() without a result, for the scrub. AREG_ECORRUPT: the checksum does not match, or the disk
  * cannot read the fragment. Large fragments come from the disk itself, past the page cache, where that is possible.
  */
-enum areg_error store_fragment_verify(struct store_txn *txn, uint32_t slot, struct slice key,
-                                      const struct stored_entry *entry) MUST_USE;
+enum areg_error store_fragment_verify(struct store_txn *txn, const struct stored_entry *entry) MUST_USE;
 
 /** Fields of a struct stored_entry of this transaction. */
 struct fragment_probe {
@@ -261,9 +270,12 @@ enum store_limit { STORE_LIMIT_DISK, STORE_LIMIT_QUOTA, STORE_LIMIT_FILE_SIZE };
 
 struct store_stats {
     uint64_t register_count;
+    uint64_t tombstone_count; /* registers whose newest entry is a tombstone */
     uint64_t entry_count;
-    uint64_t fragment_bytes; /* of all entries */
+    uint64_t fragment_bytes; /* of all fragments; a shared one counts once */
+    uint64_t shared_bytes;   /* that copies of the shared fragments would add */
     uint64_t used_bytes;     /* of the store's files, without what can be reused */
+    uint64_t index_bytes;    /* of these, the records with their inline fragments; on disk only */
     uint64_t file_bytes;     /* of the store's files */
     uint64_t quota_bytes;
     uint64_t disk_free_bytes; /* of the file system, as far as the store's files may grow */
@@ -272,5 +284,7 @@ struct store_stats {
     bool is_full; /* there is no room for even one more byte */
 };
 enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats) MUST_USE;
+/** The part of store_stats.tombstone_count that is in one slot. */
+enum areg_error store_tombstones_get(struct store_txn *txn, uint32_t slot, uint64_t *count) MUST_USE;
 
 #endif

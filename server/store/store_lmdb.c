@@ -16,6 +16,7 @@
 #include "server/store/backend.h"
 #include "server/store/fragment_file.h"
 #include "server/store/record.h"
+#include "server/store/share.h"
 #include "server/store/store_lmdb_directory.h"
 #include "server/store/store_lmdb_env.h"
 #include "server/store/store_lmdb_guard.h"
@@ -159,7 +160,7 @@ static enum areg_error table_put(struct store_txn *txn, enum table table, struct
 {
     MDB_val at = value_of(key);
     MDB_val value = {.mv_size = value_bytes};
-    const unsigned flags = table == TABLE_FRAGMENTS ? MDB_RESERVE | MDB_APPEND : MDB_RESERVE;
+    const unsigned flags = table == TABLE_FRAGMENTS && !share_key_is(key) ? MDB_RESERVE | MDB_APPEND : MDB_RESERVE;
     guard_enter(&lmdb_store_of(txn)->guard);
     const int code = mdb_put(lmdb_txn_of(txn)->handle, lmdb_store_of(txn)->tables[table], &at, &value, flags);
     lmdb_txn_of(txn)->put_bytes += value_bytes;
@@ -317,7 +318,7 @@ static enum areg_error lmdb_fragment_del(struct store_txn *txn, uint64_t number)
 /** Tell the fragment file, when it is opened, which blocks are in use. */
 static enum areg_error fragments_claim(struct lmdb_store *store, struct store_txn *txn)
 {
-    uint8_t from[FRAGMENT_KEY_BYTES + 1] = {0};
+    uint8_t from[FRAGMENT_KEY_BYTES + 2] = {0}; /* a key and two zeroes sort after the count of its shares */
     size_t from_bytes = FRAGMENT_KEY_BYTES;
     for (;;) {
         struct extent extents[EXTENT_COUNT_MAX];
@@ -404,6 +405,7 @@ static enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage)
         return error;
     *usage = (struct usage){
         .used_bytes = pages_bytes + blocks_bytes,
+        .index_bytes = pages_bytes,
         .file_bytes = pages_end_bytes + blocks_end_bytes,
         /* The last eighth of free blocks may be too scattered to be used (blocks.c). */
         .reusable_bytes = excess(pages_end_bytes, pages_bytes) +
@@ -679,7 +681,7 @@ static int tables_open(struct lmdb_store *store)
 }
 
 /** Make the tables and the state, unless they are there. */
-static enum areg_error database_open(struct lmdb_store *store, const struct store_options *options,
+static enum areg_error database_open(struct lmdb_store *store, const struct store_options *options, bool is_new,
                                      char why[STORE_WHY_BYTES])
 {
     int code = env_open(&store->env, options, &store->guard);
@@ -688,7 +690,7 @@ static enum areg_error database_open(struct lmdb_store *store, const struct stor
         code = mdb_reader_check(store->env, &stale_reader_count);
     if (code == MDB_SUCCESS)
         code = tables_open(store);
-    const enum areg_error error = code ? env_error_of(code) : store_state_settle(&store->base);
+    const enum areg_error error = code ? env_error_of(code) : is_new ? store_state_settle(&store->base, NULL) : AREG_OK;
     if (error)
         snprintf(why, STORE_WHY_BYTES, "%s: cannot open the database: %s", options->path,
                  code ? mdb_strerror(code) : error_sentence(error));
@@ -738,7 +740,7 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
     if (error)
         return error;
     store->sums = summary.sums;
-    error = database_open(store, options, why);
+    error = database_open(store, options, summary.state_offset == 0, why);
     if (error == AREG_OK && summary.state_offset == 0) /* it has just been made */
         error = directory_check(&store->directory, &store->guard, &summary, why);
     if (error == AREG_OK)
@@ -759,6 +761,8 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
         guard_explain(&store->guard, "the blocks of two fragments overlap", why);
     else if (error)
         snprintf(why, STORE_WHY_BYTES, "%s: cannot find the fragments: %s", options->path, error_sentence(error));
+    else if ((error = store_state_settle(&store->base, &summary.tombstones)) != AREG_OK)
+        snprintf(why, STORE_WHY_BYTES, "%s: cannot raise the format: %s", options->path, error_sentence(error));
     return error ? error : directory_sign(&store->directory, options->path, why);
 }
 

@@ -2,6 +2,7 @@
 
 #include "codec/checksum.h"
 #include "core/bytes.h"
+#include "server/store/share.h"
 
 #include <string.h>
 
@@ -62,6 +63,7 @@ struct census {
     struct index_sums found_sums;
     uint64_t entry_count;
     uint64_t fragment_bytes;
+    struct tombstone_counts tombstones;
     bool has_bad_register;
     bool is_sum_void[INDEX_SEAL_SUM_COUNT];
     uint64_t end_block;  /* of the last fragment in the file */
@@ -162,6 +164,7 @@ static enum areg_error visit_register(struct pages *pages, const struct pages_re
         return AREG_OK;
     }
     census->entry_count += found.entry_count;
+    tombstones_note(&census->tombstones, record->key, &found);
     for (uint32_t i = 0; i < found.entry_count; i++) {
         census->fragment_bytes += found.entries[i].fragment_bytes;
         take_sample(census, &found.entries[i]);
@@ -176,6 +179,9 @@ static enum areg_error visit_fragment(struct pages *pages, const struct pages_re
     uint32_t extent_count;
     uint8_t next[FRAGMENT_KEY_BYTES];
     index_sums_add(&census->found_sums, index_key_hash(TABLE_FRAGMENTS, record->key), record->value);
+    struct slice body;
+    if (share_key_is(record->key) && record_unseal(record->value, &body) == AREG_OK)
+        return AREG_OK;
     if (record->key.bytes != FRAGMENT_KEY_BYTES ||
         slice_compare(record->key, fragment_key(census->state.fragment_next, next)) >= 0 ||
         extents_decode(record->value, extents, &extent_count) != AREG_OK)
@@ -225,6 +231,7 @@ static enum areg_error check(struct pages *pages, struct census census, struct i
     if (error == AREG_OK)
         error = pages_walk(pages, &census.trees[TABLE_REGISTERS], visit_register, &census);
     *summary = (struct index_summary){.sums = census.has_sums ? census.sums : census.found_sums,
+                                      .tombstones = census.tombstones,
                                       .state_offset = census.state_offset};
     memcpy(summary->samples, census.samples, sizeof summary->samples);
     return error ? error : census_judge(pages, &census);

@@ -40,6 +40,7 @@ enum index_sample { INDEX_SAMPLE_OLDEST, INDEX_SAMPLE_NEWEST, INDEX_SAMPLE_LAST,
 
 struct index_summary {
     struct index_sums sums;
+    struct tombstone_counts tombstones;
     struct fragment_probe samples[INDEX_SAMPLE_COUNT]; /* not marked as damaged; place 0: there is none */
     uint64_t state_offset; /* of the state record in the file; 0: the store's creation was interrupted before it */
 };

@@ -4,6 +4,7 @@
 #include "core/check.h"
 #include "server/store/backend.h"
 #include "server/store/map.h"
+#include "server/store/record.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -244,7 +245,7 @@ enum areg_error store_memory_open(struct store **store, const struct store_optio
     memory->base.backend = &MEMORY_BACKEND;
     memory->sync = options->sync;
     store_set_quota(&memory->base, options->quota_bytes, options->reserve_bytes);
-    const enum areg_error error = store_state_settle(&memory->base);
+    const enum areg_error error = store_state_settle(&memory->base, NULL);
     if (error) {
         memory_close(&memory->base);
         return error;
@@ -315,4 +316,12 @@ enum areg_error store_memory_rot(struct store *store, uint32_t slot, struct slic
 enum areg_error store_memory_rot_record(struct store *store, uint32_t slot, struct slice key, uint64_t bit_index)
 {
     return store_memory_rot(store, slot, key, TAG_ZERO, bit_index);
+}
+
+bool store_memory_has_fragment(struct store_txn *txn, const struct stored_entry *entry)
+{
+    uint8_t key[FRAGMENT_KEY_BYTES];
+    struct slice found;
+    return entry->place == PLACE_INLINE ||
+           memory_get(txn, TABLE_FRAGMENTS, fragment_key(entry->place, key), &found) == AREG_OK;
 }

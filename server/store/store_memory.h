@@ -35,5 +35,7 @@ enum areg_error store_memory_rot(struct store *store, uint32_t slot, struct slic
 /** Likewise in the head of a register's record. AREG_ENOTFOUND: there is none; AREG_ECORRUPT: it is corrupt already. */
 enum areg_error store_memory_rot_record(struct store *store, uint32_t slot, struct slice key,
                                         uint64_t bit_index) MUST_USE;
+/** Whether the fragment of an entry of this transaction is stored, intact or not. */
+bool store_memory_has_fragment(struct store_txn *txn, const struct stored_entry *entry);
 
 #endif

@@ -189,7 +189,7 @@ static bool check_entry(struct visit *visit, struct slice key, const struct stor
 {
     if (visit->probes[visit->probe_index++].is_intact)
         return true;
-    const enum areg_error error = store_fragment_verify(visit->txn, visit->scrubber->slot, key, stored);
+    const enum areg_error error = store_fragment_verify(visit->txn, stored);
     return error == AREG_ECORRUPT ? report_damage(visit, key, stored->entry.tag) : error != AREG_ENOMEM;
 }
 

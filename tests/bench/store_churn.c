@@ -143,7 +143,7 @@ static void register_get(struct store *store, const char *key)
     const struct slice name = slice_borrow(key, strlen(key));
     expect(store_begin(store, STORE_READ, &txn), "store_begin");
     expect(store_register_get(txn, 1, name, &state), "store_register_get");
-    expect(store_fragment_get(txn, 1, name, &state.entries[0], &fragment), "store_fragment_get");
+    expect(store_fragment_get(txn, &state.entries[0], &fragment), "store_fragment_get");
     slice_unref(&fragment);
     store_abort(txn);
 }

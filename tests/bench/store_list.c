@@ -29,7 +29,7 @@ static bool print_register(struct slice key, const struct stored_register *found
     const struct stored_entry *newest = &found->entries[found->entry_count - 1];
     printf("%" PRIu32 " %s %" PRIu64 ".%" PRIx64 " ", listing->config.index, key_print(key, text), newest->entry.tag.z,
            newest->entry.tag.w);
-    if (store_fragment_get(listing->txn, listing->slot, key, newest, &fragment) != AREG_OK) {
+    if (store_fragment_get(listing->txn, newest, &fragment) != AREG_OK) {
         puts("damaged");
         return true;
     }

@@ -60,8 +60,7 @@ static unsigned count_intact(struct calm *calm, uint32_t host_index)
         const struct entry *entry = &found.entries[0].entry;
         count += store_register_get(txn, 1, key_of(calm, i), &found) == AREG_OK && found.entry_count == 1 &&
                  tag_equal(lineage_version(entry->lineage, entry->tag), calm->sim->keys[i].completed) &&
-                 !(entry->flags & ENTRY_DAMAGED) &&
-                 store_fragment_verify(txn, 1, key_of(calm, i), &found.entries[0]) == AREG_OK;
+                 !(entry->flags & ENTRY_DAMAGED) && store_fragment_verify(txn, &found.entries[0]) == AREG_OK;
     }
     store_abort(txn);
     return count;

@@ -129,7 +129,7 @@ static void copy_register(struct hands *hands, uint32_t host_index, unsigned whi
     struct store_txn *txn = open_disk(hands, host_index);
     const uint32_t from = slot_of(txn, genesis_id(hands));
     assert_int_equal(store_register_get(txn, from, name, &found), AREG_OK);
-    assert_int_equal(store_fragment_get(txn, from, name, &found.entries[0], &fragment), AREG_OK);
+    assert_int_equal(store_fragment_get(txn, &found.entries[0], &fragment), AREG_OK);
     found.confirmed = TAG_ZERO;
     found.entries[0].place = 0;
     found.entries[0].payload = fragment;

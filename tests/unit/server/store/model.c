@@ -2,6 +2,7 @@
 
 #include "codec/checksum.h"
 #include "core/random.h"
+#include "server/store/record.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -110,10 +111,10 @@ static void expect_same(const struct stored_register *found, const struct stored
     }
 }
 
-static void expect_fragment(struct store_txn *txn, uint32_t slot, struct slice key, const struct stored_entry *entry)
+static void expect_fragment(struct store_txn *txn, const struct stored_entry *entry)
 {
     struct slice found;
-    assert_int_equal(store_fragment_get(txn, slot, key, entry, &found), AREG_OK);
+    assert_int_equal(store_fragment_get(txn, entry, &found), AREG_OK);
     struct slice expected = fragment_make(entry->entry.tag, entry->fragment_bytes);
     assert_true(slice_equal(found, expected));
     slice_unref(&found);
@@ -133,7 +134,7 @@ void model_expect_register(struct model *model, struct store_txn *txn, uint32_t 
     }
     expect_same(&found, &expected->state);
     for (uint32_t i = 0; i < found.entry_count; i++)
-        expect_fragment(txn, slot, key, &found.entries[i]);
+        expect_fragment(txn, &found.entries[i]);
 }
 
 struct scan {
@@ -182,17 +183,26 @@ void model_expect(struct model *model, struct store_txn *txn)
     struct store_stats stats;
     uint64_t entry_count = 0;
     uint64_t fragment_bytes = 0;
+    uint64_t tombstone_counts[MODEL_SLOT_MAX + 1] = {0};
+    uint64_t tombstone_count = 0;
     for (unsigned i = 0; i < model->count; i++) {
         struct model_register *const at = &model->registers[i];
         model_expect_register(model, txn, at->slot, model_key(at));
         entry_count += at->state.entry_count;
+        tombstone_counts[at->slot] += register_is_deleted(&at->state);
         for (uint32_t j = 0; j < at->state.entry_count; j++)
             fragment_bytes += at->state.entries[j].fragment_bytes;
     }
-    for (uint32_t slot = 0; slot <= MODEL_SLOT_MAX; slot++)
+    for (uint32_t slot = 0; slot <= MODEL_SLOT_MAX; slot++) {
+        uint64_t count;
         model_expect_scan(model, txn, slot, (struct slice){0}, (struct slice){0});
+        assert_int_equal(store_tombstones_get(txn, slot, &count), AREG_OK);
+        assert_int_equal(count, tombstone_counts[slot]);
+        tombstone_count += count;
+    }
     assert_int_equal(store_stats_get(txn, &stats), AREG_OK);
     assert_int_equal(stats.register_count, model->count);
     assert_int_equal(stats.entry_count, entry_count);
-    assert_int_equal(stats.fragment_bytes, fragment_bytes);
+    assert_int_equal(stats.fragment_bytes + stats.shared_bytes, fragment_bytes);
+    assert_int_equal(stats.tombstone_count, tombstone_count);
 }

@@ -2,6 +2,8 @@
  * Records: what was encoded is decoded, and anything else is an error, never a crash. (Run under the sanitizers, these
  * cases also show that nothing is read past the end.)
  */
+#include "codec/checksum.h"
+#include "core/bytes.h"
 #include "model.h"
 #include "server/store/record.h"
 #include "tests/unit/seed.h"
@@ -13,38 +15,93 @@
 
 #include <cmocka.h>
 
-/* All cases run for both versions of the record. */
+/* All cases run for plain and decided registers, in the present layout and in that of earlier releases. */
 static bool is_decided;
+static bool is_fixed;
 
-/** A record in memory of exactly its size, with `fragment_bytes` of inline fragments for every other entry. */
+static void tag_put(struct bytes_writer *writer, struct tag tag)
+{
+    bytes_put_u64(writer, tag.z);
+    bytes_put_u64(writer, tag.w);
+}
+
+/** As releases 0.0.1 and 0.1.0 do it. */
+static size_t fixed_head_encode(struct slice key, const struct stored_register *from, uint8_t *to, size_t room_bytes)
+{
+    struct bytes_writer writer = bytes_writer_on(to, room_bytes);
+    bytes_put_u32(&writer, 0);
+    bytes_put_u8(&writer, is_decided ? 2 : 1);
+    bytes_put_text(&writer, key.at, key.bytes > KEY_SORT_RAW_BYTES_MAX ? key.bytes : 0);
+    tag_put(&writer, from->trimmed);
+    tag_put(&writer, from->confirmed);
+    bytes_put_u16(&writer, (uint16_t)from->entry_count);
+    for (const struct stored_entry *stored = from->entries; stored < from->entries + from->entry_count; stored++) {
+        tag_put(&writer, stored->entry.tag);
+        bytes_put_u64(&writer, stored->entry.value_digest);
+        bytes_put_u32(&writer, stored->entry.value_bytes);
+        bytes_put_u32(&writer, stored->entry.fragment_checksum);
+        bytes_put_u8(&writer, (uint8_t)stored->entry.flags);
+        bytes_put_u32(&writer, stored->fragment_bytes);
+        bytes_put_u64(&writer, stored->place);
+    }
+    if (is_decided)
+        tag_put(&writer, from->promised);
+    for (uint32_t i = 0; i < from->entry_count && is_decided; i++)
+        bytes_put_text(&writer, from->entries[i].entry.lineage.at, from->entries[i].entry.lineage.bytes);
+    record_seal(to, writer.used_bytes - RECORD_SEAL_BYTES);
+    return writer.used_bytes;
+}
+
+/** A record in memory of exactly its size, with random inline fragments. */
+static struct slice record_of(struct random_source *random, struct slice key, const struct stored_register *state)
+{
+    static uint8_t record[REGISTER_RECORD_BYTES_MAX + RECORD_PAGE_BYTES];
+    size_t bytes = is_fixed ? fixed_head_encode(key, state, record, sizeof record)
+                            : register_head_encode(key, state, record, register_head_bytes_max(key, state));
+    for (uint32_t i = 0; i < state->entry_count; i++) {
+        const size_t inline_bytes = state->entries[i].place == PLACE_INLINE ? state->entries[i].fragment_bytes : 0;
+        random_fill(random, record + bytes, inline_bytes);
+        bytes += inline_bytes;
+    }
+    return slice_copy(slice_borrow(record, bytes));
+}
+
+/** Zero, the newest tag, or another one. */
+static struct tag tag_choose(struct random_source *random, const struct stored_register *of)
+{
+    const uint64_t choice = random_below(random, 3);
+    if (choice == 0 && of->entry_count > 0)
+        return of->entries[of->entry_count - 1].entry.tag;
+    return choice == 1 ? TAG_ZERO : (struct tag){random_next(random) >> random_below(random, 64), random_next(random)};
+}
+
+/** A record with `fragment_bytes` of inline fragments for every other entry. */
 static struct slice record_make(struct random_source *random, struct slice key, struct stored_register *state,
                                 uint32_t entry_count, uint32_t fragment_bytes)
 {
-    *state = (struct stored_register){.trimmed = {1, 2}, .confirmed = {3, 4}, .entry_count = entry_count};
-    size_t inline_bytes = 0;
+    static uint8_t attributes[ATTRIBUTES_BYTES_MAX];
+    static struct lineage lineage;
+    const uint64_t z = 10 + (random_next(random) >> (1 + random_below(random, 63)));
+    random_fill(random, attributes, sizeof attributes);
+    lineage_init_root(&lineage, (struct tag){5, 6});
+    *state = (struct stored_register){.entry_count = entry_count};
     for (uint32_t i = 0; i < entry_count; i++) {
         state->entries[i] = (struct stored_entry){
-            .entry = {.tag = {10 + i, random_next(random)},
+            .entry = {.tag = {z + i, random_next(random)},
                       .value_digest = random_next(random),
                       .value_bytes = (uint32_t)random_below(random, AREG_VALUE_BYTES_MAX + 1),
                       .fragment_checksum = (uint32_t)random_next(random),
-                      .flags = (uint32_t)random_below(random, ENTRY_FLAGS_ALL + 1)},
+                      .flags = (uint32_t)random_below(random, ENTRY_FLAGS_ALL + 1),
+                      .lineage = is_decided ? lineage_slice(&lineage) : (struct slice){0}},
             .fragment_bytes = fragment_bytes,
-            .place = i % 2 ? 1000 + i : PLACE_INLINE,
+            .place = i % 2 ? 1 + (random_next(random) >> (1 + random_below(random, 63))) : PLACE_INLINE,
+            .attributes = slice_borrow(attributes, is_fixed || i % 3 ? 0 : random_below(random, sizeof attributes + 1)),
         };
-        inline_bytes += i % 2 ? 0 : fragment_bytes;
     }
-    static struct lineage lineage;
-    lineage_init_root(&lineage, (struct tag){5, 6});
-    state->promised = is_decided ? (struct tag){7, 8} : TAG_ZERO;
-    for (uint32_t i = 0; i < entry_count && is_decided; i++)
-        state->entries[i].entry.lineage = lineage_slice(&lineage);
-    const size_t head_bytes = register_head_bytes(key, state);
-    struct buffer *const buffer = buffer_create(head_bytes + inline_bytes);
-    assert_non_null(buffer);
-    assert_int_equal(register_head_encode(key, state, buffer_at(buffer), head_bytes), head_bytes);
-    random_fill(random, buffer_at(buffer) + head_bytes, inline_bytes);
-    return slice_of(buffer, 0, head_bytes + inline_bytes);
+    state->trimmed = tag_choose(random, state);
+    state->confirmed = tag_choose(random, state);
+    state->promised = is_decided ? tag_choose(random, state) : TAG_ZERO;
+    return record_of(random, key, state);
 }
 
 static void expect_same(const struct stored_register *a, const struct stored_register *b)
@@ -61,6 +118,7 @@ static void expect_same(const struct stored_register *a, const struct stored_reg
         assert_int_equal(a->entries[i].fragment_bytes, b->entries[i].fragment_bytes);
         assert_int_equal(a->entries[i].place, b->entries[i].place);
         assert_true(slice_equal(a->entries[i].entry.lineage, b->entries[i].entry.lineage));
+        assert_true(slice_equal(a->entries[i].attributes, b->entries[i].attributes));
     }
 }
 
@@ -92,7 +150,7 @@ static void every_truncation_and_every_flipped_bit_of_a_head_is_noticed(void **s
     struct stored_register to;
     struct slice kept;
     struct slice record = record_make(&random, key, &to, 5, 9);
-    const size_t head_bytes = register_head_bytes(key, &to);
+    const size_t head_bytes = record.bytes - (size_t)3 * 9;
     for (size_t bytes = 0; bytes < record.bytes; bytes++) {
         struct slice cut = slice_copy(slice_borrow(record.at, bytes));
         assert_int_equal(register_decode(cut, &kept, &to), AREG_ECORRUPT);
@@ -122,33 +180,60 @@ static void a_flipped_bit_of_a_fragment_costs_that_fragment_only(void **state)
     slice_unref(&record);
 }
 
-/** A head that is impossible although its seal is right: as a future version, or a bug, might write it. */
-static void expect_refused(size_t at, uint8_t byte)
+/** Heads whose seal is right: as a later release, or a bug, might write them. */
+static void impossible_heads_are_refused_although_their_seal_is_right(void **state)
+{
+    (void)state;
+    enum { VERSION, ORDER, VALUE, FRAGMENT, FLAGS, LINEAGE, CHANGE_COUNT };
+    struct random_source random = test_random();
+    const struct slice key = slice_borrow("k", 1);
+    for (unsigned change = 0; change < (is_decided ? CHANGE_COUNT : LINEAGE); change++) {
+        struct stored_register made;
+        struct slice kept;
+        struct slice record = record_make(&random, key, &made, 2, 0);
+        struct stored_entry *const last = &made.entries[1];
+        slice_unref(&record);
+        last->entry.tag = change == ORDER ? made.entries[0].entry.tag : last->entry.tag;
+        last->entry.value_bytes = AREG_VALUE_BYTES_MAX + (change == VALUE);
+        last->fragment_bytes = AREG_VALUE_BYTES_MAX + (change == FRAGMENT);
+        last->entry.flags = ENTRY_FLAGS_ALL + (change == FLAGS);
+        last->entry.lineage.bytes -= change == LINEAGE;
+        record = record_of(&random, key, &made);
+        assert_true(change != VERSION || register_decode(record, &kept, &made) == AREG_OK);
+        if (change == VERSION)
+            buffer_at(record.owner)[RECORD_SEAL_BYTES] = 3;
+        record_seal(buffer_at(record.owner), record.bytes - RECORD_SEAL_BYTES);
+        assert_int_equal(register_decode(record, &kept, &made), AREG_ECORRUPT);
+        slice_unref(&record);
+    }
+}
+
+static void expect_size(const struct stored_register *from, size_t record_bytes)
 {
     struct random_source random = {1};
     struct stored_register to;
     struct slice kept;
-    const struct slice key = slice_borrow("k", 1);
-    struct slice record = record_make(&random, key, &to, 2, 0);
-    buffer_at(record.owner)[at] = byte;
-    record_seal(buffer_at(record.owner), record.bytes - RECORD_SEAL_BYTES);
-    assert_int_equal(register_decode(record, &kept, &to), AREG_ECORRUPT);
+    struct slice record = record_of(&random, slice_borrow("k", 1), from);
+    assert_int_equal(record.bytes, record_bytes);
+    assert_int_equal(register_decode(record, &kept, &to), AREG_OK);
+    expect_same(from, &to);
     slice_unref(&record);
 }
 
-static void impossible_heads_are_refused_although_their_seal_is_right(void **state)
+static void a_register_at_rest_has_a_small_record(void **state)
 {
     (void)state;
-    enum { VERSION = 4, KEY_LENGTH = 5, COUNT = REGISTER_FIXED_BYTES - 2, ENTRIES = REGISTER_FIXED_BYTES };
-    expect_refused(VERSION, is_decided ? 1 : 2);
-    expect_refused(VERSION, 3);
-    expect_refused(KEY_LENGTH, 1);
-    expect_refused(COUNT, 1);
-    expect_refused(COUNT, ENTRY_COUNT_MAX + 1);
-    expect_refused(ENTRIES, 200);                /* tags that do not ascend */
-    expect_refused(ENTRIES + 16 + 8 + 3, 255);   /* value_bytes */
-    expect_refused(ENTRIES + 16 + 8 + 8, 128);   /* flags */
-    expect_refused(ENTRIES + 16 + 8 + 8 + 1, 1); /* fragment_bytes that are not there */
+    struct stored_register at_rest = {.confirmed = {100, UINT64_MAX}, .entry_count = 1};
+    struct stored_entry *const only = &at_rest.entries[0];
+    *only = (struct stored_entry){
+        .entry = {.tag = at_rest.confirmed, .value_bytes = 100}, .fragment_bytes = 34, .place = PLACE_INLINE};
+    expect_size(&at_rest, 63);
+    at_rest.trimmed = (struct tag){99, UINT64_MAX};
+    expect_size(&at_rest, 72);
+    only->entry = (struct entry){
+        .tag = at_rest.confirmed, .value_digest = checksum_value((struct slice){0}), .flags = ENTRY_TOMBSTONE};
+    only->fragment_bytes = 0;
+    expect_size(&at_rest, 24);
 }
 
 static void random_bytes_are_refused(void **state)
@@ -200,7 +285,13 @@ int main(void)
         cmocka_unit_test(random_bytes_are_refused),
         cmocka_unit_test(extents_come_back_as_they_were),
     };
-    const int failed_count = cmocka_run_group_tests_name("plain", tests, NULL, NULL);
-    is_decided = true;
-    return failed_count + cmocka_run_group_tests_name("decided", tests, NULL, NULL);
+    static const char *const NAMES[] = {"plain", "decided", "plain, fixed", "decided, fixed"};
+    const struct CMUnitTest sizes[] = {cmocka_unit_test(a_register_at_rest_has_a_small_record)};
+    int failed_count = cmocka_run_group_tests(sizes, NULL, NULL);
+    for (unsigned i = 0; i < 4; i++) {
+        is_decided = i % 2;
+        is_fixed = i / 2;
+        failed_count += cmocka_run_group_tests_name(NAMES[i], tests, NULL, NULL);
+    }
+    return failed_count;
 }

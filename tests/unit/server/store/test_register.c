@@ -7,6 +7,7 @@
 
 #include "codec/checksum.h"
 #include "server/store/record.h"
+#include "server/store/share.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -101,6 +102,62 @@ static void register_change(struct history *history, struct store_txn *txn)
         slice_unref(&payloads[i]);
 }
 
+/** Put an entry of one slot into another one, as a change does. It replaces an entry with its tag. */
+static void register_share(struct history *history, struct store_txn *txn)
+{
+    if (history->now.count == 0)
+        return;
+    const struct model_register *const chosen =
+        &history->now.registers[random_below(&history->random, history->now.count)];
+    const struct slice key = model_key(chosen);
+    const uint32_t slot = slot_choose(history);
+    struct stored_register from;
+    struct stored_register to;
+    assert_int_equal(store_register_get(txn, chosen->slot, key, &from), AREG_OK);
+    (void)!store_register_get(txn, slot, key, &to);
+    if (from.entry_count == 0 || to.entry_count == ENTRY_COUNT_MAX)
+        return;
+    const struct stored_entry *const original = &from.entries[random_below(&history->random, from.entry_count)];
+    struct stored_entry entry = entry_make(original->entry.tag, original->fragment_bytes);
+    entry.shared_place = store_share_of(original);
+    for (uint32_t i = to.entry_count; i-- > 0;)
+        if (tag_equal(to.entries[i].entry.tag, entry.entry.tag))
+            entry_remove(&to, i);
+    entry_insert(&to, &entry);
+    assert_int_equal(store_register_put(txn, slot, key, &to), AREG_OK);
+    model_put(&history->now, slot, key, &to);
+    slice_unref(&entry.payload);
+}
+
+/** Each stored fragment has a name, and the figures count it once. */
+static void expect_no_orphan(const struct model *model, struct store_txn *txn)
+{
+    static uint8_t name_counts[1 << 14];
+    uint64_t shared_bytes = 0;
+    memset(name_counts, 0, sizeof name_counts);
+    for (const struct model_register *at = model->registers; at < model->registers + model->count; at++) {
+        struct stored_register found;
+        assert_int_equal(store_register_get(txn, at->slot, model_key(at), &found), AREG_OK);
+        for (uint32_t i = 0; i < found.entry_count; i++) {
+            const uint64_t place = found.entries[i].place == PLACE_INLINE ? 0 : found.entries[i].place;
+            assert_true(place < sizeof name_counts);
+            shared_bytes += place != 0 && name_counts[place]++ > 0 ? found.entries[i].fragment_bytes : 0;
+        }
+    }
+    uint8_t from[FRAGMENT_KEY_BYTES];
+    struct slice key;
+    struct slice value;
+    for (uint64_t number = 1;
+         txn->store->backend->seek(txn, TABLE_FRAGMENTS, fragment_key(number, from), &key, &value) == AREG_OK;
+         number++) {
+        number = fragment_number(key);
+        assert_true(!share_key_is(key) && number < sizeof name_counts && name_counts[number] > 0);
+    }
+    struct store_stats stats;
+    assert_int_equal(store_stats_get(txn, &stats), AREG_OK);
+    assert_int_equal(stats.shared_bytes, shared_bytes);
+}
+
 static void register_delete(struct history *history, struct store_txn *txn)
 {
     const uint32_t slot = slot_choose(history);
@@ -124,11 +181,13 @@ static void transaction(struct history *history)
     struct store_txn *txn = bench_begin(&history->bench, STORE_WRITE);
     history->now = history->committed;
     for (uint64_t i = random_below(&history->random, 8); i > 0; i--) {
-        const uint64_t choice = random_below(&history->random, 10);
+        const uint64_t choice = random_below(&history->random, 13);
         if (choice < 6)
             register_change(history, txn);
         else if (choice < 7)
             register_delete(history, txn);
+        else if (choice < 10)
+            register_share(history, txn);
         else
             look(history, txn);
     }
@@ -149,8 +208,10 @@ static void reader_begin(struct history *history)
 
 static void reader_end(struct history *history)
 {
-    if (history->reader)
+    if (history->reader) {
         model_expect(&history->seen, history->reader);
+        expect_no_orphan(&history->seen, history->reader);
+    }
     store_abort(history->reader);
     history->reader = NULL;
 }
@@ -278,7 +339,7 @@ static void a_large_fragment_survives_and_leaves_no_piece_behind(void **state)
     struct stored_register found;
     struct slice fragment;
     assert_int_equal(store_register_get(txn, 1, key, &found), AREG_OK);
-    assert_int_equal(store_fragment_get(txn, 1, key, &found.entries[0], &fragment), AREG_OK);
+    assert_int_equal(store_fragment_get(txn, &found.entries[0], &fragment), AREG_OK);
     assert_int_equal(fragment.bytes, AREG_VALUE_BYTES_MAX);
     slice_unref(&fragment);
     store_abort(txn);
@@ -316,6 +377,34 @@ static void a_fragment_that_was_dropped_is_gone_although_its_entry_is_kept(void 
     store_abort(txn);
 }
 
+static void attributes_stay_with_their_entries(void **state)
+{
+    struct bench *const bench = *state;
+    const struct slice key = slice_borrow("k", 1);
+    struct slice bytes = fragment_make((struct tag){1, 1}, ATTRIBUTES_BYTES_MAX);
+    struct stored_register now;
+    struct store_txn *txn = bench_begin(bench, STORE_WRITE);
+    for (uint32_t i = 0; i < ENTRY_COUNT_MAX; i++) {
+        (void)!store_register_get(txn, 1, key, &now);
+        struct stored_entry entry = entry_make((struct tag){i + 1, 1}, 100);
+        entry.attributes = slice_borrow(bytes.at, i * ATTRIBUTES_BYTES_MAX / (ENTRY_COUNT_MAX - 1));
+        entry_insert(&now, &entry);
+        assert_int_equal(store_register_put(txn, 1, key, &now), AREG_OK);
+        slice_unref(&entry.payload);
+    }
+    bench_commit(txn);
+    bench_reopen(bench);
+    txn = bench_begin(bench, STORE_READ);
+    assert_int_equal(store_register_get(txn, 1, key, &now), AREG_OK);
+    for (uint32_t i = 0; i < ENTRY_COUNT_MAX; i++) {
+        const struct slice expected = slice_borrow(bytes.at, i * ATTRIBUTES_BYTES_MAX / (ENTRY_COUNT_MAX - 1));
+        assert_true(slice_equal(now.entries[i].attributes, expected));
+        assert_int_equal(store_fragment_verify(txn, &now.entries[i]), AREG_OK);
+    }
+    store_abort(txn);
+    slice_unref(&bytes);
+}
+
 static bool stop_at_once(struct slice key, const struct stored_register *found, void *arg)
 {
     (void)key;
@@ -347,6 +436,7 @@ int main(void)
         BENCH_CASES(a_full_list_of_a_long_key_fits),
         BENCH_CASES(a_large_fragment_survives_and_leaves_no_piece_behind),
         BENCH_CASES(a_fragment_that_was_dropped_is_gone_although_its_entry_is_kept),
+        BENCH_CASES(attributes_stay_with_their_entries),
         BENCH_CASES(a_scan_stops_when_it_is_told_to),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -210,7 +210,7 @@ static unsigned expect_content(struct site *site)
         enum areg_error error = store_register_get(txn, 1, key_of(i, at), &found);
         if (error == AREG_OK) {
             assert_int_equal(found.entries[0].entry.tag.z, generation);
-            error = store_fragment_get(txn, 1, key_of(i, at), &found.entries[0], &fragment);
+            error = store_fragment_get(txn, &found.entries[0], &fragment);
         }
         if (error == AREG_OK) {
             expect_fragment(fragment, generation, fragment_bytes_of(i));
@@ -662,7 +662,7 @@ static enum areg_error verify_one(struct store *store)
     struct stored_register found;
     struct store_txn *const txn = begin(store, STORE_READ);
     assert_int_equal(store_register_get(txn, 1, KEY, &found), AREG_OK);
-    const enum areg_error error = store_fragment_verify(txn, 1, KEY, &found.entries[0]);
+    const enum areg_error error = store_fragment_verify(txn, &found.entries[0]);
     store_abort(txn);
     return error;
 }

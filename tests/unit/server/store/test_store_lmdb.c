@@ -78,7 +78,7 @@ static struct tag expect_intact(struct store_txn *txn, struct slice key)
     struct slice fragment;
     assert_int_equal(store_register_get(txn, 1, key, &found), AREG_OK);
     assert_int_equal(found.entry_count, 1);
-    assert_int_equal(store_fragment_get(txn, 1, key, &found.entries[0], &fragment), AREG_OK);
+    assert_int_equal(store_fragment_get(txn, &found.entries[0], &fragment), AREG_OK);
     struct slice expected = fragment_make(found.entries[0].entry.tag, found.entries[0].fragment_bytes);
     assert_true(slice_equal(fragment, expected));
     slice_unref(&fragment);
@@ -295,7 +295,7 @@ static void a_rotten_or_missing_fragment_is_noticed_and_the_others_are_not_touch
     for (int is_cut = 0; is_cut < 2; is_cut++) {
         struct store_txn *const txn = begin(store, STORE_READ);
         assert_int_equal(store_register_get(txn, 1, KEY, &found), AREG_OK);
-        assert_int_equal(store_fragment_get(txn, 1, KEY, &found.entries[0], &fragment), AREG_ECORRUPT);
+        assert_int_equal(store_fragment_get(txn, &found.entries[0], &fragment), AREG_ECORRUPT);
         expect_intact(txn, other);
         store_abort(txn);
         assert_int_equal(ftruncate(file, 4 * BLOCK_BYTES), 0);
@@ -480,7 +480,7 @@ static void *read_all_the_time(void *arg)
         }
         if (store_register_get(txn, 1, key, &found) == AREG_OK) {
             struct slice fragment;
-            if (store_fragment_get(txn, 1, key, &found.entries[0], &fragment) != AREG_OK)
+            if (store_fragment_get(txn, &found.entries[0], &fragment) != AREG_OK)
                 shared->failure_count++;
             slice_unref(&fragment);
         }

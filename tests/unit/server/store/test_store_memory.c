@@ -131,8 +131,7 @@ static void any_rotten_bit_of_a_fragment_is_noticed_and_only_there(void **state)
         struct store_txn *const txn = begin(store, STORE_READ);
         assert_int_equal(store_register_get(txn, 1, KEY, &found), AREG_OK);
         for (uint32_t j = 0; j < 3; j++) {
-            assert_int_equal(store_fragment_get(txn, 1, KEY, &found.entries[j], &fragment),
-                             j == 1 ? AREG_ECORRUPT : AREG_OK);
+            assert_int_equal(store_fragment_get(txn, &found.entries[j], &fragment), j == 1 ? AREG_ECORRUPT : AREG_OK);
             slice_unref(&fragment);
         }
         store_abort(txn);
