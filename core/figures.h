@@ -12,6 +12,7 @@
 #define FIGURE_REGISTER_COUNT "store.register_count"
 #define FIGURE_FRAGMENT_BYTES "store.fragment_bytes"
 #define FIGURE_USED_BYTES "store.used_bytes"
+#define FIGURE_INDEX_BYTES "store.index_bytes"
 #define FIGURE_FILE_BYTES "store.file_bytes"
 #define FIGURE_QUOTA_BYTES "store.quota_bytes"
 #define FIGURE_DISK_FREE_BYTES "store.disk_free_bytes"

@@ -286,6 +286,20 @@ static void watch_refusal(struct sim *sim, const struct sim_host *host, const st
                    bytes);
 }
 
+/* An adoption counts like a put, so its fragment must be intact. Bits rot only between transactions. */
+static void watch_adoption(struct sim *sim, const struct sim_host *host, const struct request *request)
+{
+    uint32_t slot;
+    struct stored_register held;
+    if (store_config_find(host->txn, request->config, &slot) != AREG_OK ||
+        store_register_get(host->txn, slot, request->key, &held) != AREG_OK)
+        return;
+    for (unsigned i = 0; i < held.entry_count; i++)
+        if (tag_equal(held.entries[i].entry.tag, request->adopt.entry.tag) &&
+            store_fragment_verify(host->txn, &held.entries[i]) != AREG_OK)
+            broken(sim, "I8", "host %s adopted a damaged fragment", host->id.text);
+}
+
 static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct host_job *job)
 {
     struct sim_host *host = &sim->hosts[host_index];
@@ -305,6 +319,8 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
             return error;
         if (reply.status == REPLY_FULL)
             watch_refusal(sim, host, &job->items[i].request);
+        if (reply.kind == MESSAGE_ADOPT && reply.status == REPLY_OK && reply.adopt.is_adopted)
+            watch_adoption(sim, host, &job->items[i].request);
         heartbeats_note_write(sim, host_index, &job->items[i].request, &reply);
         note_reply(sim, host_index, &job->items[i], &reply);
         if (job->caller.client_index < sim->options.client_count)

@@ -2,6 +2,7 @@
  * Fault injection: the network conditions of a run, and faults that occur at random times. Permanent damage stays
  * within the code's tolerance, so that liveness can be checked. Safety must hold under all faults.
  */
+#include "server/store/record.h"
 #include "sim/inside.h"
 
 static const char *const names[FAULT_COUNT] = {
@@ -509,14 +510,43 @@ static void strike_full(struct sim *sim)
     repair_after(sim, FAULT_FULL, whom, 0, draw_duration(sim, FAULT_FULL));
 }
 
-static bool rot(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
-                const struct stored_register *found)
+/* Whether the register has an entry in this configuration whose fragment is at `place`, outside its record. */
+static bool names_place(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, uint64_t place)
 {
+    static struct stored_register found;
+    if (place == PLACE_INLINE || !host_register(sim, host_index, number, key_index, &found))
+        return false;
+    for (uint32_t i = 0; i < found.entry_count; i++)
+        if (found.entries[i].place == place)
+            return true;
+    return false;
+}
+
+/* A shared fragment rots in all configurations that name it, so each of them must tolerate that. */
+static bool rot(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
+                const struct stored_entry *entry)
+{
+    const struct sequence *sequence = &sim->sequence;
     const struct sim_key *key = &sim->keys[key_index];
     const struct sim_host *host = &sim->hosts[host_index];
-    const struct tag tag = found->entries[random_below(&sim->random, found->entry_count)].entry.tag;
-    return store_memory_rot(host->store, host->configs[number].slot, slice_borrow(key->text, key->text_bytes), tag,
-                            random_next(&sim->random)) == AREG_OK;
+    for (unsigned is_tolerated = 0; is_tolerated <= 1; is_tolerated++) {
+        if (is_tolerated &&
+            store_memory_rot(host->store, host->configs[number].slot, slice_borrow(key->text, key->text_bytes),
+                             entry->entry.tag, random_next(&sim->random)) != AREG_OK)
+            return false;
+        for (uint32_t i = sequence->base; i < sequence->count; i++) {
+            const uint32_t other = sequence->numbers[i];
+            struct sim_config *config = sequence->configs[other];
+            if (other != number && !names_place(sim, host_index, other, key_index, entry->place))
+                continue;
+            if (is_tolerated)
+                config->rotted |= UINT64_C(1) << host_index;
+            else if (!(config->rotted >> host_index & 1) &&
+                     code_spare_count(config->config.code, members_sound(sim, other)) <= 0)
+                return false;
+        }
+    }
+    return true;
 }
 
 /* Corrupt a stored fragment, on at most as many members as the code tolerates. Returns false if a commit is running. */
@@ -529,7 +559,7 @@ static bool strike_rot(struct sim *sim)
         return true;
     const uint64_t index = sequence->count == 1 ? 0 : draw_between(sim, sequence->base, sequence->count - 1);
     const uint32_t number = sequence->numbers[index];
-    struct sim_config *config = sequence->configs[number];
+    const struct sim_config *config = sequence->configs[number];
     const uint64_t place = nemesis->victim + random_below(&sim->random, nemesis->rot_max);
     const uint32_t whom = config->hosts[place % config->config.member_count];
     const uint32_t key_index = (uint32_t)random_below(&sim->random, sim->options.key_count);
@@ -538,12 +568,8 @@ static bool strike_rot(struct sim *sim)
         return false;
     if (host->is_lost || !host_register(sim, whom, number, key_index, &found) || found.entry_count == 0)
         return true;
-    if (!(config->rotted >> whom & 1) && code_spare_count(config->config.code, members_sound(sim, number)) <= 0)
-        return true;
-    if (!rot(sim, whom, number, key_index, &found))
-        return true;
-    config->rotted |= UINT64_C(1) << whom;
-    count(sim, FAULT_ROT, whom);
+    if (rot(sim, whom, number, key_index, &found.entries[random_below(&sim->random, found.entry_count)]))
+        count(sim, FAULT_ROT, whom);
     return true;
 }
 

@@ -77,9 +77,11 @@ void hosts_take_facts(struct host_asked *hosts, unsigned host_count)
         struct host_asked *host = &hosts[i];
         struct json_field transfers;
         struct json_field shards;
+        uint64_t index_bytes;
         host->facts = (struct host_facts){
             .damaged_count = number_or_zero(host, FIGURE_DAMAGED),
             .quota_bytes = number_or_zero(host, FIGURE_QUOTA_BYTES),
+            .shares_fragments = host_number(host, FIGURE_INDEX_BYTES, &index_bytes),
             .has_transfers = host_figure(host, FIGURE_TRANSFERS, &transfers),
             .is_settled = number_or_zero(host, FIGURE_UPTIME_S) >= UNHEARD_MS / 1000,
         };

@@ -23,8 +23,9 @@ struct host_facts {
     bool checks_data;       /* its release scrubs and repairs, and knows MESSAGE_SCRUB */
     bool has_repaired;      /* set by the caller: a repair has just ended, so missing fragments count at once */
     struct json_field lacking_shards; /* with `checks_data`: FIGURE_REPAIR_SHARDS, inside the host's status */
-    bool has_transfers;               /* it reports FIGURE_TRANSFERS */
-    bool is_settled;                  /* it has run for long enough to have greeted its peers, and to be greeted */
+    bool shares_fragments; /* its release stores one copy of a large fragment for both configurations of a change */
+    bool has_transfers;    /* it reports FIGURE_TRANSFERS */
+    bool is_settled;       /* it has run for long enough to have greeted its peers, and to be greeted */
     uint64_t unheard[DEALER_COUNT_MAX / 64]; /* a bit for each host of the list */
 };
 

@@ -173,6 +173,21 @@ static bool is_cut_from_source(const struct evidence *evidence, const struct sha
     return false;
 }
 
+/* The new members as the transfer sees them: one that shares its fragments needs no room for them. */
+static struct config_health judge_receivers(const struct evidence *evidence, const struct shard *shard,
+                                            struct config_health members)
+{
+    for (unsigned i = 0; i < shard->pending.member_count; i++) {
+        const struct host_asked *host = find_serving(evidence, &shard->pending, i);
+        const int before = config_member_index(&shard->current, &shard->pending.members[i].id);
+        if (host && host->facts.shares_fragments && host->facts.free_bytes >= RECORD_BYTES && before >= 0 &&
+            find_serving(evidence, &shard->current, (unsigned)before) &&
+            code_same_fragment(shard->current.code, (unsigned)before, shard->pending.code, i))
+            voters_remove(&members.full, i);
+    }
+    return members;
+}
+
 static enum change_state judge_change(const struct evidence *evidence, const struct config *pending, bool is_blocked)
 {
     enum change_state change = is_blocked ? CHANGE_BLOCKED : CHANGE_IDLE;
@@ -199,8 +214,11 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
     bool is_whole = count_config(&health, shard->current.code, health.current);
     if (shard->has_pending) {
         health.pending = judge_members(&evidence, &shard->pending);
+        struct shard_health transfer = health;
+        count_config(&transfer, shard->pending.code, judge_receivers(&evidence, shard, health.pending));
         is_whole &= count_config(&health, shard->pending.code, health.pending);
-        const bool is_blocked = health.write_spare_count < 0 || health.is_split || is_cut_from_source(&evidence, shard);
+        const bool is_blocked =
+            transfer.write_spare_count < 0 || health.is_split || is_cut_from_source(&evidence, shard);
         health.change = judge_change(&evidence, &shard->pending, is_blocked);
         is_whole &= !is_blocked;
     }

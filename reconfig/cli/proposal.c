@@ -304,16 +304,24 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
     return false;
 }
 
-/* Until the last step, every member holds its fragments of both configurations. */
+/*
+ * Until the last step, every member holds its registers of both configurations. A member that keeps its fragments
+ * shares the large ones, and so needs only a second copy of its index. Releases before 0.2.0 report no size of the
+ * index, and copy all fragments.
+ */
 static void check_room(const struct proposal *proposal, const double *shard_bytes, const struct host_asked *host,
                        struct problems *problems)
 {
+    uint64_t index_bytes;
+    const bool can_share = host_number(host, FIGURE_INDEX_BYTES, &index_bytes) && host->membership_count > 0;
     double needed_bytes = 0;
     for (unsigned i = 0; i < proposal->plan_count; i++) {
-        const struct config *wanted = &proposal->plans[i].wanted;
-        const int position = config_member_index(wanted, &host->id);
-        if (position >= 0 && voters_has(code_holders(wanted->code), (unsigned)position))
-            needed_bytes += shard_bytes[i] / wanted->code.k;
+        const struct plan *plan = &proposal->plans[i];
+        const int position = config_member_index(&plan->wanted, &host->id);
+        if (position >= 0 && can_share && voters_has(plan->keeping, (unsigned)position))
+            needed_bytes += (double)index_bytes / host->membership_count;
+        else if (position >= 0 && voters_has(code_holders(plan->wanted.code), (unsigned)position))
+            needed_bytes += shard_bytes[i] / plan->wanted.code.k;
     }
     uint64_t room_bytes;
     char needed[UNITS_TEXT_BYTES];
@@ -406,8 +414,8 @@ static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *
     return hosts;
 }
 
-static void check_host(const struct proposal *proposal, const double *shard_bytes, const struct host_asked *host,
-                       const struct allow_list *list, struct problems *problems)
+static void check_host(const struct proposal *proposal, const struct host_asked *host, const struct allow_list *list,
+                       struct problems *problems)
 {
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         const int position = config_member_index(&proposal->plans[i].wanted, &host->id);
@@ -422,7 +430,6 @@ static void check_host(const struct proposal *proposal, const double *shard_byte
             return;
         }
     }
-    check_room(proposal, shard_bytes, host, problems);
     check_memberships(proposal, host, problems);
 }
 
@@ -486,9 +493,11 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
         for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue; i++)
             problems->needs_rescue |= !has_serving_quorum(&proposal->plans[i].base, hosts, host_count);
         for (unsigned i = 0; i < host_count; i++)
-            check_host(proposal, shard_bytes, &hosts[i], list, problems);
+            check_host(proposal, &hosts[i], list, problems);
         for (unsigned i = 0; i < proposal->plan_count; i++)
             note_moves(&proposal->plans[i], hosts, host_count);
+        for (unsigned i = 0; i < host_count; i++)
+            check_room(proposal, shard_bytes, &hosts[i], problems);
         for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue; i++)
             if (!check_sources(shards, &proposal->plans[i].base, hosts, host_count, problems))
                 break;

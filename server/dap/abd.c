@@ -17,15 +17,15 @@ static enum areg_error abd_put_data(const struct seat *seat, struct slice key, c
         effect->is_stale = true;
         return AREG_OK;
     }
-    if (list_room_for(seat, key, &held, entry, fragment) == STORE_ROOM_NONE) {
+    const struct stored_entry added = list_entry_for(seat, key, entry, fragment);
+    if (list_room_for(seat, key, &held, &added) == STORE_ROOM_NONE) {
         effect->is_refused = true;
         return AREG_OK;
     }
     effect->trim_count = held.entry_count;
     held.confirmed = tag_max(held.confirmed, seat->confirmed);
     held.entry_count = 1;
-    held.entries[0] = (struct stored_entry){
-        .entry = *entry, .fragment_bytes = (uint32_t)fragment.bytes, .place = 0, .payload = fragment};
+    held.entries[0] = added;
     return store_register_put(seat->txn, seat->slot, key, &held);
 }
 

@@ -17,6 +17,7 @@ struct seat {
     struct tag confirmed;  /* the register's confirmed tag that is not yet stored; zero: none */
     struct tag dead_min;   /* put_data: as in struct put_data */
     bool may_exceed_quota; /* as in struct request */
+    uint64_t shared_place; /* put_data: as in struct stored_entry; 0: look for the fragment in the predecessor */
 };
 
 /** What a mutation did, for the counters and for the sweep. */

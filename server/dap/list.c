@@ -7,6 +7,7 @@
 #include "core/ablation.h"
 #include "core/lineage.h"
 #include "server/dap/claim.h"
+#include "server/store/record.h"
 
 #include <string.h>
 
@@ -149,12 +150,47 @@ enum store_room list_room_for_version(const struct seat *seat, struct slice key,
     return store_room_for(seat->txn, &former, fragment_bytes) == STORE_ROOM_TO_REPLACE ? STORE_ROOM_TO_REPLACE : room;
 }
 
-enum store_room list_room_for(const struct seat *seat, struct slice key, const struct stored_register *held,
-                              const struct entry *entry, struct slice fragment)
+/* The stored fragment is read and compared: sharing a damaged one would count as a put of an intact one. */
+static uint64_t find_share(const struct seat *seat, struct slice key, const struct entry *entry, struct slice fragment)
 {
+    uint32_t slot;
+    struct stored_register former;
+    if (fragment.bytes <= FRAGMENT_INLINE_BYTES_MAX || seat->config->index == 0 ||
+        store_config_find(seat->txn, seat->config->parent, &slot) != AREG_OK ||
+        store_register_get(seat->txn, slot, key, &former) != AREG_OK)
+        return 0;
+    for (const struct stored_entry *stored = former.entries; stored < former.entries + former.entry_count; stored++) {
+        struct slice held;
+        if (stored->entry.fragment_checksum != entry->fragment_checksum || stored->fragment_bytes != fragment.bytes ||
+            store_fragment_get(seat->txn, stored, &held) != AREG_OK)
+            continue;
+        const bool is_same = slice_equal(held, fragment);
+        slice_unref(&held);
+        if (is_same)
+            return store_share_of(stored);
+    }
+    return 0;
+}
+
+struct stored_entry list_entry_for(const struct seat *seat, struct slice key, const struct entry *entry,
+                                   struct slice fragment)
+{
+    return (struct stored_entry){
+        .entry = *entry,
+        .fragment_bytes = (uint32_t)fragment.bytes,
+        .shared_place = seat->shared_place ? seat->shared_place : find_share(seat, key, entry, fragment),
+        .payload = fragment,
+    };
+}
+
+enum store_room list_room_for(const struct seat *seat, struct slice key, const struct stored_register *held,
+                              const struct stored_entry *added)
+{
+    const struct entry *entry = &added->entry;
     if (entry->flags & ENTRY_TOMBSTONE)
         return STORE_ROOM_FREE;
-    return list_room_for_version(seat, key, held, lineage_version(entry->lineage, entry->tag), fragment.bytes);
+    return list_room_for_version(seat, key, held, lineage_version(entry->lineage, entry->tag),
+                                 added->shared_place ? 0 : added->fragment_bytes);
 }
 
 bool list_is_full(const struct seat *seat, struct slice key, uint64_t fragment_bytes)

@@ -18,9 +18,15 @@ bool list_fragment_fits(const struct seat *seat, const struct entry *entry, stru
  */
 enum store_room list_room_for_version(const struct seat *seat, struct slice key, const struct stored_register *held,
                                       struct tag version, uint64_t fragment_bytes);
-/** The room for a put-data. A delete is always accepted, because it eventually frees space. */
+/**
+ * The new entry for a put-data. It shares a large fragment that this host stores for the predecessor, so a value that a
+ * client or a worker sends during a change takes no second place.
+ */
+struct stored_entry list_entry_for(const struct seat *seat, struct slice key, const struct entry *entry,
+                                   struct slice fragment);
+/** The room for that entry. A delete is always accepted, because it eventually frees space. */
 enum store_room list_room_for(const struct seat *seat, struct slice key, const struct stored_register *held,
-                              const struct entry *entry, struct slice fragment);
+                              const struct stored_entry *added);
 /** Whether a write with a fragment of this size must not begin. */
 bool list_is_full(const struct seat *seat, struct slice key, uint64_t fragment_bytes);
 /** Insert an entry, and trim the list as TREAS does. */

@@ -105,25 +105,14 @@ enum areg_error transfer_end(const struct seat *seat, bool *is_news)
 
 /* ---------------------------------------------------------------- adopting */
 
-static const struct entry *entry_of(const struct data_reply *data, struct tag tag)
+/* Read a fragment, which checks its checksum. The caller releases `*fragment`. */
+static enum areg_error read_fragment(const struct seat *seat, const struct stored_entry *stored, struct slice *fragment,
+                                     bool *is_intact, struct adopt_effect *effect)
 {
-    for (unsigned i = 0; i < data->entry_count; i++)
-        if (tag_equal(data->entries[i].tag, tag))
-            return &data->entries[i];
-    return NULL;
-}
-
-/* Read the list and this tag's fragment, as for a client's get-data. The caller releases `*fragment`. */
-static enum areg_error look(const struct seat *seat, struct slice key, struct tag tag, struct data_reply *data,
-                            struct slice *fragment, struct adopt_effect *effect)
-{
-    struct get_data asked = {.want = WANT_TAG, .tag = tag};
-    if (PLANTED(PLANT_ADOPT_OTHER_TAG))
-        asked.want = WANT_NEWEST;
-    const enum areg_error error = dap_answer_of(seat->config->code)->get_data(seat, key, &asked, data, fragment);
-    for (unsigned i = 0; error == AREG_OK && i < data->entry_count; i++)
-        effect->damaged_count += (data->entries[i].flags & ENTRY_DAMAGED) != 0;
-    return error;
+    const enum areg_error error = store_fragment_get(seat->txn, stored, fragment);
+    *is_intact = error == AREG_OK;
+    effect->damaged_count += error == AREG_ECORRUPT;
+    return error == AREG_ECORRUPT ? AREG_OK : error;
 }
 
 static bool has_same_fragments(const struct seat *seat, const struct seat *parent)
@@ -140,69 +129,44 @@ static bool is_same_value(const struct entry *a, const struct entry *b)
 
 /* In a decided configuration a value has the tag of its move. Before, it has any tag under which its version was put.
  */
-static enum areg_error find_tag_before(const struct seat *parent, const struct request *request,
-                                       struct data_reply *data, struct tag *tag)
+static const struct stored_entry *find_before(const struct stored_register *former, const struct entry *asked)
 {
-    const struct entry *asked = &request->adopt.entry;
-    struct slice nothing = {0};
-    *tag = asked->tag;
-    if (asked->lineage.bytes == 0)
-        return AREG_OK;
     const struct tag version = lineage_version(asked->lineage, asked->tag);
-    const enum areg_error error =
-        dap_answer_of(parent->config->code)
-            ->get_data(parent, request->key, &(struct get_data){.want = WANT_TAGS}, data, &nothing);
-    *tag = version;
-    for (unsigned i = 0; error == AREG_OK && i < data->entry_count; i++)
-        if (tag_equal(lineage_version(data->entries[i].lineage, data->entries[i].tag), version))
-            *tag = data->entries[i].tag;
-    return error;
-}
-
-/*
- * Find the entry and its fragment in the previous configuration; `*from` is NULL if the entry is missing. A lost or
- * damaged fragment is left empty, and then fails fragment_fits().
- */
-static enum areg_error find_in_parent(const struct seat *parent, const struct request *request, struct data_reply *data,
-                                      struct slice *fragment, const struct entry **from, struct adopt_effect *effect)
-{
-    const struct entry *asked = &request->adopt.entry;
-    *from = NULL;
-    struct tag tag;
-    enum areg_error error = find_tag_before(parent, request, data, &tag);
-    if (error == AREG_OK)
-        error = look(parent, request->key, tag, data, fragment, effect);
-    if (error == AREG_ECORRUPT)
-        return AREG_OK; /* The register is corrupt there; the worker can still send the fragment. */
-    if (error != AREG_OK)
-        return error;
-    const struct entry *found = entry_of(data, tag);
-    if (PLANTED(PLANT_ADOPT_OTHER_TAG) && data->entry_count > 0) {
-        *from = &data->entries[data->entry_count - 1];
-        return AREG_OK;
+    for (unsigned i = former->entry_count; i-- > 0;) {
+        const struct entry *entry = &former->entries[i].entry;
+        const struct tag tag = asked->lineage.bytes ? lineage_version(entry->lineage, entry->tag) : entry->tag;
+        if ((tag_equal(tag, version) && is_same_value(entry, asked)) || PLANTED(PLANT_ADOPT_OTHER_TAG))
+            return &former->entries[i];
     }
-    if (found && is_same_value(found, asked))
-        *from = found;
-    return AREG_OK;
+    return NULL;
 }
 
 static enum areg_error adopt_from(const struct seat *seat, const struct seat *parent, const struct request *request,
                                   struct reply *reply, struct adopt_effect *effect)
 {
-    const struct dap_answer *answer = dap_answer_of(seat->config->code);
-    struct data_reply data;
-    struct slice fragment = {0};
-    const struct entry *from;
-    enum areg_error error = find_in_parent(parent, request, &data, &fragment, &from, effect);
-    if (error == AREG_OK && from && answer->fragment_fits(seat, from, fragment)) {
-        struct entry entry = *from;
-        if (seat->config->is_decided) {
-            entry.tag = request->adopt.entry.tag;
-            entry.lineage = request->adopt.entry.lineage;
-        }
-        error = answer->put_data(seat, request->key, &entry, fragment, &effect->put);
-        reply->adopt.is_adopted = !effect->put.is_refused;
+    struct stored_register former;
+    enum areg_error error = store_register_get(parent->txn, parent->slot, request->key, &former);
+    if (error != AREG_OK) /* If the register is corrupt there, the worker can still send the fragment. */
+        return error == AREG_ENOTFOUND || error == AREG_ECORRUPT ? AREG_OK : error;
+    const struct stored_entry *from = find_before(&former, &request->adopt.entry);
+    if (!from)
+        return AREG_OK;
+    struct slice fragment = {.bytes = from->fragment_bytes};
+    bool is_intact = true;
+    if (!PLANTED(PLANT_ADOPT_UNREAD) || !store_share_of(from))
+        error = read_fragment(parent, from, &fragment, &is_intact, effect);
+    if (!is_intact)
+        return error;
+    struct entry entry = from->entry;
+    entry.flags &= ~(uint32_t)ENTRY_DAMAGED;
+    if (seat->config->is_decided) {
+        entry.tag = request->adopt.entry.tag;
+        entry.lineage = request->adopt.entry.lineage;
     }
+    struct seat sharing = *seat;
+    sharing.shared_place = store_share_of(from);
+    error = dap_answer_of(seat->config->code)->put_data(&sharing, request->key, &entry, fragment, &effect->put);
+    reply->adopt.is_adopted = !effect->put.is_refused;
     slice_unref(&fragment);
     return error;
 }
@@ -210,23 +174,25 @@ static enum areg_error adopt_from(const struct seat *seat, const struct seat *pa
 enum areg_error transfer_adopt(const struct seat *seat, const struct seat *parent, const struct request *request,
                                struct reply *reply, struct adopt_effect *effect)
 {
-    struct data_reply data;
-    struct slice fragment = {0};
+    struct stored_register held;
     *effect = (struct adopt_effect){0};
     reply->adopt.is_adopted = false;
     const struct request put = {.key = request->key, .put_data.entry = request->adopt.entry};
     enum areg_error error =
         seat->config->is_decided && !PLANTED(PLANT_ADOPT_UNCLAIMED) ? claim_guard_put(seat, &put, reply) : AREG_OK;
-    if (error == AREG_OK && reply->status == REPLY_OK)
-        error = look(seat, request->key, request->adopt.entry.tag, &data, &fragment, effect);
-    slice_unref(&fragment);
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
-    const struct entry *held = entry_of(&data, request->adopt.entry.tag);
-    if (held) {
+    error = store_register_get(seat->txn, seat->slot, request->key, &held);
+    if (error != AREG_OK && error != AREG_ENOTFOUND)
+        return error;
+    for (unsigned i = 0; i < held.entry_count; i++) {
+        if (!tag_equal(held.entries[i].entry.tag, request->adopt.entry.tag))
+            continue;
         /* A damaged entry stays damaged: a put of a listed tag changes nothing. */
-        reply->adopt.is_adopted = !(held->flags & ENTRY_DAMAGED);
-        return AREG_OK;
+        struct slice fragment;
+        error = read_fragment(seat, &held.entries[i], &fragment, &reply->adopt.is_adopted, effect);
+        slice_unref(&fragment);
+        return error;
     }
     return has_same_fragments(seat, parent) ? adopt_from(seat, parent, request, reply, effect) : AREG_OK;
 }

@@ -28,10 +28,10 @@ struct adopt_effect {
     unsigned damaged_count; /* fragments found with a wrong checksum */
 };
 /**
- * ADOPT: copy this entry's fragment from the previous configuration, if it is intact there and identical in both: the
+ * ADOPT: take this entry's fragment from the previous configuration, if it is intact there and identical in both: the
  * same k and position, or a whole copy. `parent` is the seat there; NULL: the host was not a member. A fragment that is
  * already here and intact counts as adopted. A decided configuration takes the fragment of the same version, under the
- * request's tag and lineage, with the checks of a put.
+ * request's tag and lineage, with the checks of a put. A large fragment is shared, and an inline one is copied.
  */
 enum areg_error transfer_adopt(const struct seat *seat, const struct seat *parent, const struct request *request,
                                struct reply *reply, struct adopt_effect *effect) MUST_USE;

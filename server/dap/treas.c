@@ -73,12 +73,12 @@ static unsigned position_of(const struct stored_register *list, struct tag tag, 
 
 /* At the hard limit of entries the paper's rule applies: the smallest is dropped, confirmed or not. That may be the new
  * one, so an old tag that arrives late never evicts a newer one (S10). */
-static void insert(struct stored_register *list, unsigned position, const struct entry *entry, struct slice fragment,
+static void insert(struct stored_register *list, unsigned position, const struct stored_entry *added,
                    struct answer_effect *effect)
 {
     if (list->entry_count == ENTRY_COUNT_MAX) {
         if (position == 0) {
-            note_drop(list, entry->tag, effect);
+            note_drop(list, added->entry.tag, effect);
             return;
         }
         drop_smallest(list, effect);
@@ -86,8 +86,7 @@ static void insert(struct stored_register *list, unsigned position, const struct
     }
     memmove(&list->entries[position + 1], &list->entries[position],
             (list->entry_count - position) * sizeof list->entries[0]);
-    list->entries[position] = (struct stored_entry){
-        .entry = *entry, .fragment_bytes = (uint32_t)fragment.bytes, .place = 0, .payload = fragment};
+    list->entries[position] = *added;
     list->entry_count++;
 }
 
@@ -118,14 +117,15 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
         effect->is_stale = true;
         return AREG_OK;
     }
-    const enum store_room room = list_room_for(seat, key, &list, entry, fragment);
+    const struct stored_entry added = list_entry_for(seat, key, entry, fragment);
+    const enum store_room room = list_room_for(seat, key, &list, &added);
     if (room == STORE_ROOM_NONE) {
         effect->is_refused = true;
         return AREG_OK;
     }
     if (position == list.entry_count && !tag_is_zero(seat->dead_min))
         position = drop_dead(&list, seat->dead_min, effect);
-    insert(&list, position, entry, fragment, effect);
+    insert(&list, position, &added, effect);
     if (PLANTED(PLANT_FIFO_TRIM) && list.entry_count > seat->config->delta + 1u && position + 1 < list.entry_count)
         list.entry_count--;
     /* A full host has no room for the grace time. */

@@ -1,6 +1,7 @@
 #include "server/store/share.h"
 
 #include "core/bytes.h"
+#include "core/plant.h"
 #include "server/store/record.h"
 
 enum { SHARE_KEY_BYTES = FRAGMENT_KEY_BYTES + 1, COUNT_BYTES = 4 };
@@ -62,7 +63,7 @@ enum areg_error share_drop(struct store_txn *txn, const struct stored_entry *ent
     const enum areg_error error = txn->state.shared_bytes > 0 ? count_get(txn, entry->place, &count) : AREG_OK;
     if (error)
         return error;
-    if (count == 0)
+    if (count == 0 || PLANTED(PLANT_FRAGMENT_FREED_EARLY))
         return txn->store->backend->fragment_del(txn, entry->place);
     if (count == COUNT_UNKNOWN)
         return AREG_OK;

@@ -102,7 +102,7 @@ void scenario_run(const struct scenario_options *options, struct scenario_report
             snprintf(report->why, sizeof report->why, "%s", why);
             break;
         }
-        report->caught_by = script.caught_by;
+        memcpy(report->is_caught_by, script.is_caught_by, sizeof script.is_caught_by);
         if (options->out)
             print_head(&script, choice_index, options->out);
         play(&script, options, report);

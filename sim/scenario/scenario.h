@@ -27,9 +27,9 @@ struct scenario_options {
 
 struct scenario_report {
     enum scenario_verdict verdict;
-    char why[SCENARIO_WHY_BYTES]; /* error message that starts with file and line; "" if the scenario passed */
-    uint64_t caught_by;           /* bits of enum plant: the bugs that must make the scenario fail */
-    unsigned step_count;          /* steps that were run */
+    char why[SCENARIO_WHY_BYTES];   /* error message that starts with file and line; "" if the scenario passed */
+    bool is_caught_by[PLANT_COUNT]; /* the bugs that must make the scenario fail */
+    unsigned step_count;            /* steps that were run */
 };
 
 /** Run a file once for each value of its `for`, until the first failure. Aborts if out of memory. */

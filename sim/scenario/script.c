@@ -10,7 +10,6 @@
 
 _Static_assert(SCRIPT_OP_MAX <= UINT8_MAX, "operations must fit a step's list");
 _Static_assert(SCRIPT_PROCESS_MAX + MEMBER_COUNT_MAX <= 64, "processes must fit a word");
-_Static_assert(PLANT_COUNT <= 64, "planted bugs must fit a word");
 
 /* ---------------------------------------------------------------- the header */
 
@@ -96,7 +95,7 @@ static bool parse_caught_with(struct script_reader *reader)
         unsigned which;
         if (!words_one_of(reader, "planted bug", names, &which))
             return false;
-        reader->script->caught_by |= UINT64_C(1) << (which + 1);
+        reader->script->is_caught_by[which + 1] = true;
     }
     return true;
 }
@@ -146,6 +145,10 @@ static bool parse_line(struct script_reader *reader, const char *line, size_t li
         return parse_reconfigurers(reader);
     if (strcmp(word, "caught-with") == 0)
         return parse_caught_with(reader);
+    if (strcmp(word, "large-values") == 0) {
+        script->has_large_values = true;
+        return words_end(reader);
+    }
     if (strcmp(word, "for") == 0)
         return parse_for(reader, choice_index);
     if (script->step_count == SCRIPT_STEP_MAX)

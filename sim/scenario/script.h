@@ -29,6 +29,7 @@ enum {
     SCRIPT_CHOICE_MAX = 16, /* numbers in `for j in ...` */
     SCRIPT_NAME_BYTES = 16, /* with the final NUL */
     SCRIPT_VALUE_BYTES = 64,
+    SCRIPT_LARGE_BYTES = 16 << 10, /* of each value, after `large-values` */
     SCRIPT_WHY_BYTES = 800,
 };
 /* The maximum virtual time of a step, and of a whole scenario. */
@@ -172,10 +173,11 @@ struct script {
     bool is_decided;
     bool has_decided_change;
     bool has_roles;
+    bool has_large_values;
     bool has_copies; /* of disks, or a rescue: hosts then run the fence */
     unsigned delta;
-    unsigned host_count; /* members of c0 plus spare hosts */
-    uint64_t caught_by;  /* bits of enum plant: the bugs that must make the scenario fail */
+    unsigned host_count;            /* members of c0 plus spare hosts */
+    bool is_caught_by[PLANT_COUNT]; /* the bugs that must make the scenario fail */
     /* `for NAME in CHOICES`. The file is parsed and run once for each choice. */
     char variable[SCRIPT_NAME_BYTES];
     unsigned choice_count;

@@ -472,8 +472,8 @@ static const struct {
 };
 enum { SENTENCE_COUNT = sizeof sentences / sizeof sentences[0] };
 
-static const char *const heads[] = {"cluster", "hosts",   "clients",       "strangers",
-                                    "readers", "writers", "reconfigurers", "caught-with"};
+static const char *const heads[] = {"cluster", "hosts",         "clients",     "strangers",   "readers",
+                                    "writers", "reconfigurers", "caught-with", "large-values"};
 enum { HEAD_COUNT = sizeof heads / sizeof heads[0] };
 
 /* A step begins with a verb, or with the process that starts an operation ("A:"). */

@@ -77,15 +77,23 @@ struct op_state stage_state(const struct stage *stage, unsigned op)
                              .end_ns = begun->end_ns};
 }
 
-struct slice stage_value(const struct script_op *op)
+struct slice stage_value(const struct script *script, const struct script_op *op)
 {
-    return op->kind == CLIENT_PUT ? slice_borrow(op->value, strlen(op->value)) : (struct slice){0};
+    static char large[SCRIPT_LARGE_BYTES];
+    if (op->kind != CLIENT_PUT)
+        return (struct slice){0};
+    const size_t text_bytes = strlen(op->value);
+    if (!script->has_large_values)
+        return slice_borrow(op->value, text_bytes);
+    for (size_t i = 0; i < sizeof large; i++)
+        large[i] = op->value[i % (text_bytes + 1)];
+    return slice_borrow(large, sizeof large);
 }
 
 struct entry stage_entry(const struct stage *stage, unsigned op)
 {
     const struct script_op *writer = &stage->script->ops[op];
-    const struct slice value = stage_value(writer);
+    const struct slice value = stage_value(stage->script, writer);
     return (struct entry){.value_digest = checksum_value(value),
                           .value_bytes = (uint32_t)value.bytes,
                           .flags = writer->kind == CLIENT_DEL ? ENTRY_TOMBSTONE : 0};
@@ -599,7 +607,7 @@ void stage_open(struct stage *stage, const struct script *script, FILE *log, FIL
         .depth = 1,
         .key_count = SCRIPT_KEY_MAX,
         .op_count = SCRIPT_OP_MAX,
-        .value_bytes_max = SCRIPT_VALUE_BYTES,
+        .value_bytes_max = script->has_large_values ? SCRIPT_LARGE_BYTES : SCRIPT_VALUE_BYTES,
         .has_faults = true,
         .faults = (uint32_t)(script->reconfigurer_count > 0) << FAULT_RECONFIG | (uint32_t)script->has_copies
                                                                                      << FAULT_RESTORE,

@@ -15,7 +15,7 @@ static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_OLD_ANSWER] = 2,       [PLANT_FINAL_TO_PENDING] = 6,     [PLANT_RETIRED_EARLY] = 2,
     [PLANT_ADOPT_OTHER_TAG] = 4,  [PLANT_EMPTY_AFTER_RETIRING] = 2, [PLANT_ACCEPT_BELOW_PROMISE] = 6,
     [PLANT_FORGETS_PROMISE] = 2,  [PLANT_INSTALLS_OWN] = 10,        [PLANT_SPEAKS_UNREGISTERED] = 22,
-    [PLANT_RESUME_NO_VOTE] = 25,
+    [PLANT_RESUME_NO_VOTE] = 25,  [PLANT_FRAGMENT_FREED_EARLY] = 8,
 };
 
 static void every_planted_bug_is_found(void **state)

@@ -258,6 +258,20 @@ static void during_a_change_only_the_new_members_need_room(void **state)
     assert_int_equal(health.change, CHANGE_BLOCKED);
 }
 
+static void nearly_full_members_that_share_their_fragments_block_no_change(void **state)
+{
+    (void)state;
+    const struct shard shard = {
+        .has_current = true, .current = config_of("rs:5,3", 0), .has_pending = true, .pending = config_of("rs:6,3", 0)};
+    struct host_asked hosts[HOST_MAX];
+    make_hosts(hosts, 0x3F);
+    set_free(hosts, 0x1F, 1 << 20);
+    assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).change, CHANGE_BLOCKED);
+    for (unsigned i = 0; i < 5; i++)
+        hosts[i].facts.shares_fragments = true;
+    assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).change, CHANGE_UNKNOWN);
+}
+
 static void a_change_is_blocked_while_a_new_member_reaches_no_quorum_of_the_old_ones(void **state)
 {
     (void)state;
@@ -479,6 +493,7 @@ int main(void)
         cmocka_unit_test(a_member_is_full_when_its_part_of_the_largest_value_does_not_fit),
         cmocka_unit_test(a_change_is_blocked_while_a_new_member_reaches_no_quorum_of_the_old_ones),
         cmocka_unit_test(a_small_quota_is_full_when_half_of_it_is_used),
+        cmocka_unit_test(nearly_full_members_that_share_their_fragments_block_no_change),
         cmocka_unit_test(during_a_change_only_the_new_members_need_room),
         cmocka_unit_test(the_free_space_of_an_older_release_is_estimated),
         cmocka_unit_test(any_cuts_lower_the_tolerance_but_never_stop_a_shard),

@@ -494,6 +494,64 @@ static void without_room_nothing_is_adopted(void **state)
     close_world(&world);
 }
 
+static struct store_stats stats_of(const struct world *world)
+{
+    struct store_stats stats;
+    assert_int_equal(store_stats_get(world->txn, &stats), AREG_OK);
+    return stats;
+}
+
+static void a_large_fragment_needs_no_room_whether_it_is_adopted_or_sent(void **state)
+{
+    (void)state;
+    static const uint8_t bytes[9000] = {1};
+    const struct slice value = slice_borrow(bytes, sizeof bytes);
+    for (unsigned i = 0; i < 4; i++) {
+        static struct world world;
+        const char *code = i / 2 ? "rs:5,3" : "repl:5";
+        open_world(&world, code, code, HOSTS);
+        const struct entry entry = put_into(&world.parent, tag_of(1), value);
+        const struct store_stats before = stats_of(&world);
+        store_set_quota(world.store, before.used_bytes + 500, 0);
+        if (i % 2)
+            assert_true(adopt(&world, &entry));
+        else
+            put_into(&world.seat, tag_of(1), value);
+        assert_int_equal(stats_of(&world).shared_bytes, before.fragment_bytes);
+        assert_int_equal(store_register_delete(world.txn, world.parent.slot, KEY), AREG_OK);
+        expect_adopted(&world, tag_of(1), value);
+        close_world(&world);
+    }
+}
+
+static void a_fragment_that_is_damaged_or_marked_is_not_shared(void **state)
+{
+    (void)state;
+    static const uint8_t bytes[9000] = {1};
+    const struct slice value = slice_borrow(bytes, sizeof bytes);
+    for (unsigned is_marked = 0; is_marked <= 1; is_marked++) {
+        static struct world world;
+        struct stored_register held;
+        open_world(&world, "rs:5,3", "rs:5,3", HOSTS);
+        const struct entry entry = put_into(&world.parent, tag_of(1), value);
+        if (is_marked) {
+            assert_int_equal(store_register_get(world.txn, world.parent.slot, KEY, &held), AREG_OK);
+            held.entries[0].entry.flags |= ENTRY_DAMAGED;
+            assert_int_equal(store_register_put(world.txn, world.parent.slot, KEY, &held), AREG_OK);
+            assert_true(adopt(&world, &entry));
+        } else {
+            commit_and_crash(&world);
+            store_abort(world.txn);
+            assert_int_equal(store_memory_rot(world.store, world.parent.slot, KEY, tag_of(1), 77), AREG_OK);
+            begin(&world);
+            put_into(&world.seat, tag_of(1), value);
+        }
+        assert_int_equal(stats_of(&world).shared_bytes, 0);
+        expect_adopted(&world, tag_of(1), value);
+        close_world(&world);
+    }
+}
+
 static void what_a_newer_one_has_replaced_counts_as_adopted(void **state)
 {
     (void)state;
@@ -525,6 +583,8 @@ int main(void)
         cmocka_unit_test(a_delete_is_adopted_without_a_fragment),
         cmocka_unit_test(damage_is_neither_adopted_nor_taken_for_adopted),
         cmocka_unit_test(without_room_nothing_is_adopted),
+        cmocka_unit_test(a_large_fragment_needs_no_room_whether_it_is_adopted_or_sent),
+        cmocka_unit_test(a_fragment_that_is_damaged_or_marked_is_not_shared),
         cmocka_unit_test(what_a_newer_one_has_replaced_counts_as_adopted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

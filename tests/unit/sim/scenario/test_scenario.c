@@ -52,15 +52,14 @@ static const char *path_of(const struct files *files, int index, char path[512])
     return path;
 }
 
-/* Returns the bugs of the scenario's caught-with line. */
-static uint64_t run_healthy(const char *path)
+static struct scenario_report run_healthy(const char *path)
 {
     const struct scenario_options options = {.path = path};
     struct scenario_report report;
     scenario_run(&options, &report);
     if (report.verdict != SCENARIO_PASSED)
         fail_msg("%s", report.why);
-    return report.caught_by;
+    return report;
 }
 
 /* In a process of its own: a bug may break an assertion of the engines. */
@@ -95,9 +94,9 @@ static void every_scenario_fails_with_the_bugs_that_it_is_about(void **state)
     const struct files *files = *state;
     char path[512];
     for (int i = 0; i < files->count; i++) {
-        const uint64_t caught_by = run_healthy(path_of(files, i, path));
+        const struct scenario_report report = run_healthy(path_of(files, i, path));
         for (unsigned plant = 1; plant < PLANT_COUNT; plant++)
-            if ((caught_by >> plant & 1) && !is_caught(path, (enum plant)plant))
+            if (report.is_caught_by[plant] && !is_caught(path, (enum plant)plant))
                 fail_msg("%s passes with the planted bug %s", path, plant_info((enum plant)plant)->name);
     }
 }
@@ -106,11 +105,14 @@ static void every_planted_bug_has_a_scenario(void **state)
 {
     const struct files *files = *state;
     char path[512];
-    uint64_t caught_by = 0;
-    for (int i = 0; i < files->count; i++)
-        caught_by |= run_healthy(path_of(files, i, path));
+    bool has_scenario[PLANT_COUNT] = {0};
+    for (int i = 0; i < files->count; i++) {
+        const struct scenario_report report = run_healthy(path_of(files, i, path));
+        for (unsigned plant = 1; plant < PLANT_COUNT; plant++)
+            has_scenario[plant] |= report.is_caught_by[plant];
+    }
     for (unsigned plant = 1; plant < PLANT_COUNT; plant++)
-        if (!(caught_by >> plant & 1) && !plant_info((enum plant)plant)->needs_calls) /* Scenarios have no calls. */
+        if (!has_scenario[plant] && !plant_info((enum plant)plant)->needs_calls) /* Scenarios have no calls. */
             fail_msg("no scenario is about the planted bug %s", plant_info((enum plant)plant)->name);
 }
 
