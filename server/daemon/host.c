@@ -152,7 +152,9 @@ static enum areg_error open_store(struct host *host, const struct settings *sett
         .sync = settings->sync == STORAGE_SYNC_BATCH,
     };
     char store_why[STORE_WHY_BYTES] = "";
-    const enum areg_error error = store_lmdb_open(&host->store, &options, store_why);
+    enum areg_error error = store_lmdb_open(&host->store, &options, store_why);
+    if (error == AREG_OK)
+        error = store_lmdb_start(host->store);
     if (error != AREG_OK)
         snprintf(why, HOST_WHY_BYTES, "%s", store_why[0] ? store_why : store_error_sentence(error));
     return error;

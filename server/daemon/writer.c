@@ -166,12 +166,23 @@ static enum areg_error handle_jobs(struct writer *writer, struct attempt *attemp
     return replica_tick(writer->with.host->replica, txn, attempt->now_ns);
 }
 
+/** Whether anybody waits for the batch. A note of a task counts, too. */
+static bool is_awaited(const struct job *jobs)
+{
+    for (const struct job *job = jobs; job; job = job->next)
+        for (unsigned i = 0; i < job->item_count; i++)
+            if (job->items[i].request.kind != MESSAGE_CONFIRM)
+                return true;
+    return false;
+}
+
 static enum areg_error commit(struct writer *writer, const struct attempt *attempt, struct store_txn *txn)
 {
     const uint64_t begin_ns = clock_now_ns();
-    const enum areg_error error = store_commit(txn);
+    const bool is_lazy = !is_awaited(attempt->jobs);
+    const enum areg_error error = is_lazy ? store_commit_lazily(txn) : store_commit(txn);
     const uint64_t end_ns = clock_now_ns();
-    if (error == AREG_OK && attempt->jobs) {
+    if (error == AREG_OK && !is_lazy) {
         pthread_mutex_lock(&writer->lock);
         histogram_add(&writer->figures.commits_us, (end_ns - begin_ns) / 1000);
         pthread_mutex_unlock(&writer->lock);

@@ -1,5 +1,5 @@
 /*
- * The store's backend: transactions over two ordered tables and a heap of numbered fragments. store_lmdb.c keeps them
+ * The store's backend: transactions over two ordered tables and a heap of numbered fragments. store_lmdb.h keeps them
  * on disk, store_memory.c in memory. Registers, entries, counts and quotas are implemented once, above this interface,
  * so the simulator runs the same code as a real host.
  */
@@ -31,6 +31,7 @@ enum host_key_kind {
     HOST_KEY_TOMBSTONES = 10, /* by slot; there is no record for a count of 0 */
     HOST_KEY_RESCUE_ORDER = 11,
     HOST_KEY_KEPT = 12,
+    HOST_KEY_POSITION = 13, /* private to the backend, too */
 };
 
 /* LMDB's limit. */
@@ -67,9 +68,9 @@ struct backend {
     enum areg_error (*put)(struct store_txn *txn, enum table table, struct slice key, size_t value_bytes,
                            uint8_t **room);
     enum areg_error (*del)(struct store_txn *txn, enum table table, struct slice key);
-    /** The first key that is >= `from`. */
-    enum areg_error (*seek)(struct store_txn *txn, enum table table, struct slice from, struct slice *key,
-                            struct slice *value);
+    /** The first key that is >= `from`, if it begins with the first `prefix_bytes` of `from`. */
+    enum areg_error (*seek)(struct store_txn *txn, enum table table, struct slice from, size_t prefix_bytes,
+                            struct slice *key, struct slice *value);
     /** A new fragment, of 1 byte or more, under a number that was never used. */
     enum areg_error (*fragment_put)(struct store_txn *txn, uint64_t number, struct slice fragment);
     /** AREG_ECORRUPT: the fragment is missing or has another size. The caller verifies the checksum. */
@@ -82,6 +83,7 @@ struct backend {
     /** AREG_OK also if there is none. */
     enum areg_error (*fragment_del)(struct store_txn *txn, uint64_t number);
     enum areg_error (*usage)(struct store_txn *txn, struct usage *usage);
+    enum areg_error (*checkpoint)(struct store *store);
     /** NULL if the index cannot be damaged. */
     enum areg_error (*index_verify)(struct store *store);
 };
@@ -119,7 +121,9 @@ struct store_txn {
     enum store_mode mode;
     enum areg_error failed; /* the first error that left a change half-done: the transaction can only be aborted */
     bool state_changed;
-    struct state state; /* write transactions only */
+    bool has_host_change; /* of a record of TABLE_HOST that is more than a count */
+    bool is_lazy;         /* its commit need not be durable yet */
+    struct state state;   /* write transactions only */
 };
 
 /** From the body of its record. AREG_ECORRUPT, AREG_EVERSION. */

@@ -192,8 +192,6 @@ void store_fragments_probe(struct store_txn *txn, struct fragment_probe *probes,
 
 /* ---------------------------------------------------------------- put */
 
-enum { SHRINK_FACTOR = 3 };
-
 /** The plan of a store_register_put(), made before the first change. */
 struct register_change {
     bool was_there;
@@ -342,9 +340,6 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
 
     uint8_t *room;
     txn->failed = change_fragments(txn, &change);
-    /* LMDB merges nearly empty pages only at a deletion. Without one, deleted small values would free no page. */
-    if (txn->failed == AREG_OK && change.record_bytes < change.old_record_bytes / SHRINK_FACTOR)
-        txn->failed = txn->store->backend->del(txn, TABLE_REGISTERS, register_key_slice(&table_key));
     if (txn->failed == AREG_OK)
         txn->failed =
             txn->store->backend->put(txn, TABLE_REGISTERS, register_key_slice(&table_key), change.record_bytes, &room);
@@ -422,7 +417,7 @@ static enum areg_error inventory_take(struct inventory *inventory, struct store_
         struct slice key_kept;
         struct stored_register found;
         enum areg_error error =
-            txn->store->backend->seek(txn, TABLE_REGISTERS, register_key_slice(&from), &table_key, &record);
+            txn->store->backend->seek(txn, TABLE_REGISTERS, register_key_slice(&from), 0, &table_key, &record);
         if (error)
             return error == AREG_ENOTFOUND ? AREG_OK : error;
         if (end.bytes > 0 && slice_compare(table_key, end) >= 0)
@@ -456,7 +451,8 @@ static enum areg_error fragments_correct(struct store_txn *txn, struct inventory
         uint8_t at[FRAGMENT_KEY_BYTES];
         struct slice key;
         struct slice value;
-        enum areg_error error = txn->store->backend->seek(txn, TABLE_FRAGMENTS, fragment_key(number, at), &key, &value);
+        enum areg_error error =
+            txn->store->backend->seek(txn, TABLE_FRAGMENTS, fragment_key(number, at), 0, &key, &value);
         if (error)
             return error == AREG_ENOTFOUND ? AREG_OK : error;
         number = fragment_number(key);
@@ -535,9 +531,9 @@ enum areg_error store_register_delete_hidden(struct store_txn *txn, uint32_t slo
         struct slice table_key;
         struct slice record;
         struct register_key hidden;
-        const enum areg_error error =
-            txn->store->backend->seek(txn, TABLE_REGISTERS, register_key_slice(&bound), &table_key, &record);
-        if (error || !key_has_prefix(table_key, register_key_slice(&bound)))
+        const enum areg_error error = txn->store->backend->seek(txn, TABLE_REGISTERS, register_key_slice(&bound),
+                                                                bound.bytes, &table_key, &record);
+        if (error)
             return error == AREG_ENOTFOUND ? AREG_OK : error;
         if (table_key.bytes > sizeof hidden.at)
             return AREG_ECORRUPT;
@@ -588,7 +584,7 @@ enum areg_error store_register_list(struct store_txn *txn, uint32_t slot, struct
         struct slice table_key;
         struct slice record;
         const enum areg_error error =
-            txn->store->backend->seek(txn, TABLE_REGISTERS, register_key_slice(&from), &table_key, &record);
+            txn->store->backend->seek(txn, TABLE_REGISTERS, register_key_slice(&from), SLOT_BYTES, &table_key, &record);
         if (error)
             return error == AREG_ENOTFOUND ? AREG_OK : error;
         if (!key_has_prefix(table_key, register_key_slice(&bound)))

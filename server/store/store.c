@@ -59,10 +59,16 @@ static enum areg_error host_get(struct store_txn *txn, struct host_key key, stru
     return error ? error : record_unseal(record, body);
 }
 
+static void note_change(struct store_txn *txn, struct host_key key)
+{
+    CHECK(txn->mode == STORE_WRITE);
+    txn->has_host_change |= key.at[0] != HOST_KEY_STATE && key.at[0] != HOST_KEY_TOMBSTONES;
+}
+
 static enum areg_error host_put(struct store_txn *txn, struct host_key key, struct slice body)
 {
     uint8_t *room;
-    CHECK(txn->mode == STORE_WRITE);
+    note_change(txn, key);
     if (txn->failed)
         return txn->failed;
     txn->failed = txn->store->backend->put(txn, TABLE_HOST, slice_borrow(key.at, key.bytes),
@@ -78,7 +84,7 @@ static enum areg_error host_put(struct store_txn *txn, struct host_key key, stru
 /** Delete a record; AREG_OK also if there is none. */
 static enum areg_error host_del(struct store_txn *txn, struct host_key key)
 {
-    CHECK(txn->mode == STORE_WRITE);
+    note_change(txn, key);
     if (txn->failed)
         return txn->failed;
     const enum areg_error error = txn->store->backend->del(txn, TABLE_HOST, slice_borrow(key.at, key.bytes));
@@ -94,11 +100,9 @@ static enum areg_error host_next(struct store_txn *txn, enum host_key_kind kind,
     struct slice key;
     struct slice record;
     const enum areg_error error =
-        txn->store->backend->seek(txn, TABLE_HOST, slice_borrow(from.at, from.bytes), &key, &record);
+        txn->store->backend->seek(txn, TABLE_HOST, slice_borrow(from.at, from.bytes), 1, &key, &record);
     if (error)
         return error;
-    if (key.at[0] != kind)
-        return AREG_ENOTFOUND;
     if (key.bytes != from.bytes)
         return AREG_ECORRUPT;
     *slot = slot_of_host_key(key.at);
@@ -233,6 +237,11 @@ void store_set_quota(struct store *store, uint64_t quota_bytes, uint64_t reserve
     atomic_store(&store->reserve_bytes, reserve_bytes);
 }
 
+enum areg_error store_checkpoint(struct store *store)
+{
+    return store->backend->checkpoint(store);
+}
+
 enum areg_error store_index_verify(struct store *store)
 {
     return store->backend->index_verify ? store->backend->index_verify(store) : AREG_OK;
@@ -261,6 +270,12 @@ enum areg_error store_commit(struct store_txn *txn)
         return txn->store->backend->commit(txn);
     store_abort(txn);
     return error;
+}
+
+enum areg_error store_commit_lazily(struct store_txn *txn)
+{
+    txn->is_lazy = !txn->has_host_change;
+    return store_commit(txn);
 }
 
 void store_abort(struct store_txn *txn)

@@ -39,15 +39,22 @@ enum { STORE_WHY_BYTES = 256 };
 /**
  * Open the LMDB store of a directory, or make one there.
  * Returns AREG_EBUSY (another process has it), AREG_EVERSION (a format that this program does not read), AREG_EIO,
- * AREG_ENOMEM, or AREG_ECORRUPT: the index, all of which is checked, is damaged, and no file was changed. `why` is a
- * sentence with the path.
+ * AREG_ENOMEM, or AREG_ECORRUPT: the index or the log, which are checked whole, are damaged, and no file was changed.
+ * `why` is a sentence with the path.
  */
 enum areg_error store_lmdb_open(struct store **store, const struct store_options *options,
                                 char why[STORE_WHY_BYTES]) MUST_USE;
+/**
+ * Start the store's thread, which makes the checkpoints and returns free space. Without it, the writer makes the
+ * checkpoints. No transaction may be open. AREG_ENOMEM.
+ */
+enum areg_error store_lmdb_start(struct store *store) MUST_USE;
 /** Open a store in memory, for tests and the simulator. Of the options, `quota_bytes` and `sync` matter. */
 enum areg_error store_memory_open(struct store **store, const struct store_options *options) MUST_USE;
-/** No transaction may be open. */
+/** This makes a last checkpoint. No transaction may be open. */
 void store_close(struct store *store);
+/** Outside a write transaction: put all commits so far into the index. Errors as for store_commit(). */
+enum areg_error store_checkpoint(struct store *store) MUST_USE;
 /** Change the limits of an open store (thread-safe). */
 void store_set_quota(struct store *store, uint64_t quota_bytes, uint64_t reserve_bytes);
 /** False if the file of fragments seemed missing, cut off or replaced when the store was opened. Thread-safe. */
@@ -66,9 +73,10 @@ typedef void store_stop_fn(const char *why);
  */
 void store_on_damage(store_stop_fn *stop);
 /**
- * Check the whole index of an open store, as store_lmdb_open() does. Any thread may call this, outside a transaction,
- * while others read and write. It holds one read transaction while it reads the index (docs/internals/store.md has the
- * times). Damage is reported as store_on_damage() says. AREG_ECORRUPT; AREG_ENOMEM, AREG_EBUSY, AREG_EIO: not checked.
+ * Make a checkpoint, and check the whole index, as store_lmdb_open() does. Any thread may call this, outside a
+ * transaction, while others read and write. It holds one read transaction while it reads the index
+ * (docs/internals/store.md has the times). Damage is reported as store_on_damage() says. AREG_ECORRUPT; AREG_ENOMEM,
+ * AREG_EBUSY, AREG_EIO: not checked.
  */
 enum areg_error store_index_verify(struct store *store) MUST_USE;
 
@@ -84,6 +92,12 @@ enum areg_error store_begin(struct store *store, enum store_mode mode, struct st
  * process must answer nothing from now on and stop.
  */
 enum areg_error store_commit(struct store_txn *txn) MUST_USE;
+/**
+ * Like store_commit(), for changes that nobody relies on, such as dropping superseded entries. They may wait in memory,
+ * and then share the write of the next store_commit(); a crash before that takes them back. A transaction that changes
+ * large fragments, host-wide values or configurations is durable at once.
+ */
+enum areg_error store_commit_lazily(struct store_txn *txn) MUST_USE;
 /** End a transaction without effect; NULL is allowed. */
 void store_abort(struct store_txn *txn);
 

@@ -32,7 +32,6 @@ enum areg_error env_error_of(int code)
     case MDB_CURSOR_FULL: /* pages that form a loop */
     case MDB_PAGE_FULL:
     case MDB_INCOMPATIBLE:
-    case MDB_KEYEXIST: /* fragment numbers only rise, unless the state or the table is wrong */
         return AREG_ECORRUPT;
     case MDB_VERSION_MISMATCH:
         return AREG_EVERSION;
@@ -108,19 +107,10 @@ static int space_take(int file, uint64_t from, uint64_t bytes)
     return fdatasync(file) == 0 ? 0 : errno;
 }
 
-void env_keep_headroom(MDB_env *env, uint64_t *allocated_bytes)
+bool env_allocate(MDB_env *env, uint64_t from, uint64_t bytes)
 {
-    MDB_envinfo info;
-    MDB_stat stat;
     int data_file;
-    if (mdb_env_info(env, &info) || mdb_env_stat(env, &stat))
-        return;
-    const uint64_t end_bytes = (info.me_last_pgno + 1) * (uint64_t)stat.ms_psize;
-    if (*allocated_bytes >= end_bytes + HEADROOM_BYTES / 2 || mdb_env_get_fd(env, &data_file))
-        return;
-    const uint64_t from = *allocated_bytes > end_bytes ? *allocated_bytes : end_bytes;
-    if (space_take(data_file, from, end_bytes + HEADROOM_BYTES - from) == 0)
-        *allocated_bytes = end_bytes + HEADROOM_BYTES;
+    return mdb_env_get_fd(env, &data_file) == MDB_SUCCESS && space_take(data_file, from, bytes) == 0;
 }
 
 bool env_disk_is_full(MDB_env *env, uint64_t bytes)
@@ -134,7 +124,7 @@ bool env_disk_is_full(MDB_env *env, uint64_t bytes)
 }
 
 /* LMDB refuses all further transactions if it was the meta page that failed. */
-void env_withdraw_commit(MDB_env *env, size_t commit)
+bool env_withdraw_commit(MDB_env *env, size_t commit)
 {
     MDB_txn *probe;
     MDB_stat stat;
@@ -144,4 +134,5 @@ void env_withdraw_commit(MDB_env *env, size_t commit)
         mdb_txn_abort(probe);
     if (code == MDB_PANIC && !mdb_env_stat(env, &stat) && !mdb_env_get_fd(env, &data_file))
         pages_withdraw_commit(data_file, stat.ms_psize, commit);
+    return code != MDB_PANIC;
 }

@@ -10,15 +10,15 @@ struct MDB_env;
 
 /** LMDB's assertions go to `guard`, which is borrowed while the environment is open. `*env` is NULL after an error. */
 int env_open(struct MDB_env **env, const struct store_options *options, struct guard *guard) MUST_USE;
-/** Preallocate the headroom, beyond `*allocated_bytes`. A failure only leaves less of it, and is ignored. */
-void env_keep_headroom(struct MDB_env *env, uint64_t *allocated_bytes);
+/** Preallocate a range beyond the last page, between two commits. */
+bool env_allocate(struct MDB_env *env, uint64_t from, uint64_t bytes) MUST_USE;
 /**
  * Whether the disk has no room for `bytes` more. LMDB reports a write that was cut short by a full disk as EIO; a
  * request for as much space tells the two apart.
  */
 bool env_disk_is_full(struct MDB_env *env, uint64_t bytes);
-/** After a commit has failed: leave nothing of it that looks like damage. */
-void env_withdraw_commit(struct MDB_env *env, size_t commit);
+/** After a commit has failed: leave nothing of it that looks like damage. False: LMDB takes no further commit. */
+bool env_withdraw_commit(struct MDB_env *env, size_t commit);
 /** The error for a result of LMDB, or an errno. */
 enum areg_error env_error_of(int code);
 

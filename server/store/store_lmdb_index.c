@@ -44,6 +44,26 @@ void index_sums_encode(const struct index_sums *sums, uint64_t commit, uint8_t t
     record_seal(to, writer.used_bytes);
 }
 
+/* ---------------------------------------------------------------- the position */
+
+void index_position_encode(const struct index_position *position, uint8_t to[INDEX_POSITION_RECORD_BYTES])
+{
+    struct bytes_writer writer =
+        bytes_writer_on(to + RECORD_SEAL_BYTES, INDEX_POSITION_RECORD_BYTES - RECORD_SEAL_BYTES);
+    bytes_put_u64(&writer, position->salt);
+    bytes_put_u64(&writer, position->generation);
+    bytes_put_u8(&writer, position->is_partial);
+    record_seal(to, writer.used_bytes);
+}
+
+static void position_decode(struct slice body, struct index_position *position)
+{
+    struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
+    position->salt = bytes_get_u64(&reader);
+    position->generation = bytes_get_u64(&reader);
+    position->is_partial = bytes_get_u8(&reader) != 0;
+}
+
 /* ---------------------------------------------------------------- records */
 
 struct census {
@@ -56,6 +76,7 @@ struct census {
     unsigned tree_count;
     struct state state;
     uint64_t state_offset;
+    struct index_position position;
     struct index_sums sums;
     bool has_sums;
 
@@ -66,9 +87,8 @@ struct census {
     struct tombstone_counts tombstones;
     bool has_bad_register;
     bool is_sum_void[INDEX_SEAL_SUM_COUNT];
-    uint64_t end_block;  /* of the last fragment in the file */
-    uint64_t last_place; /* of that fragment */
-    struct fragment_probe samples[INDEX_SAMPLE_COUNT];
+    uint64_t end_block; /* of the last fragment in the file */
+    struct index_samples samples;
 };
 
 static bool key_is(struct slice key, const char *name)
@@ -76,9 +96,13 @@ static bool key_is(struct slice key, const char *name)
     return slice_equal(key, slice_borrow(name, strlen(name)));
 }
 
-bool index_host_record_is_corrupt(struct slice key, struct slice record)
+bool index_record_is_corrupt(enum table table, struct slice key, struct slice record)
 {
     struct slice body;
+    if (table == TABLE_REGISTERS) {
+        struct stored_register found;
+        return register_decode(record, &body, &found) != AREG_OK;
+    }
     return !key_is(key, INDEX_REGISTERS_NAME) && !key_is(key, INDEX_FRAGMENTS_NAME) &&
            record_unseal(record, &body) != AREG_OK;
 }
@@ -123,6 +147,8 @@ static enum areg_error visit_host(struct pages *pages, const struct pages_record
         return pages_refuse(pages, is_state ? "the state of the store is corrupt" : INDEX_HOST_RECORD_PROBLEM);
     if (error)
         return error;
+    if (record->key.bytes == 1 && record->key.at[0] == HOST_KEY_POSITION)
+        position_decode(body, &census->position);
     if (record->key.bytes != 1 || record->key.at[0] != HOST_KEY_SUMS) {
         index_sums_add(&census->found_sums, index_key_hash(TABLE_HOST, record->key), record->value);
         return AREG_OK;
@@ -136,9 +162,9 @@ static enum areg_error visit_host(struct pages *pages, const struct pages_record
     return AREG_OK;
 }
 
-static void take_sample(struct census *census, const struct stored_entry *stored)
+static void take_sample(struct index_samples *all, const struct stored_entry *stored)
 {
-    struct fragment_probe *const samples = census->samples;
+    struct fragment_probe *const samples = all->at;
     const struct fragment_probe sample = {
         .place = stored->place, .fragment_bytes = stored->fragment_bytes, .checksum = stored->entry.fragment_checksum};
     if (stored->place == PLACE_INLINE || (stored->entry.flags & ENTRY_DAMAGED))
@@ -147,8 +173,14 @@ static void take_sample(struct census *census, const struct stored_entry *stored
         samples[INDEX_SAMPLE_OLDEST] = sample;
     if (sample.place > samples[INDEX_SAMPLE_NEWEST].place)
         samples[INDEX_SAMPLE_NEWEST] = sample;
-    if (sample.place == census->last_place)
+    if (sample.place == all->last_place)
         samples[INDEX_SAMPLE_LAST] = sample;
+}
+
+void index_samples_take(struct index_samples *samples, const struct stored_register *found)
+{
+    for (uint32_t i = 0; i < found->entry_count; i++)
+        take_sample(samples, &found->entries[i]);
 }
 
 static enum areg_error visit_register(struct pages *pages, const struct pages_record *record, void *arg)
@@ -165,10 +197,9 @@ static enum areg_error visit_register(struct pages *pages, const struct pages_re
     }
     census->entry_count += found.entry_count;
     tombstones_note(&census->tombstones, record->key, &found);
-    for (uint32_t i = 0; i < found.entry_count; i++) {
+    index_samples_take(&census->samples, &found);
+    for (uint32_t i = 0; i < found.entry_count; i++)
         census->fragment_bytes += found.entries[i].fragment_bytes;
-        take_sample(census, &found.entries[i]);
-    }
     return AREG_OK;
 }
 
@@ -189,7 +220,7 @@ static enum areg_error visit_fragment(struct pages *pages, const struct pages_re
     for (uint32_t i = 0; i < extent_count; i++) {
         if (extents[i].block + extents[i].count > census->end_block) {
             census->end_block = extents[i].block + extents[i].count;
-            census->last_place = fragment_number(record->key);
+            census->samples.last_place = fragment_number(record->key);
         }
     }
     return AREG_OK;
@@ -197,7 +228,10 @@ static enum areg_error visit_fragment(struct pages *pages, const struct pages_re
 
 static enum areg_error census_judge(struct pages *pages, const struct census *census)
 {
-    if (census->state.register_count != census->trees[TABLE_REGISTERS].record_count)
+    if (census->state.format > 1 && census->position.generation == 0)
+        return pages_refuse(pages, "the position in the log is missing");
+    const bool has_counts = !census->position.is_partial;
+    if (has_counts && census->state.register_count != census->trees[TABLE_REGISTERS].record_count)
         return pages_refuse(pages, "the number of registers does not match the state of the store");
     if (census->has_sums && census->sums.keys != census->found_sums.keys)
         return pages_refuse(pages, "a key has changed");
@@ -210,7 +244,7 @@ static enum areg_error census_judge(struct pages *pages, const struct census *ce
             return pages_refuse(pages, "a mirror may be outdated");
     }
     /* A corrupt register costs only itself, and what it added to the other totals is unknown. */
-    if (census->has_bad_register)
+    if (census->has_bad_register || !has_counts)
         return AREG_OK;
     if (census->state.entry_count != census->entry_count || census->state.fragment_bytes != census->fragment_bytes)
         return pages_refuse(pages, "the entries of the registers do not match the state of the store");
@@ -230,10 +264,12 @@ static enum areg_error check(struct pages *pages, struct census census, struct i
     error = pages_walk(pages, &census.trees[TABLE_FRAGMENTS], visit_fragment, &census);
     if (error == AREG_OK)
         error = pages_walk(pages, &census.trees[TABLE_REGISTERS], visit_register, &census);
-    *summary = (struct index_summary){.sums = census.has_sums ? census.sums : census.found_sums,
-                                      .tombstones = census.tombstones,
-                                      .state_offset = census.state_offset};
-    memcpy(summary->samples, census.samples, sizeof summary->samples);
+    *summary =
+        (struct index_summary){.position = census.state.format > 1 ? census.position : (struct index_position){0},
+                               .samples = census.samples,
+                               .sums = census.has_sums ? census.sums : census.found_sums,
+                               .tombstones = census.tombstones,
+                               .state_offset = census.state_offset};
     return error ? error : census_judge(pages, &census);
 }
 
@@ -248,12 +284,14 @@ enum areg_error index_check_patched(struct pages *pages, const struct index_patc
     return check(pages, (struct census){.patches = patches, .patch_count = count}, &summary);
 }
 
-bool index_samples_match(struct store_txn *txn, const struct index_summary *summary)
+bool index_samples_match(struct store_txn *txn, const struct index_samples *samples)
 {
     for (unsigned i = 0; i < INDEX_SAMPLE_COUNT; i++) {
-        const struct fragment_probe *const sample = &summary->samples[i];
+        const struct fragment_probe *const sample = &samples->at[i];
+        uint8_t key[FRAGMENT_KEY_BYTES];
+        struct slice record;
         uint32_t checksum;
-        if (sample->place != 0 &&
+        if (txn->store->backend->get(txn, TABLE_FRAGMENTS, fragment_key(sample->place, key), &record) == AREG_OK &&
             (txn->store->backend->fragment_checksum(txn, sample->place, sample->fragment_bytes, &checksum) != AREG_OK ||
              checksum != sample->checksum))
             return false;

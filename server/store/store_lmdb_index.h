@@ -2,7 +2,7 @@
  * Checks that data.mdb holds exactly the records that were committed; store_lmdb_pages.h checks its structure.
  *
  * A record's seal covers neither its key nor its age. So each commit also writes sums over all records, with its
- * own number. Older releases leave that record alone, and it is void after their first commit.
+ * own number. Release 0.0.1 leaves that record alone, and it is void after that release's first commit.
  */
 #ifndef SERVER_STORE_STORE_LMDB_INDEX_H
 #define SERVER_STORE_STORE_LMDB_INDEX_H
@@ -23,7 +23,6 @@ struct index_sums {
     uint32_t seals[INDEX_SEAL_SUM_COUNT]; /* of the hashes of each key with its record's seal */
 };
 
-/** What one record adds to the sums comes in two steps, because its seal is written later than its key. */
 uint64_t index_key_hash(enum table table, struct slice key);
 void index_sums_add(struct index_sums *sums, uint64_t key_hash, struct slice record);
 void index_sums_remove(struct index_sums *sums, uint64_t key_hash, struct slice record);
@@ -32,16 +31,34 @@ void index_sums_remove(struct index_sums *sums, uint64_t key_hash, struct slice 
 enum { INDEX_SUMS_RECORD_BYTES = RECORD_SEAL_BYTES + 2 * 8 + INDEX_SEAL_SUM_COUNT * 4 };
 void index_sums_encode(const struct index_sums *sums, uint64_t commit, uint8_t to[INDEX_SUMS_RECORD_BYTES]);
 
+/** The record under HOST_KEY_POSITION: how far the index has followed the log. */
+struct index_position {
+    uint64_t salt;       /* of the log */
+    uint64_t generation; /* the first that the index does not have whole; 0: there is no log, as in format 1 */
+    bool is_partial;     /* it has a part of that one, with the state of its end */
+};
+enum { INDEX_POSITION_RECORD_BYTES = RECORD_SEAL_BYTES + 2 * 8 + 1 };
+void index_position_encode(const struct index_position *position, uint8_t to[INDEX_POSITION_RECORD_BYTES]);
+
 /*
  * Fragments that show whether the file "fragments" belongs to the index. A file that is cut off lacks the last one, and
  * an older copy the newest. The oldest is missing from a file that was lost, and has been written to since.
  */
 enum index_sample { INDEX_SAMPLE_OLDEST, INDEX_SAMPLE_NEWEST, INDEX_SAMPLE_LAST, INDEX_SAMPLE_COUNT };
 
+struct index_samples {
+    uint64_t last_place;                          /* of the last fragment in the file; set it first */
+    struct fragment_probe at[INDEX_SAMPLE_COUNT]; /* not marked as damaged; place 0: there is none */
+};
+void index_samples_take(struct index_samples *samples, const struct stored_register *found);
+/** Whether the samples are intact, as far as the transaction still has them. */
+bool index_samples_match(struct store_txn *txn, const struct index_samples *samples);
+
 struct index_summary {
+    struct index_position position;
     struct index_sums sums;
     struct tombstone_counts tombstones;
-    struct fragment_probe samples[INDEX_SAMPLE_COUNT]; /* not marked as damaged; place 0: there is none */
+    struct index_samples samples;
     uint64_t state_offset; /* of the state record in the file; 0: the store's creation was interrupted before it */
 };
 
@@ -58,11 +75,8 @@ struct index_patch {
 /** index_check(), as if the file had these patches. */
 enum areg_error index_check_patched(struct pages *pages, const struct index_patch *patches, unsigned count) MUST_USE;
 
-/** Whether the samples are intact, in a transaction that sees the commit of the summary. */
-bool index_samples_match(struct store_txn *txn, const struct index_summary *summary);
-
-/** Whether a record of TABLE_HOST fails its seal. LMDB's own records of the other tables have none. */
-bool index_host_record_is_corrupt(struct slice key, struct slice record);
+/** Whether a record fails its seal. LMDB's own records of the other tables, in TABLE_HOST, have none. */
+bool index_record_is_corrupt(enum table table, struct slice key, struct slice record);
 #define INDEX_HOST_RECORD_PROBLEM "a record of the host or of a configuration is corrupt"
 
 #endif

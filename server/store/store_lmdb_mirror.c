@@ -1,5 +1,6 @@
 #include "server/store/store_lmdb_mirror.h"
 
+#include "core/check.h"
 #include "server/store/fragment_file.h"
 #include "server/store/store_lmdb_directory.h"
 #include "server/store/store_lmdb_index.h"
@@ -15,7 +16,7 @@
 /* Kinds of record are small numbers, below the names of the other tables. */
 enum { KIND_END = ' ', MIRROR_KIND_MIN = UINT8_MAX - KIND_END + 1 };
 
-static bool is_original(struct slice key)
+bool mirror_is_wanted(struct slice key)
 {
     return key.bytes > 0 && key.bytes <= MIRROR_KEY_BYTES_MAX && key.at[0] < KIND_END && key.at[0] != HOST_KEY_SUMS;
 }
@@ -41,90 +42,24 @@ static void invert_record(struct slice body, uint8_t *to)
 
 /* ---------------------------------------------------------------- writing */
 
-void mirror_note(struct mirror_keys *changed, struct slice key)
+enum areg_error mirror_init(struct mirror *mirror, const struct change *of)
 {
-    if (!is_original(key))
-        return;
-    for (unsigned i = 0; i < changed->count; i++)
-        if (slice_equal(key, slice_borrow(changed->keys[i].at, changed->keys[i].bytes)))
-            return;
-    if (changed->count == MIRROR_KEY_COUNT_MAX) {
-        changed->is_all = true;
-        return;
-    }
-    memcpy(changed->keys[changed->count].at, key.at, key.bytes);
-    changed->keys[changed->count++].bytes = key.bytes;
-}
-
-static enum areg_error put_if_different(struct store_txn *txn, struct slice key, struct slice record)
-{
-    struct slice stored;
-    uint8_t *room;
-    enum areg_error error = txn->store->backend->get(txn, TABLE_HOST, key, &stored);
-    if (error == AREG_OK ? slice_equal(stored, record) : error != AREG_ENOTFOUND)
-        return error;
-    error = txn->store->backend->put(txn, TABLE_HOST, key, record.bytes, &room);
-    if (error == AREG_OK)
-        memcpy(room, record.at, record.bytes);
-    return error;
-}
-
-static enum areg_error update_one(struct store_txn *txn, struct slice key)
-{
-    uint8_t key_room[MIRROR_KEY_BYTES_MAX];
-    const struct slice mirror_key = invert(key, key_room);
-    struct slice record;
-    struct slice body;
-    enum areg_error error = txn->store->backend->get(txn, TABLE_HOST, key, &record);
-    if (error == AREG_ENOTFOUND) {
-        error = txn->store->backend->del(txn, TABLE_HOST, mirror_key);
-        return error == AREG_ENOTFOUND ? AREG_OK : error;
-    }
-    if (error == AREG_OK)
-        error = record_unseal(record, &body);
-    if (error)
-        return error;
-    uint8_t *const mirror = malloc(record.bytes);
-    if (!mirror)
+    CHECK(mirror_is_wanted(of->key) && (of->is_deletion || of->value.bytes >= RECORD_SEAL_BYTES));
+    mirror->record = of->is_deletion ? NULL : malloc(of->value.bytes);
+    if (!of->is_deletion && !mirror->record)
         return AREG_ENOMEM;
-    invert_record(body, mirror);
-    error = put_if_different(txn, mirror_key, slice_borrow(mirror, record.bytes));
-    free(mirror);
-    return error;
+    mirror->change = *of;
+    mirror->change.key = invert(of->key, mirror->key);
+    mirror->change.value.at = mirror->record;
+    if (mirror->record)
+        invert_record(slice_borrow(of->value.at + RECORD_SEAL_BYTES, of->value.bytes - RECORD_SEAL_BYTES),
+                      mirror->record);
+    return AREG_OK;
 }
 
-/* Mirrors are visited, too, because their records may have been deleted. */
-static enum areg_error update_all(struct store_txn *txn)
+void mirror_fini(struct mirror *mirror)
 {
-    uint8_t from[TABLE_KEY_BYTES_MAX + 1] = {0};
-    for (size_t from_bytes = 1;;) {
-        uint8_t original[MIRROR_KEY_BYTES_MAX];
-        struct slice key;
-        struct slice record;
-        enum areg_error error =
-            txn->store->backend->seek(txn, TABLE_HOST, slice_borrow(from, from_bytes), &key, &record);
-        if (error)
-            return error == AREG_ENOTFOUND ? AREG_OK : error;
-        memcpy(from, key.at, key.bytes);
-        from[key.bytes] = 0;
-        from_bytes = key.bytes + 1;
-        if (is_original(key))
-            error = update_one(txn, slice_borrow(from, key.bytes));
-        else if (is_mirror(key))
-            error = update_one(txn, invert(key, original));
-        if (error)
-            return error;
-    }
-}
-
-enum areg_error mirror_update(struct store_txn *txn, const struct mirror_keys *changed)
-{
-    if (changed->is_all)
-        return update_all(txn);
-    enum areg_error error = AREG_OK;
-    for (unsigned i = 0; i < changed->count && error == AREG_OK; i++)
-        error = update_one(txn, slice_borrow(changed->keys[i].at, changed->keys[i].bytes));
-    return error;
+    free(mirror->record);
 }
 
 /* ---------------------------------------------------------------- mending */
@@ -144,12 +79,12 @@ static enum areg_error visit_corrupt(struct pages *pages, const struct pages_rec
 {
     (void)pages;
     struct plan *const plan = arg;
-    if (!index_host_record_is_corrupt(record->key, record->value))
+    if (!index_record_is_corrupt(TABLE_HOST, record->key, record->value))
         return AREG_OK;
     const bool is_sums =
         record->key.bytes == 1 && record->key.at[0] == HOST_KEY_SUMS && record->value.bytes == INDEX_SUMS_RECORD_BYTES;
     if (plan->count == PATCH_COUNT_MAX || record->value.bytes < RECORD_SEAL_BYTES ||
-        !(is_sums || is_original(record->key) || is_mirror(record->key)))
+        !(is_sums || mirror_is_wanted(record->key) || is_mirror(record->key)))
         return AREG_ECORRUPT;
     uint8_t *const at = malloc(record->value.bytes);
     if (!at)

@@ -1,29 +1,26 @@
 /*
  * Each record of TABLE_HOST has a mirror in that table, because the damage of one would cost all registers of the host.
  * A mirror has the inverted key and body, and a seal of its own; so the mirror of a mirror is the record. Mirrors are
- * read only to mend a directory. Releases before 0.2.0 leave them alone, so a mirror may be outdated.
+ * read only to mend a directory.
  */
 #ifndef SERVER_STORE_STORE_LMDB_MIRROR_H
 #define SERVER_STORE_STORE_LMDB_MIRROR_H
 
-#include "server/store/backend.h"
+#include "server/store/memtable.h"
 
-enum { MIRROR_KEY_COUNT_MAX = 16, MIRROR_KEY_BYTES_MAX = 80 };
+enum { MIRROR_KEY_BYTES_MAX = 80 };
 
-/** The keys that a transaction has changed. */
-struct mirror_keys {
-    bool is_all; /* any record may differ from its mirror */
-    unsigned count;
-    struct {
-        uint8_t at[MIRROR_KEY_BYTES_MAX];
-        size_t bytes;
-    } keys[MIRROR_KEY_COUNT_MAX];
+/** Whether a key of TABLE_HOST is that of a record with a mirror. */
+bool mirror_is_wanted(struct slice key);
+
+struct mirror {
+    struct change change; /* lent until mirror_fini() */
+    uint8_t key[MIRROR_KEY_BYTES_MAX];
+    uint8_t *record;
 };
-
-/** For each put and deletion in TABLE_HOST. */
-void mirror_note(struct mirror_keys *changed, struct slice key);
-/** Before the commit: bring the mirrors of these keys up to date. Errors of the store. */
-enum areg_error mirror_update(struct store_txn *txn, const struct mirror_keys *changed) MUST_USE;
+/** Make the change that keeps the mirror of a changed record up to date. AREG_ENOMEM. */
+enum areg_error mirror_init(struct mirror *mirror, const struct change *of) MUST_USE;
+void mirror_fini(struct mirror *mirror);
 
 /** Whether the index of a directory has corrupt records of TABLE_HOST, and is intact once they are mended. */
 bool mirror_can_mend(const char *path);

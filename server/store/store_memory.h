@@ -8,12 +8,12 @@
 #include "server/store/store.h"
 
 /**
- * Simulate a crash and restart. Uncommitted changes are lost; without `sync`, so are all commits since the store was
- * opened or store_memory_sync() was called. Pending faults are cancelled. No transaction may be open.
+ * Simulate a crash and restart, which replays the log. Lazy commits that still wait are lost; without `sync`, so are
+ * all since the last store_checkpoint(). Pending faults are cancelled. No transaction may be open.
  */
 void store_memory_crash(struct store *store);
-/** Without the option `sync`: make what was committed survive a crash. */
-void store_memory_sync(struct store *store);
+/** End a write transaction by a power cut in the middle of its write. The store fails until the next crash. */
+void store_memory_tear(struct store_txn *txn);
 
 /** Open a new store with what has been committed to `from`, like a snapshot of its disk. AREG_ENOMEM only. */
 enum areg_error store_memory_copy(struct store **copy, struct store *from) MUST_USE;
@@ -21,7 +21,7 @@ enum areg_error store_memory_copy(struct store **copy, struct store *from) MUST_
 struct store_fault {
     uint32_t commits_before;  /* that many commits succeed first */
     enum areg_error error;    /* AREG_EFULL: nothing changed. AREG_EIO: the store fails until the next crash */
-    bool is_committed_anyway; /* AREG_EIO: the commit takes effect although it reports an error */
+    bool is_committed_anyway; /* AREG_EIO: the commit takes effect although it reports an error; or else it is torn */
 };
 /** Make one commit fail; replaces a pending fault. */
 void store_memory_fail_commit(struct store *store, struct store_fault fault);

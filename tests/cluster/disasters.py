@@ -112,9 +112,9 @@ class DisasterTest(unittest.TestCase):
                     stored.write(bytes([marker[-1] ^ 0x10]))
 
     def corrupt_record(self, key: str, host: str) -> None:
-        z, writer = json.loads(must(self.cluster.areg("stat", key, "--json")).stdout)["tag"].split(".")
+        writer = json.loads(must(self.cluster.areg("stat", key, "--json")).stdout)["tag"].split(".")[1]
         self.cluster.stop(host)
-        self.rot(struct.pack("<QQ", int(z), int(writer, 16)), host, file="data.mdb")
+        self.rot(struct.pack("<Q", int(writer, 16)), host, file="data.mdb")
         self.cluster.start_hosts(host)
 
     def lose_value(self, key: str, *holders: str) -> None:

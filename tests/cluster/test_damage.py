@@ -18,6 +18,8 @@ FIRST_SLOT = struct.pack(">I", 1)
 def rot(cluster: Cluster, host: str, table_key: bytes) -> None:
     """Flip a bit in the seal of a record of a running host. In LMDB, a key follows its length."""
     pattern = struct.pack("=HH", 0, len(table_key)) + table_key
+    cluster.stop(host)  # The checkpoint puts the record into the index.
+    cluster.start_hosts(host)
     cluster.pause(host)
     with open(cluster.dir / host / "data.mdb", "r+b", buffering=0) as file:
         image = file.read()

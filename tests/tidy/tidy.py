@@ -27,6 +27,8 @@ PURE_HEADERS = set("""areg.h assert.h ctype.h errno.h inttypes.h limits.h math.h
     stdbool.h stddef.h stdint.h stdio.h stdlib.h string.h""".split())
 # These load the cipher's library, read key files, and draw random numbers.
 SECURE_IMPURE_FILES = r"net/crypto/(bindings|cipher\w*|key_file|secret_file)\.c"
+# These meet the disk: LMDB and POSIX.
+STORE_DISK_FILES = r"server/store/((store_lmdb\w*|fragment_file|disk_batch|wal)\.c|store_lmdb\.h)"
 # The libraries of the pure folders: (file, header), both as regular expressions.
 LIBRARY_HEADERS = [
     (r"net/crypto/.*", r"sodium(/\w+)?\.h"),
@@ -37,7 +39,7 @@ LIBRARY_HEADERS = [
     (r"codec/.*", r"isa-l(/\w+)?\.h|xxhash\.h"),
     (r"net/wire/seal\.c", r"xxhash\.h"),
     (r"net/wire/.*", r"msgpack(/\w+)?\.h"),
-    (r"server/store/(store_lmdb\w*|fragment_file|disk_batch)\.c", r".*"),  # these meet the disk: LMDB and POSIX
+    (STORE_DISK_FILES, r".*"),
 ]
 # What a pure file must not call: clocks, randomness, threads, I/O, the process.
 IMPURE_CALLS = re.compile(r"""(?<![\w.>])(
@@ -51,7 +53,7 @@ IMPURE_CALLS = re.compile(r"""(?<![\w.>])(
     )\s*\(""", re.VERBOSE)
 IMPURE_FILES = [
     SECURE_IMPURE_FILES,
-    r"server/store/(store_lmdb\w*|fragment_file|disk_batch)\.c",
+    STORE_DISK_FILES,
     r"core/check\.c",  # says which claim failed before it aborts
     r"core/text/(escape|json)\.c|sim/history/(history|timeline)\.c",  # print to the stream that they are given
     r"sim/trace\.c|sim/scenario/scenario\.c",  # the same
@@ -64,6 +66,7 @@ GLOBALS = {
     # what the handler of faults in the index needs
     ("server/store", "stop_process"), ("server/store", "watched"), ("server/store", "entered"),
     ("server/store", "segv_before"), ("server/store", "bus_before"),
+    ("server/store", "zeroes"),  # never written to
     # the cipher's library and its functions
     ("net/crypto", "loaded"), ("net/crypto", "ipsec"), ("net/crypto", "openssl"),
 }

@@ -52,6 +52,7 @@ static struct {
     uint8_t replied[OP_COUNT_MAX];
     unsigned ended_count; /* requests that somebody waited for */
     bool was_early;       /* a reply was out before its commit */
+    unsigned lazy_count;  /* of the commits */
     atomic_uint failed_count;
     enum areg_error failed_error;
     uint64_t commit_ns;           /* how long each one takes */
@@ -112,6 +113,12 @@ enum areg_error store_commit(struct store_txn *txn)
         script.committed_ns = clock_now_ns();
     while (script.committed_ns < begin_ns + script.commit_ns);
     return error;
+}
+
+enum areg_error store_commit_lazily(struct store_txn *txn)
+{
+    script.lazy_count++;
+    return store_commit(txn);
 }
 
 void store_abort(struct store_txn *txn)
@@ -416,6 +423,21 @@ static void a_batch_is_one_transaction_and_then_its_replies(void **state)
     }
 }
 
+static void only_a_batch_that_nobody_waits_for_is_committed_lazily(void **state)
+{
+    (void)state;
+    for (unsigned count = 1; count <= 2; count++) {
+        struct stage stage;
+        uint8_t statuses[OP_COUNT_MAX];
+        stage_open(&stage);
+        stage_offer(&stage, (const struct request[]){confirm(1), put(2)}, count);
+        stage_run(&stage);
+        stage_finish(&stage, statuses);
+        assert_int_equal(script.commit_count, 1);
+        assert_int_equal(script.lazy_count, count == 1);
+    }
+}
+
 static void when_the_disk_is_full_deletes_and_confirmations_still_get_through(void **state)
 {
     (void)state;
@@ -627,6 +649,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_batch_is_one_transaction_and_then_its_replies),
+        cmocka_unit_test(only_a_batch_that_nobody_waits_for_is_committed_lazily),
         cmocka_unit_test(when_the_disk_is_full_deletes_and_confirmations_still_get_through),
         cmocka_unit_test(when_the_disk_is_full_only_claims_that_need_room_are_refused),
         cmocka_unit_test(when_nothing_gets_through_all_puts_are_told),

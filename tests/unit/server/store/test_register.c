@@ -148,7 +148,7 @@ static void expect_no_orphan(const struct model *model, struct store_txn *txn)
     struct slice key;
     struct slice value;
     for (uint64_t number = 1;
-         txn->store->backend->seek(txn, TABLE_FRAGMENTS, fragment_key(number, from), &key, &value) == AREG_OK;
+         txn->store->backend->seek(txn, TABLE_FRAGMENTS, fragment_key(number, from), 0, &key, &value) == AREG_OK;
          number++) {
         number = fragment_number(key);
         assert_true(!share_key_is(key) && number < sizeof name_counts && name_counts[number] > 0);

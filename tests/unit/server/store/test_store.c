@@ -280,7 +280,7 @@ static void flip_every_record_of_the_host(struct store_txn *txn)
     struct slice value;
     uint8_t from[TABLE_KEY_BYTES_MAX + 1] = {2}; /* not the state record: transactions begin with that */
     size_t from_bytes = 1;
-    while (txn->store->backend->seek(txn, TABLE_HOST, slice_borrow(from, from_bytes), &key, &value) == AREG_OK) {
+    while (txn->store->backend->seek(txn, TABLE_HOST, slice_borrow(from, from_bytes), 0, &key, &value) == AREG_OK) {
         uint8_t *room;
         if (key.at[0] >= ' ')
             return; /* LMDB's own records of the other tables */

@@ -159,7 +159,7 @@ static enum areg_error put(struct store_txn *txn, struct slice key, uint64_t gen
     return error;
 }
 
-/** One commit. Corrupt registers refuse puts, and stay as they are. */
+/** One commit, and its checkpoint. Corrupt registers refuse puts, and stay as they are. */
 static void change(struct site *site, unsigned change_count, unsigned delete_percent)
 {
     struct content *const content = &site->content;
@@ -180,6 +180,7 @@ static void change(struct site *site, unsigned change_count, unsigned delete_per
     content->values[index] = content->generation;
     slice_unref(&value);
     bench_commit(txn);
+    assert_int_equal(store_checkpoint(site->store), AREG_OK);
 }
 
 static void populate(struct site *site)
@@ -251,6 +252,7 @@ enum damage {
 struct original {
     struct image index;
     struct image fragments;
+    struct image logs[2];
     struct image earlier[EARLIER_COUNT]; /* of the index */
     struct content content;
 };
@@ -318,6 +320,8 @@ static void original_make(struct site *site, struct original *original)
     site_close(site);
     original->index = image_read(site, "data.mdb");
     original->fragments = image_read(site, "fragments");
+    original->logs[0] = image_read(site, "log.0");
+    original->logs[1] = image_read(site, "log.1");
     original->content = site->content;
 }
 
@@ -325,6 +329,8 @@ static void original_restore(struct site *site, const struct original *original)
 {
     image_write(site, "data.mdb", original->index);
     image_write(site, "fragments", original->fragments);
+    image_write(site, "log.0", original->logs[0]);
+    image_write(site, "log.1", original->logs[1]);
     site->content = original->content;
 }
 
@@ -334,6 +340,8 @@ static void original_free(struct original *original)
         free(original->earlier[i].at);
     free(original->index.at);
     free(original->fragments.at);
+    free(original->logs[0].at);
+    free(original->logs[1].at);
 }
 
 enum outcome { OUTCOME_REFUSED, OUTCOME_CORRUPT_REGISTERS, OUTCOME_HARMLESS, OUTCOME_COUNT };
@@ -432,6 +440,7 @@ static void put_one(struct store *store, struct slice key, uint64_t generation, 
     struct store_txn *const txn = begin(store, STORE_WRITE);
     assert_int_equal(put(txn, key, generation, fragment_bytes), AREG_OK);
     bench_commit(txn);
+    assert_int_equal(store_checkpoint(store), AREG_OK);
 }
 
 /** Like a release that knows no sums, rename a register. */
@@ -726,7 +735,7 @@ static void on_a_full_disk_a_fragment_is_marked_and_replaced_in_its_own_blocks(v
 {
     struct site *const site = *state;
     static const char zeroes[4096];
-    if (mount("areg", site->path, "tmpfs", 0, "size=8m") != 0) {
+    if (mount("areg", site->path, "tmpfs", 0, "size=10m") != 0) {
         print_message("not allowed to mount a tmpfs: skipped\n");
         skip();
     }

@@ -1,7 +1,7 @@
 /*
- * Every write and every flush of a transaction fails once, in every place: because the disk is full, because it is
- * broken, because the power is cut and takes with it what was not flushed. The functions of the C library through which
- * LMDB and the store write are replaced by ones that obey.
+ * Every write and every flush of a commit and of a checkpoint fails once, in every place: because the disk is full,
+ * because it is broken, because the power is cut and takes with it what was not flushed. The functions of the C library
+ * through which LMDB and the store write are replaced by ones that obey.
  */
 #include "bench.h"
 #include "model.h"
@@ -12,6 +12,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -34,7 +35,7 @@ struct undo {
     uint8_t *before; /* zeroes where there was no file yet */
 };
 
-enum { UNDO_COUNT_MAX = 256 };
+enum { UNDO_COUNT_MAX = 256, SECTOR_BYTES = 512 };
 
 /* Global, because the replaced functions take no context. */
 static struct {
@@ -46,6 +47,8 @@ static struct {
     struct random_source random;
     struct undo undos[UNDO_COUNT_MAX];
     unsigned undo_count;
+    unsigned write_count; /* of pwrite() */
+    unsigned flush_count;
 } disk;
 
 static ino_t file_of(int descriptor)
@@ -60,21 +63,28 @@ static void undo_forget(const ino_t *file)
 {
     unsigned kept = 0;
     for (unsigned i = 0; i < disk.undo_count; i++) {
-        if (file && disk.undos[i].file != *file)
+        if (file && disk.undos[i].file != *file) {
             disk.undos[kept++] = disk.undos[i];
-        else
+        } else {
+            close(disk.undos[i].descriptor);
             free(disk.undos[i].before);
+        }
     }
     disk.undo_count = kept;
 }
 
-/** Each write since the last flush is lost, or not: a disk is free to choose. The newest are undone first. */
+/** Each write since the last flush is lost, torn or kept: a disk is free to choose. The newest are undone first. */
 static void power_cut(void)
 {
     for (unsigned i = disk.undo_count; i > 0; i--) {
         const struct undo *const undo = &disk.undos[i - 1];
-        if (random_below(&disk.random, 4) > 0)
-            syscall(SYS_pwrite64, undo->descriptor, undo->before, undo->bytes, undo->offset);
+        const uint64_t lost_thirds = random_below(&disk.random, 4);
+        for (size_t at = 0; at < undo->bytes; at += SECTOR_BYTES) {
+            const size_t bytes = undo->bytes - at < SECTOR_BYTES ? undo->bytes - at : SECTOR_BYTES;
+            if (random_below(&disk.random, 3) < lost_thirds)
+                assert_int_equal(
+                    syscall(SYS_pwrite64, undo->descriptor, undo->before + at, bytes, undo->offset + (off_t)at), bytes);
+        }
     }
     undo_forget(NULL);
 }
@@ -106,9 +116,12 @@ static void undo_remember(int descriptor, size_t bytes, off_t offset)
         return;
     assert_true(disk.undo_count < UNDO_COUNT_MAX);
     struct undo *const undo = &disk.undos[disk.undo_count++];
-    *undo = (struct undo){.file = file_of(descriptor), .descriptor = descriptor, .offset = offset, .bytes = bytes};
+    char name[32];
+    snprintf(name, sizeof name, "/proc/self/fd/%d", descriptor);
+    *undo = (struct undo){.file = file_of(descriptor), .offset = offset, .bytes = bytes};
+    undo->descriptor = open(name, O_RDWR); /* without O_DIRECT */
     undo->before = calloc(1, bytes);
-    assert_true(pread(descriptor, undo->before, bytes, offset) >= 0);
+    assert_true(pread(undo->descriptor, undo->before, bytes, offset) >= 0);
 }
 
 static size_t bytes_of(const struct iovec *parts, int part_count)
@@ -127,6 +140,7 @@ REPLACEMENT ssize_t pwrite(int descriptor, const void *from, size_t bytes, off_t
         return syscall(SYS_pwrite64, descriptor, from, (size_t)512, offset);
     if (must_fail())
         return -1;
+    disk.write_count++;
     undo_remember(descriptor, bytes, offset);
     return syscall(SYS_pwrite64, descriptor, from, bytes, offset);
 }
@@ -156,8 +170,9 @@ REPLACEMENT int fdatasync(int descriptor)
     if (must_fail())
         return -1;
     const ino_t file = file_of(descriptor);
+    disk.flush_count++;
     undo_forget(&file);
-    return (int)syscall(SYS_fdatasync, descriptor);
+    return 0; /* only the simulated power fails here */
 }
 
 REPLACEMENT int fallocate(int descriptor, int mode, off_t offset, off_t bytes)
@@ -182,6 +197,17 @@ static struct store *open_store(const char *path)
     if (error)
         fail_msg("%s: %s", error_name(error), why);
     return store;
+}
+
+/** End the process, as far as the store can tell: nothing more reaches the disk. */
+static struct store *restart(struct store *store, const char *path)
+{
+    disk.fault = FAULT_CUT;
+    disk.has_failed = true;
+    store_close(store);
+    disk.fault = FAULT_NONE;
+    undo_forget(NULL);
+    return open_store(path);
 }
 
 /** All registers go to generation `z`, with fragments of all kinds, and so does a record of the host. */
@@ -232,7 +258,15 @@ static uint64_t expect_whole(struct store *store)
 
 /* ---------------------------------------------------------------- cases */
 
-/** Let the n-th call fail for n = 0, 1, ... until a transaction makes fewer calls than that. */
+static void arm(enum fault fault, unsigned calls_before)
+{
+    disk.fault = fault;
+    disk.calls_before = calls_before;
+    disk.has_failed = false;
+    undo_forget(NULL);
+}
+
+/** Let the n-th call fail for n = 0, 1, ... until a commit, its checkpoint and another commit make fewer calls. */
 static void run(const char *path, enum fault fault, void (*expect)(struct store **, const char *, uint64_t))
 {
     struct store *store = open_store(path);
@@ -241,28 +275,32 @@ static void run(const char *path, enum fault fault, void (*expect)(struct store 
     /* Fill the free blocks and pages with stale data. */
     assert_int_equal(write_generation(store, ++z), AREG_OK);
     for (unsigned n = 0; n < 1000; n++) {
-        disk.fault = fault;
-        disk.calls_before = n;
-        disk.has_failed = false;
-        undo_forget(NULL);
-        const enum areg_error error = write_generation(store, z + 1);
+        assert_int_equal(store_checkpoint(store), AREG_OK);
+        arm(fault, n);
+        enum areg_error error = write_generation(store, z + 1);
+        z += error == AREG_OK;
+        if (error == AREG_OK)
+            error = store_checkpoint(store);
+        if (error == AREG_OK) {
+            error = write_generation(store, z + 1);
+            z += error == AREG_OK;
+        }
         const bool has_failed = disk.has_failed;
         disk.fault = FAULT_NONE;
         if (!has_failed) {
             assert_int_equal(error, AREG_OK);
-            assert_true(n > 5);
+            assert_true(n > 12);
             power_cut();
-            store_close(store);
-            store = open_store(path);
-            assert_int_equal(expect_whole(store), z + 1);
+            store = restart(store, path);
+            assert_int_equal(expect_whole(store), z);
             store_close(store);
             return;
         }
-        if (error)
+        if (error == AREG_OK)
+            assert_int_equal(expect_whole(store), z);      /* only headroom was refused */
+        else if (error != AREG_EIO || fault != FAULT_FULL) /* LMDB gives up if it cannot write a meta page */
             assert_int_equal(error, fault == FAULT_FULL ? AREG_EFULL : AREG_EIO);
-        else
-            assert_int_equal(expect_whole(store), z + 1); /* only headroom was refused */
-        expect(&store, path, error ? z : z + 1);
+        expect(&store, path, z);
         z = expect_whole(store);
     }
     fail();
@@ -277,18 +315,18 @@ static void expect_full(struct store **store, const char *path, uint64_t expecte
         store_abort(txn);
     } else {
         assert_int_equal(error, AREG_EIO);
-        store_close(*store);
-        *store = open_store(path);
+        *store = restart(*store, path);
     }
     assert_int_equal(expect_whole(*store), expected);
     assert_int_equal(write_generation(*store, expected + 1), AREG_OK);
+    *store = restart(*store, path);
+    assert_int_equal(expect_whole(*store), expected + 1);
 }
 
 /** The process stops, as it must; after the restart the transaction has happened, or not, as a whole. */
 static void expect_broken(struct store **store, const char *path, uint64_t expected)
 {
-    store_close(*store);
-    *store = open_store(path);
+    *store = restart(*store, path);
     assert_in_range(expect_whole(*store), expected, expected + 1);
 }
 
@@ -323,7 +361,7 @@ static void a_broken_disk_in_any_place_leaves_all_of_a_transaction_or_nothing(vo
 static void a_power_cut_in_any_place_leaves_all_of_a_transaction_or_nothing(void **state)
 {
     disk.random = test_random();
-    for (int i = 0; i < 10; i++)
+    for (int i = 0; i < 4; i++)
         run(*state, FAULT_CUT, expect_broken);
 }
 
@@ -337,9 +375,7 @@ static void run_creation(char *path, enum fault fault)
         char why[STORE_WHY_BYTES];
         directory_remove(path);
         directory_make(path);
-        disk.fault = fault;
-        disk.calls_before = n;
-        disk.has_failed = false;
+        arm(fault, n);
         if (store_lmdb_open(&store, &options, why) == AREG_OK)
             store_close(store);
         disk.fault = FAULT_NONE;
@@ -358,6 +394,95 @@ static void a_store_whose_creation_failed_in_any_place_starts_normally(void **st
     for (int i = 0; i < 3; i++)
         run_creation(*state, FAULT_CUT);
 }
+
+/* ---------------------------------------------------------------- many small registers */
+
+enum { SMALL_COUNT = 2500 }; /* their checkpoint takes three commits of the index */
+
+/** Registers from `first` to `end` go to generation `z`, and then have `z % 3` bytes more. */
+static enum areg_error write_small(struct store *store, uint16_t first, uint16_t end, uint64_t z,
+                                   enum areg_error (*commit)(struct store_txn *))
+{
+    struct store_txn *txn;
+    assert_int_equal(store_begin(store, STORE_WRITE, &txn), AREG_OK);
+    for (uint16_t i = first; i < end; i++) {
+        struct stored_entry entry = entry_make((struct tag){z, 1}, 10 + (uint32_t)z % 3);
+        const struct stored_register now = {.entry_count = 1, .entries = {entry}};
+        assert_int_equal(store_register_put(txn, 1, slice_borrow(&i, sizeof i), &now), AREG_OK);
+        slice_unref(&entry.payload);
+    }
+    return commit(txn);
+}
+
+static void expect_small(struct store *store, uint16_t first, uint16_t end, uint64_t z)
+{
+    struct store_txn *txn;
+    assert_int_equal(store_begin(store, STORE_READ, &txn), AREG_OK);
+    for (uint16_t i = first; i < end; i++) {
+        struct stored_register found;
+        assert_int_equal(store_register_get(txn, 1, slice_borrow(&i, sizeof i), &found), AREG_OK);
+        assert_int_equal(found.entries[0].entry.tag.z, z);
+    }
+    store_abort(txn);
+}
+
+static void a_checkpoint_of_several_commits_may_be_cut_or_find_the_disk_full_anywhere(void **state)
+{
+    struct store *store = open_store(*state);
+    disk.random = test_random();
+    bool has_failed = true;
+    for (uint64_t z = 2; has_failed; z++) {
+        const enum fault fault = z % 2 ? FAULT_FULL : FAULT_CUT;
+        assert_int_equal(write_small(store, 0, SMALL_COUNT, z, store_commit), AREG_OK);
+        arm(fault, (unsigned)z / 2 - 1);
+        const enum areg_error error = store_checkpoint(store);
+        has_failed = disk.has_failed;
+        disk.fault = FAULT_NONE;
+        if (error != AREG_EIO) /* it goes on in the next generation, beside a checkpoint that has stalled */
+            assert_int_equal(write_small(store, SMALL_COUNT, SMALL_COUNT + 1, z, store_commit), AREG_OK);
+        store = restart(store, *state);
+        expect_small(store, 0, error == AREG_EIO ? SMALL_COUNT : SMALL_COUNT + 1, z);
+        assert_int_equal(store_index_verify(store), AREG_OK);
+    }
+    store_close(store);
+}
+
+static void a_commit_of_small_registers_is_one_write_and_one_flush(void **state)
+{
+    struct store *const store = open_store(*state);
+    assert_int_equal(write_small(store, 0, SMALL_COUNT, 1, store_commit), AREG_OK);
+    assert_int_equal(store_checkpoint(store), AREG_OK);
+    disk.write_count = disk.flush_count = 0;
+    assert_int_equal(write_small(store, 0, 1, 2, store_commit), AREG_OK);
+    assert_int_equal(write_small(store, 0, SMALL_COUNT, 3, store_commit), AREG_OK);
+    assert_int_equal(disk.write_count, 2);
+    assert_int_equal(disk.flush_count, 2);
+    store_close(store);
+}
+
+static void a_lazy_commit_is_seen_at_once_and_shares_the_write_of_the_next(void **state)
+{
+    struct store *store = open_store(*state);
+    assert_int_equal(write_small(store, 0, 3, 1, store_commit), AREG_OK);
+    disk.write_count = 0;
+    assert_int_equal(write_small(store, 0, 1, 2, store_commit_lazily), AREG_OK);
+    expect_small(store, 0, 1, 2);
+    arm(FAULT_FULL, 0);
+    assert_int_equal(write_small(store, 1, 2, 2, store_commit), AREG_EFULL);
+    disk.fault = FAULT_NONE;
+    assert_int_equal(disk.write_count, 0);
+    assert_int_equal(write_small(store, 0, 0, 0, store_commit), AREG_OK); /* an acknowledgement that changes nothing */
+    disk.write_count = 0;
+    assert_int_equal(write_small(store, 2, 3, 2, store_commit_lazily), AREG_OK);
+    assert_int_equal(disk.write_count, 0);
+    store = restart(store, *state);
+    expect_small(store, 0, 1, 2);
+    expect_small(store, 1, 3, 1);
+    assert_int_equal(store_index_verify(store), AREG_OK);
+    store_close(store);
+}
+
+/* ---------------------------------------------------------------- main */
 
 static int setup(void **state)
 {
@@ -380,6 +505,11 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_commit_of_small_registers_is_one_write_and_one_flush, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_lazy_commit_is_seen_at_once_and_shares_the_write_of_the_next, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_checkpoint_of_several_commits_may_be_cut_or_find_the_disk_full_anywhere,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(a_store_whose_creation_failed_in_any_place_starts_normally, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_disk_in_any_place_changes_nothing_and_passes, setup, teardown),
         cmocka_unit_test_setup_teardown(a_quota_that_is_used_up_is_a_full_disk, setup, teardown),

@@ -318,6 +318,8 @@ static void overwriting_does_not_make_the_files_grow(void **state)
     for (uint64_t i = 1; i <= 500; i++) {
         const uint8_t key = (uint8_t)(i % 8);
         assert_int_equal(overwrite(store, slice_borrow(&key, 1), (struct tag){i, 1}, 100000), AREG_OK);
+        if (i % 20 == 0)
+            assert_int_equal(store_checkpoint(store), AREG_OK);
         struct store_txn *const txn = begin(store, STORE_READ);
         assert_int_equal(store_stats_get(txn, i == 20 ? &first : &last), AREG_OK);
         store_abort(txn);

@@ -71,7 +71,7 @@ static void without_sync_a_crash_takes_what_was_committed_since(void **state)
     (void)state;
     struct store *const store = open_store(false);
     assert_int_equal(write(store, 1, 10), AREG_OK);
-    store_memory_sync(store);
+    assert_int_equal(store_checkpoint(store), AREG_OK);
     assert_int_equal(write(store, 2, 10000), AREG_OK);
     assert_int_equal(entry_count(store), 2);
     store_memory_crash(store);

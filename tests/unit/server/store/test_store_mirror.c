@@ -48,21 +48,23 @@ static void commit(const struct site *site, const char *name, const char *value)
 }
 
 /* Like release 0.0.1, which writes neither mirrors nor sums. */
-static void commit_as_former_release(const struct site *site, const char body[3])
+static void commit_as_former_release(const struct site *site, struct slice name, struct slice body)
 {
-    uint8_t key[] = {HOST_KEY_META, 'a'};
-    uint8_t record[RECORD_SEAL_BYTES + 3];
+    uint8_t key[2];
+    uint8_t record[64];
     MDB_env *env;
     MDB_txn *txn;
     MDB_dbi table;
-    memcpy(record + RECORD_SEAL_BYTES, body, 3);
-    record_seal(record, 3);
+    memcpy(key, name.at, name.bytes);
+    memcpy(record + RECORD_SEAL_BYTES, body.at, body.bytes);
+    record_seal(record, body.bytes);
     assert_int_equal(mdb_env_create(&env), 0);
     assert_int_equal(mdb_env_set_mapsize(env, 64 << 20), 0); /* The stored size is too large for a sanitizer. */
     assert_int_equal(mdb_env_open(env, site->path, MDB_NOSYNC, 0600), 0);
     assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
     assert_int_equal(mdb_dbi_open(txn, NULL, 0, &table), 0);
-    assert_int_equal(mdb_put(txn, table, &(MDB_val){sizeof key, key}, &(MDB_val){sizeof record, record}, 0), 0);
+    assert_int_equal(
+        mdb_put(txn, table, &(MDB_val){name.bytes, key}, &(MDB_val){RECORD_SEAL_BYTES + body.bytes, record}, 0), 0);
     assert_int_equal(mdb_txn_commit(txn), 0);
     mdb_env_close(env);
 }
@@ -130,7 +132,7 @@ static void each_record_is_mended_whether_or_not_its_seal_is_intact(void **state
     commit(site, "b", "gone");
     commit(site, "b", NULL);
     find_places(site);
-    assert_int_equal(site->count, 5); /* the state and the value, their mirrors, and the sums */
+    assert_int_equal(site->count, 7); /* the state, the position and the value, their mirrors, and the sums */
     assert_int_equal(mend(site), 0);
     for (unsigned i = 0; i < 2 * site->count; i++) {
         rot(site, site->places[i / 2].kind, i % 2 ? RECORD_SEAL_BYTES : 0);
@@ -149,17 +151,19 @@ static void a_record_whose_mirror_is_corrupt_too_is_not_mended(void **state)
 
 static void an_outdated_mirror_is_not_used(void **state)
 {
-    commit_as_former_release(*state, "new");
+    commit_as_former_release(*state, slice_borrow("\2a", 2), slice_borrow("new", 3));
     rot(*state, HOST_KEY_META, RECORD_SEAL_BYTES);
     assert_int_equal(mend(*state), 0);
 }
 
-static void the_first_commit_brings_all_mirrors_up_to_date(void **state)
+static void the_upgrade_gives_every_record_its_mirror(void **state)
 {
-    commit_as_former_release(*state, "new");
-    commit(*state, "b", "other");
+    const uint8_t format_1[4 + 8 + 4 + 3 * 8] = {[0] = 1, [4] = 1, [12] = 1};
+    commit_as_former_release(*state, slice_borrow("\1", 1), slice_borrow(format_1, sizeof format_1));
+    commit_as_former_release(*state, slice_borrow("\2a", 2), slice_borrow("new", 3));
+    expect_stored(*state, "new");
     rot(*state, HOST_KEY_META, 0);
-    assert_int_equal(mend(*state), 2);
+    assert_int_equal(mend(*state), 1);
     expect_stored(*state, "new");
 }
 
@@ -191,7 +195,7 @@ int main(void)
         CASE(each_record_is_mended_whether_or_not_its_seal_is_intact),
         CASE(a_record_whose_mirror_is_corrupt_too_is_not_mended),
         CASE(an_outdated_mirror_is_not_used),
-        CASE(the_first_commit_brings_all_mirrors_up_to_date),
+        CASE(the_upgrade_gives_every_record_its_mirror),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

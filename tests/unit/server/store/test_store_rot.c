@@ -36,6 +36,7 @@ static int file_open(const struct bench *bench, const char *name)
 static void rot(const struct bench *bench, const char *key, int distance)
 {
     static uint8_t image[1 << 20];
+    assert_int_equal(store_checkpoint(bench->store), AREG_OK);
     const int file = file_open(bench, "data.mdb");
     const uint8_t *const end = image + read(file, image, sizeof image);
     for (uint8_t *at = image; (at = memmem(at, (size_t)(end - at), key, strlen(key))); at++) {

@@ -1,0 +1,310 @@
+/*
+ * When checkpoints happen, and their thread. A checkpoint begins a new generation of the log, freezes the memtable of
+ * the old one, and writes it into the index. Commits go on meanwhile (docs/internals/store.md, "Checkpoints").
+ */
+#include "server/store/store_lmdb.h"
+
+#include "core/check.h"
+#include "core/minmax.h"
+#include "core/os/clock.h"
+
+#include <signal.h>
+#include <stdlib.h>
+
+enum {
+    /* A checkpoint may rewrite every page, so a generation grows with the index: to this share of it. */
+    INDEX_SHARE = 2,
+    LIMIT_BYTES_USUAL = 4 << 20,
+    LIMIT_BYTES_MAX = 64 << 20,
+    /* With little free space, a generation takes at most this share of it, and fits a file of the least size. */
+    FREE_SHARE = 8,
+    LIMIT_BYTES_MIN = WAL_FILE_BYTES_MIN / 2,
+    /* While the checkpoint before it runs, a generation may exceed its limit by this share. */
+    EXCESS_SHARE = 4,
+    /* What the log must have room for when a transaction begins. */
+    COMMIT_BYTES_USUAL = 128 << 10,
+};
+
+#define TICK_NS UINT64_C(1000000000)
+#define IDLE_NS UINT64_C(10000000000)
+
+static uint64_t active_bytes(const struct lmdb_store *store)
+{
+    return u64_max(memtable_bytes(store->layers[LAYER_ACTIVE]->memtable), store->wal.end_bytes);
+}
+
+/* ---------------------------------------------------------------- generations */
+
+static struct generation *generation_create(const struct lmdb_store *store, uint64_t expected_bytes)
+{
+    struct generation *const generation = calloc(1, sizeof *generation);
+    if (generation)
+        generation->memtable = memtable_create(expected_bytes, store->wal.salt);
+    if (generation && generation->memtable)
+        return generation;
+    free(generation);
+    return NULL;
+}
+
+static void generation_destroy(struct generation *generation)
+{
+    if (generation)
+        memtable_destroy(generation->memtable);
+    free(generation);
+}
+
+static void layers_set(struct lmdb_store *store, struct generation *active, struct generation *frozen)
+{
+    pthread_mutex_lock(&store->readers_lock);
+    store->layers[LAYER_ACTIVE] = active;
+    store->layers[LAYER_FROZEN] = frozen;
+    pthread_mutex_unlock(&store->readers_lock);
+}
+
+static uint64_t usual_limit_bytes(const struct lmdb_store *store)
+{
+    return u64_min(u64_max(store->pages_bytes / INDEX_SHARE, LIMIT_BYTES_USUAL), LIMIT_BYTES_MAX);
+}
+
+enum areg_error checkpoint_freeze(struct lmdb_store *store)
+{
+    CHECK(!store->layers[LAYER_FROZEN]);
+    store->limit_bytes = usual_limit_bytes(store);
+    struct generation *const next = generation_create(store, store->limit_bytes);
+    if (next)
+        layers_set(store, next, store->layers[LAYER_ACTIVE]);
+    return next ? AREG_OK : AREG_ENOMEM;
+}
+
+static bool is_read(struct lmdb_store *store, const struct generation *generation)
+{
+    bool is_found = false;
+    pthread_mutex_lock(&store->readers_lock);
+    for (const struct lmdb_txn *reader = store->open_readers; reader && !is_found; reader = reader->next)
+        is_found = reader->layers[LAYER_ACTIVE] == generation || reader->layers[LAYER_FROZEN] == generation;
+    pthread_mutex_unlock(&store->readers_lock);
+    return is_found;
+}
+
+static void applied_free(struct lmdb_store *store)
+{
+    for (struct generation **link = &store->applied; *link;) {
+        struct generation *const generation = *link;
+        if (is_read(store, generation)) {
+            link = &generation->next;
+        } else {
+            *link = generation->next;
+            generation_destroy(generation);
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- one checkpoint, with checkpoint_lock */
+
+/** With writer_lock. After a full disk or a lack of memory, the next checkpoint tries again. */
+static void note_result(struct lmdb_store *store, enum areg_error error)
+{
+    if (error != AREG_OK && error != AREG_EFULL && error != AREG_ENOMEM)
+        store->failed = error;
+    store->is_stalled = error != AREG_OK;
+    pthread_cond_broadcast(&store->progress);
+}
+
+/** Begin a new generation, unless that would gain nothing. */
+static enum areg_error rotate(struct lmdb_store *store)
+{
+    pthread_mutex_lock(&store->writer_lock);
+    struct generation *const active = store->layers[LAYER_ACTIVE];
+    struct generation *next = NULL;
+    enum areg_error error = store->failed;
+    store->is_checkpoint_due = false;
+    if (error == AREG_OK && (memtable_bytes(active->memtable) > 0 || store->wal.end_bytes > WAL_BLOCK_BYTES ||
+                             wal_extra_bytes(&store->wal) > 0)) {
+        next = generation_create(store, store->limit_bytes);
+        error = next ? wal_rotate(&store->wal) : AREG_ENOMEM;
+    }
+    if (error)
+        generation_destroy(next);
+    else if (next)
+        layers_set(store, next, active);
+    note_result(store, error);
+    pthread_mutex_unlock(&store->writer_lock);
+    return error;
+}
+
+/** The spare file of the log keeps `kept_bytes` at most. */
+static enum areg_error frozen_apply(struct lmdb_store *store, uint64_t kept_bytes)
+{
+    struct generation *const frozen = store->layers[LAYER_FROZEN];
+    const enum areg_error error = frozen ? lmdb_apply(store, frozen->memtable, store->wal.generation - 1) : AREG_OK;
+    pthread_mutex_lock(&store->writer_lock);
+    if (error == AREG_OK && frozen) {
+        layers_set(store, store->layers[LAYER_ACTIVE], NULL);
+        frozen->next = store->applied;
+        store->applied = frozen;
+    }
+    if (frozen)
+        note_result(store, error);
+    kept_bytes = u64_min(kept_bytes, store->limit_bytes + store->limit_bytes / EXCESS_SHARE);
+    pthread_mutex_unlock(&store->writer_lock);
+    if (error == AREG_OK)
+        wal_trim_spare(&store->wal, kept_bytes);
+    applied_free(store);
+    return error;
+}
+
+static enum areg_error checkpoint_run(struct lmdb_store *store, uint64_t kept_bytes)
+{
+    pthread_mutex_lock(&store->checkpoint_lock);
+    pthread_mutex_lock(&store->writer_lock);
+    enum areg_error error = store->failed;
+    pthread_mutex_unlock(&store->writer_lock);
+    if (error == AREG_OK)
+        error = frozen_apply(store, kept_bytes);
+    if (error == AREG_OK)
+        error = rotate(store);
+    if (error == AREG_OK)
+        error = frozen_apply(store, kept_bytes);
+    pthread_mutex_unlock(&store->checkpoint_lock);
+    return error;
+}
+
+enum areg_error lmdb_checkpoint(struct store *store)
+{
+    return checkpoint_run((struct lmdb_store *)store, 0);
+}
+
+/* ---------------------------------------------------------------- the writer's side */
+
+static void checkpoint_ask(struct lmdb_store *store)
+{
+    if (!store->is_checkpoint_due)
+        pthread_cond_signal(&store->wake);
+    store->is_checkpoint_due = true;
+}
+
+void checkpoint_make_room(struct lmdb_store *store)
+{
+    if (store->failed)
+        return;
+    const enum areg_error error = wal_grow(&store->wal, COMMIT_BYTES_USUAL);
+    if (error == AREG_EIO)
+        store->failed = error;
+    const bool must_wait = error || active_bytes(store) >= store->limit_bytes + store->limit_bytes / EXCESS_SHARE;
+    if (must_wait)
+        checkpoint_ask(store);
+    if (!store->has_thread && store->is_checkpoint_due) {
+        pthread_mutex_unlock(&store->writer_lock);
+        (void)!checkpoint_run(store, UINT64_MAX); /* its error is in `failed` or `is_stalled` */
+        pthread_mutex_lock(&store->writer_lock);
+    }
+    while (must_wait && store->has_thread && store->is_checkpoint_due && !store->is_stalled && !store->failed)
+        pthread_cond_wait(&store->progress, &store->writer_lock);
+}
+
+/* Near the limit of the space, the estimate of what is only in the log must be small, so checkpoints come often. */
+enum areg_error checkpoint_note_commit(struct store_txn *txn)
+{
+    struct lmdb_store *const store = lmdb_store_of(txn);
+    struct store_stats stats;
+    if (!memtable_next_unsettled(store->layers[LAYER_ACTIVE]->memtable, NULL))
+        return AREG_OK;
+    const enum areg_error error = store_stats_get(txn, &stats);
+    if (error)
+        return error;
+    if (store->is_stalled && active_bytes(store) >= LIMIT_BYTES_MAX)
+        return AREG_EFULL;
+    store->limit_bytes = u64_min(usual_limit_bytes(store), u64_max(stats.free_bytes / FREE_SHARE, LIMIT_BYTES_MIN));
+    store->last_commit_ns = clock_now_ns();
+    const uint64_t pending_bytes = (uint64_t)llabs(store->pending_bytes + store->writes.growth_bytes);
+    if (active_bytes(store) >= store->limit_bytes || pending_bytes > stats.free_bytes / 2 + RECORD_PAGE_BYTES)
+        checkpoint_ask(store);
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- the thread */
+
+static void blocks_reclaim(struct lmdb_store *store)
+{
+    pthread_mutex_lock(&store->writer_lock);
+    fragment_file_begin(&store->fragments, lmdb_commit_seen(store));
+    if (!store->failed && fragment_file_reclaim_begin(&store->fragments, clock_now_ns())) {
+        pthread_mutex_unlock(&store->writer_lock);
+        fragment_file_reclaim(&store->fragments);
+        pthread_mutex_lock(&store->writer_lock);
+        fragment_file_reclaim_end(&store->fragments);
+    }
+    pthread_mutex_unlock(&store->writer_lock);
+}
+
+static void tick(struct lmdb_store *store)
+{
+    blocks_reclaim(store);
+    pthread_mutex_lock(&store->checkpoint_lock);
+    applied_free(store);
+    lmdb_keep_headroom(store);
+    pthread_mutex_unlock(&store->checkpoint_lock);
+}
+
+static void *thread_run(void *arg)
+{
+    struct lmdb_store *const store = arg;
+    uint64_t tick_ns = 0;
+    pthread_mutex_lock(&store->writer_lock);
+    while (!store->is_closing && !store->failed) {
+        const uint64_t now_ns = clock_now_ns();
+        const bool is_tick = now_ns >= tick_ns;
+        if (!is_tick && (!store->is_checkpoint_due || store->is_stalled)) {
+            const struct timespec until = {.tv_sec = (time_t)(tick_ns / TICK_NS), .tv_nsec = (long)(tick_ns % TICK_NS)};
+            pthread_cond_timedwait(&store->wake, &store->writer_lock, &until);
+            continue;
+        }
+        const bool is_idle = now_ns >= store->last_commit_ns + IDLE_NS;
+        const bool is_due = store->is_checkpoint_due || store->is_stalled || store->layers[LAYER_FROZEN] || is_idle;
+        pthread_mutex_unlock(&store->writer_lock);
+        if (is_due)
+            (void)!checkpoint_run(store, is_idle ? 0 : UINT64_MAX); /* its error is in `failed` or `is_stalled` */
+        if (is_tick) {
+            tick(store);
+            tick_ns = clock_now_ns() + TICK_NS;
+        }
+        pthread_mutex_lock(&store->writer_lock);
+    }
+    pthread_mutex_unlock(&store->writer_lock);
+    return NULL;
+}
+
+enum areg_error store_lmdb_start(struct store *store)
+{
+    struct lmdb_store *const lmdb = (struct lmdb_store *)store;
+    sigset_t blocked;
+    sigset_t before;
+    CHECK(store->backend == &LMDB_BACKEND && !lmdb->has_thread);
+    /* The thread takes no signals but those that show damage. */
+    sigfillset(&blocked);
+    sigdelset(&blocked, SIGSEGV);
+    sigdelset(&blocked, SIGBUS);
+    pthread_sigmask(SIG_SETMASK, &blocked, &before);
+    lmdb->last_commit_ns = clock_now_ns();
+    lmdb->has_thread = pthread_create(&lmdb->thread, NULL, thread_run, lmdb) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (lmdb->has_thread)
+        pthread_setname_np(lmdb->thread, "aregd index"); /* for top -H and profilers */
+    return lmdb->has_thread ? AREG_OK : AREG_ENOMEM;
+}
+
+void checkpoint_close(struct lmdb_store *store)
+{
+    if (store->has_thread) {
+        pthread_mutex_lock(&store->writer_lock);
+        store->is_closing = true;
+        pthread_cond_signal(&store->wake);
+        pthread_mutex_unlock(&store->writer_lock);
+        CHECK(pthread_join(store->thread, NULL) == 0);
+    }
+    if (store->has_log)
+        (void)!checkpoint_run(store, 0); /* or else the next start replays the log */
+    applied_free(store);
+    for (unsigned i = 0; i < LAYER_COUNT; i++)
+        generation_destroy(store->layers[i]);
+}
