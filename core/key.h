@@ -30,5 +30,10 @@ const char *key_print(struct slice key, char to[KEY_TEXT_BYTES]);
 uint64_t key_hash(struct slice key);
 /** Which of the TRANSFER_PART_COUNT parts of a transfer this key belongs to. */
 unsigned key_part(struct slice key);
+/** `parts` has one bit for each part; 0 stands for all. */
+static inline bool key_is_in_parts(struct slice key, uint32_t parts)
+{
+    return parts == 0 || (parts >> key_part(key) & 1);
+}
 
 #endif

@@ -2,29 +2,47 @@
 
 #include "core/check.h"
 #include "core/key.h"
+#include "core/lineage.h"
 
-enum { FLAG_TOMBSTONE = 1, FLAG_STORED_TAG = 2, FLAG_SIZE = 4 };
+enum { FLAG_TOMBSTONE = 1, FLAG_STORED_TAG = 2, FLAG_SIZE = 4, FLAG_CONTENT = 8 };
 
 bool key_page_put(struct bytes_writer *writer, const struct listed_key *listed)
 {
     CHECK(key_is_valid(listed->key));
     const bool has_stored_tag = !tag_is_zero(listed->stored_tag);
+    const size_t content_bytes = listed->has_content ? 8 + 2 + listed->lineage.bytes + 2 + listed->content.bytes : 0;
     const size_t needed_bytes =
-        2 + listed->key.bytes + 8 + 8 + 1 + (has_stored_tag ? 8 + 8 : 0) + (listed->has_size ? 4 : 0);
+        2 + listed->key.bytes + 8 + 8 + 1 + (has_stored_tag ? 8 + 8 : 0) + (listed->has_size ? 4 : 0) + content_bytes;
     if (writer->failed || needed_bytes > writer->room_bytes - writer->used_bytes)
         return false;
     bytes_put_text(writer, listed->key.at, listed->key.bytes);
     bytes_put_u64(writer, listed->tag.z);
     bytes_put_u64(writer, listed->tag.w);
-    bytes_put_u8(writer, (uint8_t)((listed->is_tombstone ? FLAG_TOMBSTONE : 0) |
-                                   (has_stored_tag ? FLAG_STORED_TAG : 0) | (listed->has_size ? FLAG_SIZE : 0)));
+    bytes_put_u8(writer,
+                 (uint8_t)((listed->is_tombstone ? FLAG_TOMBSTONE : 0) | (has_stored_tag ? FLAG_STORED_TAG : 0) |
+                           (listed->has_size ? FLAG_SIZE : 0) | (listed->has_content ? FLAG_CONTENT : 0)));
     if (has_stored_tag) {
         bytes_put_u64(writer, listed->stored_tag.z);
         bytes_put_u64(writer, listed->stored_tag.w);
     }
     if (listed->has_size)
         bytes_put_u32(writer, listed->value_bytes);
+    if (listed->has_content) {
+        bytes_put_u64(writer, listed->value_digest);
+        bytes_put_text(writer, listed->lineage.at, listed->lineage.bytes);
+        bytes_put_text(writer, listed->content.at, listed->content.bytes);
+    }
     return true;
+}
+
+/* Whether the fields describe an entry that a put may carry. */
+static bool is_entry(const struct listed_key *listed)
+{
+    const struct tag tag = listed_stored_tag(listed);
+    return listed->has_size && listed->value_bytes <= (listed->is_tombstone ? 0 : LISTED_VALUE_BYTES_MAX) &&
+           listed->content.bytes <= listed->value_bytes && !tag_is_zero(tag) && tag.z < TAG_Z_MAX &&
+           (listed->lineage.bytes == 0) == tag_is_zero(listed->stored_tag) && lineage_is_valid(listed->lineage, tag) &&
+           tag_equal(lineage_version(listed->lineage, tag), listed->tag);
 }
 
 enum areg_error key_page_get(struct bytes_reader *reader, struct listed_key *listed)
@@ -42,7 +60,13 @@ enum areg_error key_page_get(struct bytes_reader *reader, struct listed_key *lis
     listed->stored_tag.w = flags & FLAG_STORED_TAG ? bytes_get_u64(reader) : 0;
     listed->has_size = flags & FLAG_SIZE;
     listed->value_bytes = listed->has_size ? bytes_get_u32(reader) : 0;
-    const bool is_canonical =
-        (flags & ~(FLAG_TOMBSTONE | FLAG_SIZE)) == (tag_is_zero(listed->stored_tag) ? 0 : FLAG_STORED_TAG);
+    listed->has_content = flags & FLAG_CONTENT;
+    listed->value_digest = listed->has_content ? bytes_get_u64(reader) : 0;
+    listed->lineage = listed->has_content ? bytes_get_text(reader) : (struct slice){0};
+    listed->content = listed->has_content ? bytes_get_text(reader) : (struct slice){0};
+    if (listed->has_content && !is_entry(listed))
+        return AREG_EINVAL;
+    const bool is_canonical = (flags & ~(FLAG_TOMBSTONE | FLAG_SIZE | FLAG_CONTENT)) ==
+                              (tag_is_zero(listed->stored_tag) ? 0 : FLAG_STORED_TAG);
     return !reader->failed && is_canonical && key_is_valid(listed->key) ? AREG_OK : AREG_EINVAL;
 }

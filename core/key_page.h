@@ -16,7 +16,18 @@ struct listed_key {
     struct tag stored_tag; /* decided registers: the entry's tag, while `tag` is its version; else zero */
     bool has_size;         /* only if the request asks for sizes, and never from hosts before release 0.2.0 */
     uint32_t value_bytes;
+    /* Only if the request asks for small values, which implies sizes. */
+    bool has_content;
+    uint64_t value_digest;
+    struct slice lineage; /* borrowed from the page */
+    struct slice content; /* the same. On a member's page its fragment, on a merged page the value */
 };
+
+/** The tag of the entry itself, also in a decided register. */
+static inline struct tag listed_stored_tag(const struct listed_key *listed)
+{
+    return tag_is_zero(listed->stored_tag) ? listed->tag : listed->stored_tag;
+}
 
 /** False if there is no room, and then nothing was written. */
 bool key_page_put(struct bytes_writer *writer, const struct listed_key *listed);

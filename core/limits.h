@@ -61,6 +61,13 @@ enum {
     /* One page of a key listing: bounds the time of a read transaction and the size of the reply. */
     KEY_PAGE_COUNT_MAX = 1000,
     KEY_PAGE_BYTES_MAX = 256 << 10,
+    /* Keys that a host looks at for one page, if it lists only some parts. */
+    KEY_PAGE_SCAN_COUNT_MAX = 2048,
+    /*
+     * The largest value whose fragments come with a worker's page of keys. All members send theirs, where a get-data
+     * fetches only k, so larger ones would cost more bytes than that round does.
+     */
+    LISTED_VALUE_BYTES_MAX = 1 << 10,
 
     /* Finalized configurations that a host keeps of each shard: 55 KiB with five members. Part of the disk format. */
     HISTORY_COUNT_MAX = 128,
@@ -112,6 +119,8 @@ enum {
     TRANSFER_PART_COUNT = 32,
     /* Concurrent moves of one worker: enough for small values to fill a network with a few milliseconds of delay. */
     TRANSFER_INFLIGHT_MAX = 64,
+    /* The same for values that came with the page of keys. Their puts travel together, and share a commit. */
+    TRANSFER_BATCH_MAX = 256,
     /* Their bytes in flight, which a single move may exceed: enough for 10 Gbit/s and ten milliseconds. */
     TRANSFER_INFLIGHT_BYTES_MAX = 16 << 20,
     /* Registers that a host repairs at a time, and the bytes of their values; one value is always allowed. */

@@ -120,7 +120,10 @@ struct list_keys {
     struct slice prefix;
     struct slice after; /* list keys that sort after this one; empty: from the start */
     uint32_t key_count_max;
-    bool wants_sizes; /* of the values; hosts before release 0.2.0 ignore it */
+    /* Hosts before release 0.2.0 ignore the rest. */
+    bool wants_sizes;  /* of the values */
+    uint32_t parts;    /* one bit for each part whose keys are wanted; 0: all. The page may have other keys, too */
+    bool wants_values; /* with `parts`: the fragments of values up to LISTED_VALUE_BYTES_MAX */
 };
 
 /** Round, then proposer; lexicographic. All zero: none. */

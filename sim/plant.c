@@ -35,6 +35,8 @@ static const struct plant_info plants[] = {
     [PLANT_SECOND_NEWEST] = {"second-newest", "a worker moves the second-newest tag", true},
     [PLANT_TWO_DECIDERS] = {"two-deciders", "a proposer ignores an already accepted proposal (S15)", true},
     [PLANT_LIST_SHORT] = {"list-short", "a worker lists the keys of one member only (S5)", true},
+    [PLANT_LISTED_OLDER] = {"listed-older",
+                            "a worker moves a value from a page of keys, though another page has a newer tag", true},
     [PLANT_PROPOSE_ON_PENDING] = {"propose-on-pending",
                                   "a successor is proposed for a configuration that is still pending", true},
     [PLANT_OLD_ANSWER] = {"old-answer", "a client reuses replies from before a configuration was finalized (S6)", true},

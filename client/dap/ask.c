@@ -337,6 +337,7 @@ enum areg_error ask_begin_list_keys(struct ask *ask, const struct ask_options *o
 {
     begin(ask, ASK_LIST_KEYS, options);
     ask->list_keys = *list_keys;
+    ask->has_gap = false;
     return begin_with_quorum(ask, now_ns);
 }
 

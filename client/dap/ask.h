@@ -239,6 +239,7 @@ struct ask {
     struct list_keys list_keys;           /* borrowed slices: they outlive the ask */
     struct slice pages[MEMBER_COUNT_MAX]; /* counted, of the members in `replied` */
     struct voters more;                   /* members that have more keys after their page */
+    bool has_gap;                         /* some page lacks a key of a corrupt record */
 };
 
 /** One table for each DAP. All are called with an ask in ASK_WAITING. */

@@ -55,6 +55,7 @@ static void hear_keys(struct ask *ask, unsigned member_index, const struct reply
     ask->pages[member_index] = slice_ref(reply->payload);
     if (reply->keys.has_more)
         voters_add(&ask->more, member_index);
+    ask->has_gap |= reply->keys.has_gap;
     if (reply->keys.has_gap) /* No other member of the quorum may have that key. */
         ask->patience_ns = ASK_PATIENCE_NS;
     voters_add(&ask->replied, member_index);

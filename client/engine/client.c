@@ -67,6 +67,8 @@ void client_destroy(struct client *client)
         confirm_fini(client);
     for (uint32_t i = 0; client->cluster && i < client->cluster->shard_count; i++)
         view_unref(client->current[i]);
+    view_unref(client->last_source);
+    view_unref(client->last_target);
     for (unsigned i = 0; i < client->codec_count; i++)
         codec_destroy(client->codecs[i]);
     free(client->current);
@@ -208,8 +210,11 @@ static enum areg_error submit_list(struct operation *operation, const struct cli
     operation->list.pages = NULL;
     operation->list.page_count = 0;
     operation->list.shows_deleted = op->lists_deleted || op->source.bytes > 0;
-    operation->list.keys =
-        (struct list_keys){operation->key, slice_copy(op->after), op->key_count_max, op->lists_deleted};
+    operation->list.keys = (struct list_keys){.prefix = operation->key,
+                                              .after = slice_copy(op->after),
+                                              .key_count_max = op->key_count_max,
+                                              .wants_sizes = op->lists_deleted,
+                                              .parts = op->parts};
     return op->after.bytes == 0 || operation->list.keys.after.owner ? AREG_OK : AREG_ENOMEM;
 }
 

@@ -114,10 +114,13 @@ struct client_op {
      */
     struct slice source;
     struct slice target;
+    uint32_t parts;    /* LIST by a worker: only the keys of these parts, one bit for each; 0: all */
+    bool wants_values; /* with `parts`: the page has those small values that need no get-data */
+    /* MOVE: the register on such a page, if it `has_content`, which is counted and referenced while needed; or NULL. */
+    const struct listed_key *listed;
     const struct rescue_order *order; /* MOVE, LIST by a worker: copied; NULL: the transfer is no rescue */
-    struct registration
-        registration;    /* REGISTER, MOVE, REBUILD: this host; a MOVE does not count its bytes as traffic */
-    bool wants_fragment; /* REBUILD: otherwise only the entry is found */
+    struct registration registration; /* this host, for its tasks; a worker does not count its bytes as traffic */
+    bool wants_fragment;              /* REBUILD: otherwise only the entry is found */
     /* RECONFIGURE. */
     enum reconfigure_goal goal;
     const struct config *wanted; /* CHANGE: copied. Members (without incarnations), code, delta, author, reason, time;
@@ -212,9 +215,9 @@ struct client_done {
     void *context;
     enum client_op_kind kind;
     enum areg_error error;
-    struct tag tag;    /* as in struct areg_result */
-    uint64_t begin_ns; /* when it was submitted */
-    uint32_t value_bytes;
+    struct tag tag;       /* as in struct areg_result */
+    uint64_t begin_ns;    /* when it was submitted */
+    uint32_t value_bytes; /* MOVE, LIST by a worker: of the fragments that have crossed the network */
     unsigned piece_count; /* GET, AREG_OK: the value; the driver takes over one reference of each piece */
     struct slice pieces[MEMBER_COUNT_MAX];
     uint32_t rounds;

@@ -568,6 +568,18 @@ void decide_begin_rescue(struct client *client, struct operation *operation, str
         look(client, operation, now_ns);
 }
 
+void decide_begin_move(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    operation->decision = (struct decision){.view = view_ref(operation->target),
+                                            .parent = view_ref(operation->source),
+                                            .newest = found_tag(operation),
+                                            .is_inherited = true,
+                                            .has_value = true};
+    if (!operation->source->config.is_decided)
+        lineage_init_root(&operation->carried.value.lineage, found_tag(operation));
+    claim(client, operation, now_ns);
+}
+
 void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;

@@ -95,6 +95,7 @@ struct hint {
  *                 `--> GETTING_DATA --^               a conditional write, if a host has a newer tag
  *   WAITING --> GETTING_DATA --------------> ENDED    a read in one round
  *                 `--> PUTTING ----------------^      a read that writes back, and a move
+ *   WAITING --> PUTTING -------------------> ENDED    a move of a value that came with its page of keys
  *   any phase --> DECIDING ----------------> ENDED    a read, write or move that has reached a decided configuration
  *   WAITING --> LISTING -------------------> ENDED
  *   WAITING --> RECONFIGURING -------------> ENDED
@@ -180,6 +181,7 @@ struct listing_page {
     struct slice page; /* counted */
     bool has_more;
     uint32_t config_index;
+    unsigned member_index;
 };
 
 struct reconfiguration;
@@ -245,9 +247,11 @@ struct operation {
             bool shows_deleted;
             unsigned page_count; /* pages collected from earlier configurations */
             struct listing_page *pages;
+            struct voters near; /* the worker's own host */
         } list;
         /* MOVE, REBUILD. */
         struct {
+            bool is_listed;   /* MOVE: `carried` came with the page of keys, and the first attempt has not begun */
             bool needs_value; /* MOVE: some member of the target cannot reuse a fragment that it has */
             /* MOVE: the target is read if it has corrupt records (DUE), or has refused the value (FULL). */
             enum { TARGET_UNREAD, TARGET_DUE, TARGET_FULL, TARGET_READ } target_check;
@@ -330,9 +334,11 @@ struct client {
     uint64_t round_trip_ns;    /* moving average of get replies without a large payload */
     uint64_t kib_ns;           /* moving average of the time per KiB of a large payload */
 
-    struct cluster *cluster; /* NULL: not known yet */
-    struct view **current;   /* by shard: the last configuration that is known to be finalized; NULL: not used yet */
-    uint64_t *hinted_ns;     /* by shard: time of the last HINT request */
+    struct cluster *cluster;  /* NULL: not known yet */
+    struct view **current;    /* by shard: the last configuration that is known to be finalized; NULL: not used yet */
+    uint64_t *hinted_ns;      /* by shard: time of the last HINT request */
+    struct view *last_source; /* of a worker's last operation, for the next one; one reference each; NULL: none */
+    struct view *last_target;
     unsigned hint_count;
     struct hint hints[HINT_COUNT_MAX];
     unsigned codec_count;
@@ -438,6 +444,8 @@ enum areg_error listing_keep(struct operation *operation) MUST_USE;
 /** Merge pages of several members into `outcome`, deleted registers too if `shows_deleted`. AREG_ENOMEM only. */
 enum areg_error listing_merge(const struct listing_page *pages, unsigned page_count, bool shows_deleted,
                               uint32_t key_count_max, struct client_done *outcome) MUST_USE;
+/** The same for a worker, into the operation's outcome: the keys of its parts, and the values that it wants. */
+enum areg_error listing_merge_parts(struct operation *operation, unsigned page_count) MUST_USE;
 
 /* denials.c */
 /** Whether denied requests, and connections that were refused since its submission, end the operation now. */
@@ -539,6 +547,8 @@ bool salvage_substitute(struct operation *operation);
 /* decide.c */
 /** Begin a move in the target with the value in `carried`, if any, in place of the predecessor's. */
 void decide_begin_rescue(struct client *client, struct operation *operation, struct tag version_floor, uint64_t now_ns);
+/** Begin a move in the target with the value in `carried`, which is the predecessor's. */
+void decide_begin_move(struct client *client, struct operation *operation, uint64_t now_ns);
 /** Start or continue in operation->view, which is decided. `parent` is its predecessor; NULL if it is finalized. */
 void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns);
 /** Take the next step after a reply or a tick, if no later configuration has appeared. */

@@ -1,10 +1,16 @@
 /*
  * Merges the pages of keys from a quorum of members. Each page is sorted and complete up to its last key. So the merged
  * list is complete up to the smallest last key among the members that have more keys.
+ *
+ * A worker's pages also bring the fragments of small values, and so take the place of a get-data for each register
+ * (docs/internals/protocol.md, "The transfer").
  */
 #include "client/engine/engine.h"
+
+#include "codec/checksum.h"
 #include "core/check.h"
 #include "core/key.h"
+#include "core/plant.h"
 
 #include <stdlib.h>
 
@@ -12,9 +18,20 @@ struct page_cursor {
     struct bytes_reader reader;
     struct listed_key current;
     struct key_sort_form form; /* of the current key */
-    uint32_t config_index;
+    const struct listing_page *page;
     bool has_current;
-    bool has_more; /* the member has keys after its page */
+    bool is_smallest; /* no page has a smaller current key */
+};
+
+struct merging {
+    struct page_cursor *cursors;
+    unsigned cursor_count;
+    bool shows_deleted;
+    uint32_t key_count_max;
+    uint32_t parts;
+    const struct view *coded; /* the configuration whose fragments are decoded; NULL: no values are wanted */
+    struct voters near;       /* members whose fragments have crossed no network */
+    uint8_t value[LISTED_VALUE_BYTES_MAX];
 };
 
 static void advance(struct page_cursor *cursor)
@@ -44,42 +61,95 @@ static bool is_newer(const struct page_cursor *cursor, const struct listed_key *
 {
     const struct listed_key *listed = &cursor->current;
     if (!tag_is_zero(listed->stored_tag) && !tag_is_zero(other->stored_tag) &&
-        cursor->config_index != other_config_index)
-        return cursor->config_index > other_config_index;
+        cursor->page->config_index != other_config_index)
+        return cursor->page->config_index > other_config_index;
     const int order = tag_compare(listed->stored_tag, other->stored_tag);
     return order != 0 ? order > 0 : tag_compare(listed->tag, other->tag) > 0;
 }
 
-/* Take the smallest key off all pages that list it, with the newest of their tags. */
-static struct listed_key take(struct page_cursor *cursors, unsigned cursor_count, int smallest, bool *has_corrupt)
+/* The smallest key, with the newest of its tags. It has no tag if a record is corrupt and deleted keys are shown. */
+static struct listed_key newest_of(struct merging *merging, const struct page_cursor *smallest)
 {
-    struct listed_key merged = cursors[smallest].current;
-    uint32_t config_index = cursors[smallest].config_index;
-    const struct key_sort_form form = cursors[smallest].form;
-    for (unsigned i = 0; i < cursor_count; i++) {
-        if (!cursors[i].has_current || slice_compare(slice_borrow(form.at, form.bytes),
-                                                     slice_borrow(cursors[i].form.at, cursors[i].form.bytes)) != 0)
+    const struct page_cursor *newest = smallest;
+    bool has_corrupt = false;
+    for (unsigned i = 0; i < merging->cursor_count; i++) {
+        struct page_cursor *cursor = &merging->cursors[i];
+        cursor->is_smallest = cursor->has_current && compare(cursor, smallest) == 0;
+        if (!cursor->is_smallest)
             continue;
-        if (is_newer(&cursors[i], &merged, config_index)) {
-            merged = cursors[i].current;
-            config_index = cursors[i].config_index;
-        }
-        *has_corrupt |= tag_is_zero(cursors[i].current.tag);
-        advance(&cursors[i]);
+        const bool is_ignored = PLANTED(PLANT_LISTED_OLDER) && merging->coded && newest->current.has_content;
+        const bool adds_content = cursor->current.has_content &&
+                                  tag_equal(listed_stored_tag(&cursor->current), listed_stored_tag(&newest->current));
+        if ((is_newer(cursor, &newest->current, newest->page->config_index) || adds_content) && !is_ignored)
+            newest = cursor;
+        has_corrupt |= tag_is_zero(cursor->current.tag);
     }
-    return merged;
+    /* The corrupt record may have had the newest tag. */
+    return has_corrupt && merging->shows_deleted ? (struct listed_key){.key = newest->current.key} : newest->current;
+}
+
+static bool is_fragment_of(const struct listed_key *listed, const struct listed_key *newest, unsigned k)
+{
+    return listed->has_content && tag_equal(listed_stored_tag(listed), listed_stored_tag(newest)) &&
+           listed->value_digest == newest->value_digest && listed->value_bytes == newest->value_bytes &&
+           listed->is_tombstone == newest->is_tombstone && slice_equal(listed->lineage, newest->lineage) &&
+           listed->content.bytes == codec_fragment_bytes(listed->value_bytes, k);
+}
+
+/*
+ * Decode the value of the newest tag into `merging->value`. That tag is at least T0, so rule R allows it if k members
+ * have sent their fragments. False: they have not, the digest is wrong, or there is no memory.
+ */
+static bool decode_newest(struct merging *merging, const struct listed_key *newest)
+{
+    const struct config *config = &merging->coded->config;
+    struct slice fragments[MEMBER_COUNT_MAX];
+    struct slice pieces[MEMBER_COUNT_MAX];
+    struct voters present = {0};
+    for (unsigned i = 0; i < merging->cursor_count; i++) {
+        const struct page_cursor *cursor = &merging->cursors[i];
+        const struct slice content = cursor->current.content;
+        if (!cursor->is_smallest || !is_fragment_of(&cursor->current, newest, config->code.k))
+            continue;
+        fragments[cursor->page->member_index] = (struct slice){content.at, content.bytes, cursor->page->page.owner};
+        voters_add(&present, cursor->page->member_index);
+    }
+    if (voters_count(present) < config->code.k || config->is_decided != (newest->lineage.bytes > 0) ||
+        codec_decode(merging->coded->codec, fragments, present, newest->value_bytes, pieces) != AREG_OK)
+        return false;
+    struct bytes_writer value = bytes_writer_on(merging->value, sizeof merging->value);
+    for (unsigned i = 0; i < config->code.k; i++) {
+        bytes_put_raw(&value, pieces[i].at, pieces[i].bytes);
+        slice_unref(&pieces[i]);
+    }
+    return checksum_value(slice_borrow(merging->value, value.used_bytes)) == newest->value_digest;
+}
+
+/* Take the smallest key off all pages that list it. Returns the bytes of its fragments that have crossed the network.
+ */
+static uint32_t pass_smallest(struct merging *merging)
+{
+    uint32_t bytes = 0;
+    for (unsigned i = 0; i < merging->cursor_count; i++) {
+        struct page_cursor *cursor = &merging->cursors[i];
+        if (!cursor->is_smallest)
+            continue;
+        if (!voters_has(merging->near, cursor->page->member_index))
+            bytes += (uint32_t)cursor->current.content.bytes;
+        advance(cursor);
+    }
+    return bytes;
 }
 
 static bool some_page_is_used_up(const struct page_cursor *cursors, unsigned cursor_count)
 {
     for (unsigned i = 0; i < cursor_count; i++)
-        if (cursors[i].has_more && !cursors[i].has_current)
+        if (cursors[i].page->has_more && !cursors[i].has_current)
             return true;
     return false;
 }
 
-static enum areg_error merge(struct page_cursor *cursors, unsigned cursor_count, bool shows_deleted,
-                             uint32_t key_count_max, struct client_done *outcome)
+static enum areg_error merge(struct merging *merging, struct client_done *outcome)
 {
     struct buffer *room = buffer_create(KEY_PAGE_BYTES_MAX);
     if (!room)
@@ -88,23 +158,24 @@ static enum areg_error merge(struct page_cursor *cursors, unsigned cursor_count,
     uint32_t count = 0;
     struct slice last = {0};
     bool is_cut = false;
-    while (!some_page_is_used_up(cursors, cursor_count)) {
-        const int smallest = smallest_of(cursors, cursor_count);
+    while (!some_page_is_used_up(merging->cursors, merging->cursor_count)) {
+        const int smallest = smallest_of(merging->cursors, merging->cursor_count);
         if (smallest < 0)
             break;
-        bool has_corrupt = false;
-        struct listed_key merged = take(cursors, cursor_count, smallest, &has_corrupt);
-        if (has_corrupt && shows_deleted) /* That record may have had the newest tag. */
-            merged = (struct listed_key){.key = merged.key};
-        const bool is_shown = shows_deleted || !merged.is_tombstone;
-        if (is_shown && (count == key_count_max || !key_page_put(&page, &merged))) {
+        struct listed_key merged = newest_of(merging, &merging->cursors[smallest]);
+        const bool is_shown =
+            (merging->shows_deleted || !merged.is_tombstone) && key_is_in_parts(merged.key, merging->parts);
+        merged.has_content = merged.has_content && is_shown && merging->coded && decode_newest(merging, &merged);
+        merged.content = slice_borrow(merging->value, merged.has_content ? merged.value_bytes : 0);
+        if (is_shown && (count == merging->key_count_max || !key_page_put(&page, &merged))) {
             is_cut = true;
             break;
         }
         count += is_shown;
         last = merged.key;
+        outcome->value_bytes += pass_smallest(merging);
     }
-    outcome->has_more = is_cut || some_page_is_used_up(cursors, cursor_count);
+    outcome->has_more = is_cut || some_page_is_used_up(merging->cursors, merging->cursor_count);
     outcome->page = slice_of(room, 0, page.used_bytes);
     outcome->more_after = slice_copy(last);
     if (outcome->has_more && !outcome->more_after.owner) {
@@ -130,24 +201,45 @@ enum areg_error listing_keep(struct operation *operation)
             operation->list.pages[operation->list.page_count++] =
                 (struct listing_page){.page = slice_ref(ask->pages[i]),
                                       .has_more = voters_has(ask->more, i),
-                                      .config_index = ask->config->index};
+                                      .config_index = ask->config->index,
+                                      .member_index = i};
     return AREG_OK;
+}
+
+static enum areg_error merge_pages(struct merging *merging, const struct listing_page *pages, unsigned page_count,
+                                   struct client_done *outcome)
+{
+    /* Mostly few, but there may be one page for each member of each configuration that was asked. */
+    merging->cursors = calloc(page_count + 1, sizeof *merging->cursors);
+    merging->cursor_count = page_count;
+    if (!merging->cursors)
+        return AREG_ENOMEM;
+    for (unsigned i = 0; i < page_count; i++) {
+        merging->cursors[i].reader = bytes_reader_on(pages[i].page.at, pages[i].page.bytes);
+        merging->cursors[i].page = &pages[i];
+        advance(&merging->cursors[i]);
+    }
+    const enum areg_error error = merge(merging, outcome);
+    free(merging->cursors);
+    return error;
 }
 
 enum areg_error listing_merge(const struct listing_page *pages, unsigned page_count, bool shows_deleted,
                               uint32_t key_count_max, struct client_done *outcome)
 {
-    /* Mostly few, but there may be one page for each member of each configuration that was asked. */
-    struct page_cursor *cursors = calloc(page_count + 1, sizeof *cursors);
-    if (!cursors)
-        return AREG_ENOMEM;
-    for (unsigned i = 0; i < page_count; i++) {
-        cursors[i].reader = bytes_reader_on(pages[i].page.at, pages[i].page.bytes);
-        cursors[i].has_more = pages[i].has_more;
-        cursors[i].config_index = pages[i].config_index;
-        advance(&cursors[i]);
-    }
-    const enum areg_error error = merge(cursors, page_count, shows_deleted, key_count_max, outcome);
-    free(cursors);
-    return error;
+    struct merging merging = {.shows_deleted = shows_deleted, .key_count_max = key_count_max};
+    return merge_pages(&merging, pages, page_count, outcome);
+}
+
+enum areg_error listing_merge_parts(struct operation *operation, unsigned page_count)
+{
+    const struct list_keys *asked = &operation->list.keys;
+    /* A page with a gap may lack the newest tag of any register. */
+    const bool has_votes = !operation->ask.has_gap && !operation->ask.is_excusing;
+    struct merging merging = {.shows_deleted = true,
+                              .key_count_max = asked->key_count_max,
+                              .parts = asked->parts,
+                              .coded = asked->wants_values && has_votes ? operation->source : NULL,
+                              .near = operation->list.near};
+    return merge_pages(&merging, operation->list.pages, page_count, &operation->outcome);
 }

@@ -2,7 +2,7 @@
  * Move one register from a configuration, the source, to its successor, the target [ARES, update-config;
  * docs/internals/protocol.md, "The transfer"]: get-data from members of the source that know the target, then put-data
  * to the target. Members that had the same fragment before copy it on their own disk: mostly, only new members receive
- * any.
+ * any. A small value comes with the worker's page of keys, and its move begins with the put-data.
  *
  * Hosts also ask the members of one configuration for listings, for a value to repair, and whether they know of another
  * incarnation of this host. Those questions are here, too.
@@ -69,9 +69,53 @@ static enum areg_error submit_order(struct client *client, struct operation *ope
     return config_id_equal(operation->earlier->config.id, operation->source->config.parent) ? AREG_OK : AREG_EINVAL;
 }
 
+/* A rescue has its own rules for reading, and LDR's lists have no fragments. */
+static void submit_listing(struct operation *operation, const struct client_op *op)
+{
+    const struct config *source = &operation->source->config;
+    const int own = config_member_index(source, &op->registration.host);
+    operation->list.keys.wants_values =
+        op->wants_values && op->parts != 0 && !op->order && dap_ask_of(source->code) == &treas_ask;
+    operation->list.near = (struct voters){0};
+    if (own >= 0 && !SWITCHED_OFF(ABLATION_DIRECT_TRANSFER))
+        voters_add(&operation->list.near, (unsigned)own);
+}
+
+/* Carry the value from the page of keys, encoded for the target. */
+static enum areg_error submit_listed(struct operation *operation, const struct listed_key *listed)
+{
+    struct view *target = operation->target;
+    struct coded_value *value = &operation->carried.value;
+    const struct voters all = voters_all(target->config.member_count);
+    const enum areg_error error = codec_encode(target->codec, listed->content, all, value->fragments);
+    if (error != AREG_OK)
+        return error;
+    value->entry = (struct entry){.tag = listed_stored_tag(listed),
+                                  .value_digest = listed->value_digest,
+                                  .value_bytes = listed->value_bytes,
+                                  .flags = listed->is_tombstone ? ENTRY_TOMBSTONE : 0};
+    value->present = all;
+    value->summed = (struct voters){0};
+    lineage_set(&value->lineage, listed->lineage);
+    operation->carried.view = view_ref(target);
+    operation->carried.holders = operation->carried.unconfirmed = (struct voters){0};
+    operation->carried.is_complete = false;
+    operation->move.is_listed = true;
+    return AREG_OK;
+}
+
+/* A worker submits thousands of operations about the same configurations. One reference; NULL: as sequence_view(). */
+static struct view *view_like_last(struct client *client, struct view **last, struct slice descriptor)
+{
+    if (!*last || !slice_equal((*last)->descriptor, descriptor))
+        view_set(last, sequence_view(client, descriptor));
+    return view_ref(*last);
+}
+
 enum areg_error move_submit(struct client *client, struct operation *operation, const struct client_op *op)
 {
-    operation->source = sequence_view(client, op->source);
+    operation->source = op->target.bytes > 0 ? view_like_last(client, &client->last_source, op->source)
+                                             : sequence_view(client, op->source);
     if (!operation->source)
         return AREG_ENOMEM;
     operation->shard = operation->source->config.shard;
@@ -81,7 +125,7 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
         return submit_rebuild(operation, op);
     if (op->kind == CLIENT_LIST && op->target.bytes == 0)
         return AREG_OK;
-    operation->target = sequence_view(client, op->target);
+    operation->target = view_like_last(client, &client->last_target, op->target);
     if (!operation->target)
         return AREG_ENOMEM;
     const struct config *source = &operation->source->config;
@@ -94,9 +138,13 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
         operation->move.worker = op->registration;
         operation->move.bytes = 0;
         operation->move.target_check = TARGET_UNREAD;
-        operation->move.salvages_target = false;
+        operation->move.salvages_target = operation->move.is_listed = false;
+    } else {
+        submit_listing(operation, op);
     }
-    return op->order ? submit_order(client, operation, op->order) : AREG_OK;
+    if (op->order)
+        return submit_order(client, operation, op->order);
+    return op->kind == CLIENT_MOVE && op->listed ? submit_listed(operation, op->listed) : AREG_OK;
 }
 
 /* Ask the members of the present configuration. Answers of source members count only if they show the target: then a
@@ -121,28 +169,6 @@ static void ask_members(struct client *client, struct operation *operation, enum
     else
         error = ask_begin_get_data(&operation->ask, &options, operation->move.needs_value || is_in_target, now_ns);
     operation_enter_or_give_up(client, operation, state, error, now_ns);
-}
-
-void move_begin(struct client *client, struct operation *operation, uint64_t now_ns)
-{
-    static const enum operation_state states[] = {[CLIENT_LIST] = OP_LISTING,
-                                                  [CLIENT_REGISTER] = OP_REGISTERING,
-                                                  [CLIENT_MOVE] = OP_GETTING_DATA,
-                                                  [CLIENT_REBUILD] = OP_GETTING_DATA};
-    if (operation->kind == CLIENT_MOVE) {
-        carried_fini(&operation->carried);
-        operation->lost_floor = operation->move.newest = TAG_ZERO;
-        operation->move.takes_older = false;
-        operation->move.is_salvaging = operation->has_order;
-    }
-    const bool begins_in_target = operation->kind == CLIENT_MOVE && operation->move.salvages_target;
-    view_set(&operation->view, view_ref(begins_in_target ? operation->target : operation->source));
-    if (operation->kind == CLIENT_MOVE && operation->target->config.is_decided && !operation->has_order) {
-        view_set(&operation->view, view_ref(operation->target));
-        decide_begin(client, operation, operation->source, now_ns);
-        return;
-    }
-    ask_members(client, operation, states[operation->kind], now_ns);
 }
 
 /* The candidate to move: what get-data has chosen. */
@@ -175,6 +201,42 @@ static void put_carried(struct client *client, struct operation *operation, bool
     coded_value_fini(&value);
     carried_fini(&operation->carried);
     operation_enter_or_give_up(client, operation, OP_PUTTING, error, now_ns);
+}
+
+/* If the move has to begin again, it reads the source like any other. */
+static void put_listed(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    operation->move.is_listed = false;
+    if (operation->target->config.is_decided)
+        decide_begin_move(client, operation, now_ns);
+    else
+        put_carried(client, operation, true, now_ns);
+}
+
+void move_begin(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    static const enum operation_state states[] = {[CLIENT_LIST] = OP_LISTING,
+                                                  [CLIENT_REGISTER] = OP_REGISTERING,
+                                                  [CLIENT_MOVE] = OP_GETTING_DATA,
+                                                  [CLIENT_REBUILD] = OP_GETTING_DATA};
+    if (operation->kind == CLIENT_MOVE) {
+        operation->lost_floor = operation->move.newest = TAG_ZERO;
+        operation->move.takes_older = false;
+        operation->move.is_salvaging = operation->has_order;
+        if (operation->move.is_listed) {
+            put_listed(client, operation, now_ns);
+            return;
+        }
+        carried_fini(&operation->carried);
+    }
+    const bool begins_in_target = operation->kind == CLIENT_MOVE && operation->move.salvages_target;
+    view_set(&operation->view, view_ref(begins_in_target ? operation->target : operation->source));
+    if (operation->kind == CLIENT_MOVE && operation->target->config.is_decided && !operation->has_order) {
+        view_set(&operation->view, view_ref(operation->target));
+        decide_begin(client, operation, operation->source, now_ns);
+        return;
+    }
+    ask_members(client, operation, states[operation->kind], now_ns);
 }
 
 static void put(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -291,7 +353,9 @@ static void after_listing(struct client *client, struct operation *operation, ui
     const struct listing_page *pages = operation->list.pages;
     const unsigned page_count = PLANTED(PLANT_LIST_SHORT) ? 1 : operation->list.page_count;
     if (error == AREG_OK)
-        error = listing_merge(pages, page_count, true, operation->list.keys.key_count_max, &operation->outcome);
+        error = operation->target
+                    ? listing_merge_parts(operation, page_count)
+                    : listing_merge(pages, page_count, true, operation->list.keys.key_count_max, &operation->outcome);
     for (unsigned i = 0; i < page_count && error == AREG_OK && !operation->target; i++)
         operation->outcome.pieces[operation->outcome.piece_count++] = slice_ref(pages[i].page);
     operation_end(client, operation, error);

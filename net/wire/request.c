@@ -47,6 +47,8 @@ static const char *list_keys_problem(const struct request *request)
     const struct list_keys *list = &request->list_keys;
     if (list->prefix.bytes > AREG_KEY_BYTES_MAX || list->after.bytes > AREG_KEY_BYTES_MAX)
         return "the prefix or the start key is too long";
+    if (list->wants_values && list->parts == 0)
+        return "values are wanted without slices";
     return list->key_count_max >= 1 && list->key_count_max <= KEY_PAGE_COUNT_MAX ? NULL
                                                                                  : "the count of keys is out of range";
 }
@@ -165,13 +167,14 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
 
 /*
  * Four kinds end with a field that depends on the others: the numbers of a HELLO, which 0.0.1 skips; the wanted tag or
- * nil; the smallest dead tag, only in decided configurations; and the wish for sizes in a listing, only if it is set.
+ * nil; the smallest dead tag, only in decided configurations; and the wish for sizes in a listing, only if it is set
+ * or parts follow.
  */
 static bool has_tail(const struct request *request)
 {
     return (request->kind == MESSAGE_HELLO && request->hello.numbers.bytes > 0) || request->kind == MESSAGE_GET_DATA ||
            (request->kind == MESSAGE_PUT_DATA && request->put_data.entry.lineage.bytes > 0) ||
-           (request->kind == MESSAGE_LIST_KEYS && request->list_keys.wants_sizes);
+           (request->kind == MESSAGE_LIST_KEYS && (request->list_keys.wants_sizes || request->list_keys.parts != 0));
 }
 
 static void put_tail(struct bytes_writer *writer, const struct request *request)
@@ -181,7 +184,7 @@ static void put_tail(struct bytes_writer *writer, const struct request *request)
     else if (request->kind == MESSAGE_PUT_DATA)
         field_put_tag(writer, request->put_data.dead_min);
     else if (request->kind == MESSAGE_LIST_KEYS)
-        field_put_bool(writer, true);
+        field_put_bool(writer, request->list_keys.wants_sizes);
     else if (request->get_data.want == WANT_TAG)
         field_put_tag(writer, request->get_data.tag);
     else
@@ -219,6 +222,18 @@ static bool has_quota_flag(const struct request *request)
     return needs_room(request) && request->may_exceed_quota;
 }
 
+/* A worker's listing ends with two more fields, which older releases skip. */
+static const struct body_field parts_body[] = {
+    FIELD(list_keys.parts, "the slices to be listed are not a 32-bit number"),
+    FIELD(list_keys.wants_values, "`wants values` is not a boolean"),
+    {0},
+};
+
+static const struct body_field *parts_of(const struct request *request)
+{
+    return request->kind == MESSAGE_LIST_KEYS && request->list_keys.parts != 0 ? parts_body : NULL;
+}
+
 static const struct request_kind *kind_of(uint64_t number)
 {
     return message_may_travel(number) ? &kinds[number] : NULL;
@@ -253,7 +268,8 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     CHECK(request_problem(request) == NULL);
     const struct request_kind *kind = kind_of(request->kind);
     field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
-                                has_corrupt_flag(request) + has_quota_flag(request));
+                                has_corrupt_flag(request) + has_quota_flag(request) +
+                                body_field_count(parts_of(request)));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -265,6 +281,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     body_put(writer, kind->body, request);
     if (has_tail(request))
         put_tail(writer, request);
+    body_put(writer, parts_of(request), request);
     if (has_corrupt_flag(request))
         field_put_bool(writer, request->put_data.replaces_corrupt);
     if (has_quota_flag(request))
@@ -300,6 +317,8 @@ void request_get(struct field_reader *reader, struct request *request)
     request->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
     body_get(reader, kind->body, request);
     get_tail(reader, request);
+    if (request->kind == MESSAGE_LIST_KEYS && field_has_more(reader))
+        body_get(reader, parts_body, request);
     if (request->kind == MESSAGE_PUT_DATA && field_has_more(reader))
         request->put_data.replaces_corrupt = field_get_bool(reader, "`replaces corrupt` is not a boolean");
     if (needs_room(request) && field_has_more(reader))

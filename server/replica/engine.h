@@ -1,6 +1,7 @@
 /*
  * Internals of the replica, shared only by its own files: replica.c answers requests, configurations.c joins and
- * retires configurations, upkeep.c deletes old data in the background, and mend.c records damage and its repair.
+ * retires configurations, pages.c lists keys, upkeep.c deletes old data in the background, and mend.c records damage
+ * and its repair.
  */
 #ifndef SERVER_REPLICA_ENGINE_H
 #define SERVER_REPLICA_ENGINE_H
@@ -21,6 +22,14 @@ struct recovery_scan {
     uint8_t last[AREG_KEY_BYTES_MAX];
     bool is_done;
     bool is_wanted_again; /* start over when the running scan ends */
+    uint64_t due_ns;
+};
+
+/* The deletion of a retired configuration's registers. A scan from the start would step over all deleted ones. */
+struct deletion_scan {
+    uint32_t slot; /* that `last` belongs to; 0: none */
+    uint8_t last[AREG_KEY_BYTES_MAX];
+    size_t last_bytes;
     uint64_t due_ns;
 };
 
@@ -47,7 +56,7 @@ struct replica {
     struct sweep_queue sweep;
     uint64_t tick_ns; /* of the last tick */
     struct recovery_scan recovery;
-    uint64_t delete_ns; /* when to delete more data of retired configurations */
+    struct deletion_scan deletion;
     bool worker_has_news;
     bool worker_gets_news; /* becomes `worker_has_news` when the open transaction commits */
     bool has_changed_configs;
@@ -73,6 +82,11 @@ enum areg_error configurations_answer_member(struct replica *replica, const stru
 /** MESSAGE_MARK and MESSAGE_MEND. */
 enum areg_error mend_take_note(struct replica *replica, const struct membership *membership, struct store_txn *txn,
                                uint64_t now_ns, const struct request *note) MUST_USE;
+
+/* pages.c */
+
+/** MESSAGE_LIST_KEYS. */
+enum areg_error pages_answer(const struct seat *seat, const struct list_keys *asked, struct reply *reply) MUST_USE;
 
 /* upkeep.c */
 

@@ -1,6 +1,5 @@
 #include "server/replica/replica.h"
 
-#include "core/key_page.h"
 #include "core/plant.h"
 #include "server/dap/claim.h"
 #include "server/dap/config.h"
@@ -142,60 +141,6 @@ static enum areg_error answer_hello(const struct replica *replica, const struct 
     return AREG_OK;
 }
 
-struct key_listing {
-    struct bytes_writer page;
-    uint32_t room_count;
-    bool wants_sizes;
-    bool has_more;
-};
-
-static bool list_one_key(struct slice key, const struct stored_register *found, void *arg)
-{
-    struct key_listing *listing = arg;
-    /* List a corrupt record, too: this host may be the only member of the quorum that has the key. */
-    struct listed_key listed = {.key = key};
-    /* A record without entries has only a promise, or it has replaced a corrupt one and is listed like that. */
-    if (found && found->entry_count == 0 && tag_is_zero(found->trimmed))
-        return true;
-    if (found && found->entry_count > 0) {
-        const struct entry *newest = &found->entries[found->entry_count - 1].entry;
-        listed.tag = lineage_version(newest->lineage, newest->tag);
-        listed.stored_tag = newest->lineage.bytes ? newest->tag : TAG_ZERO;
-        listed.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
-        listed.has_size = listing->wants_sizes;
-        listed.value_bytes = newest->value_bytes;
-    }
-    if (listing->room_count == 0 || !key_page_put(&listing->page, &listed)) {
-        listing->has_more = true;
-        return false;
-    }
-    listing->room_count--;
-    return true;
-}
-
-static enum areg_error answer_list_keys(const struct membership *membership, struct store_txn *txn,
-                                        const struct request *request, struct reply *reply)
-{
-    const struct list_keys *asked = &request->list_keys;
-    struct buffer *room = buffer_create(KEY_PAGE_BYTES_MAX);
-    if (!room)
-        return AREG_ENOMEM;
-    struct key_listing listing = {.page = bytes_writer_on(buffer_at(room), KEY_PAGE_BYTES_MAX),
-                                  .room_count = asked->key_count_max,
-                                  .wants_sizes = asked->wants_sizes};
-    const enum areg_error error = store_register_list(txn, membership->slot, asked->prefix, asked->after, list_one_key,
-                                                      &listing, &reply->keys.has_gap);
-    if (error != AREG_OK && error != AREG_ENOTFOUND) {
-        buffer_unref(room);
-        return error;
-    }
-    reply->keys.has_more = listing.has_more;
-    reply->payload = slice_of(room, 0, listing.page.used_bytes);
-    if (listing.page.used_bytes == 0)
-        slice_unref(&reply->payload);
-    return AREG_OK;
-}
-
 static void count_damage(const struct replica *replica, const struct data_reply *reply)
 {
     for (unsigned i = 0; i < reply->entry_count; i++)
@@ -241,7 +186,7 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
             count_damage(replica, &reply->data);
         return refuse_if_corrupt(error, reply);
     case MESSAGE_LIST_KEYS:
-        return answer_list_keys(membership, txn, request, reply);
+        return pages_answer(&seat, &request->list_keys, reply);
     case MESSAGE_READ_CONFIG:
     case MESSAGE_RESCUE:
         return AREG_OK;
@@ -420,6 +365,8 @@ void replica_settle(struct replica *replica, bool is_committed)
     if (is_committed) {
         count_committed(replica->counters);
         count_memberships(replica);
+    } else {
+        replica->deletion.slot = 0; /* The last deleted registers are still there. */
     }
     replica->counters->uncommitted = (struct replica_counters){0};
     replica->worker_has_news = is_committed && replica->worker_gets_news;

@@ -12,8 +12,12 @@
 
 /* Registers to look at in one tick: bounds the time that puts wait for it. */
 enum { SWEEP_PER_TICK = 256 };
-/* Registers of a retired configuration to delete in one tick; each may have ENTRY_COUNT_MAX fragments. */
-enum { DELETE_PER_TICK = 256 };
+/*
+ * The entries of a retired configuration are deleted at this rate, which is that of a fast transfer. Ticks come with
+ * the commits of clients, so a busy host deletes a few at a time, and an idle one up to the limit.
+ */
+enum { DELETE_PER_S = 50000, DELETE_PER_TICK_MIN = 128, DELETE_PER_TICK_MAX = 1024 };
+#define DELETE_NS (UINT64_C(1000000000) / DELETE_PER_S)
 #define MISSED_REPEAT_NS UINT64_C(1000000000)
 
 /* ---------------------------------------------------------------- planning */
@@ -142,8 +146,9 @@ static enum areg_error recover_some(struct replica *replica, struct store_txn *t
 
 struct deletion {
     struct store_txn *txn;
-    uint32_t slot;
-    unsigned visit_count;
+    struct deletion_scan *scan;
+    uint64_t entry_count;
+    uint64_t entry_count_max;
     unsigned deleted_count;
     bool has_stopped;
     enum areg_error error;
@@ -151,14 +156,15 @@ struct deletion {
 
 static bool delete_one(struct slice key, const struct stored_register *found, void *arg)
 {
-    (void)found;
     struct deletion *deletion = arg;
-    if (deletion->visit_count == DELETE_PER_TICK) {
+    if (deletion->entry_count >= deletion->entry_count_max) {
         deletion->has_stopped = true;
         return false;
     }
-    deletion->visit_count++;
-    deletion->error = store_register_delete(deletion->txn, deletion->slot, key);
+    deletion->entry_count += found && found->entry_count > 0 ? found->entry_count : 1;
+    memcpy(deletion->scan->last, key.at, key.bytes);
+    deletion->scan->last_bytes = key.bytes;
+    deletion->error = store_register_delete(deletion->txn, deletion->scan->slot, key);
     deletion->deleted_count += deletion->error == AREG_OK;
     return deletion->error == AREG_OK;
 }
@@ -180,7 +186,7 @@ static struct membership *first_to_delete(const struct replica *replica)
 static enum areg_error delete_some(struct replica *replica, struct store_txn *txn, uint64_t now_ns)
 {
     struct membership *membership = first_to_delete(replica);
-    struct deletion deletion = {.txn = txn, .slot = membership->slot};
+    struct deletion_scan *scan = &replica->deletion;
     struct link link;
     bool is_kept;
     enum areg_error error = keep_has(txn, membership->slot, &is_kept);
@@ -193,7 +199,14 @@ static enum areg_error delete_some(struct replica *replica, struct store_txn *tx
     if (error != AREG_OK)
         return error;
     CHECK(link.status == LINK_FINALIZED || PLANTED(PLANT_FINAL_TO_PENDING)); /* I10 */
-    error = store_register_scan(txn, membership->slot, (struct slice){0}, (struct slice){0}, delete_one, &deletion);
+    const uint64_t owed_count = DELETE_PER_TICK_MIN + (now_ns - scan->due_ns) / DELETE_NS;
+    struct deletion deletion = {.txn = txn, .scan = scan, .entry_count_max = u64_min(owed_count, DELETE_PER_TICK_MAX)};
+    uint8_t after[AREG_KEY_BYTES_MAX];
+    const size_t after_bytes = scan->slot == membership->slot ? scan->last_bytes : 0;
+    memcpy(after, scan->last, after_bytes);
+    scan->slot = membership->slot;
+    error = store_register_scan(txn, scan->slot, (struct slice){0}, slice_borrow(after, after_bytes), delete_one,
+                                &deletion);
     if (deletion.error != AREG_OK)
         error = deletion.error;
     if (error == AREG_OK && !deletion.has_stopped)
@@ -201,9 +214,11 @@ static enum areg_error delete_some(struct replica *replica, struct store_txn *tx
     if (error != AREG_OK && error != AREG_ECORRUPT)
         return error;
     replica->counters->uncommitted.registers_deleted += deletion.deleted_count;
-    if (!deletion.has_stopped)
+    if (!deletion.has_stopped) {
         memberships_empty(&replica->memberships, membership);
-    replica->delete_ns = now_ns + replica->grace_ns / 16;
+        scan->slot = 0;
+    }
+    scan->due_ns = now_ns + DELETE_PER_TICK_MIN * DELETE_NS;
     return AREG_OK;
 }
 
@@ -213,7 +228,7 @@ enum areg_error replica_tick(struct replica *replica, struct store_txn *txn, uin
 {
     replica->tick_ns = now_ns;
     enum areg_error error = sweep_due(replica, txn, now_ns);
-    if (error == AREG_OK && has_to_delete(replica) && replica->delete_ns <= now_ns)
+    if (error == AREG_OK && has_to_delete(replica) && replica->deletion.due_ns <= now_ns)
         error = delete_some(replica, txn, now_ns);
     if (error != AREG_OK || replica->recovery.is_done || replica->recovery.due_ns > now_ns)
         return error;
@@ -224,6 +239,6 @@ uint64_t replica_wake_ns(const struct replica *replica)
 {
     const uint64_t sweep_ns = sweep_wake_ns(&replica->sweep);
     const uint64_t recovery_ns = replica->recovery.is_done ? UINT64_MAX : replica->recovery.due_ns;
-    const uint64_t delete_ns = has_to_delete(replica) ? replica->delete_ns : UINT64_MAX;
+    const uint64_t delete_ns = has_to_delete(replica) ? replica->deletion.due_ns : UINT64_MAX;
     return u64_min(u64_min(sweep_ns, recovery_ns), delete_ns);
 }

@@ -71,11 +71,6 @@ static void turn_page(struct survey *survey)
     drop_pages(survey);
 }
 
-static struct tag stored_tag_of(const struct listed_key *listed)
-{
-    return tag_is_zero(listed->stored_tag) ? listed->tag : listed->stored_tag;
-}
-
 /* Whether k members show the same tag. `tags[0]` is that of the merged page, and zero stands for a corrupt record. */
 static bool is_agreed(const struct survey *survey, const struct post *post, const struct tag *tags, unsigned tag_count)
 {
@@ -93,7 +88,7 @@ static bool is_agreed(const struct survey *survey, const struct post *post, cons
 static enum lack compare_tags(struct survey *survey, const struct post *post, const struct listed_key *merged,
                               const struct stored_register *held)
 {
-    struct tag tags[1 + MEMBER_COUNT_MAX] = {stored_tag_of(merged)};
+    struct tag tags[1 + MEMBER_COUNT_MAX] = {listed_stored_tag(merged)};
     unsigned tag_count = 1;
     for (unsigned i = 1; i < survey->page_count; i++) {
         struct bytes_reader next = survey->readers[i];
@@ -101,7 +96,7 @@ static enum lack compare_tags(struct survey *survey, const struct post *post, co
         if (key_page_get(&next, &listed) != AREG_OK || !slice_equal(listed.key, merged->key))
             continue;
         survey->readers[i] = next;
-        tags[tag_count++] = stored_tag_of(&listed);
+        tags[tag_count++] = listed_stored_tag(&listed);
     }
     for (unsigned i = 0; i < tag_count && !survey->is_filling; i++)
         if (!post_covers(post, held, tags[i]))

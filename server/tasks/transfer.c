@@ -4,6 +4,8 @@
  *
  * The jobs and their progress are on the host's disk, so the transfer continues after a restart. Lost registers are set
  * aside until all others are moved. The stored position stays before the first of them.
+ *
+ * Small values come with their page of keys, and are moved as a batch: one packet and one commit for each member.
  */
 #include "core/check.h"
 #include "core/key.h"
@@ -20,7 +22,7 @@ enum { PAGE_KEY_COUNT = 256 };
 /* Transfers that one host works on at a time, one for each shard. Further ones begin when others have ended. */
 enum { JOB_COUNT_MAX = 64 };
 /* Each job lists one page at a time. */
-enum { RUNNING_COUNT_MAX = JOB_COUNT_MAX + TRANSFER_INFLIGHT_MAX };
+enum { RUNNING_COUNT_MAX = JOB_COUNT_MAX + TRANSFER_BATCH_MAX };
 /* A page that fails again waits twice as long each time. */
 enum { RETRY_DOUBLINGS_MAX = 6 };
 /* The same for lost registers. An admin who has just deleted them should not have to wait. */
@@ -37,6 +39,14 @@ enum { LOST_COUNT_ENOUGH = KEY_PAGE_COUNT_MAX - PAGE_KEY_COUNT, LOST_BYTES_ENOUG
 enum { MOVING_COUNT_FIRST = 4 };
 /* A job that has fallen below its rate limit may catch up by this much time. */
 #define PACE_SLACK_NS UINT64_C(100000000)
+/*
+ * A batch keeps the writers of all members busy, and clients wait behind it. So workers take turns: each rests
+ * while the others could move as much. The next batch begins after the longest rest even if some move has not ended.
+ */
+enum { BATCH_COUNT_MIN = 16 };
+#define REST_NS_MAX UINT64_C(100000000)
+/* A page brings its values at once, so a lower rate limit leaves them to the moves. */
+enum { LISTED_BYTES_PER_S_MIN = 1 << 20 };
 
 /** The registers that could not be moved at this attempt of a page. */
 struct stuck {
@@ -53,13 +63,14 @@ struct lost {
     struct stuck first;
 };
 
-/** One transfer. It lists the source's keys page by page, and moves those that belong to `parts_at_work`. */
+/** One transfer. It lists the source's keys of `parts_at_work` page by page, and moves those registers. */
 struct job {
     bool is_known; /* the store still has the job; if not, it is dropped when its last operation has ended */
     bool is_superseded;
     bool has_new_order;         /* the running operations follow the former one */
     struct slice source;        /* counted */
     struct config_entry target; /* its descriptor is counted */
+    unsigned member_count;      /* of the target */
     struct slice order;         /* counted; empty: it is no rescue */
     struct transfer_progress progress;
     uint32_t parts_at_work;
@@ -108,6 +119,9 @@ struct transfers {
     uint64_t usual_bytes;      /* moving average of the bytes per move */
     uint64_t least_ns;         /* duration of the fastest move */
     unsigned moving_count_max; /* the adaptive limit of concurrent moves */
+    unsigned batch_count;      /* moves of small values that this step has begun */
+    uint64_t batch_ns;         /* when the last batch began */
+    uint64_t rested_ns;        /* the next one may begin */
 };
 
 static void drop_page(struct job *job)
@@ -148,12 +162,15 @@ static bool has_job(const struct transfers *all, uint32_t slot)
 static enum areg_error add_job(struct transfers *all, const struct config_entry *target,
                                const struct stored_transfer *stored)
 {
+    struct config config;
+    CHECK(config_decode(target->descriptor, &config) == AREG_OK);
     struct job *job = malloc(sizeof *job);
     if (!job)
         return AREG_ENOMEM;
     *job = (struct job){.is_known = true,
                         .source = slice_copy(stored->source),
                         .target = *target,
+                        .member_count = config.member_count,
                         .progress = stored->progress,
                         .parts_at_work = stored->parts_at_work,
                         .after = slice_copy(stored->after)};
@@ -272,6 +289,7 @@ static bool submit(struct transfers *all, struct job *job, struct client *client
     op.source = job->source;
     op.target = job->target.descriptor;
     op.shard = job->target.shard;
+    op.registration = all->task.host->self;
     op.deadline_ns = UINT64_MAX;
     op.context = &all->task;
     if (client_submit(client, now_ns, &op, &id) != AREG_OK) {
@@ -284,14 +302,14 @@ static bool submit(struct transfers *all, struct job *job, struct client *client
     return true;
 }
 
-/* Find the next register on the page that belongs to the parts at work and was not moved at an earlier attempt. */
+/* Find the next register on the page that was not moved at an earlier attempt. */
 static bool next_key(struct job *job)
 {
     while (!job->has_key && key_page_get(&job->reader, &job->key) == AREG_OK) {
         const unsigned index = job->key_count++;
         CHECK(index < KEY_PAGE_COUNT_MAX);
-        const bool is_moved = job->is_moved[index / 64] >> index % 64 & 1;
-        job->has_key = (job->parts_at_work >> key_part(job->key.key) & 1) && !is_moved;
+        job->has_key = !(job->is_moved[index / 64] >> index % 64 & 1);
+        job->key.content.owner = job->page.owner;
     }
     return job->has_key;
 }
@@ -308,15 +326,35 @@ static bool may_go_on(struct task *task, struct job *job, uint64_t now_ns)
     return job->pace_ns <= now_ns;
 }
 
+/* The job's next move may begin while fewer than this many are running. */
+static uint64_t window_of(const struct transfers *all, const struct job *job)
+{
+    if (!job->key.has_content)
+        return u64_min(all->moving_count_max, u64_max(1, TRANSFER_INFLIGHT_BYTES_MAX / (all->usual_bytes + 1)));
+    /* Every member is a worker. Together they leave half of a writer's queue to clients. */
+    const uint64_t share = QUEUE_MESSAGE_COUNT_MAX / 2 / job->member_count;
+    return u64_min(share, (uint64_t)all->moving_count_max * TRANSFER_BATCH_MAX / TRANSFER_INFLIGHT_MAX);
+}
+
+/* Whether the job's next move need not wait for the rest after a batch. Otherwise, wake the task when that ends. */
+static bool has_rested(struct transfers *all, const struct job *job, uint64_t now_ns)
+{
+    if (!job->key.has_content || all->rested_ns <= now_ns)
+        return true;
+    task_wake_at(&all->task, all->rested_ns);
+    return false;
+}
+
 static void move_some(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
 {
-    const uint64_t fitting_count = u64_max(1, TRANSFER_INFLIGHT_BYTES_MAX / (all->usual_bytes + 1));
-    while (all->moving_count < u64_min(fitting_count, all->moving_count_max) && next_key(job) &&
+    while (next_key(job) && all->moving_count < window_of(all, job) && has_rested(all, job, now_ns) &&
            may_go_on(&all->task, job, now_ns)) {
-        const struct client_op op = {.kind = CLIENT_MOVE, .key = job->key.key, .registration = all->task.host->self};
+        const struct client_op op = {
+            .kind = CLIENT_MOVE, .key = job->key.key, .listed = job->key.has_content ? &job->key : NULL};
         if (!submit(all, job, client, now_ns, op))
             return;
         job->has_key = false;
+        all->batch_count += job->key.has_content;
         job->moving_count++;
         all->moving_count++;
     }
@@ -479,7 +517,12 @@ static void step_job(struct transfers *all, struct job *job, struct client *clie
         return;
     note_between_pages(&all->task, job, now_ns);
     if (!job->has_page) {
-        const struct client_op op = {.kind = CLIENT_LIST, .after = job->after, .key_count_max = PAGE_KEY_COUNT};
+        const uint64_t bytes_per_s = job->progress.bytes_per_s;
+        const struct client_op op = {.kind = CLIENT_LIST,
+                                     .after = job->after,
+                                     .key_count_max = PAGE_KEY_COUNT,
+                                     .parts = job->parts_at_work,
+                                     .wants_values = bytes_per_s == 0 || bytes_per_s >= LISTED_BYTES_PER_S_MIN};
         job->is_listing = job->is_listing || submit(all, job, client, now_ns, op);
         return;
     }
@@ -493,11 +536,16 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     struct transfers *all = (struct transfers *)task;
     drop_ended_jobs(all);
     all->turn++;
+    all->batch_count = 0;
     for (unsigned i = 0; i < all->job_count; i++) {
         struct job *job = all->jobs[(all->turn + i) % all->job_count];
         step_job(all, job, client, now_ns);
         if (job->again_ns > now_ns)
             task_wake_at(task, job->again_ns);
+    }
+    if (all->batch_count >= BATCH_COUNT_MIN) {
+        all->batch_ns = now_ns;
+        all->rested_ns = now_ns + REST_NS_MAX;
     }
 }
 
@@ -510,6 +558,8 @@ static void take_page(struct job *job, uint64_t now_ns, const struct client_done
         job->again_ns = now_ns + TASK_RETRY_NS;
         return;
     }
+    job->bytes += done->value_bytes;
+    job->pace_ns += paced_ns(job, done->value_bytes);
     job->page = slice_ref(done->page);
     job->page_end = slice_ref(done->more_after);
     job->has_more = done->has_more;
@@ -527,6 +577,12 @@ static void adapt_limits(struct transfers *all, uint64_t took_ns, uint64_t bytes
     else if (!is_queued && all->moving_count_max < TRANSFER_INFLIGHT_MAX)
         all->moving_count_max++;
     all->usual_bytes = all->usual_bytes ? (7 * all->usual_bytes + bytes + 1) / 8 : bytes + 1;
+}
+
+static uint64_t rest_ns_of(const struct job *job, uint64_t batch_ns)
+{
+    const unsigned own_count = (unsigned)__builtin_popcount(job->progress.parts_given);
+    return batch_ns / own_count * (TRANSFER_PART_COUNT - own_count);
 }
 
 static void count_stuck(struct stuck *stuck, struct slice key, const struct client_done *done)
@@ -567,7 +623,8 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         return;
     }
     job->moving_count--;
-    all->moving_count--;
+    if (--all->moving_count == 0)
+        all->rested_ns = u64_min(all->rested_ns, now_ns + rest_ns_of(job, now_ns - all->batch_ns));
     /* Failed moves have sent bytes, too. But to fail again is no progress. */
     job->bytes += done->error == AREG_OK || job->failure_count == 0 ? done->value_bytes : 0;
     job->pace_ns += paced_ns(job, done->value_bytes) - u64_min(running->charged_ns, job->pace_ns);

@@ -2,6 +2,7 @@
 #include "core/key_page.h"
 
 #include "core/limits.h"
+#include "core/lineage.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -10,7 +11,7 @@
 
 #include <cmocka.h>
 
-enum { LISTED_COUNT = 40, PAGE_BYTES = 8 << 10 };
+enum { LISTED_COUNT = 40, PAGE_BYTES = 16 << 10 };
 
 struct drawn {
     uint8_t key[200];
@@ -26,6 +27,13 @@ static void draw(struct random_source *random, struct drawn *drawn)
                                         .is_tombstone = random_below(random, 2) == 0,
                                         .has_size = random_below(random, 2) == 0};
     drawn->listed.value_bytes = drawn->listed.has_size ? (uint32_t)random_next(random) : 0;
+    if (!drawn->listed.has_size || random_below(random, 2) == 0)
+        return;
+    drawn->listed.tag.z = 1 + random_below(random, TAG_Z_MAX - 1);
+    drawn->listed.has_content = true;
+    drawn->listed.value_digest = random_next(random);
+    drawn->listed.value_bytes = drawn->listed.is_tombstone ? 0 : LISTED_VALUE_BYTES_MAX;
+    drawn->listed.content = slice_borrow(drawn->key, drawn->listed.is_tombstone ? 0 : bytes / 2);
 }
 
 /* As many of the keys as fit; their number. */
@@ -44,6 +52,9 @@ static void assert_same(const struct listed_key *a, const struct listed_key *b)
     assert_int_equal(a->is_tombstone, b->is_tombstone);
     assert_int_equal(a->has_size, b->has_size);
     assert_int_equal(a->value_bytes, b->value_bytes);
+    assert_int_equal(a->has_content, b->has_content);
+    assert_int_equal(a->value_digest, b->value_digest);
+    assert_true(slice_equal(a->content, b->content));
 }
 
 static void a_page_lists_what_was_put_into_it_in_that_order(void **state)
@@ -135,6 +146,43 @@ static void a_page_with_an_impossible_key_or_flag_is_refused(void **state)
     assert_int_equal(key_page_get(&reader, &listed), AREG_EINVAL);
 }
 
+static enum areg_error put_and_get(const struct listed_key *listed)
+{
+    uint8_t page[PAGE_BYTES];
+    struct bytes_writer writer = bytes_writer_on(page, sizeof page);
+    assert_true(key_page_put(&writer, listed));
+    struct bytes_reader reader = bytes_reader_on(page, writer.used_bytes);
+    struct listed_key found;
+    return key_page_get(&reader, &found);
+}
+
+static void content_that_no_put_could_carry_is_refused(void **state)
+{
+    (void)state;
+    struct lineage lineage;
+    lineage_init_root(&lineage, (struct tag){5, 1});
+    const struct listed_key good = {.key = slice_borrow("k", 1),
+                                    .tag = {5, 1},
+                                    .stored_tag = {9, 1},
+                                    .has_size = true,
+                                    .value_bytes = 3,
+                                    .has_content = true,
+                                    .lineage = lineage_slice(&lineage),
+                                    .content = slice_borrow("abc", 3)};
+    assert_int_equal(put_and_get(&good), AREG_OK);
+    struct listed_key bad[] = {good, good, good, good, good, good, good, good};
+    bad[0].value_bytes = LISTED_VALUE_BYTES_MAX + 1;
+    bad[1].value_bytes = 2;
+    bad[2].is_tombstone = true;
+    bad[3].tag.z = 6;
+    bad[4].stored_tag.z = 4;
+    bad[5].stored_tag.z = TAG_Z_MAX;
+    bad[6].lineage.bytes = 0;
+    bad[7].lineage.bytes--;
+    for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++)
+        assert_int_equal(put_and_get(&bad[i]), AREG_EINVAL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +190,7 @@ int main(void)
         cmocka_unit_test(a_page_without_room_takes_no_part_of_a_key),
         cmocka_unit_test(a_page_that_is_cut_is_found_out_unless_it_ends_between_two_keys),
         cmocka_unit_test(a_page_with_an_impossible_key_or_flag_is_refused),
+        cmocka_unit_test(content_that_no_put_could_carry_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

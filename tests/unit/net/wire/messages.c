@@ -197,6 +197,8 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->list_keys.after = random_slice(source, 0, AREG_KEY_BYTES_MAX);
         request->list_keys.key_count_max = 1 + (uint32_t)random_number(source, KEY_PAGE_COUNT_MAX - 1);
         request->list_keys.wants_sizes = random_number(source, 1);
+        request->list_keys.parts = random_bool(source) ? (uint32_t)random_number(source, UINT32_MAX) : 0;
+        request->list_keys.wants_values = request->list_keys.parts != 0 && random_bool(source);
         break;
     case MESSAGE_GET_TAG:
         request->get_tag.fragment_bytes = (uint32_t)random_number(source, AREG_VALUE_BYTES_MAX);
@@ -478,6 +480,8 @@ static void assert_request_body_equal(const struct request *actual, const struct
         assert_slice_equal(actual->list_keys.after, expected->list_keys.after);
         assert_int_equal(actual->list_keys.key_count_max, expected->list_keys.key_count_max);
         assert_int_equal(actual->list_keys.wants_sizes, expected->list_keys.wants_sizes);
+        assert_int_equal(actual->list_keys.parts, expected->list_keys.parts);
+        assert_int_equal(actual->list_keys.wants_values, expected->list_keys.wants_values);
         break;
     case MESSAGE_GET_TAG:
         assert_int_equal(actual->get_tag.fragment_bytes, expected->get_tag.fragment_bytes);

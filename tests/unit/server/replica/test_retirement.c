@@ -152,7 +152,7 @@ static void a_host_that_is_no_member_learns_what_is_finalized(void **state)
 
 /* ---------------------------------------------------------------- deleting */
 
-enum { MANY = 1000, DELETED_AT_ONCE_MAX = 300 };
+enum { MANY = 2500, DELETED_AT_ONCE_MAX = 1024 };
 
 static void data_of_a_retired_configuration_is_deleted_in_small_steps(void **state)
 {
@@ -190,6 +190,28 @@ static void data_of_a_retired_configuration_is_deleted_in_small_steps(void **sta
         assert_int_equal(read_one(&host, request_of(MESSAGE_LIST_KEYS, &d)), REPLY_OK);
         test_host_close(&host);
     }
+}
+
+static void a_busy_host_deletes_as_fast_in_smaller_steps(void **state)
+{
+    (void)state;
+    static struct described d;
+    struct test_host host;
+    open_host(&host, ONE_POOL, 1);
+    describe_next(&d, &genesis[0].config, "rs:3,1", OTHERS, 0);
+    fill(&host, &genesis[0], MANY);
+    assert_int_equal(finalize(&host, &d), REPLY_OK);
+    test_host_tick(&host, true);
+    uint64_t left = test_host_stats(&host).register_count;
+    for (unsigned ms = 0; ms < MANY / 40; ms++) {
+        host.now_ns += 1000000;
+        test_host_tick(&host, true);
+        const uint64_t now_left = test_host_stats(&host).register_count;
+        assert_in_range(left - now_left, 0, 200);
+        left = now_left;
+    }
+    assert_int_equal(left, 0);
+    test_host_close(&host);
 }
 
 static void what_is_left_of_a_retired_configuration_goes_with_the_next_start(void **state)
@@ -255,6 +277,7 @@ int main(void)
         cmocka_unit_test(a_configuration_is_retired_in_the_transaction_in_which_it_was_joined),
         cmocka_unit_test(a_host_that_is_no_member_learns_what_is_finalized),
         cmocka_unit_test(data_of_a_retired_configuration_is_deleted_in_small_steps),
+        cmocka_unit_test(a_busy_host_deletes_as_fast_in_smaller_steps),
         cmocka_unit_test(what_is_left_of_a_retired_configuration_goes_with_the_next_start),
         cmocka_unit_test(confirmations_of_what_was_retired_meanwhile_do_no_harm),
     };

@@ -52,8 +52,9 @@ static void it_moves_the_registers_of_its_parts_and_no_others(void **state)
         const struct transfer_progress progress = stored_progress();
         assert_int_equal(progress.parts_moved, parts);
         assert_int_equal(progress.register_count, count_in(parts, COUNT));
-        /* Fragments of half a value came, twice; two copies went, and one stayed here. */
-        assert_int_equal(progress.bytes, (2 * 20 + 2 * 40) * count_in(parts, COUNT));
+        /* Fragments of half a value came on three pages; two copies went, and one stayed here. */
+        assert_int_equal(world_count(0, MESSAGE_GET_DATA, -1), 0);
+        assert_int_equal(progress.bytes, (3 * 20 + 2 * 40) * count_in(parts, COUNT));
         assert_true(wake_ns_of_tasks() > world.now_ns + CONFIG_POLL_NS / 2); /* the poll's */
         close_worker();
     }
@@ -62,7 +63,7 @@ static void it_moves_the_registers_of_its_parts_and_no_others(void **state)
 static void it_says_how_far_it_is_page_by_page_in_order(void **state)
 {
     (void)state;
-    enum { COUNT = 1000 };
+    enum { COUNT = 1400 };
     open_worker("repl:3", "repl:3");
     hold(COUNT, 10);
     give(0x0f0f0f0f, false, 0);
@@ -127,11 +128,11 @@ static void no_registers_at_all_are_moved_at_once(void **state)
 }
 
 /* The peak number of concurrent moves, if each of them adds `each_ns` to the latency of all. */
-static unsigned most_at_once(uint64_t each_ns)
+static unsigned most_at_once(size_t value_bytes, uint64_t each_ns)
 {
-    enum { COUNT = 400 };
+    enum { COUNT = 600 };
     open_worker("repl:3", "repl:3");
-    hold(COUNT, 10);
+    hold(COUNT, value_bytes);
     give(UINT32_MAX, false, 0);
     unsigned most = 0;
     for (unsigned i = 0; i < 100000 && stored_progress().parts_moved == 0; i++) {
@@ -140,7 +141,7 @@ static unsigned most_at_once(uint64_t each_ns)
         world.now_ns += busy * each_ns;
         turn();
     }
-    assert_moved(UINT32_MAX, COUNT, 10);
+    assert_moved(UINT32_MAX, COUNT, value_bytes);
     close_worker();
     return most;
 }
@@ -148,10 +149,36 @@ static unsigned most_at_once(uint64_t each_ns)
 static void many_are_on_their_way_at_once_unless_that_makes_them_wait(void **state)
 {
     (void)state;
-    assert_int_equal(most_at_once(0), TRANSFER_INFLIGHT_MAX);
-    assert_int_equal(most_at_once(MS / 2), TRANSFER_INFLIGHT_MAX);
-    assert_in_range(most_at_once(20 * MS), 2, 16);
-    assert_in_range(most_at_once(1000 * MS), 2, 16);
+    enum { LARGE = LISTED_VALUE_BYTES_MAX + 1 };
+    assert_int_equal(most_at_once(LARGE, 0), TRANSFER_INFLIGHT_MAX);
+    assert_int_equal(most_at_once(LARGE, MS / 2), TRANSFER_INFLIGHT_MAX);
+    assert_in_range(most_at_once(LARGE, 20 * MS), 2, 16);
+    assert_in_range(most_at_once(LARGE, 1000 * MS), 2, 16);
+    assert_int_equal(most_at_once(10, 0), TRANSFER_BATCH_MAX);
+    assert_in_range(most_at_once(10, 1000 * MS), 2, TRANSFER_BATCH_MAX / 2);
+}
+
+/* How long a worker with these parts takes, if each batch takes 10 ms. */
+static uint64_t batches_ns(uint32_t parts, unsigned count)
+{
+    open_worker("repl:3", "repl:3");
+    hold(count, 10);
+    give(parts, false, 0);
+    for (unsigned i = 0; i < 100000 && stored_progress().parts_moved == 0; i++) {
+        const bool has_worked = turn();
+        world.now_ns += client_room(world.client) < 256 - 1 ? 10 * MS : has_worked ? 0 : MS;
+    }
+    assert_moved(parts, count, 10);
+    const uint64_t took_ns = world.now_ns - START_NS;
+    close_worker();
+    return took_ns;
+}
+
+static void one_of_several_workers_rests_between_its_batches(void **state)
+{
+    (void)state;
+    assert_in_range(batches_ns(UINT32_MAX, 500), 20 * MS, 60 * MS);
+    assert_in_range(batches_ns(0xff, 2000), 70 * MS, 240 * MS);
 }
 
 /* ---------------------------------------------------------------- how fast */
@@ -266,7 +293,7 @@ static void a_lost_register_is_tried_again_after_all_others_are_moved(void **sta
 static void after_a_restart_it_goes_on_from_the_last_note_with_all_that_it_was_given(void **state)
 {
     (void)state;
-    enum { COUNT = 1000 };
+    enum { COUNT = 1400 };
     for (unsigned is_late = 0; is_late <= 1; is_late++) {
         open_worker("repl:3", "repl:3");
         hold(COUNT, 10);
@@ -291,7 +318,7 @@ static void after_a_restart_it_goes_on_from_the_last_note_with_all_that_it_was_g
         for (unsigned i = 0; i < world.log_count; i++) {
             const struct logged *logged = &world.log[i];
             char key[16] = {0};
-            if (logged->kind != MESSAGE_GET_DATA)
+            if (logged->kind != MESSAGE_PUT_DATA)
                 continue;
             memcpy(key, logged->key.at, logged->key.bytes);
             assert_true(strcmp(key, after) > 0 || is_in(0xff0000, key));
@@ -334,6 +361,7 @@ int main(void)
         cmocka_unit_test(what_is_given_later_is_moved_in_a_pass_of_its_own),
         cmocka_unit_test(no_registers_at_all_are_moved_at_once),
         cmocka_unit_test(many_are_on_their_way_at_once_unless_that_makes_them_wait),
+        cmocka_unit_test(one_of_several_workers_rests_between_its_batches),
         cmocka_unit_test(paused_it_does_nothing_until_it_is_resumed),
         cmocka_unit_test(it_keeps_the_pace),
         cmocka_unit_test(a_very_slow_pace_is_slow_and_no_standstill),

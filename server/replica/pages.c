@@ -1,0 +1,77 @@
+/*
+ * Answers a listing with one page of keys (core/key_page.h). A worker asks only for its parts, and gets the fragments
+ * of small values with them (docs/internals/protocol.md, "The transfer").
+ */
+#include "core/key_page.h"
+#include "server/replica/engine.h"
+
+struct key_listing {
+    const struct seat *seat;
+    const struct list_keys *asked;
+    struct bytes_writer page;
+    uint32_t scanned_count;
+    uint32_t listed_count;
+    bool is_ended; /* the page takes no more keys */
+    bool has_more;
+};
+
+/* Without its fragment, the register is left to a get-data, which also reports the damage. */
+static void add_content(const struct seat *seat, const struct stored_entry *stored, struct listed_key *listed)
+{
+    if (stored->entry.value_bytes > LISTED_VALUE_BYTES_MAX ||
+        store_fragment_get(seat->txn, stored, &listed->content) != AREG_OK)
+        return;
+    listed->has_content = listed->has_size = true;
+    listed->value_digest = stored->entry.value_digest;
+    listed->lineage = stored->entry.lineage;
+}
+
+static bool list_one_key(struct slice key, const struct stored_register *found, void *arg)
+{
+    struct key_listing *listing = arg;
+    const struct list_keys *asked = listing->asked;
+    /* A record without entries has only a promise, or it has replaced a corrupt one and is listed like that. */
+    if (found && found->entry_count == 0 && tag_is_zero(found->trimmed))
+        return true;
+    /* The last key of the scan is listed in any case, because the next page begins after it. */
+    const bool is_last = ++listing->scanned_count >= KEY_PAGE_SCAN_COUNT_MAX;
+    if (!is_last && !key_is_in_parts(key, asked->parts))
+        return true;
+    /* List a corrupt record, too: this host may be the only member of the quorum that has the key. */
+    struct listed_key listed = {.key = key};
+    if (found && found->entry_count > 0) {
+        const struct stored_entry *stored = &found->entries[found->entry_count - 1];
+        const struct entry *newest = &stored->entry;
+        listed.tag = lineage_version(newest->lineage, newest->tag);
+        listed.stored_tag = newest->lineage.bytes ? newest->tag : TAG_ZERO;
+        listed.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
+        listed.has_size = asked->wants_sizes;
+        listed.value_bytes = newest->value_bytes;
+        if (asked->wants_values)
+            add_content(listing->seat, stored, &listed);
+    }
+    listing->has_more = listing->is_ended || !key_page_put(&listing->page, &listed);
+    listing->is_ended = is_last || ++listing->listed_count == asked->key_count_max;
+    slice_unref(&listed.content);
+    return !listing->has_more;
+}
+
+enum areg_error pages_answer(const struct seat *seat, const struct list_keys *asked, struct reply *reply)
+{
+    struct buffer *room = buffer_create(KEY_PAGE_BYTES_MAX);
+    if (!room)
+        return AREG_ENOMEM;
+    struct key_listing listing = {
+        .seat = seat, .asked = asked, .page = bytes_writer_on(buffer_at(room), KEY_PAGE_BYTES_MAX)};
+    const enum areg_error error = store_register_list(seat->txn, seat->slot, asked->prefix, asked->after, list_one_key,
+                                                      &listing, &reply->keys.has_gap);
+    if (error != AREG_OK && error != AREG_ENOTFOUND) {
+        buffer_unref(room);
+        return error;
+    }
+    reply->keys.has_more = listing.has_more;
+    reply->payload = slice_of(room, 0, listing.page.used_bytes);
+    if (listing.page.used_bytes == 0)
+        slice_unref(&reply->payload);
+    return AREG_OK;
+}
