@@ -576,7 +576,9 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     for (unsigned i = 0; i < mender->ward_count && has_room; i++) {
         struct ward *ward = mender->wards[i];
         const uint64_t patience_ns = LISTING_NS << u64_min(ward->listing_failure_count, LISTING_DOUBLINGS_MAX);
-        if (ward->survey.state == SURVEY_DUE)
+        if (ward->survey.state == SURVEY_DUE && ward->survey.rested_ns > now_ns)
+            task_wake_at(&mender->task, ward->survey.rested_ns);
+        else if (ward->survey.state == SURVEY_DUE)
             has_room = survey_submit(&ward->survey, &ward->post, client, now_ns, patience_ns);
     }
     mender->has_work = !has_room;
@@ -586,7 +588,6 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
 
 static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
-    (void)now_ns;
     struct mender *mender = (struct mender *)task;
     for (unsigned i = 0; i < REPAIR_COUNT_MAX; i++) {
         struct repair *repair = &mender->jobs[i].repair;
@@ -596,7 +597,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     for (unsigned i = 0; i < mender->ward_count && done->kind == CLIENT_LIST; i++) {
         struct survey *survey = &mender->wards[i]->survey;
         if (survey->state == SURVEY_LISTING && survey->id == done->id)
-            survey_done(survey, done);
+            survey_done(survey, &mender->wards[i]->post, now_ns, done);
     }
 }
 

@@ -1,6 +1,10 @@
 #include "server/tasks/survey.h"
 
+#include "core/minmax.h"
+
 #include <string.h>
+
+#define REST_NS_MAX UINT64_C(50000000)
 
 void survey_begin(struct survey *survey)
 {
@@ -44,11 +48,14 @@ static void add_page(struct survey *survey, struct slice page)
     survey->pages[survey->page_count++] = slice_ref(page);
 }
 
-void survey_done(struct survey *survey, const struct client_done *done)
+void survey_done(struct survey *survey, const struct post *post, uint64_t now_ns, const struct client_done *done)
 {
     survey->state = done->error == AREG_OK ? SURVEY_READING : SURVEY_FAILED;
     if (done->error != AREG_OK)
         return;
+    /* After a change or a power cut all members survey at once. They take turns, or clients would queue behind them. */
+    if (survey->is_counting && done->has_more)
+        survey->rested_ns = now_ns + u64_min(post->code.n * (now_ns - done->begin_ns), REST_NS_MAX);
     survey->has_more = done->has_more;
     survey->page_end = slice_ref(done->more_after);
     add_page(survey, done->page);

@@ -25,6 +25,7 @@ struct survey {
     bool is_counting;
     bool is_filling;                   /* a transfer fills the configuration, so no register counts as missing */
     uint64_t id;                       /* LISTING: of the engine's operation */
+    uint64_t rested_ns;                /* DUE: the page is not listed before this time */
     uint64_t key_count;                /* looked up in both walks */
     uint64_t ahead_counts[LACK_COUNT]; /* counted, and not handed out yet */
     /* All slices are counted. */
@@ -47,7 +48,7 @@ void survey_fini(struct survey *survey);
 bool survey_submit(struct survey *survey, const struct post *post, struct client *client, uint64_t now_ns,
                    uint64_t patience_ns);
 /** Take the outcome of that operation. */
-void survey_done(struct survey *survey, const struct client_done *done);
+void survey_done(struct survey *survey, const struct post *post, uint64_t now_ns, const struct client_done *done);
 /**
  * READING: look up one register, or turn the page. Returns what the host seems to lack of the register, which is
  * nothing in the first walk. The key is lent until the next call.
