@@ -10,12 +10,12 @@
 
 /* The average number of seeds needed to find each bug, measured on seeds 1 to 300. */
 static const unsigned seeds_needed[PLANT_COUNT] = {
-    [PLANT_SKIP_PUT_CONFIG] = 38, [PLANT_FINALIZE_EARLY] = 2,       [PLANT_SECOND_NEWEST] = 5,
+    [PLANT_SKIP_PUT_CONFIG] = 38, [PLANT_FINALIZE_EARLY] = 2,       [PLANT_SECOND_NEWEST] = 12,
     [PLANT_TWO_DECIDERS] = 7,     [PLANT_LIST_SHORT] = 60,          [PLANT_PROPOSE_ON_PENDING] = 2,
     [PLANT_OLD_ANSWER] = 2,       [PLANT_FINAL_TO_PENDING] = 6,     [PLANT_RETIRED_EARLY] = 2,
-    [PLANT_ADOPT_OTHER_TAG] = 4,  [PLANT_EMPTY_AFTER_RETIRING] = 2, [PLANT_ACCEPT_BELOW_PROMISE] = 6,
+    [PLANT_ADOPT_OTHER_TAG] = 6,  [PLANT_EMPTY_AFTER_RETIRING] = 2, [PLANT_ACCEPT_BELOW_PROMISE] = 6,
     [PLANT_FORGETS_PROMISE] = 2,  [PLANT_INSTALLS_OWN] = 10,        [PLANT_SPEAKS_UNREGISTERED] = 22,
-    [PLANT_RESUME_NO_VOTE] = 25,  [PLANT_FRAGMENT_FREED_EARLY] = 8,
+    [PLANT_RESUME_NO_VOTE] = 25,  [PLANT_LISTED_OLDER] = 25,        [PLANT_FRAGMENT_FREED_EARLY] = 8,
 };
 
 static void every_planted_bug_is_found(void **state)
