@@ -1,5 +1,6 @@
 #include "sim/study.h"
 
+#include "core/footprint.h"
 #include "sim/inside.h"
 #include "sim/study_words.h"
 
@@ -81,6 +82,7 @@ struct study {
     struct study_client *clients;
     uint64_t stored_bytes[STUDY_HOST_MAX];
     uint64_t stored_sum_bytes;
+    uint64_t register_counts[STUDY_HOST_MAX];
     uint32_t change_of[STUDY_EVENT_MAX]; /* RECONFIGURE: index of the running change, or CONFIG_NONE */
     unsigned events_left;
 };
@@ -371,6 +373,20 @@ static void note_stored(struct study *study, uint32_t host_index)
     const struct store_stats stats = host_stats(&study->sim->hosts[host_index]);
     study->stored_sum_bytes += stats.fragment_bytes - study->stored_bytes[host_index];
     study->stored_bytes[host_index] = stats.fragment_bytes;
+    study->register_counts[host_index] = stats.register_count;
+}
+
+static uint64_t estimate_disk_bytes(const struct study *study)
+{
+    const struct footprint footprint = {.key_bytes = FOOTPRINT_KEY_BYTES_USUAL};
+    double bytes = 0;
+    for (unsigned i = 0; i < STUDY_HOST_MAX; i++) {
+        const uint64_t count = study->register_counts[i];
+        const uint64_t fragment_bytes = count > 0 ? study->stored_bytes[i] / count : 0;
+        bytes +=
+            (double)count * (footprint_index_bytes(&footprint, fragment_bytes) + footprint_block_bytes(fragment_bytes));
+    }
+    return (uint64_t)bytes;
 }
 
 static void note_commit(uint32_t host_index, void *arg)
@@ -684,6 +700,7 @@ static void conclude(struct study *study)
     report->digest = sim->digest;
     report->event_count = study->sim_report.event_count;
     report->stored_bytes_rest = study->stored_sum_bytes;
+    report->disk_bytes_rest = estimate_disk_bytes(study);
     report->moved_bytes = changes->bytes_moved;
     report->moved_count = changes->registers_moved;
     report->admin_bytes = study->sim_report.admin_payload_bytes;

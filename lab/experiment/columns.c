@@ -96,7 +96,7 @@ static const char head[] =
     "min_us,mean_us,p50_us,p90_us,p99_us,p999_us,max_us,rounds_per_op,sent_values_per_op,received_values_per_op,"
     "stored_values_max,stored_values_rest,moved_values,packets_per_op,overhead_bytes_per_op,client_cpu_us_per_op,"
     "hosts_cpu_us_per_op,configuration_max,bound_rounds,bound_sent_values,bound_received_values,bound_stored_values,"
-    "bound_latency_us\n";
+    "bound_latency_us,disk_values_rest\n";
 
 void columns_print_head(FILE *to)
 {
@@ -176,6 +176,7 @@ void columns_print_row(const struct finished_trial *finished, enum load_kind kin
         bounds.received_values,
         bounds.stored_values,
         bounds.latency_us,
+        measured->disk_values_rest,
     };
     print_numbers(costs, sizeof costs / sizeof costs[0], to);
     fputc('\n', to);

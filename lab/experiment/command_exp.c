@@ -28,15 +28,25 @@ struct exp_flags {
 
 /* The paper's experiments, in the order of the report. */
 static const char *const paper[] = {
-    "value-size",      "readers",
-    "writers",         "code",
-    "delta",           "dap",
-    "longevity",       "transfer",
-    "costs",           "latency-bounds",
-    "chain",           "ablations",
-    "scale-balance",   "scale-movement",
-    "scale-recovery",  "scale-slow-hosts",
-    "scale-simulator", NULL,
+    "value-size",
+    "readers",
+    "writers",
+    "code",
+    "delta",
+    "dap",
+    "longevity",
+    "transfer",
+    "costs",
+    "latency-bounds",
+    "chain",
+    "ablations",
+    "scale-balance",
+    "scale-movement",
+    "scale-recovery",
+    "scale-slow-hosts",
+    "scale-simulator",
+    "storage",
+    NULL,
 };
 
 /* ---------------------------------------------------------------- finding experiment files */

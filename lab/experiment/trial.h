@@ -89,8 +89,9 @@ struct measurement {
     double rounds[LOAD_KIND_COUNT];           /* for each operation */
     double sent_values[LOAD_KIND_COUNT];      /* by clients, for each operation */
     double received_values[LOAD_KIND_COUNT];  /* by clients, for each operation */
-    double stored_values_max;                 /* peak during the load, on all hosts together, for each register */
-    double stored_values_rest;                /* at rest afterwards */
+    double stored_values_max;                 /* peak of the fragments on all hosts together, for each register */
+    double stored_values_rest;                /* at rest after the load */
+    double disk_values_rest;                  /* then, all the space that the registers take on the disks */
     double moved_values;                      /* sent over the network by reconfigurations, for each register */
     double packets_per_op;
     double overhead_bytes_per_op;

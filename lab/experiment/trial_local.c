@@ -34,6 +34,8 @@ enum {
     REST_PAUSE_MS = 50,
     REST_STILL_MS = 1000, /* storage is at rest when it has not shrunk for this long */
     REST_WAIT_MS = 4000,
+    /* Hosts count whole pages, so less than this for each host says nothing about the space of a register. */
+    DISK_BYTES_MIN = 32 << 10,
     CHANGE_ARGUMENT_MAX = TRIAL_WORDS_BYTES / 2 + 16,
 };
 
@@ -56,6 +58,7 @@ struct local_trial {
     FILE *history;
     struct load *load;
     struct trial_watch *watch;
+    double empty_host_bytes; /* what a host uses of its disk before the load; NAN: unknown */
     uint64_t begin_ns;
     /* Readings from before the load, and the CPU time of hosts killed since. */
     uint64_t client_cpu_before_ns;
@@ -442,6 +445,23 @@ static void sum_counters(struct local_trial *run)
         ratio(hosts_ns > run->hosts_cpu_before_ns ? (double)(hosts_ns - run->hosts_cpu_before_ns) / 1e3 : 0, ops);
 }
 
+static enum areg_error start_watch(struct local_trial *run)
+{
+    const enum areg_error error = trial_watch_create(&run->watch, run->seeds, run->why);
+    if (error)
+        return error;
+    const struct trial_store store = trial_watch_look(run->watch, START_WAIT_MS);
+    run->empty_host_bytes = ratio((double)store.used_bytes, store.answer_count);
+    return AREG_OK;
+}
+
+/* The space that the registers take on the hosts' disks; NAN: unknown. */
+static double disk_bytes_of(const struct local_trial *run, struct trial_store store)
+{
+    const double bytes = (double)store.used_bytes - run->empty_host_bytes * store.answer_count;
+    return bytes >= (double)DISK_BYTES_MIN * store.answer_count ? bytes : (double)NAN;
+}
+
 /* Measure the storage at rest. This has to wait, because superseded values are dropped only after a grace period. */
 static enum areg_error await_rest(struct local_trial *run)
 {
@@ -450,6 +470,7 @@ static enum areg_error await_rest(struct local_trial *run)
     const uint64_t begin_ns = clock_now_ns();
     uint64_t still_since_ns = begin_ns;
     uint64_t least_bytes = UINT64_MAX;
+    double disk_bytes = NAN;
     const unsigned host_count = run->cluster.host_count - (unsigned)__builtin_popcountll(run->silent_hosts);
     struct trial_store store;
     for (;;) {
@@ -460,6 +481,8 @@ static enum areg_error await_rest(struct local_trial *run)
             least_bytes = store.bytes;
             still_since_ns = now_ns;
         }
+        if (is_whole && store.bytes == least_bytes)
+            disk_bytes = disk_bytes_of(run, store);
         if ((is_whole && run->finalized_count == 0 && (double)store.bytes <= aim_bytes) ||
             now_ns - still_since_ns >= REST_STILL_MS * MS || now_ns - begin_ns >= REST_WAIT_MS * MS)
             break;
@@ -470,21 +493,19 @@ static enum areg_error await_rest(struct local_trial *run)
     }
     run->result->stored_values_max = store.bytes_max > 0 ? ratio((double)store.bytes_max, all_bytes) : (double)NAN;
     run->result->stored_values_rest = least_bytes < UINT64_MAX ? ratio((double)least_bytes, all_bytes) : (double)NAN;
+    run->result->disk_values_rest = ratio(disk_bytes, all_bytes);
     return AREG_OK;
 }
 
 static enum areg_error measure(struct local_trial *run)
 {
     struct measurement *result = run->result;
-    enum areg_error error = trial_watch_create(&run->watch, run->seeds, run->why);
-    if (error)
-        return error;
     sum_groups(run, run->counters_before);
     run->client_cpu_before_ns = client_cpu_ns(run);
     run->hosts_cpu_before_ns = hosts_cpu_ns(run);
     run->begin_ns = clock_now_ns();
     load_begin(run->load);
-    error = trial_watch_begin(run->watch, run->load, run->trial->duration_ns, result);
+    enum areg_error error = trial_watch_begin(run->watch, run->load, run->trial->duration_ns, result);
     if (error)
         return why_fail(run->why, error, "out of memory");
     error = direct(run);
@@ -538,6 +559,8 @@ enum areg_error trial_run_local(const struct trial *trial, int interrupt_fd, str
     *run = (struct local_trial){
         .trial = trial, .result = result, .interrupt_fd = interrupt_fd, .why = why, .change_fd = -1};
     enum areg_error error = start_cluster(run);
+    if (!error)
+        error = start_watch(run);
     if (!error)
         error = start_load(run);
     if (!error)

@@ -157,6 +157,7 @@ static void sum_up(const struct sim_trial *run, const struct study_report *repor
     result->seconds = (double)report->load_ns / 1e9;
     result->stored_values_max = ratio(report->stored_bytes_max, all_bytes);
     result->stored_values_rest = ratio(report->stored_bytes_rest, all_bytes);
+    result->disk_values_rest = ratio(report->disk_bytes_rest, all_bytes);
     result->moved_values = ratio(report->moved_bytes, all_bytes);
     result->packets_per_op = ratio(report->packet_count, (double)op_count);
     result->overhead_bytes_per_op = ratio(report->header_bytes, (double)op_count);

@@ -85,8 +85,11 @@ static void add_host(const struct areg_host_status *host, void *arg)
     struct trial_store *store = arg;
     struct json_field figure;
     uint64_t fragment_bytes;
-    if (!json_find(host->status, FIGURE_FRAGMENT_BYTES, &figure) || !json_get_count(&figure, &fragment_bytes))
+    uint64_t used_bytes;
+    if (!json_find(host->status, FIGURE_FRAGMENT_BYTES, &figure) || !json_get_count(&figure, &fragment_bytes) ||
+        !json_find(host->status, FIGURE_USED_BYTES, &figure) || !json_get_count(&figure, &used_bytes))
         return;
+    store->used_bytes += used_bytes;
     store->bytes += fragment_bytes;
     store->answer_count++;
 }

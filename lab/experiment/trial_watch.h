@@ -9,9 +9,10 @@
 
 struct trial_watch;
 
-/** The bytes stored on the hosts that answered, and the maximum of all samples so far. */
+/** The bytes stored on the hosts that answered, and the maximum of the fragments in all samples so far. */
 struct trial_store {
-    uint64_t bytes; /* of fragments */
+    uint64_t bytes;      /* of fragments */
+    uint64_t used_bytes; /* on the disks */
     unsigned answer_count;
     uint64_t bytes_max;
 };

@@ -22,7 +22,7 @@ USUAL_COLUMNS = {
     "failed": "", "unknown": "", "ops_per_s": "", "p50_us": "", "p99_us": "", "p999_us": "",
     "max_us": "bound_latency_us", "rounds_per_op": "bound_rounds", "sent_values_per_op": "bound_sent_values",
     "received_values_per_op": "bound_received_values", "stored_values_max": "bound_stored_values",
-    "stored_values_rest": "", "moved_values": "",
+    "stored_values_rest": "", "disk_values_rest": "", "moved_values": "",
 }  # fmt: skip
 
 STYLE = """html{font:16px/1.5 system-ui,sans-serif;color:#1c1e21;background:#fff}

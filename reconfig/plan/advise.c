@@ -1,6 +1,7 @@
 #include "reconfig/plan/advise.h"
 
 #include "core/check.h"
+#include "core/footprint.h"
 #include "reconfig/plan/plan.h"
 
 #include <stdio.h>
@@ -32,6 +33,8 @@ static void predict(const struct workload *workload, const struct machines *mach
     const double round_bytes = 2.0 * code.n * LATENCY_HEADER_BYTES;
     advice->tolerance = code_tolerance(code);
     advice->stored = plan_stored_factor(code);
+    const struct footprint footprint = {FOOTPRINT_KEY_BYTES_USUAL, workload->value_bytes, workload->is_decided};
+    advice->disk = value_bytes > 0 ? footprint_bytes(&footprint, code) / value_bytes : advice->stored;
     advice->read_bytes = value_bytes + round_bytes;
     advice->write_bytes = value_bytes * advice->stored + (workload->is_decided ? 3 : 2) * round_bytes;
     if (rate > 0)
@@ -53,8 +56,8 @@ static int compare(const void *a, const void *b)
 {
     const struct advice *x = a;
     const struct advice *y = b;
-    if (x->stored != y->stored)
-        return x->stored < y->stored ? -1 : 1;
+    if (x->disk != y->disk)
+        return x->disk < y->disk ? -1 : 1;
     if (x->mean_bytes != y->mean_bytes)
         return x->mean_bytes < y->mean_bytes ? -1 : 1;
     if (x->code.n != y->code.n)

@@ -20,7 +20,8 @@ struct advise_wish {
 struct advice {
     struct code code;
     unsigned tolerance;
-    double stored;     /* bytes on disks for each byte of a value */
+    double stored;     /* bytes of fragments for each byte of a value */
+    double disk;       /* likewise, all bytes on the disks; equal to `stored` if the size of values is unknown */
     double read_bytes; /* over the network, for each operation */
     double write_bytes;
     double mean_bytes; /* weighted by the workload's reads and writes */
@@ -40,7 +41,7 @@ struct advices {
 /**
  * Evaluate code_plain() for each n up to `wish->host_count_max` and each k, and also the current code unless it has
  * directories. Codes that tolerate too few failures are left out. So are grids that are not in use: they store more
- * than replication with the same tolerance. Codes are ranked by storage, then by traffic, then by number of members.
+ * than replication with the same tolerance. Codes are ranked by `disk`, then by traffic, then by number of members.
  *
  * @base  The current configuration; NULL if unknown.
  */

@@ -271,6 +271,7 @@ struct code_row {
     char code[CODE_TEXT_BYTES];
     char lost[8];
     char stored[12];
+    char disk[12];
     char read_bytes[UNITS_TEXT_BYTES];
     char write_bytes[UNITS_TEXT_BYTES];
     char mean_bytes[UNITS_TEXT_BYTES];
@@ -283,6 +284,7 @@ struct code_row {
 static const struct column code_columns[] = {{"code", -8, offsetof(struct code_row, code)},
                                              {"lost", 4, offsetof(struct code_row, lost)},
                                              {"stored", 6, offsetof(struct code_row, stored)},
+                                             {"on disk", 7, offsetof(struct code_row, disk)},
                                              {"B/read", 8, offsetof(struct code_row, read_bytes)},
                                              {"B/write", 8, offsetof(struct code_row, write_bytes)},
                                              {"B/op", 8, offsetof(struct code_row, mean_bytes)},
@@ -301,10 +303,12 @@ static void print_row(const struct consultation *it, int index)
     const struct forecast *forecast = &advice->forecast;
     const double latencies_ns[] = {forecast->read_p50_ns, forecast->read_p99_ns, forecast->write_p50_ns,
                                    forecast->write_p99_ns};
-    struct code_row row = {.moved = "-"};
+    struct code_row row = {.disk = "-", .moved = "-"};
     code_print(advice->code, row.code);
     snprintf(row.lost, sizeof row.lost, "%u", advice->tolerance);
     snprintf(row.stored, sizeof row.stored, "%.2f", advice->stored);
+    if (it->workload.value_bytes > 0)
+        snprintf(row.disk, sizeof row.disk, "%.2f", advice->disk);
     units_print_bytes((uint64_t)(advice->read_bytes + 0.5), row.read_bytes);
     units_print_bytes((uint64_t)(advice->write_bytes + 0.5), row.write_bytes);
     units_print_bytes((uint64_t)(advice->mean_bytes + 0.5), row.mean_bytes);
@@ -367,6 +371,10 @@ static void print_advice_json(const struct consultation *it, const struct advice
     const struct forecast *forecast = &advice->forecast;
     printf("{\"code\":\"%s\",\"tolerance\":%u,\"stored\":%.6g", code_print(advice->code, code), advice->tolerance,
            advice->stored);
+    if (it->workload.value_bytes > 0)
+        printf(",\"disk\":%.4g", advice->disk);
+    else
+        fputs(",\"disk\":null", stdout);
     printf(",\"read_bytes\":%.0f,\"write_bytes\":%.0f,\"op_bytes\":%.0f", advice->read_bytes, advice->write_bytes,
            advice->mean_bytes);
     if (forecast->utilisation < 1)
@@ -507,9 +515,9 @@ const struct command command_advise = {
         "Predict for every repl:N and rs:N,K that the available hosts allow, and for a grid that is in use: how many\n"
         "failures the code tolerates, what it stores and sends, the latency of reads and writes, the load of the\n"
         "busiest resource, and how much changing to it sends over the network. There is no prediction for ldr:D,R.\n\n"
-        "Of the codes that tolerate enough failures and are fast enough, the cheapest is marked: it stores least,\n"
-        "then sends least, then has fewest members. Predictions are accurate to a few percent while nothing fails; a\n"
-        "code counts as fast enough if it stays below --slo-p99 by such a margin.\n\n"
+        "Of the codes that tolerate enough failures and are fast enough, the cheapest is marked: it takes least\n"
+        "space on the disks, then sends least, then has fewest members. Latencies are accurate to a few percent while\n"
+        "nothing fails; a code counts as fast enough if it stays below --slo-p99 by such a margin.\n\n"
         "Inputs without a flag are measured on the cluster. Without a cluster, give --hosts, --value, --reads-per-s "
         "and\n"
         "--writes-per-s.\n\n"

@@ -1,0 +1,52 @@
+#include "core/footprint.h"
+
+enum {
+    PAGE_BYTES = 4096, /* of the index; also a block of the file of fragments */
+    PAGE_ROOM_BYTES = PAGE_BYTES - 16,
+    INLINE_BYTES_MAX = 2048,
+    /* A node of a page: LMDB's header and pointer, and the slot. The key and the record follow. */
+    NODE_BYTES = 14,
+    /* The record of a larger node gets a page of its own, and the node has the page's number. */
+    NODE_BYTES_MAX = PAGE_ROOM_BYTES / 2,
+    PAGE_NUMBER_BYTES = 8,
+    /* A record with one entry, without its fragment. */
+    RECORD_BYTES = 34,
+    DECIDED_BYTES = 49,
+    /* The node that lists the blocks of a fragment, and its number in the record. */
+    EXTENT_BYTES = 40,
+};
+
+/* Pages split in the middle, so keys that arrive in random order fill them to ln 2. Ascending keys fill them more. */
+#define PAGE_FILL 0.69
+
+/** The share of a page for one node. A page with room for few nodes splits only when one more arrives. */
+static double node_share_bytes(uint64_t node_bytes)
+{
+    const uint64_t count_max = PAGE_ROOM_BYTES / node_bytes;
+    return PAGE_BYTES / (PAGE_FILL * ((double)count_max + 0.5));
+}
+
+double footprint_index_bytes(const struct footprint *of, uint64_t fragment_bytes)
+{
+    const uint64_t key_bytes = NODE_BYTES + of->key_bytes;
+    const uint64_t head_bytes = key_bytes + RECORD_BYTES + (of->is_decided ? DECIDED_BYTES : 0);
+    if (fragment_bytes > INLINE_BYTES_MAX)
+        return node_share_bytes(head_bytes) + EXTENT_BYTES;
+    if (head_bytes + fragment_bytes > NODE_BYTES_MAX)
+        return node_share_bytes(key_bytes + PAGE_NUMBER_BYTES) + PAGE_BYTES;
+    return node_share_bytes(head_bytes + fragment_bytes);
+}
+
+double footprint_block_bytes(uint64_t fragment_bytes)
+{
+    const uint64_t block_count = fragment_bytes > INLINE_BYTES_MAX ? (fragment_bytes + PAGE_BYTES - 1) / PAGE_BYTES : 0;
+    return (double)block_count * PAGE_BYTES;
+}
+
+double footprint_bytes(const struct footprint *of, struct code code)
+{
+    const uint64_t fragment_bytes = (of->value_bytes + code.k - 1) / code.k;
+    const unsigned holder_count = voters_count(code_holders(code));
+    return holder_count * (footprint_index_bytes(of, fragment_bytes) + footprint_block_bytes(fragment_bytes)) +
+           (code.n - holder_count) * footprint_index_bytes(of, 0);
+}
