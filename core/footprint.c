@@ -19,11 +19,11 @@ enum {
 /* Pages split in the middle, so keys that arrive in random order fill them to ln 2. Ascending keys fill them more. */
 #define PAGE_FILL 0.69
 
-/** The share of a page for one node. A page with room for few nodes splits only when one more arrives. */
+/** The share of a page for one node. */
 static double node_share_bytes(uint64_t node_bytes)
 {
     const uint64_t count_max = PAGE_ROOM_BYTES / node_bytes;
-    return PAGE_BYTES / (PAGE_FILL * ((double)count_max + 0.5));
+    return PAGE_BYTES / (PAGE_FILL * (double)count_max);
 }
 
 double footprint_index_bytes(const struct footprint *of, uint64_t fragment_bytes)

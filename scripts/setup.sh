@@ -4,7 +4,7 @@
 #
 #   --checks  also install the tools that check the sources
 #   --tests   install the extra packages for tests of applications and reports: the languages of docs/use/languages.md,
-#             valgrind, spin, tcpdump, matplotlib, which draws reports, and a browser, about 1 GB together
+#             valgrind, spin, tcpdump, mkfs, matplotlib, which draws reports, and a browser, about 1 GB together
 set -euo pipefail
 
 packages=(
@@ -17,6 +17,7 @@ packages=(
 [[ ${1-} != --checks ]] || packages+=(clang-format clang-tidy flake8 git mypy)
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
+    packages+=(btrfs-progs e2fsprogs xfsprogs)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)
