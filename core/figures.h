@@ -10,6 +10,7 @@
 #define FIGURE_SYNC "sync"
 #define FIGURE_HAS_LOST_DATA "has_lost_data"
 #define FIGURE_REGISTER_COUNT "store.register_count"
+#define FIGURE_ENTRY_COUNT "store.entry_count"
 #define FIGURE_FRAGMENT_BYTES "store.fragment_bytes"
 #define FIGURE_USED_BYTES "store.used_bytes"
 #define FIGURE_INDEX_BYTES "store.index_bytes"

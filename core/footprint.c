@@ -26,27 +26,25 @@ static double node_share_bytes(uint64_t node_bytes)
     return PAGE_BYTES / (PAGE_FILL * (double)count_max);
 }
 
-double footprint_index_bytes(const struct footprint *of, uint64_t fragment_bytes)
+static double register_bytes(const struct footprint *of, uint64_t fragment_bytes)
 {
     const uint64_t key_bytes = NODE_BYTES + of->key_bytes;
     const uint64_t head_bytes = key_bytes + RECORD_BYTES + (of->is_decided ? DECIDED_BYTES : 0);
+    const uint64_t block_count = (fragment_bytes + PAGE_BYTES - 1) / PAGE_BYTES;
     if (fragment_bytes > INLINE_BYTES_MAX)
-        return node_share_bytes(head_bytes) + EXTENT_BYTES;
+        return node_share_bytes(head_bytes) + EXTENT_BYTES + (double)block_count * PAGE_BYTES;
     if (head_bytes + fragment_bytes > NODE_BYTES_MAX)
         return node_share_bytes(key_bytes + PAGE_NUMBER_BYTES) + PAGE_BYTES;
     return node_share_bytes(head_bytes + fragment_bytes);
 }
 
-double footprint_block_bytes(uint64_t fragment_bytes)
+double footprint_holder_bytes(const struct footprint *of, unsigned k)
 {
-    const uint64_t block_count = fragment_bytes > INLINE_BYTES_MAX ? (fragment_bytes + PAGE_BYTES - 1) / PAGE_BYTES : 0;
-    return (double)block_count * PAGE_BYTES;
+    return register_bytes(of, (of->value_bytes + k - 1) / k);
 }
 
 double footprint_bytes(const struct footprint *of, struct code code)
 {
-    const uint64_t fragment_bytes = (of->value_bytes + code.k - 1) / code.k;
     const unsigned holder_count = voters_count(code_holders(code));
-    return holder_count * (footprint_index_bytes(of, fragment_bytes) + footprint_block_bytes(fragment_bytes)) +
-           (code.n - holder_count) * footprint_index_bytes(of, 0);
+    return holder_count * footprint_holder_bytes(of, code.k) + (code.n - holder_count) * register_bytes(of, 0);
 }

@@ -18,9 +18,8 @@ struct footprint {
     bool is_decided;
 };
 
-/** The bytes on one host that stores a fragment of `fragment_bytes`: in the index, and in the file of fragments. */
-double footprint_index_bytes(const struct footprint *of, uint64_t fragment_bytes);
-double footprint_block_bytes(uint64_t fragment_bytes);
+/** The bytes on one host that stores a fragment: a k-th of the value. */
+double footprint_holder_bytes(const struct footprint *of, unsigned k);
 /** The bytes on all members together. */
 double footprint_bytes(const struct footprint *of, struct code code);
 

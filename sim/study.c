@@ -378,13 +378,12 @@ static void note_stored(struct study *study, uint32_t host_index)
 
 static uint64_t estimate_disk_bytes(const struct study *study)
 {
-    const struct footprint footprint = {.key_bytes = FOOTPRINT_KEY_BYTES_USUAL};
     double bytes = 0;
     for (unsigned i = 0; i < STUDY_HOST_MAX; i++) {
         const uint64_t count = study->register_counts[i];
-        const uint64_t fragment_bytes = count > 0 ? study->stored_bytes[i] / count : 0;
-        bytes +=
-            (double)count * (footprint_index_bytes(&footprint, fragment_bytes) + footprint_block_bytes(fragment_bytes));
+        const struct footprint fragment = {.key_bytes = FOOTPRINT_KEY_BYTES_USUAL,
+                                           .value_bytes = count > 0 ? study->stored_bytes[i] / count : 0};
+        bytes += (double)count * footprint_holder_bytes(&fragment, 1);
     }
     return (uint64_t)bytes;
 }

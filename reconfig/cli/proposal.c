@@ -309,8 +309,7 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
  * shares the large ones, and so needs only a second copy of its index. Releases before 0.2.0 report no size of the
  * index, and copy all fragments.
  */
-static void check_room(const struct proposal *proposal, const double *shard_bytes, const struct host_asked *host,
-                       struct problems *problems)
+static void check_room(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
 {
     uint64_t index_bytes;
     const bool can_share = host_number(host, FIGURE_INDEX_BYTES, &index_bytes) && host->membership_count > 0;
@@ -321,7 +320,7 @@ static void check_room(const struct proposal *proposal, const double *shard_byte
         if (position >= 0 && can_share && voters_has(plan->keeping, (unsigned)position))
             needed_bytes += (double)index_bytes / host->membership_count;
         else if (position >= 0 && voters_has(code_holders(plan->wanted.code), (unsigned)position))
-            needed_bytes += shard_bytes[i] / plan->wanted.code.k;
+            needed_bytes += plan_wanted_holder_bytes(plan);
     }
     uint64_t room_bytes;
     char needed[UNITS_TEXT_BYTES];
@@ -460,16 +459,20 @@ static void warn_of_restore(const struct admin *admin, const struct proposal *pr
             }
 }
 
-/* Estimate the bytes in each planned shard and the total number of registers, from the hosts' status. */
+/* Estimate the data in each planned shard and the total number of registers, from the hosts' status. */
 static void estimate(const struct shards *shards, const struct host_asked *hosts, unsigned host_count,
-                     struct proposal *proposal, double *shard_bytes)
+                     struct proposal *proposal)
 {
     proposal->register_count = 0;
     for (unsigned i = 0; i < proposal->plan_count; i++) {
-        const struct plan *plan = &proposal->plans[i];
+        struct plan *plan = &proposal->plans[i];
         const struct shard *shard = &shards->at[plan->base.shard];
-        shard_bytes[i] = shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * plan->base.code.k;
+        const double bytes = shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * plan->base.code.k;
+        const double entry_count = shard_share(shard, hosts, host_count, FIGURE_ENTRY_COUNT);
+        const double mean_bytes = entry_count > 0 ? bytes / entry_count + 0.5 : 0;
         proposal->register_count += shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
+        plan->value_bytes = mean_bytes < AREG_VALUE_BYTES_MAX ? (uint64_t)mean_bytes : AREG_VALUE_BYTES_MAX;
+        plan->holder_bytes = shard_share(shard, hosts, host_count, FIGURE_USED_BYTES);
     }
 }
 
@@ -479,16 +482,15 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     *problems = (struct problems){.code = EXIT_CODE_OK};
     unsigned host_count;
     struct host_asked *hosts = list_hosts(proposal, &host_count);
-    double *shard_bytes = calloc(proposal->plan_count, sizeof *shard_bytes);
     struct allow_list *list = NULL;
-    enum areg_error error = hosts && shard_bytes && add_probes(proposal, hosts, host_count)
+    enum areg_error error = hosts && add_probes(proposal, hosts, host_count)
                                 ? hosts_ask(admin, hosts, host_count, admin_answer_ns(admin))
                                 : AREG_ENOMEM;
     if (!error)
         error = hosts_merge_lists(hosts, host_count, &list);
     if (!error) {
         shards_count_memberships(shards, hosts, host_count);
-        estimate(shards, hosts, host_count, proposal, shard_bytes);
+        estimate(shards, hosts, host_count, proposal);
         moves_check(admin, shards, proposal, list, problems);
         for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue; i++)
             problems->needs_rescue |= !has_serving_quorum(&proposal->plans[i].base, hosts, host_count);
@@ -497,7 +499,7 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
         for (unsigned i = 0; i < proposal->plan_count; i++)
             note_moves(&proposal->plans[i], hosts, host_count);
         for (unsigned i = 0; i < host_count; i++)
-            check_room(proposal, shard_bytes, &hosts[i], problems);
+            check_room(proposal, &hosts[i], problems);
         for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue; i++)
             if (!check_sources(shards, &proposal->plans[i].base, hosts, host_count, problems))
                 break;
@@ -506,7 +508,6 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     proposal->host_count = host_count;
     if (!error && !proposal->is_rescue)
         warn_of_restore(admin, proposal);
-    free(shard_bytes);
     allow_unref(list);
     return admin_fail(admin, error);
 }
@@ -554,7 +555,18 @@ static void print_storage(double before, double after, FILE *to)
     char text[32] = "";
     if (after != before)
         snprintf(text, sizeof text, ", instead of %.2f", before);
-    fprintf(to, "  %-10s %.2f bytes on disks for each byte of a value%s\n", "storage", after, text);
+    fprintf(to, "  %-10s %.2f bytes of fragments for each byte of a value%s\n", "storage", after, text);
+}
+
+static void print_disks(const struct plan *plan, FILE *to)
+{
+    char size[UNITS_TEXT_BYTES];
+    const double before = plan_disk_factor(plan, &plan->base);
+    const double after = plan_disk_factor(plan, &plan->wanted);
+    fprintf(to, "  %-10s about %.2f with keys, records and blocks", "on disk", after);
+    if (after != before)
+        fprintf(to, ", instead of %.2f", before);
+    fprintf(to, " (mean value: %s)\n", units_print_bytes(plan->value_bytes, size));
 }
 
 static void print_tolerance(unsigned before, unsigned after, FILE *to)
@@ -599,6 +611,8 @@ static void print_plan(const struct shards *shards, const struct proposal *propo
         fprintf(to, "  %-10s about %.2f bytes over the network for each byte of a value\n", "transfer",
                 plan_network_factor(plan));
     print_storage(plan_stored_factor(plan->base.code), plan_stored_factor(plan->wanted.code), to);
+    if (plan->value_bytes > 0)
+        print_disks(plan, to);
     print_tolerance(code_tolerance(plan->base.code), code_tolerance(plan->wanted.code), to);
     if (plan->base.delta != plan->wanted.delta)
         fprintf(to, "  %-10s %u -> %u\n", "delta", plan->base.delta, plan->wanted.delta);
@@ -652,6 +666,11 @@ void proposal_print_json(const struct proposal *proposal, FILE *to)
         print_members_json(to, &plan->wanted, plan->receiving);
         fputs(",\"leaves\":", to);
         print_members_json(to, &plan->base, plan->leaving);
+        if (plan->value_bytes > 0)
+            fprintf(to, ",\"disk_factor\":[%.4f,%.4f]", plan_disk_factor(plan, &plan->base),
+                    plan_disk_factor(plan, &plan->wanted));
+        else
+            fputs(",\"disk_factor\":null", to);
         fprintf(to, ",\"network_factor\":%.4f,\"stored_factor\":[%.4f,%.4f],\"tolerance\":[%u,%u]}",
                 plan_network_factor(plan), plan_stored_factor(plan->base.code), plan_stored_factor(plan->wanted.code),
                 code_tolerance(plan->base.code), code_tolerance(plan->wanted.code));

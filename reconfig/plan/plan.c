@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/digest.h"
+#include "core/footprint.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -57,6 +58,26 @@ double plan_network_factor(const struct plan *plan)
 double plan_stored_factor(struct code code)
 {
     return (double)voters_count(code_holders(code)) / code.k;
+}
+
+static struct footprint footprint_in(const struct plan *plan, const struct config *config)
+{
+    return (struct footprint){FOOTPRINT_KEY_BYTES_USUAL, plan->value_bytes, config->is_decided};
+}
+
+double plan_disk_factor(const struct plan *plan, const struct config *config)
+{
+    const struct footprint footprint = footprint_in(plan, config);
+    return footprint_bytes(&footprint, config->code) / (double)plan->value_bytes;
+}
+
+/* The model has only the mean value and a usual key, so it just scales what the hosts have measured. */
+double plan_wanted_holder_bytes(const struct plan *plan)
+{
+    const struct footprint before = footprint_in(plan, &plan->base);
+    const struct footprint after = footprint_in(plan, &plan->wanted);
+    return plan->holder_bytes * footprint_holder_bytes(&after, plan->wanted.code.k) /
+           footprint_holder_bytes(&before, plan->base.code.k);
 }
 
 /* ---------------------------------------------------------------- plan ids */

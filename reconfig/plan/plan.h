@@ -16,6 +16,10 @@ struct plan {
     struct voters keeping;   /* positions in `wanted`: hosts that reuse their fragments, without the network */
     struct voters receiving; /* positions in `wanted`: all other holders, which are sent new fragments */
     struct voters leaving;   /* positions in `base`: hosts that the shard no longer needs afterwards */
+
+    /* Estimates from the hosts' status; 0: unknown, or no data. */
+    uint64_t value_bytes; /* the mean size of the shard's values */
+    double holder_bytes;  /* what the shard takes on the disk of each host that holds fragments of `base` */
 };
 
 /** Fill in the rest of a plan, from its `base`, `wanted` and `renewed`. */
@@ -29,8 +33,12 @@ bool plan_moves(const struct plan *plan, unsigned position);
 
 /** Bytes on the network for each byte of a moved value, averaged over the workers. */
 double plan_network_factor(const struct plan *plan);
-/** Bytes on disks for each byte of a value at rest: n/k, where all members hold fragments. */
+/** Bytes of fragments for each byte of a value at rest: n/k, where all members hold fragments. */
 double plan_stored_factor(struct code code);
+/** All bytes on the disks for each byte of a value, in `base` or in `wanted`. The plan must have `value_bytes`. */
+double plan_disk_factor(const struct plan *plan, const struct config *config);
+/** Like `holder_bytes`, for `wanted`. */
+double plan_wanted_holder_bytes(const struct plan *plan);
 
 enum { PLAN_ID_TEXT_BYTES = 13 };
 

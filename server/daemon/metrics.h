@@ -108,7 +108,7 @@ static const struct metric METRICS[] = {
     GAUGE(FIGURE_FENCE_CAN_MEND, "", can_mend, "`true`: `aregd --accept-data` can mend the damage; since 0.2.0"),
     GAUGE(FIGURE_REGISTER_COUNT, "", store.register_count, "stored registers; a deleted one stays, without a value"),
     GAUGE("store.tombstone_count", "", store.tombstone_count, "deleted registers among them; since 0.2.0"),
-    GAUGE("store.entry_count", "", store.entry_count, "entries of all registers, one for each tag"),
+    GAUGE(FIGURE_ENTRY_COUNT, "", store.entry_count, "entries of all registers, one for each tag"),
     GAUGE(FIGURE_FRAGMENT_BYTES, "bytes", store.fragment_bytes, "size of all fragments; a shared one counts once"),
     GAUGE("store.shared_bytes", "bytes", store.shared_bytes,
         "space saved by sharing fragments between the configurations of a change; since 0.2.0"),

@@ -1,5 +1,6 @@
 """The hosts' disks: space comes back, and the estimates of storage costs are near the truth."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -17,17 +18,17 @@ def du(path: pathlib.Path) -> int:
     return sum(file.stat().st_blocks * 512 for file in path.iterdir())
 
 
-def stores(cluster: harness.Cluster) -> list[dict[str, Any]]:
+def stores(cluster: harness.Clients) -> list[dict[str, Any]]:
     return [host["status"]["store"] for host in cluster.status().values()]
 
 
-def put_all(cluster: harness.Cluster, keys: list[bytes], value_bytes: int) -> None:
+def put_all(cluster: harness.Clients, keys: list[bytes], value_bytes: int) -> None:
     value = b"v" * value_bytes
     lines = b"".join(b"%s\t%s\n" % (key, value) for key in keys)
     harness.must(cluster.areg("put", "--stdin", stdin=lines, seconds_max=120))
 
 
-def await_registers(cluster: harness.Cluster, count: int) -> None:
+def await_registers(cluster: harness.Clients, count: int) -> None:
     def is_settled() -> bool:
         return all(store["register_count"] == store["entry_count"] == count for store in stores(cluster))
 
@@ -103,6 +104,16 @@ class Estimated(unittest.TestCase):
 
     def test_advise_is_near_the_space_that_hosts_use(self) -> None:
         self.check_estimates(False, [(8, 4000, 0.3), (256, 2000, 0.3), (4098, 200, 0.05), (100_000, 40, 0.02)])
+
+    def test_plan_counts_the_records_of_small_values(self) -> None:
+        with harness.Clients("space", secure=False) as cluster, contextlib.ExitStack() as stack:
+            addresses = {host: f"tcp://127.0.0.1:{harness.free_port()}" for host in ("s1", "s2", "s3")}
+            harness.start_genesis(stack, cluster, addresses, "--sync", "none", "--quota", "1150KiB", code="rs:3,2")
+            put_all(cluster, [b"%0100d" % i for i in range(4000)], 8)
+            await_registers(cluster, 4000)
+            plan = cluster.reconfig("plan", "--json", "recode", "repl:3")
+            self.assertIn(b"of free space, but needs about", plan.stdout + plan.stderr)
+            self.assertGreater(json.loads(plan.stdout)["shards"][0]["disk_factor"][1], 30)
 
     @unittest.skipUnless(IS_SLOW, "set AREG_TEST_SLOW=1")
     def test_also_for_records_that_nearly_fill_a_page_and_in_decided_pools(self) -> None:
