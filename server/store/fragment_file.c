@@ -59,14 +59,14 @@ static void publish(struct fragment_file *file)
 {
     const uint64_t file_count = file->blocks.used + file->blocks.spare;
     atomic_store(&file->used_count, file->blocks.used - file->dropped_blocks - file->reclaimed.block_count);
-    atomic_store(&file->end_count, file_count);
+    atomic_store(&file->file_count, file_count);
     atomic_store(&file->allocated_bytes, (file_count + headroom_blocks(file)) * BLOCK_BYTES);
 }
 
 struct fragment_usage fragment_file_usage(const struct fragment_file *file)
 {
     const uint64_t used_bytes = atomic_load(&file->used_count) * BLOCK_BYTES;
-    const uint64_t file_bytes = u64_max(atomic_load(&file->end_count) * BLOCK_BYTES, used_bytes);
+    const uint64_t file_bytes = u64_max(atomic_load(&file->file_count) * BLOCK_BYTES, used_bytes);
     return (struct fragment_usage){
         .used_bytes = used_bytes,
         .file_bytes = file_bytes,

@@ -57,7 +57,7 @@ struct fragment_file {
 
     /* For fragment_file_usage(). */
     atomic_uint_fast64_t used_count;
-    atomic_uint_fast64_t end_count;
+    atomic_uint_fast64_t file_count;
     atomic_uint_fast64_t allocated_bytes;
 };
 

@@ -19,21 +19,23 @@ enum { LOCK_TEXT_BYTES = 32 };
 
 /* ---------------------------------------------------------------- copy on write */
 
+bool directory_is_on_btrfs(int directory)
+{
+    struct statfs file_system;
+    return fstatfs(directory, &file_system) == 0 && file_system.f_type == BTRFS_SUPER_MAGIC;
+}
+
 /**
  * On btrfs, an overwrite needs new space, so a full disk would refuse deletes. Files that are made in a directory with
- * FS_NOCOW_FL are overwritten in place. Existing files cannot be changed, but LMDB makes its lock file anew: a store
- * into the map of that file could fail only by SIGBUS. A failure leaves all as it was, and is ignored.
+ * FS_NOCOW_FL are overwritten in place; existing files cannot be changed. A failure is ignored.
  */
 static void overwrite_in_place(int directory)
 {
-    struct statfs file_system;
     int flags = 0;
-    if (fstatfs(directory, &file_system) != 0 || file_system.f_type != BTRFS_SUPER_MAGIC ||
-        ioctl(directory, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL))
+    if (!directory_is_on_btrfs(directory) || ioctl(directory, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL))
         return;
     flags = (flags | FS_NOCOW_FL) & ~(FS_COMPR_FL | FS_NOCOMP_FL); /* btrfs refuses these together */
-    if (ioctl(directory, FS_IOC_SETFLAGS, &flags) == 0)
-        unlinkat(directory, "lock.mdb", 0);
+    ioctl(directory, FS_IOC_SETFLAGS, &flags);
 }
 
 /* ---------------------------------------------------------------- the lock */

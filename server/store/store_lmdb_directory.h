@@ -16,6 +16,7 @@ struct directory {
 /** Open and lock it. The lock ends with the process. AREG_EBUSY, AREG_EIO. Call directory_close() in any case. */
 enum areg_error directory_open(struct directory *directory, const char *path, char why[STORE_WHY_BYTES]) MUST_USE;
 void directory_close(struct directory *directory);
+bool directory_is_on_btrfs(int directory);
 /**
  * Check the marker and the index. The summary has no state if the store is yet to be made, or to be completed.
  * AREG_ECORRUPT, AREG_EVERSION, AREG_EIO, AREG_ENOMEM.

@@ -2,11 +2,15 @@
 
 #include "server/store/backend.h"
 #include "server/store/fragment_file.h"
+#include "server/store/store_lmdb_directory.h"
 #include "server/store/store_lmdb_pages.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <lmdb.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,7 +18,10 @@
 static const size_t MAP_BYTES_MAX = (size_t)8 << 40;
 static const size_t MAP_BYTES_MIN = (size_t)1 << 30;
 
-enum { READER_COUNT_MAX = 126 };
+enum {
+    READER_COUNT_MAX = 126,
+    LOCK_FILE_BYTES = 8192, /* what LMDB needs for so many readers */
+};
 
 enum areg_error env_error_of(int code)
 {
@@ -74,7 +81,7 @@ static int env_open_with_map(MDB_env **env, const struct store_options *options,
     return code;
 }
 
-int env_open(MDB_env **env, const struct store_options *options, struct guard *guard)
+static int env_open_path(MDB_env **env, const struct store_options *options, struct guard *guard)
 {
     size_t map_bytes = MAP_BYTES_MAX;
     int code;
@@ -82,6 +89,46 @@ int env_open(MDB_env **env, const struct store_options *options, struct guard *g
         code = env_open_with_map(env, options, guard, map_bytes);
         map_bytes /= 2;
     } while ((code == ENOMEM || code == EINVAL || code == EOVERFLOW) && map_bytes >= MAP_BYTES_MIN);
+    return code;
+}
+
+/** Put LMDB's lock file, and a link to the index in `path`, into an empty directory. */
+static bool stand_in_fill(int stand_in, const char *path)
+{
+    char directory[PATH_MAX];
+    char index[PATH_MAX + sizeof "/data.mdb"];
+    if (!realpath(path, directory))
+        return false;
+    snprintf(index, sizeof index, "%s/data.mdb", directory);
+    const int lock_file = openat(stand_in, "lock.mdb", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (lock_file < 0)
+        return false;
+    const bool has_space = fallocate(lock_file, 0, 0, LOCK_FILE_BYTES) == 0;
+    close(lock_file);
+    return has_space && symlinkat(index, stand_in, "data.mdb") == 0;
+}
+
+/*
+ * Each transaction stores into the map of LMDB's lock file. On btrfs that may need new space, even with FS_NOCOW_FL
+ * after a snapshot, and a full disk would end the host by SIGBUS. So LMDB opens a stand-in for the directory, in
+ * memory, which is removed at once. The file `lock` keeps other hosts out.
+ */
+int env_open(MDB_env **env, const struct store_options *options, struct guard *guard)
+{
+    char path[] = "/dev/shm/aregd-XXXXXX";
+    if (!directory_is_on_btrfs(guard->directory) || !mkdtemp(path))
+        return env_open_path(env, options, guard);
+    struct store_options chosen = *options;
+    const int stand_in = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (stand_in >= 0 && stand_in_fill(stand_in, options->path))
+        chosen.path = path;
+    const int code = env_open_path(env, &chosen, guard);
+    if (stand_in >= 0) {
+        unlinkat(stand_in, "lock.mdb", 0);
+        unlinkat(stand_in, "data.mdb", 0);
+        close(stand_in);
+    }
+    rmdir(path);
     return code;
 }
 

@@ -64,7 +64,8 @@ class FileSystems(unittest.TestCase):
                 harness.run(["sync", "-f", str(disk)])
 
     def unfill(self, disk: pathlib.Path) -> None:
-        (disk / "filler").unlink()
+        for filler in disk.glob("**/filler"):
+            filler.unlink()
         harness.must(harness.run(["sync", "-f", str(disk)]))
         harness.wait_until(lambda: self.try_put("room", MIB), 60, "there is room again")
 
@@ -140,8 +141,8 @@ class FileSystems(unittest.TestCase):
         self.assertEqual(os.statvfs(disk).f_blocks, 0)
         host = self.start(disk / "s1")
         self.load()
-        self.assertNotIn(b"full", harness.must(self.cluster.reconfig("status")).stdout)
-        self.assertNotIn(b"free space", self.cluster.reconfig("plan", "delta", "4").stderr)
+        self.assertRegex(self.cluster.reconfig("status").stdout, rb"TiB +up\n")
+        harness.must(self.cluster.reconfig("plan", "delta", "4"))
         if IS_SLOW:
             self.the_host_fills_and_returns(disk / "s1", 10)
         self.crash(host)
@@ -176,7 +177,6 @@ class FileSystems(unittest.TestCase):
         self.serves_without_a_size(self.mount("tmpfs", "none", "size=0"))
 
     def reads_on_while_overwrites_need_space(self, disk: pathlib.Path, host: harness.Aregd) -> None:
-        self.fill(disk)
         self.check()
         if not self.try_put("maybe", SIZES[0]):
             self.check()
@@ -190,6 +190,7 @@ class FileSystems(unittest.TestCase):
         disk = self.make("btrfs")
         host = self.start(disk / "s1")
         self.load()
+        self.fill(disk)
         harness.must(harness.run(["btrfs", "subvolume", "snapshot", str(disk), str(disk / "snapshot")]))
         self.reads_on_while_overwrites_need_space(disk, host)
 
@@ -200,7 +201,9 @@ class FileSystems(unittest.TestCase):
         host.stop()
         disk = self.make("btrfs")
         shutil.copytree(self.cluster.dir / "s1", disk / "s1")
-        self.reads_on_while_overwrites_need_space(disk, self.start(disk / "s1"))
+        host = self.start(disk / "s1")
+        self.fill(disk)
+        self.reads_on_while_overwrites_need_space(disk, host)
 
 
 if __name__ == "__main__":

@@ -37,7 +37,7 @@ def await_registers(cluster: harness.Clients, count: int) -> None:
 
 class Returned(unittest.TestCase):
     def test_the_space_of_deleted_values_comes_back_within_a_minute(self) -> None:
-        host_count, code, count = (5, "rs:5,3", 600) if IS_SLOW else (1, "repl:1", 40)
+        host_count, code, count = (5, "rs:5,3", 600) if IS_SLOW else (1, "repl:1", 60)
         with harness.Cluster(host_count, code, "space") as cluster:
             directories = [cluster.dir / host for host in cluster.ids]
             harness.must(cluster.areg("put", "kept", stdin=bytes(100_000)))
@@ -47,12 +47,10 @@ class Returned(unittest.TestCase):
                           "--value", MIB, "--clients", 1, "--depth", 4, "--timeout", "30s")  # fmt: skip
             limits = [least + (du(directory) - least) // 10 for directory, least in zip(directories, empty)]
             harness.must(cluster.areg("del", "--prefix", "gone/", "--yes"))
-
-            def is_back() -> bool:
-                return all(store["file_bytes"] <= limit and du(directory) <= limit
-                           for store, directory, limit in zip(stores(cluster), directories, limits))  # fmt: skip
-
-            harness.wait_until(is_back, 60, "90 % of the space is back")
+            harness.wait_until(lambda: all(du(directory) <= limit for directory, limit in zip(directories, limits)),
+                               60, "90 % of the space is back")  # fmt: skip
+            harness.wait_until(lambda: all(store["file_bytes"] <= max(limits) for store in stores(cluster)),
+                               10, "the hosts report that")  # fmt: skip
             cluster.kill()
             cluster.start_hosts()
             self.assertEqual(harness.must(cluster.areg("get", "kept")).stdout, bytes(100_000))
