@@ -157,5 +157,36 @@ class Sizes(unittest.TestCase):
             self.assertEqual(verdict["registers"], self.register_count)
 
 
+class Batches(unittest.TestCase):
+    COUNT = 1500
+
+    def move_small_registers(self, *, decided: bool) -> None:
+        with harness.Cluster(name="batches", decided=decided, sync="none") as cluster:
+            flags = ("--dist", "in-turn", "--keys", self.COUNT, "--ops", self.COUNT, "--value", "1KiB", "--clients", 1,
+                     "--depth", 64, "--timeout", 30000)  # fmt: skip
+            writes, reads = cluster.dir / "writes.jsonl", cluster.dir / "reads.jsonl"
+            cluster.bench("--mix", "w", *flags, "--history", writes)
+            harness.must(cluster.reconfig("apply", "recode", "rs:5,2"))
+            get_count = sum(cluster.own_status(host)["service"]["gets"] for host in cluster.members())
+            self.assertLess(get_count, self.COUNT)  # A get-data for each register would ask five hosts.
+
+            replace = ("replace", "s2", *cluster.add_hosts("s6"), "--rate", "1 MiB/s")
+            apply = cluster.reconfig_begin("apply", *replace)
+            harness.wait_until(lambda: cluster.own_status("s6")["store"]["register_count"] > 0, 30, "s6 moves values")
+            cluster.kill("s6")
+            cluster.start_hosts("s6")
+            cluster.reconfig("throttle", "none")  # The change may have ended.
+            harness.must(harness.finish(apply, COMMAND_SECONDS_MAX))
+            result = cluster.bench("--mix", "c", "--no-fill", *flags, "--first-client", 100, "--history", reads)
+            self.assertEqual(result["read"]["ok"], self.COUNT)
+            self.assertTrue(cluster.check(writes, reads)["linearizable"])
+
+    def test_small_plain_registers_come_with_their_keys_and_survive_a_killed_worker(self) -> None:
+        self.move_small_registers(decided=False)
+
+    def test_small_decided_registers_come_with_their_keys_and_survive_a_killed_worker(self) -> None:
+        self.move_small_registers(decided=True)
+
+
 if __name__ == "__main__":
     harness.main()
