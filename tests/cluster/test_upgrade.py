@@ -1,15 +1,20 @@
 """A cluster that is upgraded host by host while old and new clients use it, and the directories of old hosts."""
 
+import contextlib
 import importlib
 import itertools
+import json
 import os
 import pathlib
 import random
 import shutil
 import sys
 import unittest
+from collections.abc import Iterator
+from typing import Any
 
 import harness
+import power
 
 RELEASE = "c87ab9eaba0add084500e2960b6b82216d96a94a"  # 0.1.0
 SOURCE_DIR = pathlib.Path(__file__).parents[2]
@@ -17,6 +22,9 @@ LAZY_LAB = harness.BIN_DIR.parent / "tests/cluster/lazy_lab"
 PROGRAMS = ["areg", "areg-reconfig", "aregd"]
 BUILD_SECONDS_MAX = 400
 SKIPPED = 77
+DELETE_COUNT = 3
+IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
+START_CALL_COUNT = 30  # more than the writes and flushes of a first start
 
 KEYS = ["--keys", 50, "--value", "100..4MiB"]  # large ones travel in pieces, unless one of the two ends is old
 
@@ -35,13 +43,46 @@ def write_values(seeds: str, values: Values, chance: random.Random) -> None:
         for number, size in enumerate(chance.sample(sizes, len(sizes))):
             key = b"%d" % number + b"-" * (1000 if number % 5 == 0 else 0)
             client[key] = values[key] = chance.randbytes(size)
-        for key in chance.sample(sorted(values), 3):
+        for key in chance.sample(sorted(values), DELETE_COUNT):
             del client[key], values[key]
 
 
 def read_values(seeds: str) -> Values:
     with areg.Client(seeds, timeout=30) as client:
         return {key: client[key] for key in client}
+
+
+def await_registration(cluster: harness.Clients) -> None:
+    """A new host is ready before it has registered with the others, which must stay up until then."""
+    client = cluster.with_programs(harness.BIN_DIR)
+
+    def all_serve() -> bool:
+        rows = client.status().values()
+        return all((row.get("status") or {}).get("replica", {}).get("memberships") for row in rows)
+
+    harness.wait_until(all_serve, 20, "every host serves")
+
+
+class LoneHost:
+    """The only host of a cluster, so that no other hides a loss."""
+
+    def __init__(self, workspace: pathlib.Path) -> None:
+        self.data = workspace / "s1"
+        self.address = f"tcp://127.0.0.1:{harness.free_port()}"
+        self._genesis = workspace / "genesis.conf"
+        harness.write_genesis(self._genesis, {"s1": self.address}, "repl:1")
+
+    def command(self, bin_dir: pathlib.Path) -> list[str]:
+        return [f"{bin_dir}/aregd", "--genesis", str(self._genesis), "--id", "s1", "--data", str(self.data)]
+
+    def running(self, bin_dir: pathlib.Path) -> harness.Aregd:
+        """For a with statement, which kills it."""
+        return harness.Aregd(self._genesis, "s1", self.data, self.address, bin_dir=bin_dir)
+
+    def files(self) -> dict[str, int]:
+        """Before release 0.0.1 reads the format, it writes the lock files, and reserves space by zeroes at the end."""
+        files = [file for file in self.data.iterdir() if file.stem != "lock"]
+        return {file.name: hash(file.read_bytes().rstrip(b"\0")) for file in files}
 
 
 def git(*arguments):
@@ -124,8 +165,7 @@ class Upgrades:
             self.assertEqual(harness.must(reader.reconfig("status")).returncode, 0)
 
     def upgrade_under_load(self, secure):
-        self.install(self.old)
-        with harness.Cluster(name="upgrade", bin_dir=self.installed.dir, secure=secure) as cluster:
+        with self.old_cluster(name="upgrade", secure=secure) as cluster:
             old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
             load = harness.Load(cluster, KEYS, bin_dirs=(self.old, harness.BIN_DIR))
             self.check_clients(cluster)
@@ -137,6 +177,13 @@ class Upgrades:
             self.replace_hosts(cluster, load, ["s4", "s5"], harness.BIN_DIR)
             self.check_clients(cluster)
             load.end()
+
+    @contextlib.contextmanager
+    def old_cluster(self, *arguments: Any, **options: Any) -> Iterator[harness.Cluster]:
+        self.install(self.old)
+        with harness.Cluster(*arguments, bin_dir=self.installed.dir, **options) as cluster:
+            await_registration(cluster)
+            yield cluster
 
     def restart(self, cluster: harness.Cluster, bin_dir: pathlib.Path, *hosts: str) -> None:
         self.install(bin_dir)
@@ -151,8 +198,7 @@ class Upgrades:
         """Some hosts were stopped, and the others killed, all before they had dropped the superseded values."""
         chance = harness.seeded_random()
         values: Values = {}
-        self.install(self.old)
-        with harness.Cluster(name="upgrade-whole", bin_dir=self.installed.dir, decided=decided) as cluster:
+        with self.old_cluster(name="upgrade-whole", decided=decided) as cluster:
             old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
             write_values(cluster.seeds, values, chance)
             harness.must(old.reconfig("apply", "delta", 4))
@@ -172,6 +218,66 @@ class Upgrades:
     def test_old_directories_open_whole(self) -> None:
         self.open_old_directories(decided=False)
 
+    def is_refused(self, host: LoneHost) -> bool:
+        """By the old release, which must then change nothing."""
+        before = host.files()
+        with power.Supply() as supply:
+            supply.start(host.command(self.old), log := host.data.with_name("old.log"), {})
+            if supply.await_ready():
+                return False
+        self.assertIn("not in the format 1", log.read_text())
+        log.unlink()
+        self.assertEqual(host.files(), before)
+        return True
+
+    def test_the_old_release_refuses_an_upgraded_directory_and_changes_nothing(self) -> None:
+        chance = harness.seeded_random()
+        values: Values = {}
+        with harness.Workspace("upgrade-refused") as workspace:
+            host = LoneHost(workspace.dir)
+            with host.running(self.old):
+                write_values(host.address, values, chance)
+            with host.running(harness.BIN_DIR):
+                ping = harness.must(harness.run([harness.program("areg"), "ping", "--json"], host.address))
+                (row,) = json.loads(ping.stdout)["hosts"]
+                self.assertEqual(row["status"]["store"]["tombstone_count"], DELETE_COUNT)
+            self.assertTrue(self.is_refused(host), "after a kill right after the first start")
+            with host.running(harness.BIN_DIR):
+                write_values(host.address, values, chance)
+            self.assertTrue(self.is_refused(host), "with writes that are only in the log")
+            with host.running(harness.BIN_DIR) as process:
+                self.assert_values(host.address, values)
+                self.assertEqual(process.stop(), 0)
+            self.assertTrue(self.is_refused(host), "after a clean stop")
+
+    def test_a_kill_or_power_cut_at_any_write_of_the_first_start_loses_nothing(self) -> None:
+        chance = harness.seeded_random()
+        moments = list(itertools.product(range(1, START_CALL_COUNT + 1), (False, True)))
+        old_values: Values = {}
+        with harness.Workspace("upgrade-interrupted") as workspace:
+            host = LoneHost(workspace.dir)
+            with host.running(self.old):
+                write_values(host.address, old_values, chance)
+            original = host.data.rename(workspace.dir / "original")
+            for call, loses_power in moments if IS_SLOW else chance.sample(moments, 3):
+                print(f"call {call}, {'power cut' if loses_power else 'kill'}", file=sys.stderr)
+                disk = power.Disk(shutil.copytree(original, host.data))
+                with power.Supply() as supply:
+                    supply.start(host.command(harness.BIN_DIR), workspace.dir / "new.log", disk.environment(call))
+                    is_ready = supply.await_ready()
+                if IS_SLOW and call == START_CALL_COUNT:
+                    self.assertTrue(is_ready, "the start has more calls than were tried")
+                if loses_power:
+                    disk.cut(chance)
+                values = dict(old_values)
+                if not self.is_refused(host):  # Then the upgrade has not begun, and must also find later writes.
+                    with host.running(self.old):
+                        self.assert_values(host.address, values)
+                        write_values(host.address, values, chance)
+                with host.running(harness.BIN_DIR):
+                    self.assert_values(host.address, values)
+                shutil.rmtree(host.data)
+
 
 class Upgrade(Upgrades, unittest.TestCase):
     release = RELEASE
@@ -187,8 +293,7 @@ class Upgrade(Upgrades, unittest.TestCase):
 
     def test_an_admin_can_return_by_rebuilding_a_host_or_by_an_export(self) -> None:
         values: Values = {}
-        self.install(self.old)
-        with harness.Cluster(3, "repl:3", "upgrade-return", self.installed.dir) as cluster:
+        with self.old_cluster(3, "repl:3", "upgrade-return") as cluster:
             self.restart(cluster, harness.BIN_DIR, "s1")
             write_values(cluster.seeds, values, harness.seeded_random())
             cluster.stop("s1")
@@ -201,17 +306,15 @@ class Upgrade(Upgrades, unittest.TestCase):
 
             self.restart(cluster, harness.BIN_DIR)
             export = harness.must(cluster.with_programs(harness.BIN_DIR).areg("export")).stdout
-        self.install(self.old)
-        with harness.Cluster(3, "repl:3", "upgrade-return", self.installed.dir) as cluster:
+        with self.old_cluster(3, "repl:3", "upgrade-return") as cluster:
             harness.must(cluster.with_programs(harness.BIN_DIR).areg("import", "-", stdin=export))
             self.assert_values(cluster.seeds, values)
 
     def test_hosts_of_each_release_fence_an_outdated_copy_that_runs_the_other(self):
         releases = itertools.permutations((self.old, harness.BIN_DIR))
         for (others, own), secure in itertools.product(releases, (False, True)):
-            self.install(self.old)
-            cluster = harness.Cluster(3, "repl:3", "upgrade-fence", self.installed.dir, secure)
-            with self.subTest(own=own, secure=secure), cluster:
+            trio = self.old_cluster(3, "repl:3", "upgrade-fence", secure=secure)
+            with self.subTest(own=own, secure=secure), trio as cluster:
                 client = cluster.with_programs(harness.BIN_DIR)
                 if others != self.old:
                     self.restart(cluster, others, "s1", "s3")
@@ -232,8 +335,7 @@ class Upgrade(Upgrades, unittest.TestCase):
                 self.assertEqual(cluster.own_status("s2")["fence"]["state"], "went_back")
 
     def test_resume_without_a_member_needs_a_quorum_of_new_hosts(self) -> None:
-        self.install(self.old)
-        with harness.Cluster(3, "repl:3", "upgrade-vote", self.installed.dir) as cluster:
+        with self.old_cluster(3, "repl:3", "upgrade-vote") as cluster:
             old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
             harness.must(new.areg("put", "k", "value"))
             self.restart(cluster, harness.BIN_DIR, "s1")
@@ -253,8 +355,7 @@ class Upgrade(Upgrades, unittest.TestCase):
             self.assertEqual(harness.must(old.areg("get", "k")).stdout, b"value")
 
     def test_in_a_decided_pool_new_hosts_reuse_their_fragments_and_old_ones_are_sent_theirs(self) -> None:
-        self.install(self.old)
-        with harness.Cluster(3, "repl:3", "upgrade-adopt", self.installed.dir, decided=True) as cluster:
+        with self.old_cluster(3, "repl:3", "upgrade-adopt", decided=True) as cluster:
             new = cluster.with_programs(harness.BIN_DIR)
             for key in range(20):
                 harness.must(new.areg("put", key, "value"))
