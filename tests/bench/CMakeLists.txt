@@ -24,3 +24,7 @@ target_link_libraries(advise_truth PRIVATE areg_sim m)
 # What a data directory really holds (tests/cluster/test_night_watch.py).
 add_executable(store_list store_list.c)
 target_link_libraries(store_list PRIVATE areg_server_store)
+
+# Millions of registers in a data directory (tests/peers/compare.py).
+add_executable(store_fill store_fill.c)
+target_link_libraries(store_fill PRIVATE areg_server_store)

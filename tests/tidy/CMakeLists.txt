@@ -9,7 +9,7 @@ file(GLOB scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/*.py)
 add_test(NAME tidy.python COMMAND flake8 --max-line-length 120 --extend-ignore E203 python scripts tests
          WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 add_test(NAME tidy.types COMMAND mypy --strict --cache-dir ${PROJECT_BINARY_DIR}/mypy . ${scripts}
-         ../tests/peers/summarize.py ../tests/tidy/client_types.py
+         ../tests/peers/compare.py ../tests/peers/summarize.py ../tests/tidy/client_types.py
          WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/python)
 set_tests_properties(tidy.python tidy.types PROPERTIES LABELS tidy TIMEOUT 120)
 # The generated pages agree with the tables and the help texts.
