@@ -93,7 +93,8 @@ declare -A slow=(
 slow[asan]+='unit.sim.(decisions|history.(value|version)_order|roles|run|study)|unit.lab.scale.scale)$'
 [[ -z $is_full ]] || slow=()
 # Security changes nothing for these: they have no cluster, or decide about keys themselves.
-same='^cluster.(allow_list|demo|experiments|grid|handshakes|power_cuts|roles|report.*|security.*|upgrade.*|.*[.]secure)$'
+same='^cluster.(allow_list|demo|experiments|grid|handshakes|power_cuts|roles|report.*|security.*|'
+same+='upgrade.*|.*[.]secure)$'
 secure_options=(-R '^cluster[.]' -E "$same")
 [[ -z $is_secure ]] || { slow=() && ctest_options=("${secure_options[@]}"); }
 for preset in "${presets[@]}"; do

@@ -185,7 +185,8 @@ def cut_repeatedly(workspace: pathlib.Path, cut_count: int, plant: Variables) ->
         awaits_checkpoint = counts["cuts under load"] % 100 == 3
         variables = {host: disk.environment() for host, disk in disks.items()}
         if awaits_checkpoint or chance.random() < 0.85:
-            variables = {host: disks[host].environment(int(2 ** chance.uniform(0, 6.5)), "data.mdb") for host in HOSTS}
+            # The first call is the flush of every start.
+            variables = {host: disks[host].environment(int(2 ** chance.uniform(1, 6.5)), "data.mdb") for host in HOSTS}
         if not awaits_checkpoint and chance.random() < 0.6:
             host = chance.choice(HOSTS)
             variables[host] = disks[host].environment(chance.randint(1, 100))

@@ -187,7 +187,8 @@ class Comparison:
         case = f"put 100 B, 64 outstanding, {count:,} keys"
         self.add_pair(case, many, "etcd", theirs, cpu=0.5, rate=1)
         self.add_pair(case, many, "1,000 keys", few, cpu=1.3)
-        self.add(case + busy_mark(many, theirs), "bytes to each disk", many["disk_bytes"], ("etcd", theirs["disk_bytes"]))
+        case += busy_mark(many, theirs)
+        self.add(case, "bytes to each disk", many["disk_bytes"], ("etcd", theirs["disk_bytes"]))
 
     def case_bytes(self) -> None:
         """the same load for a long time: bytes to each disk"""
