@@ -3,6 +3,7 @@
  * "Repair").
  */
 #include "core/plant.h"
+#include "server/dap/list.h"
 #include "server/replica/engine.h"
 
 static const struct entry *find_damaged(const struct request *request, const struct reply *reply)
@@ -55,8 +56,11 @@ static enum areg_error replace(const struct seat *seat, const struct request *no
 {
     if (!(stored->entry.flags & ENTRY_DAMAGED))
         return AREG_OK;
-    *stored = (struct stored_entry){
-        .entry = note->mend.entry, .fragment_bytes = (uint32_t)note->payload.bytes, .payload = note->payload};
+    const uint64_t damaged_place = stored->place;
+    *stored = list_entry_for(seat, note->key, &note->mend.entry, note->payload);
+    /* Share the predecessor's fragment only if that was repaired, too: the page cache may hide the damage. */
+    if (stored->shared_place == damaged_place)
+        stored->shared_place = 0;
     return store_register_put(seat->txn, seat->slot, note->key, held);
 }
 
