@@ -221,6 +221,26 @@ class Damaged(unittest.TestCase):
             self.assertEqual(cluster.log("s2").count("is fenced"), len(DAMAGES))
             self.assertIn(b"must be rebuilt", accept(cluster.dir / "s2").stderr)
 
+    def test_a_lost_cut_or_damaged_log_fences_the_host(self) -> None:
+        with Cluster(hosts=1, code="repl:1", name="log") as cluster:
+            put(cluster, "only in the log")
+            cluster.kill()
+            copy(cluster, "s1")
+            damages = DAMAGES | {"lost": pathlib.Path.unlink}
+            cases = [(name, [file]) for name in ("lost", "empty") for file in ("log.0", "log.1")]
+            for name, files in cases + [(name, ["log.0", "log.1"]) for name in ("lost", "cut", "heads")]:
+                with self.subTest(name, files=files):
+                    bring_back(cluster, "s1")
+                    for file in files:
+                        damages[name](cluster.dir / "s1" / file)
+                    cluster.start_hosts()
+                    found = state(cluster, "s1")
+                    cluster.kill()
+                    self.assertEqual(found, "damaged")
+            bring_back(cluster, "s1")
+            cluster.start_hosts()
+            self.assertEqual(get(cluster), "only in the log")
+
     def test_hosts_that_are_all_damaged_are_no_new_cluster(self) -> None:
         with trio("all") as cluster:
             cluster.stop()
