@@ -221,10 +221,13 @@ class Comparison:
                     ("put", "64 processes", ["-c", 64, "-a", 0, "-p"], floor, 1.4),
                     ("get", "one at a time", ["-c", 1, "-a", 0], floor, 1.8),
                     ("get", "one at a time", ["-c", 1, "-a", 0], etcd, 0),
+                    ("put", "64 outstanding", ["-c", 64, "-a", 64], etcd, 0),
                     ("get", "64 outstanding", ["-c", 64, "-a", 64], etcd, 0),
                 ):
                     ours, theirs = self.pair(areg, other, op, 256, 1024, *flags)
                     self.add_pair(f"{op} 256 B, {load}", ours, other.peer, theirs, cpu=cpu)
+                    if load == "one at a time":
+                        self.add(f"{op} 256 B, {load}", "median ms", ours["p50_ms"], (other.peer, theirs["p50_ms"]))
 
     def large_values(self, other: Cluster, name: str, sizes_kib: list[int], **goals: float) -> None:
         with self.areg("large").fresh() as areg, other.fresh():
