@@ -10,7 +10,6 @@
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "net/crypto/cipher.h"
-#include "server/daemon/cores.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
 #include "server/daemon/listen.h"
@@ -364,8 +363,9 @@ static void say_resources(const struct host_program *program)
 {
     const struct setting_text *memory = &program->settings.texts[SETTING_LIMITS_MEMORY];
     const uint64_t cgroup_bytes = cgroup_memory_bytes();
+    const unsigned core_count = cgroup_core_count();
     char text[UNITS_TEXT_BYTES];
-    log_write(&program->log, LOG_INFO, "%u core%s, limits.memory %s (%s)", cores_count(), cores_count() == 1 ? "" : "s",
+    log_write(&program->log, LOG_INFO, "%u core%s, limits.memory %s (%s)", core_count, core_count == 1 ? "" : "s",
               memory->text, memory->origin);
     if (program->settings.memory_bytes > cgroup_bytes / 4 * 3)
         log_write(&program->log, LOG_WARN,

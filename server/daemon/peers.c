@@ -2,12 +2,17 @@
 
 #include "core/check.h"
 #include "core/key.h"
+#include "core/minmax.h"
 #include "core/random.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 
-enum { BUCKET_COUNT = 1024, CROWD_PEER_COUNT = 8 };
+enum { BUCKET_COUNT = 1024 };
+
+/* Writes wait for others if so many have come during their first round, and for this long at most. */
+enum { CROWD_WRITE_COUNT_MIN = 8 };
+#define WRITE_DELAY_NS_MAX UINT64_C(10000000)
 
 /* A silent peer may be forgotten after this time. */
 #define IDLE_NS UINT64_C(600000000000)
@@ -20,6 +25,9 @@ struct peer {
     struct peer *older;  /* list ordered by `heard_ns` */
     struct peer *newer;
     uint64_t heard_ns;
+    uint64_t get_tag_ns;    /* of its last GET_TAG; 0: a write has followed */
+    uint64_t round_ns;      /* from a GET_TAG to the write, the last time */
+    uint64_t write_count;   /* that of all peers, at its last GET_TAG or write */
     uint32_t shard;         /* of its last request for a register; UINT32_MAX: none */
     struct peer_link *link; /* NULL: it was forgotten */
     struct ledger *ledger;  /* its bytes queued in the socket */
@@ -36,6 +44,7 @@ struct peers {
     struct room *room; /* for incoming values */
     struct random_source random;
     unsigned count;
+    uint64_t write_count; /* packets with writes, from all peers */
     struct peer *oldest;
     struct peer *newest;
     struct peer *due;
@@ -177,12 +186,21 @@ struct peer *peers_hear(struct peers *peers, const struct peer_id *id, uint64_t 
     return peer;
 }
 
-bool peers_are_crowding(const struct peers *peers, uint64_t since_ns)
+void peers_note_get_tag(struct peers *peers, struct peer *peer, uint64_t now_ns)
 {
-    const struct peer *peer = peers->newest;
-    for (unsigned i = 1; i < CROWD_PEER_COUNT && peer; i++)
-        peer = peer->older;
-    return peer && peer->heard_ns >= since_ns;
+    peer->get_tag_ns = now_ns;
+    peer->write_count = peers->write_count;
+}
+
+/* A client asks only a quorum for tags. The other hosts go by the last round that they have seen. */
+uint64_t peers_note_write(struct peers *peers, struct peer *peer, uint64_t now_ns)
+{
+    const bool is_crowded = peers->write_count - peer->write_count >= CROWD_WRITE_COUNT_MIN;
+    if (peer->get_tag_ns > 0)
+        peer->round_ns = now_ns - peer->get_tag_ns;
+    peer->get_tag_ns = 0;
+    peer->write_count = ++peers->write_count;
+    return is_crowded ? u64_min(peer->round_ns / 4, WRITE_DELAY_NS_MAX) : 0;
 }
 
 struct peer_link *peer_link_of(const struct peer *peer)

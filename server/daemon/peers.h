@@ -25,8 +25,14 @@ void peers_destroy(struct peers *peers);
 
 /** Find or add the peer that has just sent a packet. NULL if out of memory. */
 struct peer *peers_hear(struct peers *peers, const struct peer_id *id, uint64_t now_ns);
-/** Whether at least CROWD_PEER_COUNT peers have sent packets since `since_ns`. */
-bool peers_are_crowding(const struct peers *peers, uint64_t since_ns);
+/** The peer has asked for a tag: the first round of a write. */
+void peers_note_get_tag(struct peers *peers, struct peer *peer, uint64_t now_ns);
+/**
+ * Group commit. Count a packet of the peer's with writes, and return how long they may wait to share a commit: a
+ * quarter of the time that the peer's first round took, if many other writes were queued during that round. Then more
+ * are likely to follow, and the wait is small beside the write's latency. With a few clients it is 0.
+ */
+uint64_t peers_note_write(struct peers *peers, struct peer *peer, uint64_t now_ns);
 /** NULL if it was forgotten. */
 struct peer_link *peer_link_of(const struct peer *peer);
 /** Mark the peer for the next peers_send(), after posting to its link or receiving from it. */

@@ -3,7 +3,6 @@
 #include "core/check.h"
 #include "core/os/clock.h"
 #include "net/server/tcp_server.h"
-#include "server/daemon/cores.h"
 #include "server/daemon/heartbeat_driver.h"
 #include "server/daemon/peers.h"
 #include "server/daemon/status.h"
@@ -22,9 +21,6 @@ enum { PACKETS_PER_TURN = 32, READ_BYTES_PER_TURN = 1 << 20 };
 
 /* The polling interval while a peer waits for room. */
 enum { ROOM_WAIT_MS = 10 };
-
-/* With many clients and too few cores, a host waits this long for more messages before it answers the first one. */
-#define COLLECT_NS UINT64_C(1000000)
 
 /* How long a host that stops goes on sending its last replies. */
 enum { LINGER_MS = 1000 };
@@ -253,6 +249,8 @@ static bool hand_over(struct service *service, struct peer *from, struct work_qu
     if (job) {
         const unsigned awaited_count = job->awaited_count;
         job->is_admitted = link_has_pieces(link) && requests[0].payload.bytes > PIECE_BYTES_MAX;
+        if (queue == service->jobs && awaited_count > 0)
+            job->delay_ns = peers_note_write(service->peers, from, service->now_ns);
         job->turn = link_work_begin(link, awaited_count);
         if (awaited_count > 0)
             peer_hold(from);
@@ -399,6 +397,8 @@ static void take_request(struct service *service, const struct sender *from, con
     const enum denial denial = guard_judge(from->grant, request);
     if (denial == DENIAL_NONE && row.traits & TRAIT_KEY)
         peer_note_shard(from->peer, request->shard);
+    if (denial == DENIAL_NONE && request->kind == MESSAGE_GET_TAG)
+        peers_note_get_tag(service->peers, from->peer, service->now_ns);
     if (!row.name)
         answer_unsupported(service, from->peer, request);
     else if (denial != DENIAL_NONE)
@@ -540,14 +540,6 @@ static void finish(struct service *service)
     } while (!is_last);
 }
 
-/** Wait until there is something to do. */
-static void rest(struct service *service)
-{
-    tcp_server_wait(service->server, peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1);
-    if (peers_are_crowding(service->peers, clock_now_ns() - 4 * COLLECT_NS) && cores_are_short())
-        nanosleep(&(struct timespec){.tv_nsec = COLLECT_NS}, NULL);
-}
-
 static void *run(void *arg)
 {
     struct service *service = arg;
@@ -556,7 +548,7 @@ static void *run(void *arg)
         if (atomic_exchange(&service->wants_dump, false))
             dump_status(service);
         if (!has_more)
-            rest(service);
+            tcp_server_wait(service->server, peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1);
     }
     finish(service);
     return NULL;

@@ -55,13 +55,16 @@ void jobs_destroy(struct job *jobs)
     }
 }
 
+/* A batch of this size is not delayed: its own work outweighs the fixed cost of a commit. */
+enum { LARGE_BATCH_MESSAGE_COUNT = 64, LARGE_BATCH_BYTES = 256 << 10 };
+
 struct work_queue {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     struct job *first;
     struct job **last; /* where the next one goes */
     unsigned message_count;
-    unsigned urgent_count; /* jobs that are not patient */
+    uint64_t due_ns; /* the earliest time for a job that is not patient; UINT64_MAX: there is none */
     unsigned message_count_max;
     uint64_t bytes;
     uint64_t bytes_max;      /* limit for jobs without `is_admitted` */
@@ -77,6 +80,7 @@ struct work_queue *work_queue_create(unsigned message_count_max, uint64_t bytes_
     if (!queue)
         return NULL;
     queue->last = &queue->first;
+    queue->due_ns = UINT64_MAX;
     queue->message_count_max = message_count_max;
     queue->bytes_max = bytes_max;
     pthread_condattr_t monotonic;
@@ -105,6 +109,21 @@ void work_queue_set_limit(struct work_queue *queue, unsigned message_count_max)
     pthread_mutex_unlock(&queue->lock);
 }
 
+/** The lock is held. */
+static void append(struct work_queue *queue, struct job *job)
+{
+    job->next = NULL;
+    *queue->last = job;
+    queue->last = &job->next;
+    queue->message_count += job->item_count;
+    queue->bytes += job->bytes;
+    queue->admitted_bytes += job->is_admitted ? job->bytes : 0;
+    if (job_is_patient(job))
+        return;
+    const bool is_large = queue->message_count >= LARGE_BATCH_MESSAGE_COUNT || queue->bytes >= LARGE_BATCH_BYTES;
+    queue->due_ns = u64_min(queue->due_ns, is_large || job->delay_ns == 0 ? 0 : job->arrived_ns + job->delay_ns);
+}
+
 bool work_queue_offer(struct work_queue *queue, struct job *job)
 {
     pthread_mutex_lock(&queue->lock);
@@ -113,18 +132,13 @@ bool work_queue_offer(struct work_queue *queue, struct job *job)
                           (queue->message_count + job->item_count <= queue->message_count_max &&
                            queue->bytes + job->bytes <= queue->bytes_max + queue->admitted_bytes);
     const bool is_taken = has_room && !queue->is_closed;
-    const bool is_waking = !job_is_patient(job) || (queue->is_asleep && !queue->first);
-    if (is_taken) {
-        job->next = NULL;
-        *queue->last = job;
-        queue->last = &job->next;
-        queue->message_count += job->item_count;
-        queue->urgent_count += !job_is_patient(job);
-        queue->bytes += job->bytes;
-        queue->admitted_bytes += job->is_admitted ? job->bytes : 0;
-    }
+    const uint64_t due_before_ns = queue->due_ns;
+    if (is_taken)
+        append(queue, job);
+    /* The writer never sleeps past the `due_ns` that it has seen, so only an earlier one needs a signal. */
+    const bool is_waking = queue->due_ns < due_before_ns || (queue->is_asleep && queue->first == job);
     pthread_mutex_unlock(&queue->lock);
-    if (is_taken && is_waking)
+    if (is_waking)
         pthread_cond_signal(&queue->changed); /* after unlocking, so that the writer need not wait for the lock */
     return is_taken;
 }
@@ -149,8 +163,8 @@ static void sleep_until(struct work_queue *queue, uint64_t until_ns)
 static void wait_for_reason(struct work_queue *queue, uint64_t wake_ns, uint64_t patience_ns)
 {
     const uint64_t doze_end_ns = clock_now_ns() + patience_ns;
-    while (!queue->is_closed && !queue->is_woken && queue->urgent_count == 0) {
-        uint64_t until_ns = wake_ns;
+    while (!queue->is_closed && !queue->is_woken) {
+        uint64_t until_ns = u64_min(wake_ns, queue->due_ns);
         if (queue->first)
             until_ns = u64_min(until_ns, queue->first->arrived_ns + patience_ns);
         const uint64_t now_ns = clock_now_ns();
@@ -177,7 +191,6 @@ static struct job *cut_batch(struct work_queue *queue)
             break;
         message_count += job->item_count;
         bytes += job->bytes;
-        queue->urgent_count -= !job_is_patient(job);
         queue->admitted_bytes -= job->is_admitted ? job->bytes : 0;
         link = &(*link)->next;
     }
@@ -185,6 +198,7 @@ static struct job *cut_batch(struct work_queue *queue)
     *link = NULL;
     if (!queue->first)
         queue->last = &queue->first;
+    queue->due_ns = queue->first ? 0 : UINT64_MAX; /* a backlog goes on at once */
     queue->message_count -= message_count;
     queue->bytes -= bytes;
     return batch;

@@ -30,6 +30,7 @@ struct job {
     struct slice header;    /* counted; the requests' keys and lineages lie in it */
     uint64_t bytes;         /* of header and payloads */
     uint64_t arrived_ns;
+    uint64_t delay_ns;   /* how long it may wait to share a commit, though it needs a reply */
     bool is_admitted;    /* room was reserved for its value, so the queue's limits do not apply */
     struct reply *reply; /* of a task, with a reference to its payload; NULL: none. The writer makes deliveries. */
     unsigned item_count;
@@ -64,9 +65,9 @@ bool work_queue_offer(struct work_queue *queue, struct job *job) MUST_USE;
 /** Offer a copy of a note (server/replica/note.h), as a job of the host itself. False also if out of memory. */
 bool work_queue_offer_note(struct work_queue *queue, const struct request *note);
 /**
- * Wait for a batch: a list of the oldest jobs, up to BATCH_*_MAX, which the caller then owns. Returns when a job needs
- * a reply, when a patient job has waited for `patience_ns`, or at `wake_ns`, when the list may be empty. False: the
- * queue is closed and empty.
+ * Wait for a batch: a list of the oldest jobs, up to BATCH_*_MAX, which the caller then owns. Returns when a job that
+ * needs a reply has waited for its `delay_ns`, or at once if the batch is large; when a patient job has waited for
+ * `patience_ns`; or at `wake_ns`, when the list may be empty. False: the queue is closed and empty.
  */
 bool work_queue_take(struct work_queue *queue, uint64_t wake_ns, uint64_t patience_ns, struct job **jobs);
 /** Let the present or the next work_queue_take() return at once, also without a job. */

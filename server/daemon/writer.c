@@ -2,24 +2,15 @@
 
 #include "core/check.h"
 #include "core/os/clock.h"
-#include "server/daemon/cores.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <time.h>
 
 /*
  * How long confirmations wait to share a commit with puts. They have no reply, and a commit of their own would delay
  * puts and cost as much. This is far below the grace time, which delays their effect anyway.
  */
 #define PATIENCE_NS UINT64_C(20000000)
-
-/*
- * After a commit of at least this many packets and at most this many bytes, the writer may pause to let more writes
- * arrive.
- */
-enum { CROWD_JOB_COUNT_MIN = 3, CROWD_BYTES_MAX = 256 << 10 };
-#define PAUSE_NS_MAX UINT64_C(10000000)
 
 /* After a transaction that found no room, sweeping is not tried again before this. */
 #define FULL_PAUSE_NS UINT64_C(1000000000)
@@ -363,37 +354,12 @@ static uint64_t sweep_ns(const struct writer *writer)
     return patient_ns > writer->sweep_not_before_ns ? patient_ns : writer->sweep_not_before_ns;
 }
 
-/** Whether the batch has several writes that are so small that the commit dominates their cost. */
-static bool is_crowd(const struct job *jobs)
-{
-    unsigned count = 0;
-    uint64_t bytes = 0;
-    for (const struct job *job = jobs; job; job = job->next) {
-        count += !job_is_patient(job);
-        bytes += job->bytes;
-    }
-    return count >= CROWD_JOB_COUNT_MIN && bytes <= CROWD_BYTES_MAX;
-}
-
-/** A commit costs almost the same with one small write or with twenty: where cores are short, fewer commits serve all
- * clients sooner. */
-static void pause_after(uint64_t commit_ns)
-{
-    const uint64_t pause_ns = 3 * commit_ns < PAUSE_NS_MAX ? 3 * commit_ns : PAUSE_NS_MAX;
-    nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
-}
-
 static void *run(void *arg)
 {
     struct writer *writer = arg;
     struct job *jobs;
-    while (work_queue_take(writer->with.jobs, sweep_ns(writer), PATIENCE_NS, &jobs)) {
-        const uint64_t begin_ns = clock_now_ns();
-        const bool was_crowd = is_crowd(jobs);
+    while (work_queue_take(writer->with.jobs, sweep_ns(writer), PATIENCE_NS, &jobs))
         run_batch(writer, jobs);
-        if (was_crowd && cores_are_short())
-            pause_after(clock_now_ns() - begin_ns);
-    }
     atomic_store(&writer->is_done, true);
     tcp_server_wake(writer->with.server);
     return NULL;

@@ -2,7 +2,8 @@
  * The writer thread: handles a batch of jobs in one store transaction, commits it, and only then releases the replies.
  * So no reply is sent before the state that it promises is durable.
  *
- * Batching is automatic: jobs that arrive during one commit form the next batch.
+ * Jobs that arrive during one commit form the next batch. Among many clients, jobs also wait for each other:
+ * peers_note_write().
  */
 #ifndef SERVER_DAEMON_WRITER_H
 #define SERVER_DAEMON_WRITER_H

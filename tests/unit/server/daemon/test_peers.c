@@ -94,23 +94,31 @@ static void readers_that_are_gone_are_given_up_after_five_seconds(void **state)
     parked_read_end(next, read);
 }
 
-static void eight_peers_that_spoke_lately_are_a_crowd(void **state)
+/** The delay of a write that arrives `round_ns` after its GET_TAG, and after `other_count` writes of another peer. */
+static uint64_t delay_after(struct fixture *fixture, uint64_t round_ns, unsigned other_count)
+{
+    struct peer *peer = hear(fixture, "slow");
+    peers_note_get_tag(fixture->peers, peer, SECOND);
+    for (unsigned i = 0; i < other_count; i++)
+        assert_int_equal(peers_note_write(fixture->peers, hear(fixture, "busy"), SECOND), 0);
+    return peers_note_write(fixture->peers, peer, SECOND + round_ns);
+}
+
+static void only_a_write_among_many_waits_and_for_a_part_of_its_round(void **state)
 {
     struct fixture *fixture = *state;
-    static const char *const names[] = {"1", "2", "3", "4", "5", "6", "7", "8"};
-    for (unsigned i = 0; i < 8; i++) {
-        assert_false(peers_are_crowding(fixture->peers, SECOND));
-        for (unsigned times = 0; times < 10; times++)
-            hear(fixture, names[i]);
-    }
-    assert_true(peers_are_crowding(fixture->peers, SECOND));
-    assert_false(peers_are_crowding(fixture->peers, SECOND + 1));
+    assert_int_equal(delay_after(fixture, 4000, 0), 0);
+    assert_int_equal(delay_after(fixture, 4000, 7), 0);
+    assert_int_equal(delay_after(fixture, 4000, 8), 1000);
+    assert_int_equal(delay_after(fixture, SECOND, 8), SECOND / 100);
+    /* The others have stopped. */
+    assert_int_equal(peers_note_write(fixture->peers, hear(fixture, "slow"), 3 * SECOND), 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(eight_peers_that_spoke_lately_are_a_crowd, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(only_a_write_among_many_waits_and_for_a_part_of_its_round, set_up, tear_down),
         cmocka_unit_test_setup_teardown(ten_readers_that_take_no_replies_leave_room_for_others, set_up, tear_down),
         cmocka_unit_test_setup_teardown(readers_that_are_gone_are_given_up_after_five_seconds, set_up, tear_down),
     };

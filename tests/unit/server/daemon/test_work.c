@@ -138,6 +138,49 @@ static void patient_jobs_wait_for_company_but_not_for_ever(void **state)
     work_queue_destroy(queue);
 }
 
+#define HOUR (3600000 * MS)
+
+static void offer_delayed(struct work_queue *queue, struct job *job, uint64_t delay_ns)
+{
+    job->delay_ns = delay_ns;
+    offer(queue, job);
+}
+
+/** Wait for a batch without a limit, and forget it. */
+static void *await_batch(void *queue)
+{
+    struct job *jobs;
+    if (work_queue_take(queue, UINT64_MAX, HOUR, &jobs))
+        jobs_destroy(jobs);
+    return NULL;
+}
+
+static void a_batch_waits_for_its_shortest_delay_unless_it_is_large(void **state)
+{
+    (void)state;
+    static const struct {
+        unsigned message_count;
+        size_t payload_bytes;
+        uint64_t delay_ns;
+        uint64_t wait_ns;
+    } SECOND_JOBS[] = {{1, 100, 20 * MS, 20 * MS}, {1, 100, 0, 0}, {63, 100, HOUR, 0}, {1, 256 << 10, HOUR, 0}};
+    struct work_queue *queue = work_queue_create(QUEUE_MESSAGE_COUNT_MAX, MEMORY_BYTES_MIN);
+    for (unsigned i = 0; i < sizeof SECOND_JOBS / sizeof SECOND_JOBS[0]; i++) {
+        pthread_t thread;
+        struct work_figures figures;
+        assert_int_equal(pthread_create(&thread, NULL, await_batch, queue), 0);
+        offer_delayed(queue, make_job(MESSAGE_PUT_DATA, 1, 100, 0), HOUR);
+        const uint64_t begin_ns = clock_now_ns();
+        offer_delayed(queue, make_job(MESSAGE_PUT_DATA, SECOND_JOBS[i].message_count, SECOND_JOBS[i].payload_bytes, 1),
+                      SECOND_JOBS[i].delay_ns);
+        pthread_join(thread, NULL);
+        assert_true(clock_now_ns() - begin_ns >= SECOND_JOBS[i].wait_ns);
+        work_queue_figures(queue, &figures);
+        assert_int_equal(figures.message_count, 0);
+    }
+    work_queue_destroy(queue);
+}
+
 enum { NAP_COUNT = 300 };
 
 static void *take_one_by_one(void *arg)
@@ -361,6 +404,7 @@ int main(void)
         cmocka_unit_test(a_batch_is_bounded_in_bytes_but_takes_at_least_one),
         cmocka_unit_test(the_queue_is_bounded_in_messages_and_bytes),
         cmocka_unit_test(patient_jobs_wait_for_company_but_not_for_ever),
+        cmocka_unit_test(a_batch_waits_for_its_shortest_delay_unless_it_is_large),
         cmocka_unit_test(a_patient_job_is_taken_also_by_one_who_sleeps_without_a_limit),
         cmocka_unit_test(many_threads_lose_nothing_and_keep_their_order),
         cmocka_unit_test(closing_ends_the_wait_and_what_was_accepted_is_still_taken),

@@ -5,7 +5,6 @@
 #include "server/daemon/writer.h"
 
 #include "core/os/clock.h"
-#include "server/daemon/cores.h"
 
 #include <pthread.h>
 #include <setjmp.h>
@@ -55,11 +54,6 @@ static struct {
     unsigned lazy_count;  /* of the commits */
     atomic_uint failed_count;
     enum areg_error failed_error;
-    uint64_t commit_ns;           /* how long each one takes */
-    uint64_t committed_ns;        /* when the last one ended */
-    uint64_t pause_ns;            /* from there to the next transaction */
-    struct stage *crowded;        /* where cores are short, and the last put comes when the writer finds out */
-    unsigned core_question_count; /* how often the writer asked */
 } script;
 
 enum areg_error store_begin(struct store *store, enum store_mode mode, struct store_txn **txn)
@@ -68,7 +62,6 @@ enum areg_error store_begin(struct store *store, enum store_mode mode, struct st
     assert_int_equal(mode, STORE_WRITE);
     memset(script.pending_count, 0, sizeof script.pending_count);
     script.begin_count++;
-    script.pause_ns = clock_now_ns() - script.committed_ns;
     *txn = &script.txn;
     return AREG_OK;
 }
@@ -102,16 +95,12 @@ static void note_replies(void)
 enum areg_error store_commit(struct store_txn *txn)
 {
     assert_ptr_equal(txn, &script.txn);
-    const uint64_t begin_ns = clock_now_ns();
     note_replies();
     for (unsigned i = 0; i < OP_COUNT_MAX; i++)
         script.was_early |= script.pending_count[i] > 0 && script.replied[i] != 255;
     const enum areg_error error = script.commits[script.commit_count++];
     for (unsigned i = 0; error == AREG_OK && i < OP_COUNT_MAX; i++)
         script.written_count[i] += script.pending_count[i];
-    do
-        script.committed_ns = clock_now_ns();
-    while (script.committed_ns < begin_ns + script.commit_ns);
     return error;
 }
 
@@ -376,23 +365,6 @@ static struct request confirm(uint64_t op)
     return (struct request){.kind = MESSAGE_CONFIRM, .op = op};
 }
 
-static void stage_offer_last(struct stage *stage)
-{
-    const struct request last = put(OP_COUNT_MAX - 1);
-    stage_offer(stage, &last, 1);
-    work_queue_close(stage->jobs);
-}
-
-bool cores_are_short(void)
-{
-    script.core_question_count++;
-    if (script.crowded)
-        stage_offer_last(script.crowded);
-    const bool are_short = script.crowded != NULL;
-    script.crowded = NULL;
-    return are_short;
-}
-
 /** Ops 1 and 2 are puts of values, 3 a delete, 4 a confirmation. */
 static void stage_offer_four(struct stage *stage)
 {
@@ -609,42 +581,6 @@ static void a_sweep_without_room_is_not_tried_again_and_again(void **state)
     assert_int_equal(statuses[2], REPLY_OK);
 }
 
-/** Each job is a client's, and one more follows in a commit of its own. */
-static void run_two_commits(unsigned job_count, size_t payload_bytes, bool is_crowded)
-{
-    struct stage stage;
-    uint8_t statuses[OP_COUNT_MAX];
-    stage_open(&stage);
-    script.crowded = is_crowded ? &stage : NULL;
-    script.commit_ns = 1000000;
-    struct request request = put(0);
-    request.payload = slice_of(buffer_create(payload_bytes), 0, payload_bytes);
-    for (; request.op < job_count; request.op++)
-        stage_offer(&stage, &request, 1);
-    slice_unref(&request.payload);
-    stage_run_one_batch(&stage);
-    if (!is_crowded)
-        stage_offer_last(&stage);
-    stage_finish(&stage, statuses);
-    assert_int_equal(script.commit_count, 2);
-}
-
-static void where_cores_are_short_a_commit_for_several_clients_is_followed_by_a_pause(void **state)
-{
-    (void)state;
-    run_two_commits(3, 100, true);
-    assert_true(script.pause_ns >= 3 * script.commit_ns);
-}
-
-static void no_pause_follows_few_clients_or_large_values(void **state)
-{
-    (void)state;
-    run_two_commits(2, 100, false);
-    assert_int_equal(script.core_question_count, 0);
-    run_two_commits(3, 100 << 10, false);
-    assert_int_equal(script.core_question_count, 0);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -658,8 +594,6 @@ int main(void)
         cmocka_unit_test(without_memory_a_batch_is_dropped_and_the_host_goes_on),
         cmocka_unit_test(sweeping_rides_with_puts_and_comes_by_itself),
         cmocka_unit_test(a_sweep_without_room_is_not_tried_again_and_again),
-        cmocka_unit_test(where_cores_are_short_a_commit_for_several_clients_is_followed_by_a_pause),
-        cmocka_unit_test(no_pause_follows_few_clients_or_large_values),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
