@@ -23,7 +23,8 @@ prepare() {
 
 start_servers() {
     local pid
-    "$prefix/bin/areg-lab" up -q -n "$host_count" --code "$CODE" --sync "$SYNC" --dir "$data/cluster" >"$run/seeds"
+    "$prefix/bin/areg-lab" up -q -n "$host_count" --code "$CODE" --sync "$SYNC" --timeout 300s \
+        --dir "$data/cluster" >"$run/seeds"
     for pid in $("$prefix/bin/areg-lab" host --dir "$data/cluster" | awk '$2 == "up" { print $3 }'); do
         record_server "$pid"
     done
