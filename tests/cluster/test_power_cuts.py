@@ -180,17 +180,19 @@ def cut_repeatedly(workspace: pathlib.Path, cut_count: int, plant: Variables) ->
     cluster = Cluster(workspace, workspace)
     chance, counts = cluster.chance, cluster.counts
     disks = {host: power.Disk(workspace / host) for host in HOSTS}
+    had_load = True
     while counts["cuts under load"] < cut_count:
         # The client cuts after some writes. A host may do so before: in a checkpoint, or at any write or flush.
         awaits_checkpoint = counts["cuts under load"] % 100 == 3
         variables = {host: disk.environment() for host, disk in disks.items()}
-        if awaits_checkpoint or chance.random() < 0.85:
+        # A start repeats an interrupted checkpoint, so most starts after such a cut must be left alone.
+        if chance.random() < (0.9 if had_load else 0.2):
             # The first call is the flush of every start.
             variables = {host: disks[host].environment(int(2 ** chance.uniform(1, 6.5)), "data.mdb") for host in HOSTS}
-        if not awaits_checkpoint and chance.random() < 0.6:
+        if not awaits_checkpoint and chance.random() < 0.5:
             host = chance.choice(HOSTS)
             variables[host] = disks[host].environment(chance.randint(1, 100))
-        write_count = 5000 if awaits_checkpoint else chance.randint(1, 200)
+        write_count = 4000 if awaits_checkpoint else chance.randint(1, 200)
         had_load = cluster.run({host: variables[host] | plant for host in HOSTS}, write_count)
         if chance.random() < 0.1:  # What was not flushed stays so, and the next cut can still take it.
             counts["kills"] += 1

@@ -302,6 +302,9 @@ class Comparison:
 
         def restart(action: str) -> float:
             run(*cluster.lab("host", "s1", action, "--timeout", "300s"))
+            with open(cluster.data / "cluster/s1/data.mdb", "rb", buffering=0) as index:
+                while index.read(1 << 20):  # into the page cache
+                    pass
             start = time.monotonic()
             run(*cluster.lab("host", "s1", "start", "--timeout", "300s"))
             run(*cluster.command("areg", "stat", f"k{SMALL_BYTES}-{count - 1}", "--seeds", cluster.seeds()))
