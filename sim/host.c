@@ -411,6 +411,17 @@ static struct host_job *keep_notes(struct sim_host *host, struct host_job *jobs)
     return others;
 }
 
+static enum areg_error batch_commit(struct sim_host *host, struct store_txn *txn, const struct host_job *batch)
+{
+    bool is_lazy = true;
+    for (const struct host_job *job = batch; job; job = job->next)
+        for (unsigned i = 0; i < job->item_count; i++)
+            is_lazy = is_lazy && (!replica_needs_durability(&job->items[i].request) || PLANTED(PLANT_LAZY_PUT));
+    const enum areg_error error = is_lazy ? store_commit_lazily(txn) : store_commit(txn);
+    host->has_lazy_commit = error == AREG_OK ? is_lazy : host->has_lazy_commit;
+    return error;
+}
+
 void host_commit(struct sim *sim, uint32_t host_index)
 {
     struct sim_host *host = &sim->hosts[host_index];
@@ -418,7 +429,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     struct host_job *batch = host->batch;
     host->txn = NULL;
     host->batch = NULL;
-    const enum areg_error error = store_commit(txn);
+    const enum areg_error error = batch_commit(host, txn, batch);
     sim->report->commit_count++;
     trace(sim, TRACE_COMMIT, host_index, error, 0, 0);
     replica_settle(host->replica, error == AREG_OK);
@@ -575,9 +586,9 @@ void host_crash(struct sim *sim, uint32_t host_index)
     trace(sim, TRACE_HOST_DOWN, host_index, host->life, 0, 0);
     if (host->txn) {
         if (random_below(&sim->random, 2))
-            CHECK(store_commit(host->txn) != AREG_ENOMEM); /* the commit succeeds, but no reply is sent */
+            CHECK(batch_commit(host, host->txn, host->batch) != AREG_ENOMEM); /* it succeeds, but no reply is sent */
         else
-            store_abort(host->txn);
+            store_memory_tear(host->txn);
         host->txn = NULL;
     }
     jobs_free(host->batch);
@@ -589,6 +600,9 @@ void host_crash(struct sim *sim, uint32_t host_index)
     agent_stop(sim, host_index);
     host->paused_until_ns = 0;
     store_memory_crash(host->store);
+    if (host->has_lazy_commit)
+        watch_lost_sweeps(sim, host_index);
+    host->has_lazy_commit = false;
     watch_disk(sim, host_index);
     for (uint32_t i = 0; i < sim->process_count; i++)
         sim_push(sim, sim->now_ns + draw_between(sim, 10 * US, 5 * MS),

@@ -318,6 +318,7 @@ struct sim_host {
     /* The batch that the disk is working on. */
     struct store_txn *txn;
     struct host_job *batch;
+    bool has_lazy_commit; /* its last commit was lazy, so a crash may take sweeps back */
     uint64_t disk_min_ns;
     uint64_t disk_max_ns;
     struct nic nic;

@@ -18,6 +18,7 @@ static const struct plant_info plants[] = {
     [PLANT_REPLY_BEFORE_COMMIT] = {"reply-before-commit", "a host answers a put before its commit"},
     [PLANT_REPLY_AFTER_LOST_COMMIT] = {"reply-after-lost-commit",
                                        "a host acknowledges puts although their commit failed"},
+    [PLANT_LAZY_PUT] = {"lazy-put", "a host acknowledges a put that waits for the next write of its log"},
     [PLANT_EARLY_CONFIRM] = {"early-confirm", "a write is confirmed before it is complete (S18)"},
     [PLANT_INITIAL_VALUE] = {"initial-value", "get-data returns the initial value when it should wait"},
     [PLANT_MIXED_DECODE] = {"mixed-decode", "fragments of two tags are decoded together"},

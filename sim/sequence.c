@@ -645,6 +645,16 @@ void watch_disk(struct sim *sim, uint32_t host_index)
     look(sim, host_index, true);
 }
 
+void watch_lost_sweeps(struct sim *sim, uint32_t host_index)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    for (uint32_t number = 0; number < host->config_room; number++) {
+        struct shadow *const registers = host->configs[number].registers;
+        for (uint32_t i = 0; registers && i < sim->options.key_count; i++)
+            registers[i].trimmed = registers[i].confirmed = TAG_ZERO;
+    }
+}
+
 void watch_commit(struct sim *sim, uint32_t host_index)
 {
     const unsigned commits = sim->options.key_count > FULL_LOOK_COMMITS ? sim->options.key_count : FULL_LOOK_COMMITS;

@@ -73,6 +73,8 @@ void sequence_rewind(struct sim *sim);
 
 /** Check all committed data of a host (I1, I2, I4, I7, I9, I10). */
 void watch_disk(struct sim *sim, uint32_t host_index);
+/** Before watch_disk(): a crash may have lowered `trimmed` and `confirmed`, as I7 allows after lazy commits. */
+void watch_lost_sweeps(struct sim *sim, uint32_t host_index);
 /** Like watch_disk(), after a commit. Usually skips data that the commit should not have changed. */
 void watch_commit(struct sim *sim, uint32_t host_index);
 /** Check a reply against the state in `txn`. Returns the configuration that the reply's `next` names. */

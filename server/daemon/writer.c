@@ -157,12 +157,11 @@ static enum areg_error handle_jobs(struct writer *writer, struct attempt *attemp
     return replica_tick(writer->with.host->replica, txn, attempt->now_ns);
 }
 
-/** Whether anybody waits for the batch. A note of a task counts, too. */
-static bool is_awaited(const struct job *jobs)
+static bool needs_durability(const struct job *jobs)
 {
     for (const struct job *job = jobs; job; job = job->next)
         for (unsigned i = 0; i < job->item_count; i++)
-            if (job->items[i].request.kind != MESSAGE_CONFIRM)
+            if (replica_needs_durability(&job->items[i].request))
                 return true;
     return false;
 }
@@ -170,7 +169,7 @@ static bool is_awaited(const struct job *jobs)
 static enum areg_error commit(struct writer *writer, const struct attempt *attempt, struct store_txn *txn)
 {
     const uint64_t begin_ns = clock_now_ns();
-    const bool is_lazy = !is_awaited(attempt->jobs);
+    const bool is_lazy = !needs_durability(attempt->jobs);
     const enum areg_error error = is_lazy ? store_commit_lazily(txn) : store_commit(txn);
     const uint64_t end_ns = clock_now_ns();
     if (error == AREG_OK && !is_lazy) {

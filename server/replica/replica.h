@@ -71,6 +71,12 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
 enum areg_error replica_write(struct replica *replica, struct store_txn *txn, uint64_t now_ns,
                               const struct request *request, struct reply *reply, bool *has_reply) MUST_USE;
 
+/** A transaction without such a message may be committed lazily (I7), also after replica_tick(). */
+static inline bool replica_needs_durability(const struct request *request)
+{
+    return request->kind != MESSAGE_CONFIRM;
+}
+
 /**
  * Delete a bounded amount of superseded entries whose grace time is over, and of data of retired configurations. Errors
  * as for replica_write().

@@ -22,6 +22,7 @@ static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_TAG_REUSE] = 6,
     [PLANT_STALE_PHASE] = 2,
     [PLANT_REPLY_BEFORE_COMMIT] = 1,
+    [PLANT_LAZY_PUT] = 3,
     [PLANT_EARLY_CONFIRM] = 2,
     [PLANT_REPLY_AFTER_LOST_COMMIT] = 8,
     [PLANT_INITIAL_VALUE] = 5,
