@@ -57,7 +57,7 @@ struct usage {
     uint64_t block_headroom_bytes; /* beyond the end of the fragment file */
 };
 
-/** Errors are those of store.h. Slices found are lent until the transaction's next change or end. */
+/** Errors are those of store.h. Slices found are lent until the transaction changes their table, or ends. */
 struct backend {
     void (*close)(struct store *store);
     enum areg_error (*begin)(struct store *store, enum store_mode mode, struct store_txn **txn);

@@ -7,10 +7,14 @@
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 enum {
-    CHUNK_BYTES = 128 << 10,
-    BYTES_PER_BUCKET = 256,
+    CHUNK_BYTES = 64 << 10,
+    /* Nearly every access of a large memtable would miss the TLB, so from this size on it asks for huge pages. */
+    LARGE_BYTES_MIN = 16 << 20,
+    HUGE_PAGE_BYTES = 2 << 20,
+    BYTES_PER_BUCKET = 128,
     BUCKET_BITS_MIN = 8,
     /* A quarter of the nodes of one level are also on the next, so this suits 16 million keys. */
     HEIGHT_MAX = 12,
@@ -40,10 +44,20 @@ struct memtable_node {
 
 struct chunk {
     struct chunk *older;
+    size_t bytes;
     uint8_t at[];
 };
 
+/* A search passes many nodes, above all the few tall ones. They stay in the cache if nothing lies between them. */
+enum arena_kind { ARENA_TALL_NODES, ARENA_NODES, ARENA_VERSIONS, ARENA_COUNT };
+
+struct arena {
+    uint8_t *free_at;
+    size_t free_bytes;
+};
+
 struct memtable {
+    node_link *buckets;
     node_link first[HEIGHT_MAX];
     uint64_t multiplier; /* odd; it keeps clients from choosing keys of one bucket */
     unsigned bucket_shift;
@@ -52,21 +66,48 @@ struct memtable {
     uint64_t random;
     struct memtable_node *unsettled;
     struct chunk *chunks;
-    uint8_t *free_at;
-    size_t free_bytes;
+    struct arena arenas[ARENA_COUNT];
+    size_t chunk_bytes;
     uint64_t used_bytes;
-
-    node_link buckets[];
 };
+
+/* Huge pages come straight from the system: in the heap, their alignment would leave gaps as large as they are. */
+static void *memory_get(size_t bytes)
+{
+    if (bytes % HUGE_PAGE_BYTES != 0)
+        return malloc(bytes);
+    uint8_t *const at = mmap(NULL, bytes + HUGE_PAGE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (at == MAP_FAILED)
+        return NULL;
+    const size_t gap_bytes = -(uintptr_t)at % HUGE_PAGE_BYTES;
+    if (gap_bytes > 0)
+        munmap(at, gap_bytes);
+    munmap(at + gap_bytes + bytes, HUGE_PAGE_BYTES - gap_bytes);
+    madvise(at + gap_bytes, bytes, MADV_HUGEPAGE); /* if it fails, small pages work, too */
+    return at + gap_bytes;
+}
+
+static void memory_put(void *at, size_t bytes)
+{
+    if (bytes % HUGE_PAGE_BYTES != 0)
+        free(at);
+    else
+        munmap(at, bytes);
+}
 
 struct memtable *memtable_create(uint64_t expected_bytes, uint64_t seed)
 {
     unsigned bits = BUCKET_BITS_MIN;
     while (((uint64_t)BYTES_PER_BUCKET << bits) < expected_bytes)
         bits++;
-    struct memtable *const memtable = calloc(1, sizeof *memtable + (sizeof(node_link) << bits));
-    if (!memtable)
+    struct memtable *const memtable = calloc(1, sizeof *memtable);
+    node_link *const buckets = memtable ? memory_get(sizeof *buckets << bits) : NULL;
+    if (!buckets) {
+        free(memtable);
         return NULL;
+    }
+    memtable->buckets = memset(buckets, 0, sizeof *buckets << bits);
+    memtable->chunk_bytes = expected_bytes >= LARGE_BYTES_MIN ? HUGE_PAGE_BYTES : CHUNK_BYTES;
     memtable->random = memtable->multiplier = checksum_value(slice_borrow(&seed, sizeof seed)) | 1;
     memtable->bucket_shift = 64 - bits;
     return memtable;
@@ -74,11 +115,14 @@ struct memtable *memtable_create(uint64_t expected_bytes, uint64_t seed)
 
 void memtable_destroy(struct memtable *memtable)
 {
-    for (struct chunk *chunk = memtable ? memtable->chunks : NULL; chunk;) {
+    if (!memtable)
+        return;
+    for (struct chunk *chunk = memtable->chunks; chunk;) {
         struct chunk *const older = chunk->older;
-        free(chunk);
+        memory_put(chunk, chunk->bytes);
         chunk = older;
     }
+    memory_put(memtable->buckets, sizeof(node_link) << (64 - memtable->bucket_shift));
     free(memtable);
 }
 
@@ -167,23 +211,23 @@ bool memtable_read(const struct memtable_node *node, uint64_t commit, struct cha
 
 /* ---------------------------------------------------------------- writing */
 
-static void *allocate(struct memtable *memtable, size_t bytes)
+static void *allocate(struct memtable *memtable, enum arena_kind kind, size_t bytes)
 {
+    struct arena *const arena = &memtable->arenas[kind];
     bytes = (bytes + alignof(struct version) - 1) / alignof(struct version) * alignof(struct version);
-    if (bytes > memtable->free_bytes) {
-        const size_t chunk_bytes = (size_t)u64_max(bytes, CHUNK_BYTES);
-        struct chunk *const chunk = malloc(sizeof *chunk + chunk_bytes);
+    if (bytes > arena->free_bytes) {
+        const size_t chunk_bytes = (size_t)u64_max(sizeof(struct chunk) + bytes, memtable->chunk_bytes);
+        struct chunk *const chunk = memory_get(chunk_bytes);
         if (!chunk)
             return NULL;
-        chunk->older = memtable->chunks;
+        *chunk = (struct chunk){.older = memtable->chunks, .bytes = chunk_bytes};
         memtable->chunks = chunk;
-        memtable->used_bytes += memtable->free_bytes;
-        memtable->free_at = chunk->at;
-        memtable->free_bytes = chunk_bytes;
+        memtable->used_bytes += arena->free_bytes;
+        *arena = (struct arena){.free_at = chunk->at, .free_bytes = chunk_bytes - sizeof *chunk};
     }
-    void *const room = memtable->free_at;
-    memtable->free_at += bytes;
-    memtable->free_bytes -= bytes;
+    void *const room = arena->free_at;
+    arena->free_at += bytes;
+    arena->free_bytes -= bytes;
     memtable->used_bytes += bytes;
     return room;
 }
@@ -198,7 +242,8 @@ static unsigned height_draw(struct memtable *memtable)
 static struct memtable_node *node_insert(struct memtable *memtable, uint64_t hash, enum table table, struct slice key)
 {
     const unsigned height = height_draw(memtable);
-    struct memtable_node *const node = allocate(memtable, sizeof *node + height * sizeof(node_link) + key.bytes);
+    struct memtable_node *const node = allocate(memtable, height > 1 ? ARENA_TALL_NODES : ARENA_NODES,
+                                                sizeof *node + height * sizeof(node_link) + key.bytes);
     if (!node)
         return NULL;
     node_link *const bucket = &memtable->buckets[bucket_of(memtable, hash)];
@@ -233,7 +278,7 @@ uint8_t *memtable_add(struct memtable *memtable, const struct change *change, ui
     if (!node.own)
         node.own = node_insert(memtable, hash, change->table, change->key);
     struct version *const version =
-        node.own ? allocate(memtable, offsetof(struct version, value) + change->value.bytes) : NULL;
+        node.own ? allocate(memtable, ARENA_VERSIONS, offsetof(struct version, value) + change->value.bytes) : NULL;
     if (!version)
         return NULL;
     version->older = atomic_load_explicit(&node.own->newest, memory_order_relaxed);

@@ -195,13 +195,10 @@ void store_fragments_probe(struct store_txn *txn, struct fragment_probe *probes,
 /** The plan of a store_register_put(), made before the first change. */
 struct register_change {
     bool was_there;
-    struct stored_register before; /* payloads are in `old_record` */
+    struct stored_register before; /* its slices are lent until the record is replaced */
     struct stored_register after;  /* with places and payloads */
     uint64_t fragment_next;
     size_t record_bytes; /* an upper bound, until the record is encoded */
-    size_t old_record_bytes;
-    uint8_t old_record[REGISTER_RECORD_BYTES_MAX]; /* a copy, because the table's own is only lent */
-    uint8_t record[REGISTER_RECORD_BYTES_MAX];
 };
 
 static enum areg_error change_begin(struct register_change *change, struct store_txn *txn,
@@ -210,19 +207,13 @@ static enum areg_error change_begin(struct register_change *change, struct store
     struct slice record;
     struct slice key;
     change->before.entry_count = 0;
-    change->old_record_bytes = 0;
     change->fragment_next = txn->state.fragment_next;
     const enum areg_error error =
         txn->store->backend->get(txn, TABLE_REGISTERS, register_key_slice(table_key), &record);
     change->was_there = error == AREG_OK;
     if (error)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
-    if (record.bytes > sizeof change->old_record)
-        return AREG_ECORRUPT;
-    memcpy(change->old_record, record.at, record.bytes);
-    change->old_record_bytes = record.bytes;
-    return register_validate(register_key_slice(table_key), slice_borrow(change->old_record, record.bytes), &key,
-                             &change->before);
+    return register_validate(register_key_slice(table_key), record, &key, &change->before);
 }
 
 /** Put a small fragment into the record, if that stays within a page. */
@@ -250,7 +241,7 @@ static void plan_entry(struct register_change *change, struct stored_entry *entr
     }
 }
 
-/** What a stored entry has lent may no longer be valid, so take it from the copy of the old record. */
+/** What a stored entry has lent may no longer be valid, so take it from the old record. */
 static void entry_renew(const struct register_change *change, struct stored_entry *entry)
 {
     const struct stored_entry *const before = entry_in(&change->before, entry->entry.tag);
@@ -279,15 +270,15 @@ static void change_plan(struct register_change *change, struct slice key, const 
         plan_entry(change, &after->entries[i]);
 }
 
-static void change_encode(struct register_change *change, struct slice key)
+static void change_encode(struct register_change *change, struct slice key, uint8_t *record)
 {
-    size_t at = register_head_encode(key, &change->after, change->record, sizeof change->record);
+    size_t at = register_head_encode(key, &change->after, record, change->record_bytes);
     for (uint32_t i = 0; i < change->after.entry_count; i++) {
         const struct stored_entry *const entry = &change->after.entries[i];
         if (entry->place != PLACE_INLINE || entry->fragment_bytes == 0)
             continue;
-        CHECK(entry->fragment_bytes <= sizeof change->record - at);
-        memcpy(change->record + at, entry->payload.at, entry->fragment_bytes);
+        CHECK(entry->fragment_bytes <= change->record_bytes - at);
+        memcpy(record + at, entry->payload.at, entry->fragment_bytes);
         at += entry->fragment_bytes;
     }
     CHECK(at <= change->record_bytes);
@@ -336,16 +327,23 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
     if (error)
         return error;
     change_plan(&change, key, now);
-    change_encode(&change, key);
+    uint8_t page[RECORD_PAGE_BYTES];
+    uint8_t *const record = change.record_bytes <= sizeof page ? page : malloc(change.record_bytes);
+    if (!record)
+        return AREG_ENOMEM;
+    change_encode(&change, key, record);
 
-    uint8_t *room;
+    uint8_t *room = NULL;
     txn->failed = change_fragments(txn, &change);
     if (txn->failed == AREG_OK)
         txn->failed =
             txn->store->backend->put(txn, TABLE_REGISTERS, register_key_slice(&table_key), change.record_bytes, &room);
+    if (txn->failed == AREG_OK)
+        memcpy(room, record, change.record_bytes);
+    if (record != page)
+        free(record);
     if (txn->failed)
         return txn->failed;
-    memcpy(room, change.record, change.record_bytes);
 
     struct state *const state = &txn->state;
     txn->state_changed = true;

@@ -83,7 +83,7 @@ struct lmdb_store {
     struct wal wal;
     bool has_log;           /* false until it is replayed or made: commits then go only to the memtable */
     enum areg_error failed; /* of the log or the index, for good: nothing is written any more */
-    uint64_t limit_bytes;   /* of a generation, in memory and in the log */
+    uint64_t limit_bytes;   /* of the active memtable */
     uint64_t last_commit_ns;
     bool is_checkpoint_due;
     bool has_thread;

@@ -14,11 +14,13 @@
 enum {
     /* A checkpoint may rewrite every page, so a generation grows with the index: to this share of it. */
     INDEX_SHARE = 2,
-    LIMIT_BYTES_USUAL = 4 << 20,
+    LIMIT_BYTES_USUAL = 2 << 20,
     LIMIT_BYTES_MAX = 64 << 20,
     /* With little free space, a generation takes at most this share of it, and fits a file of the least size. */
-    FREE_SHARE = 8,
-    LIMIT_BYTES_MIN = WAL_FILE_BYTES_MIN / 2,
+    FREE_SHARE = 16,
+    LIMIT_BYTES_MIN = WAL_FILE_BYTES_MIN / 4,
+    /* The limits are those of the memtable. Small commits are mostly zeroes, so the log may be larger. */
+    LOG_FACTOR = 2,
     /* While the checkpoint before it runs, a generation may exceed its limit by this share. */
     EXCESS_SHARE = 4,
     /* What the log must have room for when a transaction begins. */
@@ -30,7 +32,7 @@ enum {
 
 static uint64_t active_bytes(const struct lmdb_store *store)
 {
-    return u64_max(memtable_bytes(store->layers[LAYER_ACTIVE]->memtable), store->wal.end_bytes);
+    return u64_max(memtable_bytes(store->layers[LAYER_ACTIVE]->memtable), store->wal.end_bytes / LOG_FACTOR);
 }
 
 /* ---------------------------------------------------------------- generations */
@@ -145,7 +147,7 @@ static enum areg_error frozen_apply(struct lmdb_store *store, uint64_t kept_byte
     }
     if (frozen)
         note_result(store, error);
-    kept_bytes = u64_min(kept_bytes, store->limit_bytes + store->limit_bytes / EXCESS_SHARE);
+    kept_bytes = u64_min(kept_bytes, LOG_FACTOR * (store->limit_bytes + store->limit_bytes / EXCESS_SHARE));
     pthread_mutex_unlock(&store->writer_lock);
     if (error == AREG_OK)
         wal_trim_spare(&store->wal, kept_bytes);

@@ -34,6 +34,7 @@ LIBRARY_HEADERS = [
     (r"net/crypto/.*", r"sodium(/\w+)?\.h"),
     (SECURE_IMPURE_FILES, r".*"),
     (r"core/buffer\.c", r"sanitizer/asan_interface\.h"),
+    (r"server/store/memtable\.c", r"sys/mman\.h"),
     (r"core/digest\.c", r"sodium/crypto_generichash\.h"),
     (r"core/key\.c", r"sodium/crypto_shorthash\.h"),
     (r"codec/.*", r"isa-l(/\w+)?\.h|xxhash\.h"),
@@ -54,6 +55,7 @@ IMPURE_CALLS = re.compile(r"""(?<![\w.>])(
 IMPURE_FILES = [
     SECURE_IMPURE_FILES,
     STORE_DISK_FILES,
+    r"server/store/memtable\.c",  # maps huge pages
     r"core/check\.c",  # says which claim failed before it aborts
     r"core/text/(escape|json)\.c|sim/history/(history|timeline)\.c",  # print to the stream that they are given
     r"sim/trace\.c|sim/scenario/scenario\.c",  # the same

@@ -13,26 +13,13 @@
 
 /* The average number of seeds needed to find each bug, measured on seeds 1 to 200. */
 static const unsigned seeds_needed[PLANT_COUNT] = {
-    [PLANT_QUORUM_SHORT] = 2,
-    [PLANT_VOTES_PER_MESSAGE] = 4,
-    [PLANT_NO_WRITE_BACK] = 3,
-    [PLANT_HOLDER_SHORT] = 3,
-    [PLANT_NO_TRIMMED] = 7,
-    [PLANT_FIFO_TRIM] = 2,
-    [PLANT_TAG_REUSE] = 6,
-    [PLANT_STALE_PHASE] = 2,
-    [PLANT_REPLY_BEFORE_COMMIT] = 1,
-    [PLANT_LAZY_PUT] = 3,
-    [PLANT_EARLY_CONFIRM] = 2,
-    [PLANT_REPLY_AFTER_LOST_COMMIT] = 8,
-    [PLANT_INITIAL_VALUE] = 5,
-    [PLANT_MIXED_DECODE] = 3,
-    [PLANT_TRIMMED_SERVED] = 7,
-    [PLANT_NO_FLOOR] = 2,
-    [PLANT_DELTA_IS_HARD] = 3,
-    [PLANT_LOW_TAG] = 2,
-    [PLANT_BASE_IGNORED] = 2,
-    [PLANT_UNSECURED] = 4,
+    [PLANT_QUORUM_SHORT] = 2,  [PLANT_VOTES_PER_MESSAGE] = 4, [PLANT_NO_WRITE_BACK] = 3,
+    [PLANT_HOLDER_SHORT] = 3,  [PLANT_NO_TRIMMED] = 7,        [PLANT_FIFO_TRIM] = 2,
+    [PLANT_TAG_REUSE] = 6,     [PLANT_STALE_PHASE] = 2,       [PLANT_REPLY_BEFORE_COMMIT] = 1,
+    [PLANT_LAZY_PUT] = 3,      [PLANT_EARLY_CONFIRM] = 2,     [PLANT_REPLY_AFTER_LOST_COMMIT] = 8,
+    [PLANT_INITIAL_VALUE] = 5, [PLANT_MIXED_DECODE] = 3,      [PLANT_TRIMMED_SERVED] = 7,
+    [PLANT_NO_FLOOR] = 2,      [PLANT_DELTA_IS_HARD] = 3,     [PLANT_LOW_TAG] = 2,
+    [PLANT_BASE_IGNORED] = 2,  [PLANT_UNSECURED] = 4,
 };
 static void every_planted_bug_is_found(void **state)
 {
