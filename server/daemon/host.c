@@ -149,6 +149,7 @@ static enum areg_error open_store(struct host *host, const struct settings *sett
         .path = settings->data,
         .quota_bytes = settings->quota_bytes,
         .reserve_bytes = settings->reserve_bytes,
+        .memory_bytes = settings->memory_bytes,
         .sync = settings->sync == STORAGE_SYNC_BATCH,
     };
     char store_why[STORE_WHY_BYTES] = "";

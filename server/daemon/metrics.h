@@ -117,6 +117,8 @@ static const struct metric METRICS[] = {
     GAUGE(FIGURE_INDEX_BYTES, "bytes", store.index_bytes,
         "the part of that for records and fragments of up to 2 KiB, which a change copies; since 0.2.0"),
     GAUGE(FIGURE_FILE_BYTES, "bytes", store.file_bytes, "size of the files, including space that will be reused"),
+    COUNTER("store.checkpoints", "", store.checkpoint_count, "times that the log was written into the index; since 0.2.0"),
+    GAUGE("store.is_checkpoint_stalled", "", store.is_checkpoint_stalled, "whether that waits for free space or memory; since 0.2.0"),
     GAUGE(FIGURE_QUOTA_BYTES, "bytes", store.quota_bytes, "`storage.quota`; 0: none"),
     GAUGE(FIGURE_DISK_FREE_BYTES, "bytes", store.disk_free_bytes,
         "how much the files may still grow: free space of the disk, or less if file sizes are limited"),

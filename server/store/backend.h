@@ -95,6 +95,8 @@ struct store {
     _Atomic uint64_t quota_bytes;
     _Atomic uint64_t reserve_bytes;
     bool has_other_fragments; /* see store_fragments_match() */
+    _Atomic uint64_t checkpoint_count;
+    atomic_bool is_stalled; /* the last checkpoint has failed */
 };
 
 /** The store's counters, kept so that no scan is needed. One small record, written by every commit that changes it. */

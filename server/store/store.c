@@ -387,6 +387,8 @@ enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats
         .used_bytes = usage.used_bytes,
         .index_bytes = usage.index_bytes,
         .file_bytes = usage.file_bytes,
+        .checkpoint_count = txn->store->checkpoint_count,
+        .is_checkpoint_stalled = txn->store->is_stalled,
         .quota_bytes = atomic_load(&txn->store->quota_bytes),
         .disk_free_bytes = u64_min(usage.disk_free_bytes, usage.growth_bytes),
         .is_full = !usage_has_room(txn->store, &usage, 1),

@@ -31,6 +31,7 @@ struct store_options {
     const char *path;       /* an existing directory; locked against a second process while the store is open */
     uint64_t quota_bytes;   /* limit for store_stats.used_bytes; 0: no limit */
     uint64_t reserve_bytes; /* keep this much of the file system free, and at least 4 MiB */
+    uint64_t memory_bytes;  /* limits.memory, of which each memtable takes an eighth at most; 0: no limit */
     bool sync;              /* false: commits are not durable, for experiments */
 };
 
@@ -291,6 +292,8 @@ struct store_stats {
     uint64_t used_bytes;     /* of the store's files, without what can be reused */
     uint64_t index_bytes;    /* of these, the records with their inline fragments; on disk only */
     uint64_t file_bytes;     /* of the store's files */
+    uint64_t checkpoint_count; /* since the store was opened */
+    bool is_checkpoint_stalled; /* the last one has failed, for lack of space or memory */
     uint64_t quota_bytes;
     uint64_t disk_free_bytes; /* of the file system, as far as the store's files may grow */
     uint64_t free_bytes;      /* the most for which store_has_room() is true */

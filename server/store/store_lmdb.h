@@ -66,6 +66,7 @@ struct lmdb_store {
     MDB_dbi tables[TABLE_COUNT];
     struct directory directory;
     bool sync;
+    uint64_t memory_bytes; /* as in struct store_options */
     struct guard guard;
 
     pthread_mutex_t checkpoint_lock; /* held by whoever writes the index; it guards what follows */
@@ -99,7 +100,6 @@ struct lmdb_store {
     struct lmdb_txn *idle_readers; /* reset, to be renewed */
 
     /* For any thread. */
-    atomic_bool is_stalled;           /* the last checkpoint has found no room */
     _Atomic int64_t pending_bytes;    /* by which the memtables will change `pages_bytes`; an estimate */
     _Atomic uint64_t pages_bytes;     /* of the index's pages in use */
     _Atomic uint64_t pages_end_bytes; /* of all its pages */

@@ -16,6 +16,7 @@ enum {
     INDEX_SHARE = 2,
     LIMIT_BYTES_USUAL = 2 << 20,
     LIMIT_BYTES_MAX = 64 << 20,
+    MEMORY_SHARE = 8,
     /* With little free space, a generation takes at most this share of it, and fits a file of the least size. */
     FREE_SHARE = 16,
     LIMIT_BYTES_MIN = WAL_FILE_BYTES_MIN / 4,
@@ -63,9 +64,14 @@ static void layers_set(struct lmdb_store *store, struct generation *active, stru
     pthread_mutex_unlock(&store->readers_lock);
 }
 
+static uint64_t limit_bytes_max(const struct lmdb_store *store)
+{
+    return u64_min(store->memory_bytes / MEMORY_SHARE, LIMIT_BYTES_MAX);
+}
+
 static uint64_t usual_limit_bytes(const struct lmdb_store *store)
 {
-    return u64_min(u64_max(store->pages_bytes / INDEX_SHARE, LIMIT_BYTES_USUAL), LIMIT_BYTES_MAX);
+    return u64_min(u64_max(store->pages_bytes / INDEX_SHARE, LIMIT_BYTES_USUAL), limit_bytes_max(store));
 }
 
 enum areg_error checkpoint_freeze(struct lmdb_store *store)
@@ -108,7 +114,7 @@ static void note_result(struct lmdb_store *store, enum areg_error error)
 {
     if (error != AREG_OK && error != AREG_EFULL && error != AREG_ENOMEM)
         store->failed = error;
-    store->is_stalled = error != AREG_OK;
+    store->base.is_stalled = error != AREG_OK;
     pthread_cond_broadcast(&store->progress);
 }
 
@@ -144,6 +150,7 @@ static enum areg_error frozen_apply(struct lmdb_store *store, uint64_t kept_byte
         layers_set(store, store->layers[LAYER_ACTIVE], NULL);
         frozen->next = store->applied;
         store->applied = frozen;
+        store->base.checkpoint_count++;
     }
     if (frozen)
         note_result(store, error);
@@ -200,7 +207,7 @@ void checkpoint_make_room(struct lmdb_store *store)
         (void)!checkpoint_run(store, UINT64_MAX); /* its error is in `failed` or `is_stalled` */
         pthread_mutex_lock(&store->writer_lock);
     }
-    while (must_wait && store->has_thread && store->is_checkpoint_due && !store->is_stalled && !store->failed)
+    while (must_wait && store->has_thread && store->is_checkpoint_due && !store->base.is_stalled && !store->failed)
         pthread_cond_wait(&store->progress, &store->writer_lock);
 }
 
@@ -214,7 +221,7 @@ enum areg_error checkpoint_note_commit(struct store_txn *txn)
     const enum areg_error error = store_stats_get(txn, &stats);
     if (error)
         return error;
-    if (store->is_stalled && active_bytes(store) >= LIMIT_BYTES_MAX)
+    if (store->base.is_stalled && active_bytes(store) >= limit_bytes_max(store))
         return AREG_EFULL;
     store->limit_bytes = u64_min(usual_limit_bytes(store), u64_max(stats.free_bytes / FREE_SHARE, LIMIT_BYTES_MIN));
     store->last_commit_ns = clock_now_ns();
@@ -256,13 +263,13 @@ static void *thread_run(void *arg)
     while (!store->is_closing && !store->failed) {
         const uint64_t now_ns = clock_now_ns();
         const bool is_tick = now_ns >= tick_ns;
-        if (!is_tick && (!store->is_checkpoint_due || store->is_stalled)) {
+        if (!is_tick && (!store->is_checkpoint_due || store->base.is_stalled)) {
             const struct timespec until = {.tv_sec = (time_t)(tick_ns / TICK_NS), .tv_nsec = (long)(tick_ns % TICK_NS)};
             pthread_cond_timedwait(&store->wake, &store->writer_lock, &until);
             continue;
         }
         const bool is_idle = now_ns >= store->last_commit_ns + IDLE_NS;
-        const bool is_due = store->is_checkpoint_due || store->is_stalled || store->layers[LAYER_FROZEN] || is_idle;
+        const bool is_due = store->is_checkpoint_due || store->base.is_stalled || store->layers[LAYER_FROZEN] || is_idle;
         pthread_mutex_unlock(&store->writer_lock);
         if (is_due)
             (void)!checkpoint_run(store, is_idle ? 0 : UINT64_MAX); /* its error is in `failed` or `is_stalled` */

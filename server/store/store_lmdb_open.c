@@ -335,6 +335,7 @@ static void lmdb_init(struct lmdb_store *store, const struct store_options *opti
     store_set_quota(&store->base, options->quota_bytes, options->reserve_bytes);
     store->fragments.descriptor = store->fragments.direct_descriptor = -1;
     store->sync = options->sync;
+    store->memory_bytes = options->memory_bytes ? options->memory_bytes : UINT64_MAX;
     wal_init(&store->wal, options->sync);
     pthread_mutex_init(&store->checkpoint_lock, NULL);
     pthread_mutex_init(&store->writer_lock, NULL);

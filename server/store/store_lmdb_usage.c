@@ -128,7 +128,7 @@ enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage)
                           excess(blocks.file_bytes - blocks.file_bytes / BLOCK_SLACK_SHARE, blocks.used_bytes),
         .disk_free_bytes = excess(own->disk_bytes, blocks.file_bytes + excess(pages_end_bytes, allocated_bytes)),
         .growth_bytes = excess(growth_bytes, HEADROOM_BYTES),
-        .spare_page_bytes = store->is_stalled ? 0 : excess(allocated_bytes, pages_bytes),
+        .spare_page_bytes = store->base.is_stalled ? 0 : excess(allocated_bytes, pages_bytes),
         .free_block_bytes = free_block_bytes,
         .scattered_bytes = u64_min(free_block_bytes, blocks.file_bytes / BLOCK_SLACK_SHARE),
         .block_headroom_bytes = blocks.headroom_bytes,
