@@ -150,6 +150,20 @@ static enum areg_error accept_store(struct store *store, struct copy *copy)
     return error;
 }
 
+/** The index alone is an older copy of the directory, so a log that is missing or damaged can be given up. */
+static enum areg_error open_copy(struct store **store, const char *path, FILE *out, char why[STORE_WHY_BYTES])
+{
+    char unused[STORE_WHY_BYTES];
+    struct store_options options = {.path = path, .sync = true};
+    const enum areg_error error = store_lmdb_open(store, &options, why);
+    options.drops_log = true;
+    if (error != AREG_ECORRUPT || store_lmdb_open(store, &options, unused) != AREG_OK)
+        return error;
+    fprintf(out, "warning: %s. It was replaced, and the writes since its last checkpoint are undone.\n", why);
+    why[0] = 0;
+    return AREG_OK;
+}
+
 enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BYTES])
 {
     char index[PATH_MAX + sizeof "/data.mdb"];
@@ -173,7 +187,7 @@ enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BY
         return AREG_OK;
     }
     if (error == AREG_OK)
-        error = store_lmdb_open(&store, &(struct store_options){.path = path, .sync = true}, store_why);
+        error = open_copy(&store, path, out, store_why);
     if (error == AREG_OK) {
         error = accept_store(store, &copy);
         store_close(store);

@@ -69,6 +69,7 @@ struct memtable {
     struct arena arenas[ARENA_COUNT];
     size_t chunk_bytes;
     uint64_t used_bytes;
+    uint64_t key_count;
 };
 
 /* Huge pages come straight from the system: in the heap, their alignment would leave gaps as large as they are. */
@@ -129,6 +130,11 @@ void memtable_destroy(struct memtable *memtable)
 uint64_t memtable_bytes(const struct memtable *memtable)
 {
     return memtable->used_bytes;
+}
+
+uint64_t memtable_key_count(const struct memtable *memtable)
+{
+    return memtable->key_count;
 }
 
 /* ---------------------------------------------------------------- reading */
@@ -264,6 +270,7 @@ static struct memtable_node *node_insert(struct memtable *memtable, uint64_t has
         atomic_store_explicit(links.own[level], node, memory_order_release);
     }
     atomic_store_explicit(bucket, node, memory_order_release);
+    memtable->key_count++;
     return node;
 }
 

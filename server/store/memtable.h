@@ -38,6 +38,7 @@ const struct memtable_node *memtable_next_unsettled(const struct memtable *memta
 void memtable_settle(struct memtable *memtable, uint64_t commit, bool is_kept);
 /** The memory that the keys and all their versions take. */
 uint64_t memtable_bytes(const struct memtable *memtable);
+uint64_t memtable_key_count(const struct memtable *memtable);
 
 /* ---------------------------------------------------------------- any thread */
 

@@ -32,6 +32,7 @@ struct store_options {
     uint64_t quota_bytes;   /* limit for store_stats.used_bytes; 0: no limit */
     uint64_t reserve_bytes; /* keep this much of the file system free, and at least 4 MiB */
     uint64_t memory_bytes;  /* limits.memory, of which each memtable takes an eighth at most; 0: no limit */
+    bool drops_log;         /* begin a new log without a replay, unless a checkpoint was interrupted */
     bool sync;              /* false: commits are not durable, for experiments */
 };
 
@@ -75,8 +76,7 @@ typedef void store_stop_fn(const char *why);
 void store_on_damage(store_stop_fn *stop);
 /**
  * Make a checkpoint, and check the whole index, as store_lmdb_open() does. Any thread may call this, outside a
- * transaction, while others read and write. It holds one read transaction while it reads the index
- * (docs/internals/store.md has the times). Damage is reported as store_on_damage() says. AREG_ECORRUPT; AREG_ENOMEM,
+ * transaction, while others read and write. Damage is reported as store_on_damage() says. AREG_ECORRUPT; AREG_ENOMEM,
  * AREG_EBUSY, AREG_EIO: not checked.
  */
 enum areg_error store_index_verify(struct store *store) MUST_USE;
@@ -287,12 +287,12 @@ struct store_stats {
     uint64_t register_count;
     uint64_t tombstone_count; /* registers whose newest entry is a tombstone */
     uint64_t entry_count;
-    uint64_t fragment_bytes; /* of all fragments; a shared one counts once */
-    uint64_t shared_bytes;   /* that copies of the shared fragments would add */
-    uint64_t used_bytes;     /* of the store's files, without what can be reused */
-    uint64_t index_bytes;    /* of these, the records with their inline fragments; on disk only */
-    uint64_t file_bytes;     /* of the store's files */
-    uint64_t checkpoint_count; /* since the store was opened */
+    uint64_t fragment_bytes;    /* of all fragments; a shared one counts once */
+    uint64_t shared_bytes;      /* that copies of the shared fragments would add */
+    uint64_t used_bytes;        /* of the store's files, without what can be reused */
+    uint64_t index_bytes;       /* of these, the records with their inline fragments; on disk only */
+    uint64_t file_bytes;        /* of the store's files */
+    uint64_t checkpoint_count;  /* since the store was opened */
     bool is_checkpoint_stalled; /* the last one has failed, for lack of space or memory */
     uint64_t quota_bytes;
     uint64_t disk_free_bytes; /* of the file system, as far as the store's files may grow */

@@ -98,10 +98,9 @@ static void end_read(struct lmdb_store *store, struct lmdb_txn *reader)
 static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **txn)
 {
     pthread_mutex_lock(&store->writer_lock);
-    if (store->has_log)
-        checkpoint_make_room(store);
-    const enum areg_error error =
-        store->failed ? store->failed : env_error_of(snapshot_take(store, &store->writer, STORE_WRITE));
+    enum areg_error error = store->has_log ? checkpoint_make_room(store) : AREG_OK;
+    if (error == AREG_OK)
+        error = env_error_of(snapshot_take(store, &store->writer, STORE_WRITE));
     if (error) {
         pthread_mutex_unlock(&store->writer_lock);
         return error;
@@ -110,6 +109,7 @@ static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **
         fragment_file_keep_headroom(&store->fragments);
     fragment_file_begin(&store->fragments, lmdb_commit_seen(store));
     store->writes.growth_bytes = 0;
+    store->writes.grown_count = store->writes.grown_bytes = 0;
     store->writes.has_fragments = false;
     store->writes.found_key_bytes = 0;
     *txn = &store->writer.base;
@@ -126,8 +126,11 @@ enum areg_error lmdb_change(struct store_txn *txn, const struct change *change, 
     *room = memtable_add(store->layers[LAYER_ACTIVE]->memtable, change, store->writer.commit);
     if (!*room)
         return AREG_ENOMEM;
-    store->writes.growth_bytes += (change->is_deletion ? 0 : lmdb_record_bytes(change->key, change->value)) -
-                                  (found == AREG_OK ? lmdb_record_bytes(change->key, before) : 0);
+    const int64_t growth_bytes = (change->is_deletion ? 0 : lmdb_record_bytes(change->key, change->value)) -
+                                 (found == AREG_OK ? lmdb_record_bytes(change->key, before) : 0);
+    store->writes.growth_bytes += growth_bytes;
+    store->writes.grown_count += growth_bytes > 0;
+    store->writes.grown_bytes += growth_bytes > 0 ? (uint64_t)growth_bytes : 0;
     store->writes.has_fragments |= change->table == TABLE_FRAGMENTS;
     store->writes.found_key_bytes = 0;
     store->writer.scan.last_key.bytes = 0;
@@ -154,6 +157,8 @@ static void end_write(struct lmdb_store *store, bool is_committed)
         store->roomy_until_ns = 0; /* the disk may have refused a write */
     if (is_committed) {
         store->pending_bytes += store->writes.growth_bytes;
+        store->layers[LAYER_ACTIVE]->grown_count += store->writes.grown_count;
+        store->layers[LAYER_ACTIVE]->grown_bytes += store->writes.grown_bytes;
         pthread_mutex_lock(&store->readers_lock);
         store->commit = store->writer.commit;
         pthread_mutex_unlock(&store->readers_lock);

@@ -22,7 +22,9 @@
 /** The changes of one generation of the log. */
 struct generation {
     struct memtable *memtable;
-    struct generation *next; /* in the list of applied ones */
+    _Atomic uint64_t grown_count; /* of its changes that add a record, or make one larger */
+    _Atomic uint64_t grown_bytes; /* by which these do so */
+    struct generation *next;      /* in the list of applied ones */
 };
 
 /* Newest first. The active memtable takes commits; the frozen one, if there is any, is on its way into the index. */
@@ -53,7 +55,9 @@ struct lmdb_txn {
 /** The rest of the write transaction. */
 struct lmdb_writes {
     int64_t growth_bytes; /* its share of `pending_bytes` */
-    bool has_fragments;   /* it has changed TABLE_FRAGMENTS */
+    uint64_t grown_count; /* as in struct generation */
+    uint64_t grown_bytes;
+    bool has_fragments; /* it has changed TABLE_FRAGMENTS */
     /* A register is read several times before it is replaced, so the last one is kept. */
     struct slice found; /* empty: there is no such record */
     size_t found_key_bytes;
@@ -73,7 +77,7 @@ struct lmdb_store {
     struct index_sums sums;          /* of the index's last commit */
     /* The last commit that replaced a corrupt record, whose seal the sums may still contain; 0: they are right. */
     uint64_t void_commit;
-    const struct memtable_node *unapplied; /* where the checkpoint goes on after a failure; NULL: at the start */
+    const struct memtable_node *unapplied; /* where the checkpoint goes on; NULL: at the start */
     unsigned batch_count;                  /* changes for one commit of the index */
     struct generation *applied;            /* to be freed after their last reader */
 
@@ -82,16 +86,16 @@ struct lmdb_store {
     struct lmdb_writes writes;
     struct fragment_file fragments;
     struct wal wal;
-    bool has_log;           /* false until it is replayed or made: commits then go only to the memtable */
-    enum areg_error failed; /* of the log or the index, for good: nothing is written any more */
-    uint64_t limit_bytes;   /* of the active memtable */
+    bool has_log;         /* false until it is replayed or made: commits then go only to the memtable */
+    uint64_t limit_bytes; /* of the active memtable */
+    uint64_t free_bytes;  /* of the store, at the last commit */
     uint64_t last_commit_ns;
     bool is_checkpoint_due;
     bool has_thread;
     bool is_closing;
     pthread_t thread;
     pthread_cond_t wake;     /* for that thread */
-    pthread_cond_t progress; /* a new generation has begun, or a checkpoint has failed */
+    pthread_cond_t progress; /* of a checkpoint */
 
     pthread_mutex_t readers_lock; /* the next two change under this lock and writer_lock */
     struct generation *layers[LAYER_COUNT];
@@ -100,6 +104,8 @@ struct lmdb_store {
     struct lmdb_txn *idle_readers; /* reset, to be renewed */
 
     /* For any thread. */
+    _Atomic enum areg_error failed;   /* of the log or the index, for good: nothing is written any more */
+    _Atomic uint64_t applied_count;   /* of the keys of the frozen memtable */
     _Atomic int64_t pending_bytes;    /* by which the memtables will change `pages_bytes`; an estimate */
     _Atomic uint64_t pages_bytes;     /* of the index's pages in use */
     _Atomic uint64_t pages_end_bytes; /* of all its pages */
@@ -168,14 +174,16 @@ enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage) MUST_USE;
 int64_t lmdb_record_bytes(struct slice key, struct slice record);
 /** With checkpoint_lock, after the index has changed: count its pages. */
 enum areg_error lmdb_pages_count(struct lmdb_store *store) MUST_USE;
-/** With checkpoint_lock: allocate the index's space for what is only in the log, and its headroom. */
+/** With checkpoint_lock or writer_lock: the most by which a checkpoint of this layer can make the index grow. */
+uint64_t lmdb_growth_bytes_max(const struct lmdb_store *store, enum layer layer);
+/** With checkpoint_lock: allocate that space for both layers, and the headroom; and give back any more. */
 void lmdb_keep_headroom(struct lmdb_store *store);
 
 /* store_lmdb_apply.c */
 
 /**
- * With checkpoint_lock: write a memtable into the index, and that the log is replayed from `generation` + 1 on. After
- * an error, the next call must be for the same memtable.
+ * With checkpoint_lock: write the next part of a memtable into the index. With the last part, the index also says that
+ * the log is replayed from `generation` + 1 on, and `unapplied` is NULL again. After an error, nothing has changed.
  */
 enum areg_error lmdb_apply(struct lmdb_store *store, const struct memtable *memtable, uint64_t generation) MUST_USE;
 enum areg_error lmdb_index_verify(struct store *store) MUST_USE;
@@ -184,9 +192,9 @@ enum areg_error lmdb_index_verify(struct store *store) MUST_USE;
 
 /** Freeze the active memtable, if there is one, and begin a new one. For the opening of the store. AREG_ENOMEM. */
 enum areg_error checkpoint_freeze(struct lmdb_store *store) MUST_USE;
-/** With writer_lock, before a transaction. This waits for a checkpoint if the log has no room. */
-void checkpoint_make_room(struct lmdb_store *store);
-/** Before the commit of the write transaction: ask for a checkpoint if one is due. AREG_EFULL: do not commit. */
+/** With writer_lock, before a transaction: wait until the checkpoints have caught up. Errors of store_commit(). */
+enum areg_error checkpoint_make_room(struct lmdb_store *store) MUST_USE;
+/** Before the commit of the write transaction: ask for a checkpoint if one is due. */
 enum areg_error checkpoint_note_commit(struct store_txn *txn) MUST_USE;
 enum areg_error lmdb_checkpoint(struct store *store) MUST_USE;
 /** End the thread, make a last checkpoint, and free the memtables. */

@@ -175,16 +175,14 @@ enum areg_error lmdb_apply(struct lmdb_store *store, const struct memtable *memt
         const struct memtable_node *next = store->unapplied;
         unsigned count = 0;
         const enum areg_error error = batch_run(store, &next, generation, &count);
-        if (error == AREG_EFULL && count > 1) {
-            store->batch_count = count / 2;
-            continue;
+        if (error == AREG_OK) {
+            store->unapplied = next;
+            store->applied_count += count;
+            store->batch_count = (unsigned)u64_min(store->batch_count + 1 + store->batch_count / 16, BATCH_COUNT_MAX);
         }
-        if (error)
+        if (error != AREG_EFULL || count <= 1)
             return error;
-        store->unapplied = next;
-        store->batch_count = (unsigned)u64_min(store->batch_count + 1 + store->batch_count / 16, BATCH_COUNT_MAX);
-        if (!next)
-            return AREG_OK;
+        store->batch_count = count / 2;
     }
 }
 

@@ -22,14 +22,16 @@ enum {
     LIMIT_BYTES_MIN = WAL_FILE_BYTES_MIN / 4,
     /* The limits are those of the memtable. Small commits are mostly zeroes, so the log may be larger. */
     LOG_FACTOR = 2,
-    /* While the checkpoint before it runs, a generation may exceed its limit by this share. */
+    /* A generation may be ahead of the running checkpoint, and exceed its limit, by this share of it. */
     EXCESS_SHARE = 4,
     /* What the log must have room for when a transaction begins. */
     COMMIT_BYTES_USUAL = 128 << 10,
 };
 
-#define TICK_NS UINT64_C(1000000000)
-#define IDLE_NS UINT64_C(10000000000)
+#define SECOND_NS UINT64_C(1000000000)
+#define TICK_NS SECOND_NS
+#define PROGRESS_NS (SECOND_NS / 100)
+#define IDLE_NS (10 * SECOND_NS)
 
 static uint64_t active_bytes(const struct lmdb_store *store)
 {
@@ -126,7 +128,7 @@ static enum areg_error rotate(struct lmdb_store *store)
     struct generation *next = NULL;
     enum areg_error error = store->failed;
     store->is_checkpoint_due = false;
-    if (error == AREG_OK && (memtable_bytes(active->memtable) > 0 || store->wal.end_bytes > WAL_BLOCK_BYTES ||
+    if (error == AREG_OK && (memtable_bytes(active->memtable) > 0 || store->wal.end_bytes > WAL_OPENING_BYTES ||
                              wal_extra_bytes(&store->wal) > 0)) {
         next = generation_create(store, store->limit_bytes);
         error = next ? wal_rotate(&store->wal) : AREG_ENOMEM;
@@ -144,20 +146,28 @@ static enum areg_error rotate(struct lmdb_store *store)
 static enum areg_error frozen_apply(struct lmdb_store *store, uint64_t kept_bytes)
 {
     struct generation *const frozen = store->layers[LAYER_FROZEN];
-    const enum areg_error error = frozen ? lmdb_apply(store, frozen->memtable, store->wal.generation - 1) : AREG_OK;
+    enum areg_error error = AREG_OK;
+    for (bool is_done = !frozen; !is_done; is_done = error || !store->unapplied) {
+        error = lmdb_apply(store, frozen->memtable, store->wal.generation - 1);
+        pthread_cond_broadcast(&store->progress);
+        applied_free(store);
+    }
     pthread_mutex_lock(&store->writer_lock);
     if (error == AREG_OK && frozen) {
         layers_set(store, store->layers[LAYER_ACTIVE], NULL);
         frozen->next = store->applied;
         store->applied = frozen;
+        store->applied_count = 0;
         store->base.checkpoint_count++;
     }
     if (frozen)
         note_result(store, error);
     kept_bytes = u64_min(kept_bytes, LOG_FACTOR * (store->limit_bytes + store->limit_bytes / EXCESS_SHARE));
     pthread_mutex_unlock(&store->writer_lock);
-    if (error == AREG_OK)
+    if (error == AREG_OK) {
         wal_trim_spare(&store->wal, kept_bytes);
+        lmdb_keep_headroom(store);
+    }
     applied_free(store);
     return error;
 }
@@ -165,9 +175,7 @@ static enum areg_error frozen_apply(struct lmdb_store *store, uint64_t kept_byte
 static enum areg_error checkpoint_run(struct lmdb_store *store, uint64_t kept_bytes)
 {
     pthread_mutex_lock(&store->checkpoint_lock);
-    pthread_mutex_lock(&store->writer_lock);
     enum areg_error error = store->failed;
-    pthread_mutex_unlock(&store->writer_lock);
     if (error == AREG_OK)
         error = frozen_apply(store, kept_bytes);
     if (error == AREG_OK)
@@ -192,26 +200,67 @@ static void checkpoint_ask(struct lmdb_store *store)
     store->is_checkpoint_due = true;
 }
 
-void checkpoint_make_room(struct lmdb_store *store)
+static void wait_until(struct lmdb_store *store, pthread_cond_t *event, uint64_t until_ns)
+{
+    const struct timespec until = {.tv_sec = (time_t)(until_ns / SECOND_NS), .tv_nsec = (long)(until_ns % SECOND_NS)};
+    pthread_cond_timedwait(event, &store->writer_lock, &until);
+}
+
+/* Near the limit of the space, checkpoints come often, so that little depends on estimates. */
+static bool is_due(const struct lmdb_store *store, int64_t more_bytes)
+{
+    const uint64_t unsure_bytes = store->free_bytes / 2 + RECORD_PAGE_BYTES;
+    return active_bytes(store) >= store->limit_bytes || lmdb_growth_bytes_max(store, LAYER_ACTIVE) > unsure_bytes ||
+           (uint64_t)llabs(store->pending_bytes + more_bytes) > unsure_bytes;
+}
+
+/* A writer that is faster than the checkpoint goes at its pace, in many short waits instead of a long one at the end.
+ */
+static bool is_ahead(const struct lmdb_store *store)
+{
+    const struct generation *const frozen = store->layers[LAYER_FROZEN];
+    const uint64_t done_bytes =
+        frozen ? store->limit_bytes * store->applied_count / (memtable_key_count(frozen->memtable) + 1)
+               : store->limit_bytes;
+    const uint64_t growth_bytes =
+        lmdb_growth_bytes_max(store, LAYER_ACTIVE) + lmdb_growth_bytes_max(store, LAYER_FROZEN);
+    return active_bytes(store) >= done_bytes + store->limit_bytes / EXCESS_SHARE ||
+           growth_bytes > store->free_bytes + HEADROOM_BYTES / 4;
+}
+
+enum areg_error checkpoint_make_room(struct lmdb_store *store)
 {
     if (store->failed)
-        return;
-    const enum areg_error error = wal_grow(&store->wal, COMMIT_BYTES_USUAL);
-    if (error == AREG_EIO)
-        store->failed = error;
-    const bool must_wait = error || active_bytes(store) >= store->limit_bytes + store->limit_bytes / EXCESS_SHARE;
-    if (must_wait)
+        return store->failed;
+    if (wal_grow(&store->wal, COMMIT_BYTES_USUAL) == AREG_EIO)
+        return store->failed = AREG_EIO;
+    const uint64_t generation = store->wal.generation;
+    bool must_rotate = !wal_has_room(&store->wal, COMMIT_BYTES_USUAL);
+    if (must_rotate || is_due(store, 0))
         checkpoint_ask(store);
-    if (!store->has_thread && store->is_checkpoint_due) {
+    if (!store->has_thread && (store->is_checkpoint_due || store->layers[LAYER_FROZEN])) {
         pthread_mutex_unlock(&store->writer_lock);
         (void)!checkpoint_run(store, UINT64_MAX); /* its error is in `failed` or `is_stalled` */
         pthread_mutex_lock(&store->writer_lock);
     }
-    while (must_wait && store->has_thread && store->is_checkpoint_due && !store->base.is_stalled && !store->failed)
-        pthread_cond_wait(&store->progress, &store->writer_lock);
+    /* A running checkpoint does this itself. */
+    if (pthread_mutex_trylock(&store->checkpoint_lock) == 0) {
+        if (!store->failed)
+            lmdb_keep_headroom(store);
+        pthread_mutex_unlock(&store->checkpoint_lock);
+    }
+    while (store->has_thread && !store->base.is_stalled && !store->failed && (must_rotate || is_ahead(store))) {
+        if (!store->layers[LAYER_FROZEN])
+            checkpoint_ask(store);
+        /* The checkpoint reports its parts without the lock, so a signal may be missed. */
+        wait_until(store, &store->progress, clock_now_ns() + PROGRESS_NS);
+        must_rotate = must_rotate && store->wal.generation == generation;
+    }
+    const bool is_full =
+        store->base.is_stalled && memtable_bytes(store->layers[LAYER_ACTIVE]->memtable) >= limit_bytes_max(store);
+    return store->failed ? store->failed : is_full ? AREG_EFULL : AREG_OK;
 }
 
-/* Near the limit of the space, the estimate of what is only in the log must be small, so checkpoints come often. */
 enum areg_error checkpoint_note_commit(struct store_txn *txn)
 {
     struct lmdb_store *const store = lmdb_store_of(txn);
@@ -221,12 +270,10 @@ enum areg_error checkpoint_note_commit(struct store_txn *txn)
     const enum areg_error error = store_stats_get(txn, &stats);
     if (error)
         return error;
-    if (store->base.is_stalled && active_bytes(store) >= limit_bytes_max(store))
-        return AREG_EFULL;
+    store->free_bytes = stats.free_bytes;
     store->limit_bytes = u64_min(usual_limit_bytes(store), u64_max(stats.free_bytes / FREE_SHARE, LIMIT_BYTES_MIN));
     store->last_commit_ns = clock_now_ns();
-    const uint64_t pending_bytes = (uint64_t)llabs(store->pending_bytes + store->writes.growth_bytes);
-    if (active_bytes(store) >= store->limit_bytes || pending_bytes > stats.free_bytes / 2 + RECORD_PAGE_BYTES)
+    if (is_due(store, store->writes.growth_bytes))
         checkpoint_ask(store);
     return AREG_OK;
 }
@@ -246,15 +293,6 @@ static void blocks_reclaim(struct lmdb_store *store)
     pthread_mutex_unlock(&store->writer_lock);
 }
 
-static void tick(struct lmdb_store *store)
-{
-    blocks_reclaim(store);
-    pthread_mutex_lock(&store->checkpoint_lock);
-    applied_free(store);
-    lmdb_keep_headroom(store);
-    pthread_mutex_unlock(&store->checkpoint_lock);
-}
-
 static void *thread_run(void *arg)
 {
     struct lmdb_store *const store = arg;
@@ -264,17 +302,17 @@ static void *thread_run(void *arg)
         const uint64_t now_ns = clock_now_ns();
         const bool is_tick = now_ns >= tick_ns;
         if (!is_tick && (!store->is_checkpoint_due || store->base.is_stalled)) {
-            const struct timespec until = {.tv_sec = (time_t)(tick_ns / TICK_NS), .tv_nsec = (long)(tick_ns % TICK_NS)};
-            pthread_cond_timedwait(&store->wake, &store->writer_lock, &until);
+            wait_until(store, &store->wake, tick_ns);
             continue;
         }
         const bool is_idle = now_ns >= store->last_commit_ns + IDLE_NS;
-        const bool is_due = store->is_checkpoint_due || store->base.is_stalled || store->layers[LAYER_FROZEN] || is_idle;
+        const bool is_wanted =
+            store->is_checkpoint_due || store->base.is_stalled || store->layers[LAYER_FROZEN] || is_idle;
         pthread_mutex_unlock(&store->writer_lock);
-        if (is_due)
+        if (is_wanted)
             (void)!checkpoint_run(store, is_idle ? 0 : UINT64_MAX); /* its error is in `failed` or `is_stalled` */
         if (is_tick) {
-            tick(store);
+            blocks_reclaim(store);
             tick_ns = clock_now_ns() + TICK_NS;
         }
         pthread_mutex_lock(&store->writer_lock);

@@ -160,6 +160,12 @@ bool env_allocate(MDB_env *env, uint64_t from, uint64_t bytes)
     return mdb_env_get_fd(env, &data_file) == MDB_SUCCESS && space_take(data_file, from, bytes) == 0;
 }
 
+bool env_truncate(MDB_env *env, uint64_t bytes)
+{
+    int data_file;
+    return mdb_env_get_fd(env, &data_file) == MDB_SUCCESS && ftruncate(data_file, (off_t)bytes) == 0;
+}
+
 bool env_disk_is_full(MDB_env *env, uint64_t bytes)
 {
     struct stat file;

@@ -12,6 +12,8 @@ struct MDB_env;
 int env_open(struct MDB_env **env, const struct store_options *options, struct guard *guard) MUST_USE;
 /** Preallocate a range beyond the last page, between two commits. */
 bool env_allocate(struct MDB_env *env, uint64_t from, uint64_t bytes) MUST_USE;
+/** Likewise, give back what is beyond `bytes`. */
+bool env_truncate(struct MDB_env *env, uint64_t bytes) MUST_USE;
 /**
  * Whether the disk has no room for `bytes` more. LMDB reports a write that was cut short by a full disk as EIO; a
  * request for as much space tells the two apart.

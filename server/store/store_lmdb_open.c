@@ -305,7 +305,7 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
     if (error)
         return error;
     const bool is_new = summary.state_offset == 0;
-    const bool has_position = summary.position.generation != 0;
+    const bool has_position = summary.position.generation != 0 && (!options->drops_log || summary.position.is_partial);
     store->sums = summary.sums;
     store->wal.salt = summary.position.salt;
     error = database_open(store, options, why);
@@ -335,6 +335,7 @@ static void lmdb_init(struct lmdb_store *store, const struct store_options *opti
     store_set_quota(&store->base, options->quota_bytes, options->reserve_bytes);
     store->fragments.descriptor = store->fragments.direct_descriptor = -1;
     store->sync = options->sync;
+    store->free_bytes = UINT32_MAX; /* until the first commit */
     store->memory_bytes = options->memory_bytes ? options->memory_bytes : UINT64_MAX;
     wal_init(&store->wal, options->sync);
     pthread_mutex_init(&store->checkpoint_lock, NULL);
@@ -343,8 +344,8 @@ static void lmdb_init(struct lmdb_store *store, const struct store_options *opti
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&store->wake, &monotonic);
+    pthread_cond_init(&store->progress, &monotonic);
     pthread_condattr_destroy(&monotonic);
-    pthread_cond_init(&store->progress, NULL);
 }
 
 enum areg_error store_lmdb_open(struct store **store, const struct store_options *options, char why[STORE_WHY_BYTES])

@@ -66,14 +66,27 @@ static uint64_t expected_pages_bytes(const struct lmdb_store *store, int64_t mor
     return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
+/* A sorted load leaves pages full, so each record that grows may split one. New pages may be half empty. */
+uint64_t lmdb_growth_bytes_max(const struct lmdb_store *store, enum layer layer)
+{
+    const struct generation *const generation = store->layers[layer];
+    if (!generation)
+        return 0;
+    return u64_min(generation->grown_count * BLOCK_BYTES, store->pages_bytes) +
+           generation->grown_bytes * 2 * FILL_PERCENT / 100;
+}
+
 void lmdb_keep_headroom(struct lmdb_store *store)
 {
     const uint64_t end_bytes = store->pages_end_bytes;
-    const uint64_t expected_bytes = u64_max(end_bytes, expected_pages_bytes(store, 0));
+    const uint64_t growth_bytes =
+        lmdb_growth_bytes_max(store, LAYER_ACTIVE) + lmdb_growth_bytes_max(store, LAYER_FROZEN);
+    const uint64_t wanted_bytes = u64_max(end_bytes, store->pages_bytes + growth_bytes) + HEADROOM_BYTES;
     const uint64_t from = u64_max(store->allocated_bytes, end_bytes);
-    if (from < expected_bytes + HEADROOM_BYTES / 2 &&
-        env_allocate(store->env, from, expected_bytes + HEADROOM_BYTES - from))
-        store->allocated_bytes = expected_bytes + HEADROOM_BYTES;
+    if (from + HEADROOM_BYTES / 2 < wanted_bytes ? env_allocate(store->env, from, wanted_bytes - from)
+        : from > wanted_bytes + HEADROOM_BYTES   ? env_truncate(store->env, wanted_bytes)
+                                                 : false)
+        store->allocated_bytes = wanted_bytes;
 }
 
 /* ---------------------------------------------------------------- all files */

@@ -170,18 +170,13 @@ enum areg_error wal_grow(struct wal *wal, uint64_t more_bytes)
     return file_grow(wal, file, u64_max(needed_bytes(wal, more_bytes), file->bytes + WAL_FILE_BYTES_MIN));
 }
 
-static enum areg_error doubtful_erase(struct wal *wal)
+/** A commit has failed, but may have reached the disk. It must not come back after a crash. */
+static bool commit_erase(const struct wal *wal, struct wal_file *file, uint64_t offset)
 {
     bool is_begun;
-    if (!wal->doubtful)
-        return AREG_OK;
-    enum areg_error error =
-        file_write(wal->doubtful, wal->doubtful_offset, slice_borrow(zeroes, WAL_BLOCK_BYTES), &is_begun);
-    if (error == AREG_OK)
-        error = file_flush(wal, wal->doubtful);
-    if (error == AREG_OK)
-        wal->doubtful = NULL;
-    return error;
+    const size_t bytes = offset == 0 ? WAL_OPENING_BYTES : WAL_BLOCK_BYTES;
+    return file_write(file, offset, slice_borrow(zeroes, bytes), &is_begun) == AREG_OK &&
+           file_flush(wal, file) == AREG_OK;
 }
 
 static enum areg_error commit_write(struct wal *wal, uint64_t generation, uint64_t offset)
@@ -201,13 +196,8 @@ static enum areg_error commit_write(struct wal *wal, uint64_t generation, uint64
     error = file_write(file, offset, slice_borrow(wal->commit, bytes), &is_begun);
     if (error == AREG_OK)
         error = file_flush(wal, file);
-    if (error && is_begun) {
-        wal->doubtful = file;
-        wal->doubtful_offset = offset;
-        return doubtful_erase(wal) == AREG_EIO ? AREG_EIO : error;
-    }
     if (error)
-        return error;
+        return is_begun && !commit_erase(wal, file, offset) ? AREG_EIO : error;
     wal->number++;
     wal->end_bytes = offset + bytes;
     wal_take_back(wal, 0);
@@ -216,10 +206,9 @@ static enum areg_error commit_write(struct wal *wal, uint64_t generation, uint64
 
 enum areg_error wal_commit(struct wal *wal)
 {
-    enum areg_error error = doubtful_erase(wal);
-    if (error || wal->body_bytes == 0)
-        return error;
-    error = wal_grow(wal, 0);
+    if (wal->body_bytes == 0)
+        return AREG_OK;
+    const enum areg_error error = wal_grow(wal, 0);
     return error ? error : commit_write(wal, wal->generation, wal->end_bytes);
 }
 

@@ -32,10 +32,6 @@ struct wal {
     uint8_t *commit; /* the next one, with room for its head; aligned */
     size_t commit_room;
     size_t body_bytes;
-
-    /* A write has failed, but may have reached the disk. Its first block must be erased before anything else. */
-    struct wal_file *doubtful;
-    uint64_t doubtful_offset;
 };
 
 void wal_init(struct wal *wal, bool sync);

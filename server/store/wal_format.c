@@ -11,6 +11,8 @@ enum { CHANGE_FIXED_BYTES = 1 + 2 + 4, FLAG_DELETION = 0x80 };
 
 uint64_t wal_commit_bytes(uint64_t body_bytes)
 {
+    if (body_bytes == 0)
+        return WAL_OPENING_BYTES;
     return (WAL_HEAD_BYTES + body_bytes + WAL_BLOCK_BYTES - 1) / WAL_BLOCK_BYTES * WAL_BLOCK_BYTES;
 }
 
@@ -99,6 +101,8 @@ void wal_commit_seal(struct wal_head head, uint8_t *commit)
     record_seal(commit, writer.used_bytes);
     const size_t used_bytes = WAL_HEAD_BYTES + body.bytes;
     memset(commit + used_bytes, 0, (size_t)wal_commit_bytes(body.bytes) - used_bytes);
+    if (body.bytes == 0)
+        memcpy(commit + WAL_BLOCK_BYTES, commit, WAL_HEAD_BYTES);
 }
 
 bool wal_head_decode(const uint8_t block[WAL_HEAD_BYTES], struct wal_head *head)

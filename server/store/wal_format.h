@@ -15,6 +15,8 @@
 enum {
     /* No write touches a sector of an earlier commit, which a power cut could destroy. */
     WAL_BLOCK_BYTES = 4096,
+    /* An empty commit opens a generation. It may be all that an idle host has, so a second block repeats it. */
+    WAL_OPENING_BYTES = 2 * WAL_BLOCK_BYTES,
     WAL_HEAD_BYTES = 4 * 4 + 4 * 8,
     WAL_BODY_BYTES_MAX = 1 << 30,
 };

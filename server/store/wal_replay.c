@@ -5,7 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define NO_BEGINNING "does not begin with the commit that data.mdb needs"
+/* A power cut may leave the block that was being written unreadable. More such blocks could hide whole commits. */
+enum { UNREADABLE_COUNT_MAX = 1 };
 
 enum areg_error wal_refuse(struct wal_replay *replay, uint64_t generation, const char *problem)
 {
@@ -13,42 +14,52 @@ enum areg_error wal_refuse(struct wal_replay *replay, uint64_t generation, const
     return AREG_ECORRUPT;
 }
 
-/* An unreadable block may hide commits, wherever it is. */
-static enum areg_error range_read(struct wal_replay *replay, uint64_t generation, uint64_t offset, uint8_t *to,
-                                  size_t bytes)
-{
-    const enum areg_error error = replay->read(replay->files, generation % 2, offset, to, bytes);
-    return error == AREG_EIO ? wal_refuse(replay, generation, "has a block that cannot be read") : error;
-}
-
-/** The head at an offset. AREG_ENOTFOUND: there is none of this generation. */
+/** The head at an offset. AREG_ENOTFOUND: there is none of this generation. AREG_EIO: the block is unreadable. */
 static enum areg_error head_read(struct wal_replay *replay, uint64_t generation, uint64_t offset, struct wal_head *head)
 {
     uint8_t block[WAL_HEAD_BYTES];
     const uint64_t file_bytes = replay->file_bytes[generation % 2];
     if (offset >= file_bytes)
         return AREG_ENOTFOUND;
-    const enum areg_error error = range_read(replay, generation, offset, block, sizeof block);
+    const enum areg_error error = replay->read(replay->files, generation % 2, offset, block, sizeof block);
     if (error)
         return error;
     if (!wal_head_decode(block, head) || head->salt != replay->salt || head->generation != generation)
         return AREG_ENOTFOUND;
-    if (head->file_bytes > file_bytes || offset + wal_commit_bytes(head->body_bytes) > file_bytes)
+    if (head->file_bytes > file_bytes)
         return wal_refuse(replay, generation, "is cut off");
     return AREG_OK;
+}
+
+static bool is_absent(enum areg_error error)
+{
+    return error == AREG_ENOTFOUND || error == AREG_EIO;
+}
+
+/** Either copy of the head of a generation's first commit. */
+static enum areg_error opening_read(struct wal_replay *replay, uint64_t generation, struct wal_head *head)
+{
+    enum areg_error error = head_read(replay, generation, 0, head);
+    if (is_absent(error))
+        error = head_read(replay, generation, WAL_BLOCK_BYTES, head);
+    return is_absent(error) ? wal_refuse(replay, generation, "does not begin with the commit that data.mdb needs")
+                            : error;
 }
 
 /** The largest number of a head of this generation; 0: there is none. */
 static enum areg_error last_number_find(struct wal_replay *replay, uint64_t generation, uint64_t *number)
 {
+    unsigned unreadable_count = 0;
     *number = 0;
     for (uint64_t offset = 0; offset < replay->file_bytes[generation % 2]; offset += WAL_BLOCK_BYTES) {
         struct wal_head head;
         const enum areg_error error = head_read(replay, generation, offset, &head);
         if (error == AREG_OK)
             *number = u64_max(*number, head.number);
-        else if (error != AREG_ENOTFOUND)
+        else if (!is_absent(error))
             return error;
+        if (error == AREG_EIO && ++unreadable_count > UNREADABLE_COUNT_MAX)
+            return wal_refuse(replay, generation, "cannot be read");
     }
     return AREG_OK;
 }
@@ -68,19 +79,21 @@ static enum areg_error body_apply(struct wal_replay *replay, const struct wal_he
     return error == AREG_OK && reader.failed ? wal_refuse(replay, head->generation, "has a malformed commit") : error;
 }
 
-/** Replay the commit at the end. AREG_ENOTFOUND: it is missing or damaged. */
+/** Replay the commit at the end. AREG_ENOTFOUND, AREG_EIO: it is missing or damaged. */
 static enum areg_error commit_replay(struct wal_replay *replay, uint64_t last_number)
 {
     struct wal_head head;
     enum areg_error error = head_read(replay, replay->end.generation, replay->end.offset, &head);
     if (error)
         return error;
-    if (replay->end.number != 0 && head.number != replay->end.number)
+    if (head.number != replay->end.number ||
+        replay->end.offset + wal_commit_bytes(head.body_bytes) > replay->file_bytes[head.generation % 2])
         return AREG_ENOTFOUND;
     uint8_t *const body = malloc((size_t)head.body_bytes + 1);
     if (!body)
         return AREG_ENOMEM;
-    error = range_read(replay, head.generation, replay->end.offset + WAL_HEAD_BYTES, body, head.body_bytes);
+    error =
+        replay->read(replay->files, head.generation % 2, replay->end.offset + WAL_HEAD_BYTES, body, head.body_bytes);
     if (error == AREG_OK)
         error = body_apply(replay, &head, body, last_number);
     free(body);
@@ -97,16 +110,17 @@ static enum areg_error commit_replay(struct wal_replay *replay, uint64_t last_nu
  */
 static enum areg_error generation_replay(struct wal_replay *replay, uint64_t generation, uint64_t last_number)
 {
-    replay->end.generation = generation;
-    replay->end.offset = 0;
-    enum areg_error error;
-    do
-        error = commit_replay(replay, last_number);
-    while (error == AREG_OK);
-    if (error != AREG_ENOTFOUND)
+    struct wal_head opening;
+    enum areg_error error = opening_read(replay, generation, &opening);
+    if (error)
         return error;
-    if (replay->end.offset == 0)
-        return wal_refuse(replay, generation, NO_BEGINNING);
+    replay->end.generation = generation;
+    replay->end.number = opening.number + 1;
+    replay->end.offset = WAL_OPENING_BYTES;
+    while (error == AREG_OK)
+        error = commit_replay(replay, last_number);
+    if (!is_absent(error))
+        return error;
     return replay->end.number < last_number ? wal_refuse(replay, generation, "has a damaged commit") : AREG_OK;
 }
 
@@ -114,7 +128,6 @@ enum areg_error wal_replay_run(struct wal_replay *replay)
 {
     const uint64_t next = replay->generation + 1;
     uint64_t last_number;
-    replay->end.number = 0;
     if (replay->file_bytes[next % 2] == 0)
         return wal_refuse(replay, next, "is empty");
     enum areg_error error = last_number_find(replay, next, &last_number);
@@ -124,9 +137,7 @@ enum areg_error wal_replay_run(struct wal_replay *replay)
     }
     struct wal_head first;
     if (error == AREG_OK)
-        error = head_read(replay, next, 0, &first);
-    if (error == AREG_ENOTFOUND)
-        return wal_refuse(replay, next, NO_BEGINNING);
+        error = opening_read(replay, next, &first);
     if (error == AREG_OK)
         error = generation_replay(replay, replay->generation, first.number);
     if (error == AREG_OK && replay->rotate)

@@ -297,8 +297,9 @@ static void run(const char *path, enum fault fault, void (*expect)(struct store 
             return;
         }
         if (error == AREG_OK)
-            assert_int_equal(expect_whole(store), z);      /* only headroom was refused */
-        else if (error != AREG_EIO || fault != FAULT_FULL) /* LMDB gives up if it cannot write a meta page */
+            assert_int_equal(expect_whole(store), z); /* only headroom was refused */
+        else if (error != AREG_EIO ||
+                 fault != FAULT_FULL) /* as when a meta page or a failed commit cannot be overwritten */
             assert_int_equal(error, fault == FAULT_FULL ? AREG_EFULL : AREG_EIO);
         expect(&store, path, z);
         z = expect_whole(store);
@@ -316,6 +317,7 @@ static void expect_full(struct store **store, const char *path, uint64_t expecte
     } else {
         assert_int_equal(error, AREG_EIO);
         *store = restart(*store, path);
+        expected += expect_whole(*store) == expected + 1;
     }
     assert_int_equal(expect_whole(*store), expected);
     assert_int_equal(write_generation(*store, expected + 1), AREG_OK);
@@ -467,7 +469,8 @@ static void a_lazy_commit_is_seen_at_once_and_shares_the_write_of_the_next(void 
     disk.write_count = 0;
     assert_int_equal(write_small(store, 0, 1, 2, store_commit_lazily), AREG_OK);
     expect_small(store, 0, 1, 2);
-    arm(FAULT_FULL, 0);
+    disk.fault = FAULT_FULL;
+    disk.has_failed = true;
     assert_int_equal(write_small(store, 1, 2, 2, store_commit), AREG_EFULL);
     disk.fault = FAULT_NONE;
     assert_int_equal(disk.write_count, 0);

@@ -36,7 +36,7 @@ static enum areg_error put(struct store_txn *txn, uint32_t index, uint64_t z, ui
 
 /* ---------------------------------------------------------------- damage */
 
-/* Commit i, from 1 on, is in block i of the file. It writes the register and the value i. */
+/* Commit i, from 1 on, is in block i + 1 of the file. It writes the register and the value i. */
 enum { COMMIT_COUNT = 3 };
 #define ACTIVE_LOG "log.1"
 
@@ -153,7 +153,7 @@ static size_t commit_bytes(const struct site *site, unsigned number)
     uint8_t block[WAL_HEAD_BYTES];
     struct wal_head head;
     const int file = file_open(site->original.path, ACTIVE_LOG, O_RDONLY);
-    assert_int_equal(pread(file, block, sizeof block, (off_t)number * WAL_BLOCK_BYTES), sizeof block);
+    assert_int_equal(pread(file, block, sizeof block, (off_t)(number + 1) * WAL_BLOCK_BYTES), sizeof block);
     assert_true(wal_head_decode(block, &head));
     close(file);
     return WAL_HEAD_BYTES + head.body_bytes;
@@ -162,7 +162,7 @@ static size_t commit_bytes(const struct site *site, unsigned number)
 static struct outcome restart_with_flip(struct site *site, unsigned number, size_t offset)
 {
     uint8_t byte;
-    const off_t at = (off_t)number * WAL_BLOCK_BYTES + (off_t)offset;
+    const off_t at = (off_t)(number + 1) * WAL_BLOCK_BYTES + (off_t)offset;
     site_copy(site);
     const int file = file_open(site->path, ACTIVE_LOG, O_RDWR);
     assert_int_equal(pread(file, &byte, 1, at), 1);
@@ -203,16 +203,42 @@ static void expect_refusal(struct site *site, const char *words)
     site_copy(site);
 }
 
-static void a_lost_block_before_the_last_commit_is_damage(void **state)
+static void blocks_erase(const struct site *site, off_t first, off_t end)
 {
     static const uint8_t zeroes[WAL_BLOCK_BYTES];
+    const int file = file_open(site->path, ACTIVE_LOG, O_WRONLY);
+    for (off_t block = first; block < end; block++)
+        assert_int_equal(pwrite(file, zeroes, sizeof zeroes, block * WAL_BLOCK_BYTES), sizeof zeroes);
+    close(file);
+}
+
+static void a_lost_block_before_the_last_commit_is_damage_unless_it_has_a_copy(void **state)
+{
     struct site *const site = *state;
-    for (off_t number = 0; number < COMMIT_COUNT; number++) {
-        const int file = file_open(site->path, ACTIVE_LOG, O_WRONLY);
-        assert_int_equal(pwrite(file, zeroes, sizeof zeroes, number * WAL_BLOCK_BYTES), sizeof zeroes);
-        close(file);
-        expect_refusal(site, number ? "log.1 has a damaged commit" : "log.1 does not begin");
+    for (off_t block = 0; block < 2; block++) {
+        blocks_erase(site, block, block + 1);
+        assert_int_equal(site_restart(site).commit_count, COMMIT_COUNT);
+        site_copy(site);
     }
+    blocks_erase(site, 0, 2);
+    expect_refusal(site, "log.1 does not begin");
+    for (off_t block = 2; block <= COMMIT_COUNT; block++) {
+        blocks_erase(site, block, block + 1);
+        expect_refusal(site, "log.1 has a damaged commit");
+    }
+}
+
+static void without_its_log_a_store_can_go_back_to_its_last_checkpoint(void **state)
+{
+    struct site *const site = *state;
+    struct store *store;
+    blocks_erase(site, 0, 2);
+    assert_true(site_restart(site).is_refused);
+    const struct store_options options = {.path = site->path, .drops_log = true};
+    assert_int_equal(store_lmdb_open(&store, &options, site->why), AREG_OK);
+    store_close(store);
+    const struct outcome outcome = site_restart(site);
+    assert_true(!outcome.is_refused && outcome.commit_count == 0);
 }
 
 static void a_log_that_is_missing_empty_or_cut_off_is_damage(void **state)
@@ -378,40 +404,75 @@ static void scans_see_whole_commits_while_the_thread_keeps_the_log_short(void **
 
 /* ---------------------------------------------------------------- a full disk */
 
-static void deletes_go_on_after_another_program_has_filled_the_disk(void **state)
+enum { SORTED_COUNT = 100000 };
+
+/** Big-endian, so that the keys sort like their numbers. */
+static enum areg_error put_sorted(struct store_txn *txn, uint32_t number, uint32_t fragment_bytes)
 {
-    enum { COUNT = 5000 };
-    static const char zeroes[4096];
-    struct bench *const bench = *state;
+    return put(txn, __builtin_bswap32(number), 1, fragment_bytes);
+}
+
+/** A store on a disk of its own, whose index has 16 MiB of full pages with the even keys. */
+static struct bench small_disk_open(const struct bench *bench, const char *size)
+{
     char why[STORE_WHY_BYTES];
-    if (mount("areg", bench->path, "tmpfs", 0, "size=64m") != 0)
+    if (mount("areg", bench->path, "tmpfs", 0, size) != 0)
         skip();
     struct bench small = *bench;
     assert_int_equal(store_lmdb_open(&small.store, &(struct store_options){.path = bench->path}, why), AREG_OK);
-    assert_int_equal(store_lmdb_start(small.store), AREG_OK);
-    struct store_txn *txn = bench_begin(&small, STORE_WRITE);
-    for (uint32_t i = 0; i < 2 * COUNT; i++) {
-        assert_int_equal(put(txn, i, 1, i < COUNT ? 1000 : 100), AREG_OK);
-        if (i == COUNT) { /* The others are only in the log. */
-            bench_commit(txn);
-            assert_int_equal(store_checkpoint(small.store), AREG_OK);
-            txn = bench_begin(&small, STORE_WRITE);
-        }
-    }
-    bench_commit(txn);
-    const int filler = file_open(bench->path, "filler", O_WRONLY | O_CREAT);
-    while (write(filler, zeroes, sizeof zeroes) > 0)
-        continue;
-    for (uint32_t i = 0; i < COUNT; i++) {
-        txn = bench_begin(&small, STORE_WRITE);
-        assert_int_equal(put(txn, i * 7 % COUNT, 2, 0), AREG_OK);
+    for (uint32_t i = 0; i < SORTED_COUNT;) {
+        struct store_txn *const txn = bench_begin(&small, STORE_WRITE);
+        for (const uint32_t end = i + 1000; i < end; i++)
+            assert_int_equal(put_sorted(txn, 2 * i, 100), AREG_OK);
         bench_commit(txn);
     }
     assert_int_equal(store_checkpoint(small.store), AREG_OK);
-    assert_int_equal(store_index_verify(small.store), AREG_OK);
+    return small;
+}
+
+/** More deletes than the log has room for. */
+static void small_disk_delete_and_close(struct bench *small)
+{
+    for (uint32_t i = 0; i < 1000; i++) {
+        struct store_txn *const txn = bench_begin(small, STORE_WRITE);
+        assert_int_equal(put_sorted(txn, 2 * (i * 7919 % SORTED_COUNT), 0), AREG_OK);
+        bench_commit(txn);
+    }
+    assert_int_equal(store_checkpoint(small->store), AREG_OK);
+    assert_int_equal(store_index_verify(small->store), AREG_OK);
+    store_close(small->store);
+    assert_int_equal(umount(small->path), 0);
+}
+
+static void deletes_go_on_after_another_program_has_filled_the_disk(void **state)
+{
+    static const char zeroes[4096];
+    struct bench small = small_disk_open(*state, "size=128m");
+    struct store_txn *const txn = bench_begin(&small, STORE_WRITE);
+    for (uint32_t i = 0; i < SORTED_COUNT; i += 50) /* Each of these splits a page, and is only in the log. */
+        assert_int_equal(put_sorted(txn, 2 * i + 1, 100), AREG_OK);
+    bench_commit(txn);
+    store_abort(bench_begin(&small, STORE_WRITE));
+    const int filler = file_open(small.path, "filler", O_WRONLY | O_CREAT);
+    while (write(filler, zeroes, sizeof zeroes) > 0)
+        continue;
     close(filler);
-    store_close(small.store);
-    assert_int_equal(umount(bench->path), 0);
+    assert_int_equal(store_lmdb_start(small.store), AREG_OK);
+    small_disk_delete_and_close(&small);
+}
+
+static void insertions_into_full_pages_leave_the_checkpoint_its_room(void **state)
+{
+    struct bench small = small_disk_open(*state, "size=32m");
+    assert_int_equal(store_lmdb_start(small.store), AREG_OK);
+    bool has_room = true;
+    for (uint32_t i = 0; has_room;) {
+        struct store_txn *const txn = bench_begin(&small, STORE_WRITE);
+        for (const uint32_t end = i + 32; i < end && (has_room = store_has_room(txn, 100)); i++)
+            assert_int_equal(put_sorted(txn, 2 * (i * 7919 % SORTED_COUNT) + 1, 100), AREG_OK);
+        bench_commit(txn);
+    }
+    small_disk_delete_and_close(&small);
 }
 
 #define ON_A_SITE(claim) cmocka_unit_test_setup_teardown(claim, site_set_up, site_tear_down)
@@ -422,12 +483,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_A_SITE(a_flipped_bit_before_the_last_commit_is_damage_or_costs_at_most_its_register),
         ON_A_SITE(a_torn_last_commit_is_no_damage),
-        ON_A_SITE(a_lost_block_before_the_last_commit_is_damage),
+        ON_A_SITE(a_lost_block_before_the_last_commit_is_damage_unless_it_has_a_copy),
+        ON_A_SITE(without_its_log_a_store_can_go_back_to_its_last_checkpoint),
         ON_A_SITE(a_log_that_is_missing_empty_or_cut_off_is_damage),
         ON_A_SITE(a_log_of_another_time_or_store_is_damage),
         BENCH_CASES(each_transaction_keeps_its_view_through_commits_aborts_and_checkpoints),
         ON_DISK(scans_see_whole_commits_while_the_thread_keeps_the_log_short),
         ON_DISK(deletes_go_on_after_another_program_has_filled_the_disk),
+        ON_DISK(insertions_into_full_pages_leave_the_checkpoint_its_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
