@@ -86,8 +86,9 @@ class Estimated(unittest.TestCase):
             for value_bytes, count, error_max in cases:
                 # The estimate is for keys of 16 bytes in random order. Each checkpoint sorts its keys, so there are
                 # several.
-                for _ in range(4):
-                    keys = [b"%07d/%08x" % (value_bytes, i) for i in source.sample(range(1 << 32), count // 4)]
+                numbers = source.sample(range(count), count)
+                for part in range(4):
+                    keys = [b"%07d/%08d" % (value_bytes, number) for number in numbers[part::4]]
                     put_all(cluster, keys, value_bytes)
                     register_count += len(keys)
                     await_registers(cluster, register_count)
