@@ -243,11 +243,13 @@ void gate_set_key(struct gate *gate, const struct key_pair *own)
 
 /* ---------------------------------------------------------------- receiving */
 
-/* Replace the events, which are all handled, and send where there is room. True: the wake descriptor is readable. */
-static bool collect(struct gate *gate, int wait_ms)
+/*
+ * Take the result of epoll_wait() in place of the former events, which are all handled, and send where there is room.
+ * True: the wake descriptor is readable.
+ */
+static bool take_events(struct gate *gate, int count)
 {
     bool is_woken = false;
-    const int count = epoll_wait(gate->epoll_fd, gate->events, EVENTS_MAX, wait_ms);
     gate->event_index = gate->event_count = 0;
     gate->has_more = count == EVENTS_MAX;
     for (int i = 0; i < count; i++) {
@@ -264,10 +266,24 @@ static bool collect(struct gate *gate, int wait_ms)
     return is_woken;
 }
 
+static void collect(struct gate *gate)
+{
+    take_events(gate, epoll_wait(gate->epoll_fd, gate->events, EVENTS_MAX, 0));
+}
+
+static bool gate_has_input(struct tcp_server *server)
+{
+    const struct gate *gate = gate_of(server);
+    return gate->event_index < gate->event_count;
+}
+
 static bool gate_wait(struct tcp_server *server, int wait_ms)
 {
     struct gate *gate = gate_of(server);
-    const bool is_woken = gate->event_index == gate->event_count && collect(gate, wait_ms);
+    tcp_server_set_asleep(server, true);
+    const int count = epoll_wait(gate->epoll_fd, gate->events, EVENTS_MAX, wait_ms);
+    tcp_server_set_asleep(server, false);
+    const bool is_woken = take_events(gate, count);
     gate->has_more = true; /* more may come before the caller receives */
     return is_woken;
 }
@@ -293,7 +309,7 @@ static bool gate_receive(struct tcp_server *server, struct peer_id *from, struct
 {
     struct gate *gate = gate_of(server);
     if (gate->event_index == gate->event_count && gate->has_more)
-        collect(gate, 0);
+        collect(gate);
     take_news(gate);
     while (gate->event_index < gate->event_count) {
         const struct connection *sender = receive_next(gate, packet);
@@ -365,7 +381,7 @@ static void gate_close(struct tcp_server *server, uint32_t linger_ms)
     const uint64_t until_ms = clock_now_ms() + linger_ms;
     while (end_connections(gate, clock_now_ms() >= until_ms)) {
         nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
-        collect(gate, 0);
+        collect(gate);
     }
     if (gate->epoll_fd >= 0)
         close(gate->epoll_fd);
@@ -381,5 +397,6 @@ const struct tcp_server_ops GATE_OPS = {
     .receive = gate_receive,
     .send = gate_send,
     .queued_bytes = gate_queued_bytes,
+    .has_input = gate_has_input,
     .wait = gate_wait,
 };

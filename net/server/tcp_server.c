@@ -24,6 +24,7 @@ enum areg_error tcp_server_open(struct tcp_server **server, const char *address,
         return AREG_ENOMEM;
     }
     *made = base;
+    pthread_mutex_init(&made->lock, NULL);
     made->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (!made->ops->open(made, listen_fd, options) || made->wake_fd < 0) {
         tcp_server_close(made, 0);
@@ -40,6 +41,7 @@ void tcp_server_close(struct tcp_server *server, uint32_t linger_ms)
     server->ops->close(server, linger_ms);
     if (server->wake_fd >= 0)
         close(server->wake_fd);
+    pthread_mutex_destroy(&server->lock);
     free(server);
 }
 
@@ -95,7 +97,7 @@ uint64_t tcp_server_sealed_bytes(const struct tcp_server *server)
 void tcp_server_wait(struct tcp_server *server, int wait_ms)
 {
     uint64_t wake_count;
-    if (server->ops->wait(server, wait_ms))
+    if (!server->ops->has_input(server) && server->ops->wait(server, wait_ms))
         (void)!read(server->wake_fd, &wake_count, sizeof wake_count); /* only this thread reads it */
 }
 
@@ -103,6 +105,34 @@ void tcp_server_wake(struct tcp_server *server)
 {
     const uint64_t one = 1;
     (void)!write(server->wake_fd, &one, sizeof one); /* it fails only if it is readable anyway */
+}
+
+void tcp_server_set_asleep(struct tcp_server *server, bool is_asleep)
+{
+    pthread_mutex_lock(&server->lock);
+    server->is_asleep = is_asleep;
+    pthread_mutex_unlock(&server->lock);
+}
+
+bool tcp_server_borrow(struct tcp_server *server)
+{
+    pthread_mutex_lock(&server->lock);
+    if (server->is_asleep)
+        return true;
+    pthread_mutex_unlock(&server->lock);
+    return false;
+}
+
+/*
+ * Sending may have consumed ZeroMQ's signal for a packet before the sleeping thread saw it. So look for input, as that
+ * thread does before it sleeps. If there is none, the next packet is signalled anew.
+ */
+void tcp_server_give_back(struct tcp_server *server)
+{
+    const bool has_input = server->ops->has_input(server);
+    pthread_mutex_unlock(&server->lock);
+    if (has_input)
+        tcp_server_wake(server);
 }
 
 const struct net_counters *tcp_server_counters(const struct tcp_server *server)

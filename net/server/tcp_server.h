@@ -2,7 +2,8 @@
  * A host's socket: receives packets from any number of peers, and sends the replies. ZeroMQ serves a host without a key
  * (net/server/zmq_server.c), and our own code serves a host with a key (net/server/gate.h).
  *
- * All functions except tcp_server_wake() belong to one thread. Only tcp_server_wait() blocks.
+ * All functions except tcp_server_wake() belong to one thread, or to another that has borrowed the server. Only
+ * tcp_server_wait() blocks.
  */
 #ifndef NET_SERVER_TCP_SERVER_H
 #define NET_SERVER_TCP_SERVER_H
@@ -74,6 +75,13 @@ uint64_t tcp_server_sealed_bytes(const struct tcp_server *server);
 void tcp_server_wait(struct tcp_server *server, int wait_ms);
 /** Let the present or the next tcp_server_wait() return. Any thread, and signal handlers, may call it. */
 void tcp_server_wake(struct tcp_server *server);
+
+/**
+ * Any thread: if the server's own thread sleeps in tcp_server_wait(), keep it there until tcp_server_give_back(). The
+ * caller may then send, which costs less than waking that thread. False: it is awake.
+ */
+bool tcp_server_borrow(struct tcp_server *server) MUST_USE;
+void tcp_server_give_back(struct tcp_server *server);
 
 /** Bytes are those of headers and payloads, without framing. */
 struct net_counters {

@@ -268,6 +268,13 @@ static void close_spare(struct zmq_server *server)
     server->spare_fd = -1;
 }
 
+static bool server_has_input(struct tcp_server *base)
+{
+    struct zmq_server *server = (struct zmq_server *)base;
+    server->may_have_input = server->may_have_input && (socket_events(server->socket) & ZMQ_POLLIN);
+    return server->may_have_input;
+}
+
 /*
  * Without a free descriptor, ZeroMQ's thread calls accept() without a pause for as long as a connection waits. Its
  * listener cannot be paused, and unbinding it would end all connections. So we watch the listener too, and make room.
@@ -275,16 +282,15 @@ static void close_spare(struct zmq_server *server)
 static bool server_wait(struct tcp_server *base, int wait_ms)
 {
     struct zmq_server *server = (struct zmq_server *)base;
-    if (server->may_have_input && (socket_events(server->socket) & ZMQ_POLLIN))
-        return false;
-    server->may_have_input = false;
     struct pollfd polled[] = {{.fd = base->wake_fd, .events = POLLIN},
                               {.fd = server->socket_fd, .events = POLLIN},
                               {.fd = server->listen_fd, .events = POLLIN}};
+    tcp_server_set_asleep(base, true);
     if (server->is_accepting && wait_ms != 0)
         ppoll(polled, 2, &(struct timespec){.tv_nsec = ACCEPT_NS}, NULL);
     else
         poll(polled, 3, wait_ms);
+    tcp_server_set_asleep(base, false);
     server->is_accepting = polled[2].revents & POLLIN;
     if (server->is_accepting && !listener_make_room(server->listen_fd))
         close_spare(server);
@@ -360,5 +366,6 @@ const struct tcp_server_ops ZMQ_SERVER_OPS = {
     .receive = server_receive,
     .send = server_send,
     .queued_bytes = server_queued_bytes,
+    .has_input = server_has_input,
     .wait = server_wait,
 };

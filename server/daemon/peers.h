@@ -1,6 +1,6 @@
 /*
  * The peers connected to this host: each one's link, and its "parked" reads, which wait for memory for their replies.
- * Used only by the network thread.
+ * Used only by the network thread, or by the writer while it has borrowed the server.
  *
  * ZeroMQ does not report closed connections. So a peer is forgotten when sending to it fails, or when it has long been
  * silent and others need its resources. A peer that is still alive notices this and resends its requests.

@@ -121,6 +121,31 @@ static void hint_clients(struct service *service)
     service->hinted = configs;
 }
 
+static void send_replies(struct service *service)
+{
+    take_done(service);
+    hint_clients(service);
+    peers_send(service->peers, service->now_ns);
+}
+
+/**
+ * On the writer's thread, after a commit. If the network thread sleeps, it has no snapshot open, and the writer sends
+ * the replies in its place. It is still woken if it has to stop, or to poll for peers that wait for room.
+ */
+static void send_written(void *arg)
+{
+    struct service *service = arg;
+    bool must_wake = true;
+    if (!atomic_load(&service->is_stopping) && tcp_server_borrow(service->server)) {
+        service->now_ns = clock_now_ns();
+        send_replies(service);
+        must_wake = peers_are_waiting(service->peers);
+        tcp_server_give_back(service->server);
+    }
+    if (must_wake)
+        tcp_server_wake(service->server);
+}
+
 /* ---------------------------------------------------------------- reading */
 
 /** Log an error that may recur, with a rate limit. */
@@ -500,9 +525,7 @@ static bool take_turn(struct service *service)
      */
     store_abort(service->txn);
     service->txn = NULL;
-    take_done(service);
-    hint_clients(service);
-    peers_send(service->peers, service->now_ns);
+    send_replies(service);
     return has_more || has_parked;
 }
 
@@ -619,7 +642,8 @@ static enum areg_error start(struct service *service, const char *address, char 
         .host = service->host,
         .jobs = service->jobs,
         .done = service->done,
-        .server = service->server,
+        .notify = send_written,
+        .arg = service,
         .runner = service->runner,
         .heartbeat = service->heartbeat,
     };

@@ -1,6 +1,7 @@
 /*
  * The network thread: receives packets, answers read-only requests at once from the last committed snapshot, and passes
- * the rest to the writer. It never waits for a disk flush, and it is the only user of the socket.
+ * the rest to the writer. It never waits for a disk flush. While it sleeps, the writer may borrow the socket and the
+ * peers, to send its own replies.
  */
 #ifndef SERVER_DAEMON_SERVICE_H
 #define SERVER_DAEMON_SERVICE_H

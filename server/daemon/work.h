@@ -18,7 +18,7 @@ struct job_item {
     bool is_lost;           /* its record does not decode: it gets no reply, as if this host were down for it */
 };
 
-/** The sender of a job. Only the network thread uses it. */
+/** The sender of a job. Only server/daemon/peers.h looks inside. */
 struct peer;
 
 /** The mutating requests of one packet, or one request for a task. Keys and payloads are referenced, not copied. */

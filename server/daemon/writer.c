@@ -297,7 +297,7 @@ static void hand_back(struct writer *writer, struct job *jobs)
     if (!done)
         return;
     done_queue_put(writer->with.done, done, deliveries);
-    tcp_server_wake(writer->with.server);
+    writer->with.notify(writer->with.arg);
 }
 
 /** Returns whether there is a new snapshot. Without memory for it, the writer tries again soon. */
@@ -360,7 +360,7 @@ static void *run(void *arg)
     while (work_queue_take(writer->with.jobs, sweep_ns(writer), PATIENCE_NS, &jobs))
         run_batch(writer, jobs);
     atomic_store(&writer->is_done, true);
-    tcp_server_wake(writer->with.server);
+    writer->with.notify(writer->with.arg);
     return NULL;
 }
 

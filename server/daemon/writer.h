@@ -8,7 +8,6 @@
 #ifndef SERVER_DAEMON_WRITER_H
 #define SERVER_DAEMON_WRITER_H
 
-#include "net/server/tcp_server.h"
 #include "server/daemon/heartbeat_driver.h"
 #include "server/daemon/host.h"
 #include "server/daemon/metrics.h"
@@ -21,7 +20,8 @@ struct writer_options {
     struct host *host;
     struct work_queue *jobs;
     struct done_queue *done;
-    struct tcp_server *server;  /* is woken when there is something in `done`, and at the end */
+    void (*notify)(void *arg); /* is called when there is something in `done`, and at the end */
+    void *arg;
     struct task_runner *runner; /* is woken when there is something to transfer; may be NULL */
     struct heartbeat_driver *heartbeat;
 };

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -242,6 +243,58 @@ static void another_thread_ends_the_wait(void **state)
     tcp_server_close(server, 0);
 }
 
+enum { BORROW_COUNT = 200 };
+
+/** Waits without a limit, so a lost signal stops it for ever. */
+static void *receive_all(void *server)
+{
+    for (unsigned count = 0; count < BORROW_COUNT;) {
+        struct peer_id from;
+        struct packet packet;
+        if (tcp_server_receive(server, &from, &packet)) {
+            packet_fini(&packet);
+            count++;
+        } else {
+            tcp_server_wait(server, -1);
+        }
+    }
+    return NULL;
+}
+
+static void another_thread_sends_during_the_wait_and_no_packet_is_missed(void **state)
+{
+    (void)state;
+    struct tcp_server *server = server_on_free_port();
+    void *context = zmq_ctx_new();
+    void *socket = plain_dealer(context, server);
+    struct peer_id from;
+    struct packet packet;
+    send_parts(socket, 1, 10);
+    await_at_server(server, NULL, &from, &packet);
+    packet_fini(&packet);
+    assert_false(tcp_server_borrow(server));
+    pthread_t thread;
+    assert_int_equal(pthread_create(&thread, NULL, receive_all, server), 0);
+    for (unsigned i = 0; i < BORROW_COUNT; i++) {
+        for (bool is_next = false; !is_next; sched_yield()) {
+            if (!tcp_server_borrow(server))
+                continue;
+            is_next = tcp_server_counters(server)->packets_received == 1 + i;
+            if (is_next) {
+                send_parts(socket, 1, 10);
+                make_packet(&packet, 10, 0, 0);
+                assert_true(answer(server, &from, &packet));
+            }
+            tcp_server_give_back(server);
+        }
+        assert_int_equal(zmq_recv(socket, NULL, 0, 0), 10);
+    }
+    pthread_join(thread, NULL);
+    zmq_close(socket);
+    zmq_ctx_term(context);
+    tcp_server_close(server, 0);
+}
+
 static void addresses_that_can_not_be_bound_are_explained(void **state)
 {
     (void)state;
@@ -338,6 +391,7 @@ int main(void)
         cmocka_unit_test(one_stalled_peer_does_not_keep_others_from_their_replies),
         cmocka_unit_test(both_ends_may_end_amid_large_replies),
         cmocka_unit_test(another_thread_ends_the_wait),
+        cmocka_unit_test(another_thread_sends_during_the_wait_and_no_packet_is_missed),
         cmocka_unit_test(addresses_that_can_not_be_bound_are_explained),
         cmocka_unit_test(without_descriptors_no_connection_keeps_waiting_and_an_old_one_is_served),
         cmocka_unit_test(without_descriptors_and_connections_a_caller_is_still_accepted_and_the_shortage_is_noted),

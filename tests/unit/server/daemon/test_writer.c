@@ -282,7 +282,6 @@ struct stage {
     struct log log;
     struct replica replica;
     struct host host;
-    struct tcp_server *server;
     struct work_queue *jobs;
     struct writer *writer;
     struct job *last_job;
@@ -291,12 +290,10 @@ struct stage {
 
 static void stage_open(struct stage *stage)
 {
-    char why[NET_WHY_BYTES];
     memset(&script, 0, sizeof script);
     memset(script.replied, 255, sizeof script.replied);
     *stage = (struct stage){.log = {.level = LOG_ERROR}, .replica = {.wake_ns = UINT64_MAX}};
     stage->host = (struct host){.log = &stage->log, .replica = &stage->replica};
-    assert_int_equal(tcp_server_open(&stage->server, "tcp://127.0.0.1:*", NULL, why), AREG_OK);
     stage->jobs = work_queue_create(QUEUE_MESSAGE_COUNT_MAX, MEMORY_BYTES_MIN);
     script.done = done_queue_create();
 }
@@ -312,10 +309,15 @@ static void stage_offer(struct stage *stage, const struct request *requests, uns
     packet_fini(&packet);
 }
 
+static void ignore(void *arg)
+{
+    (void)arg;
+}
+
 static void stage_start(struct stage *stage)
 {
     const struct writer_options options = {
-        .host = &stage->host, .jobs = stage->jobs, .done = script.done, .server = stage->server};
+        .host = &stage->host, .jobs = stage->jobs, .done = script.done, .notify = ignore};
     assert_int_equal(writer_start(&stage->writer, &options), AREG_OK);
 }
 
@@ -342,7 +344,6 @@ static void stage_finish(struct stage *stage, uint8_t statuses[OP_COUNT_MAX])
     memcpy(statuses, script.replied, sizeof script.replied);
     work_queue_destroy(stage->jobs);
     done_queue_destroy(script.done);
-    tcp_server_close(stage->server, 0);
     assert_false(script.was_early);
     if (atomic_load(&script.failed_count) == 0)
         assert_int_equal(script.ended_count, stage->awaited_count);
