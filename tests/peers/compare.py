@@ -28,6 +28,7 @@ ROOT = HERE.parents[1]
 PEERS_TMP = Path(os.environ.get("PEERS_TMP") or ROOT / "build" / "peers").resolve()
 SMALL_BYTES = 100
 FEW_KEYS = 1000
+IDLE_CHECKPOINT_SECONDS = 11
 NOISE = 0.05  # by which "no slower" may be missed
 
 Point = dict[str, Any]
@@ -88,6 +89,13 @@ class Cluster:
         point: Point = json.loads(line)
         return point | {"disk_bytes": point["disk_wr_b_op"] / len(self.pids())}
 
+    def is_catching_up(self) -> bool:
+        """After a start, areg's hosts compare all their keys, and too slowly to be seen by their CPU time."""
+        if not self.prefix:
+            return False
+        hosts = json.loads(run(*self.command("areg", "ping", "--json", "--seeds", self.seeds())))["hosts"]
+        return '"is_catching_up": true' in json.dumps(hosts)
+
     def settle(self) -> None:
         """Wait until the servers have ended the work that follows a start or a load."""
         stats = [Path(f"/proc/{pid}/stat") for pid in self.pids()]
@@ -99,7 +107,7 @@ class Cluster:
         for _ in range(240):
             before = ticks()
             time.sleep(0.5)
-            if ticks() - before < 0.05 * os.sysconf("SC_CLK_TCK"):
+            if ticks() - before < 0.05 * os.sysconf("SC_CLK_TCK") and not self.is_catching_up():
                 return
 
     @contextlib.contextmanager
@@ -118,15 +126,29 @@ class Cluster:
         self.script("down")
         return self.running()
 
-    def filled(self, fill: Callable[["Cluster"], object]) -> "Cluster":
+    def filled(self, key_count: int, fill: Callable[["Cluster", int], None]) -> "Cluster":
         """Fill it, unless it was kept from an earlier run."""
         marker = self.data / "filled"
         if not marker.exists():
             print(f"filling {self.data}", file=sys.stderr)
             self.script("down")
-            fill(self)
+            fill(self, key_count)
             marker.touch()
         return self
+
+
+def fill_by_puts(cluster: Cluster, key_count: int) -> None:
+    with cluster.running(keeps_data=True):
+        cluster.measure("fill", SMALL_BYTES, key_count, "-c", 512, "-a", 128)
+        time.sleep(2)  # for the confirmations
+        cluster.settle()
+
+
+def fill_stores(cluster: Cluster, key_count: int) -> None:
+    """With copies of one register."""
+    fill_by_puts(cluster, 1)
+    for index in cluster.data.glob("cluster/*/data.mdb"):
+        run(f"{cluster.prefix}/tests/bench/store_fill", index.parent, f"k{SMALL_BYTES}-", key_count)
 
 
 @dataclass
@@ -134,17 +156,18 @@ class Comparison:
     options: argparse.Namespace
     rows: list[list[str]] = field(default_factory=list)
 
-    def areg(self, name: str) -> Cluster:
-        return Cluster("areg", name, self.options.prefix)
+    def areg(self, name: str, code: str = "rs:5,3") -> Cluster:
+        return Cluster("areg", name, self.options.prefix, code)
 
-    def with_keys(self, peer: str, key_count: int, prefix: Path | None = None, label: str = "") -> Cluster:
-        def fill(cluster: Cluster) -> None:
-            with cluster.running(keeps_data=True):
-                cluster.measure("fill", SMALL_BYTES, key_count, "-c", 512, "-a", 128)
-                time.sleep(min(10, key_count / 1e4))  # for the confirmations
-                cluster.settle()
+    def areg_with(self, key_count: int) -> Cluster:
+        return self.areg(str(key_count)).filled(key_count, fill_stores)
 
-        return Cluster(peer, f"{label}{key_count}", prefix).filled(fill)
+    def etcd_with_keys(self) -> Cluster:
+        return Cluster("etcd", str(self.options.keys)).filled(self.options.keys, fill_by_puts)
+
+    def release_with_keys(self) -> Cluster:
+        cluster = Cluster("areg", f"release-{self.options.keys}", self.options.release)
+        return cluster.filled(self.options.keys, fill_by_puts)
 
     def in_turns(self, *sides: Callable[[], Point]) -> list[Point]:
         rounds = [[side() for side in sides] for _ in range(self.options.rounds)]
@@ -169,21 +192,30 @@ class Comparison:
     # ---------------------------------------------------------------- the cases
 
     def many_puts(self, cluster: Cluster, key_count: int, seconds: float) -> Point:
-        """Alone, because both stores go on working long after such a load."""
-        with cluster.running(keeps_data=True):
-            flags = ["-c", 64, "-a", 64, "-w", self.options.seconds, "-t", seconds, "-b", 1 << 20]
-            return cluster.measure("put", SMALL_BYTES, key_count, *flags)
+        flags = ["-c", 64, "-a", 64, "-w", self.options.seconds, "-t", seconds, "-b", 1 << 20]
+        return cluster.measure("put", SMALL_BYTES, key_count, *flags)
 
     def case_keys(self) -> None:
         """puts of 100 B, 64 outstanding, among many keys: against etcd, and against 1,000 keys"""
         count, seconds = self.options.keys, self.options.seconds
-        large, small = (self.with_keys("areg", each, self.options.prefix) for each in (count, FEW_KEYS))
-        etcd = self.with_keys("etcd", count)
-        many, few, theirs = self.in_turns(
-            lambda: self.many_puts(large, count, 10 * seconds),
-            lambda: self.many_puts(small, FEW_KEYS, 3 * seconds),
-            lambda: self.many_puts(etcd, count, 5 * seconds),
-        )
+        with contextlib.ExitStack() as stack:
+            large, small, etcd = (
+                stack.enter_context(cluster.running(keeps_data=True))
+                for cluster in (self.areg_with(count), self.areg_with(FEW_KEYS), self.etcd_with_keys())
+            )
+
+            def turn(cluster: Cluster, key_count: int, load_seconds: float) -> Point:
+                point = self.many_puts(cluster, key_count, load_seconds)
+                if cluster is large:
+                    time.sleep(IDLE_CHECKPOINT_SECONDS)  # It must not run in the next turn.
+                cluster.settle()
+                return point
+
+            many, few, theirs = self.in_turns(
+                lambda: turn(large, count, 10 * seconds),
+                lambda: turn(small, FEW_KEYS, 2 * seconds),
+                lambda: turn(etcd, count, 5 * seconds),
+            )
         case = f"put 100 B, 64 outstanding, {count:,} keys"
         self.add_pair(case, many, "etcd", theirs, cpu=0.5, rate=1)
         self.add_pair(case, many, "1,000 keys", few, cpu=1.3)
@@ -193,7 +225,8 @@ class Comparison:
     def case_bytes(self) -> None:
         """the same load for a long time: bytes to each disk"""
         count, seconds = self.options.keys, self.options.long
-        point = self.many_puts(self.with_keys("areg", count, self.options.prefix), count, seconds)
+        with self.areg_with(count).running(keeps_data=True) as cluster:
+            point = self.many_puts(cluster, count, seconds)
         case = f"put 100 B, 64 outstanding, {count:,} keys, for {seconds:g} s{busy_mark(point)}"
         self.add(case, "bytes to each disk", point["disk_bytes"], at_most=1500)
         self.add(case, "CPU ms", point["cpu_ms_op"])
@@ -274,8 +307,8 @@ class Comparison:
     def case_replace(self) -> None:
         """replace a host of a cluster with many keys, once: against the build of --release"""
         count = self.options.keys
-        ours = self.with_keys("areg", count, self.options.prefix)
-        theirs = self.with_keys("areg", count, self.options.release, "release-")
+        ours = self.areg_with(count)
+        theirs = self.release_with_keys()
         results = {"": self.replace_host(ours), " with the release": self.replace_host(theirs)}
         case = f"replace a host, {count:,} keys"
         self.add(case, "seconds", results[""][0], ("release", results[" with the release"][0]), at_most=0.25)
@@ -286,13 +319,7 @@ class Comparison:
                 self.add(case + side, f"p99 of {kind}s, ms", p99_ms, ("usual", usual_ms), **goal)
 
     def large_host(self) -> Cluster:
-        def fill(cluster: Cluster) -> None:
-            with cluster.running(keeps_data=True):
-                cluster.measure("fill", SMALL_BYTES, 1, "-c", 1)
-            program = self.options.prefix / "tests/bench/store_fill"
-            run(program, cluster.data / "cluster/s1", f"k{SMALL_BYTES}-", self.options.registers)
-
-        return Cluster("areg", f"host-{self.options.registers}", self.options.prefix, "repl:1").filled(fill)
+        return self.areg(f"host-{self.options.registers}", "repl:1").filled(self.options.registers, fill_stores)
 
     def case_host(self) -> None:
         """one host with very many registers: its own memory under load, and its start"""
@@ -333,12 +360,12 @@ class Comparison:
     def prepare(self, cases: list[str]) -> None:
         count = self.options.keys
         if "keys" in cases:
-            self.with_keys("etcd", count)
-            self.with_keys("areg", FEW_KEYS, self.options.prefix)
+            self.etcd_with_keys()
+            self.areg_with(FEW_KEYS)
         if {"keys", "bytes", "replace"}.intersection(cases):
-            self.with_keys("areg", count, self.options.prefix)
+            self.areg_with(count)
         if "replace" in cases:
-            self.with_keys("areg", count, self.options.release, "release-")
+            self.release_with_keys()
         if "host" in cases:
             self.large_host()
 
