@@ -214,8 +214,7 @@ static bool is_due(const struct lmdb_store *store, int64_t more_bytes)
            (uint64_t)llabs(store->pending_bytes + more_bytes) > unsure_bytes;
 }
 
-/* A writer that is faster than the checkpoint goes at its pace, in many short waits instead of a long one at the end.
- */
+/* A writer that is faster than the checkpoint goes at its pace: many short waits instead of one long one. */
 static bool is_ahead(const struct lmdb_store *store)
 {
     const struct generation *const frozen = store->layers[LAYER_FROZEN];
@@ -230,10 +229,10 @@ static bool is_ahead(const struct lmdb_store *store)
 
 enum areg_error checkpoint_make_room(struct lmdb_store *store)
 {
+    if (!store->failed && wal_grow(&store->wal, COMMIT_BYTES_USUAL) == AREG_EIO)
+        store->failed = AREG_EIO;
     if (store->failed)
         return store->failed;
-    if (wal_grow(&store->wal, COMMIT_BYTES_USUAL) == AREG_EIO)
-        return store->failed = AREG_EIO;
     const uint64_t generation = store->wal.generation;
     bool must_rotate = !wal_has_room(&store->wal, COMMIT_BYTES_USUAL);
     if (must_rotate || is_due(store, 0))

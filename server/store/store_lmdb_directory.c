@@ -80,8 +80,7 @@ enum areg_error directory_sign(const struct directory *directory, const char *pa
     if (pwrite(directory->lock_file, text, (size_t)text_bytes, 0) == text_bytes &&
         ftruncate(directory->lock_file, text_bytes) == 0)
         return AREG_OK;
-    /* On a full btrfs even an overwrite fails. The host can serve without the pid, which must not stay that of another.
-     */
+    /* On a full btrfs even an overwrite fails. The host can serve without its pid, but an old one must go. */
     if (disk_error(errno) == AREG_EFULL && ftruncate(directory->lock_file, 0) == 0)
         return AREG_OK;
     snprintf(why, STORE_WHY_BYTES, "%s: cannot write the lock file: %s", path, strerror(errno));

@@ -135,27 +135,27 @@ static bool is_successor(struct slice key, struct slice of)
 }
 
 /* The scan then stands behind the key that is returned. */
-enum areg_error lmdb_seek(struct store_txn *base, enum table table, struct slice from, size_t prefix_bytes,
+enum areg_error lmdb_seek(struct store_txn *txn, enum table table, struct slice from, size_t prefix_bytes,
                           struct slice *key, struct slice *value)
 {
-    struct lmdb_txn *const txn = lmdb_txn_of(base);
-    struct scan *const scan = &txn->scan;
+    struct lmdb_txn *const own = lmdb_txn_of(txn);
+    struct scan *const scan = &own->scan;
     const bool goes_on = scan->table == table && is_successor(from, scan->last_key);
-    enum areg_error error = goes_on ? AREG_OK : scan_search(txn, table, from);
+    enum areg_error error = goes_on ? AREG_OK : scan_search(own, table, from);
     struct change newest = {.is_deletion = true};
     scan->last_key = (struct slice){0};
     while (error == AREG_OK && newest.is_deletion) {
         bool is_at[LAYER_COUNT + 1];
-        if (!scan_look(txn, &newest, is_at) || !key_has_prefix(newest.key, slice_borrow(from.at, prefix_bytes)))
+        if (!scan_look(own, &newest, is_at) || !key_has_prefix(newest.key, slice_borrow(from.at, prefix_bytes)))
             return AREG_ENOTFOUND;
         for (unsigned i = 0; i < LAYER_COUNT; i++)
             scan->nodes[i] = is_at[i] ? memtable_next(scan->nodes[i]) : scan->nodes[i];
         if (is_at[LAYER_COUNT])
-            error = cursor_move(txn, scan->index_key, MDB_NEXT);
+            error = cursor_move(own, scan->index_key, MDB_NEXT);
     }
     if (error)
         return error;
     *key = scan->last_key = newest.key;
     *value = newest.value;
-    return record_check(base, table, *key, *value);
+    return record_check(txn, table, *key, *value);
 }

@@ -85,10 +85,11 @@ void memory_log_tear(struct memory_log *log, uint64_t random)
         return;
     uint8_t *const to = log->files[log->generation % 2] + log->end_bytes;
     const size_t used_bytes = WAL_HEAD_BYTES + log->body_bytes;
+    const size_t wrong_offset = random % used_bytes;
     for (size_t offset = 0; offset < used_bytes; offset += SECTOR_BYTES)
         if (random >> offset / SECTOR_BYTES % 32 * 2 & 3)
             memcpy(to + offset, log->commit + offset, SECTOR_BYTES);
-    to[random % used_bytes] = (uint8_t)~log->commit[random % used_bytes];
+    to[wrong_offset] = (uint8_t)~log->commit[wrong_offset];
 }
 
 static enum areg_error file_read(void *files, unsigned index, uint64_t offset, uint8_t *to, size_t bytes)
