@@ -125,8 +125,7 @@ static bool decode_newest(struct merging *merging, const struct listed_key *newe
     return checksum_value(slice_borrow(merging->value, value.used_bytes)) == newest->value_digest;
 }
 
-/* Take the smallest key off all pages that list it. Returns the bytes of its fragments that have crossed the network.
- */
+/* Take the smallest key off all pages that list it. Returns the bytes of its fragments from other hosts. */
 static uint32_t pass_smallest(struct merging *merging)
 {
     uint32_t bytes = 0;

@@ -18,8 +18,7 @@ enum areg_error lmdb_guarded_error(struct lmdb_store *store, int code)
     return error;
 }
 
-/* The host cannot vote without its own records and those of its configurations, so their damage is that of the index.
- */
+/* The host cannot vote without its own records and those of its configurations, so the index counts as damaged. */
 static enum areg_error record_check(struct store_txn *txn, enum table table, struct slice key, struct slice record)
 {
     if (table != TABLE_HOST || !index_record_is_corrupt(table, key, record))
