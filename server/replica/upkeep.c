@@ -16,7 +16,7 @@ enum { SWEEP_PER_TICK = 256 };
  * The entries of a retired configuration are deleted at this rate, which is that of a fast transfer. Ticks come with
  * the commits of clients, so a busy host deletes a few at a time, and an idle one up to the limit.
  */
-enum { DELETE_PER_S = 50000, DELETE_PER_TICK_MIN = 128, DELETE_PER_TICK_MAX = 1024 };
+enum { DELETE_PER_S = 25000, DELETE_PER_TICK_MIN = 64, DELETE_PER_TICK_MAX = 512 };
 #define DELETE_NS (UINT64_C(1000000000) / DELETE_PER_S)
 #define MISSED_REPEAT_NS UINT64_C(1000000000)
 

@@ -63,6 +63,14 @@ struct lost {
     struct stuck first;
 };
 
+/** The outcome of a listing, until its registers are due. */
+struct listed_page {
+    bool is_there;
+    bool has_more;
+    struct slice keys; /* counted */
+    struct slice end;  /* counted */
+};
+
 /** One transfer. It lists the source's keys of `parts_at_work` page by page, and moves those registers. */
 struct job {
     bool is_known; /* the store still has the job; if not, it is dropped when its last operation has ended */
@@ -78,6 +86,7 @@ struct job {
     struct slice after;        /* counted; the current page begins after this key */
     bool has_page;
     bool is_listing;
+    struct listed_page ahead;
     unsigned failure_count; /* of this page, in a row */
     struct stuck stuck;
     struct lost lost;     /* found since the page was last a list of lost registers */
@@ -134,6 +143,8 @@ static void drop_page(struct job *job)
 static void job_destroy(struct job *job)
 {
     drop_page(job);
+    slice_unref(&job->ahead.keys);
+    slice_unref(&job->ahead.end);
     slice_unref(&job->source);
     slice_unref(&job->target.descriptor);
     slice_unref(&job->after);
@@ -391,6 +402,16 @@ static void begin_page(struct job *job)
     job->has_key = job->has_canceled = false;
 }
 
+static void open_page(struct job *job)
+{
+    job->page = job->ahead.keys;
+    job->page_end = job->ahead.end;
+    job->has_more = job->ahead.has_more;
+    job->ahead = (struct listed_page){0};
+    memset(job->is_moved, 0, sizeof job->is_moved);
+    begin_page(job);
+}
+
 /* All registers of the page have been moved or set aside: note the progress, and go to the next page. */
 static void turn_page(struct task *task, struct job *job, uint64_t now_ns)
 {
@@ -500,6 +521,19 @@ static bool is_overtaken(const struct transfers *all, const struct job *job)
     return false;
 }
 
+static void list_after(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns,
+                       struct slice after)
+{
+    const uint64_t bytes_per_s = job->progress.bytes_per_s;
+    const struct client_op op = {.kind = CLIENT_LIST,
+                                 .after = after,
+                                 .key_count_max = PAGE_KEY_COUNT,
+                                 .parts = job->parts_at_work,
+                                 .wants_values = bytes_per_s == 0 || bytes_per_s >= LISTED_BYTES_PER_S_MIN};
+    if (!job->is_listing && !job->ahead.is_there)
+        job->is_listing = submit(all, job, client, now_ns, op);
+}
+
 static void step_job(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
 {
     const struct transferred unrecorded = {.parts = job->unrecorded_parts};
@@ -516,19 +550,17 @@ static void step_job(struct transfers *all, struct job *job, struct client *clie
         job->again_ns > now_ns)
         return;
     note_between_pages(&all->task, job, now_ns);
+    if (!job->has_page && job->ahead.is_there)
+        open_page(job);
     if (!job->has_page) {
-        const uint64_t bytes_per_s = job->progress.bytes_per_s;
-        const struct client_op op = {.kind = CLIENT_LIST,
-                                     .after = job->after,
-                                     .key_count_max = PAGE_KEY_COUNT,
-                                     .parts = job->parts_at_work,
-                                     .wants_values = bytes_per_s == 0 || bytes_per_s >= LISTED_BYTES_PER_S_MIN};
-        job->is_listing = job->is_listing || submit(all, job, client, now_ns, op);
+        list_after(all, job, client, now_ns, job->after);
         return;
     }
     move_some(all, job, client, now_ns);
     if (job->moving_count == 0 && !next_key(job))
         end_page(&all->task, job, now_ns);
+    else if (job->key.has_content && job->has_more && job->progress.bytes_per_s == 0 && client_room(client) > 0)
+        list_after(all, job, client, now_ns, job->page_end); /* while the members commit this batch */
 }
 
 static void step(struct task *task, struct client *client, uint64_t now_ns)
@@ -560,11 +592,10 @@ static void take_page(struct job *job, uint64_t now_ns, const struct client_done
     }
     job->bytes += done->value_bytes;
     job->pace_ns += paced_ns(job, done->value_bytes);
-    job->page = slice_ref(done->page);
-    job->page_end = slice_ref(done->more_after);
-    job->has_more = done->has_more;
-    memset(job->is_moved, 0, sizeof job->is_moved);
-    begin_page(job);
+    job->ahead = (struct listed_page){.is_there = true,
+                                      .keys = slice_ref(done->page),
+                                      .end = slice_ref(done->more_after),
+                                      .has_more = done->has_more};
 }
 
 /* Adapt the number of registers moved at a time to how long one has taken, and how large it was. */

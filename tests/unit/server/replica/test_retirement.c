@@ -152,7 +152,7 @@ static void a_host_that_is_no_member_learns_what_is_finalized(void **state)
 
 /* ---------------------------------------------------------------- deleting */
 
-enum { MANY = 2500, DELETED_AT_ONCE_MAX = 1024 };
+enum { MANY = 1500, DELETED_AT_ONCE_MAX = 512 };
 
 static void data_of_a_retired_configuration_is_deleted_in_small_steps(void **state)
 {
@@ -203,11 +203,11 @@ static void a_busy_host_deletes_as_fast_in_smaller_steps(void **state)
     assert_int_equal(finalize(&host, &d), REPLY_OK);
     test_host_tick(&host, true);
     uint64_t left = test_host_stats(&host).register_count;
-    for (unsigned ms = 0; ms < MANY / 40; ms++) {
+    for (unsigned ms = 0; ms < MANY / 20; ms++) {
         host.now_ns += 1000000;
         test_host_tick(&host, true);
         const uint64_t now_left = test_host_stats(&host).register_count;
-        assert_in_range(left - now_left, 0, 200);
+        assert_in_range(left - now_left, 0, 100);
         left = now_left;
     }
     assert_int_equal(left, 0);

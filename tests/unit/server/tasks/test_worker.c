@@ -80,7 +80,7 @@ static void it_says_how_far_it_is_page_by_page_in_order(void **state)
     close_worker();
 }
 
-static void a_page_is_noted_before_the_next_one_is_asked_for(void **state)
+static void a_page_is_noted_before_the_next_one_is_moved(void **state)
 {
     (void)state;
     open_worker("repl:3", "repl:3");
@@ -88,7 +88,8 @@ static void a_page_is_noted_before_the_next_one_is_asked_for(void **state)
     give(UINT32_MAX, false, 0);
     records = false; /* the writer is slow */
     run_for(1000 * MS);
-    assert_int_equal(world_count(0, MESSAGE_LIST_KEYS, 0), 3); /* of each member */
+    assert_int_equal(world_count(0, MESSAGE_LIST_KEYS, 0), 2 * 3); /* each member lists one page ahead */
+    assert_int_equal(moved_count(600), 256);
     const unsigned moved = moved_count(600);
     run_for(1000 * MS);
     assert_int_equal(moved_count(600), moved);
@@ -357,7 +358,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_moves_the_registers_of_its_parts_and_no_others),
         cmocka_unit_test(it_says_how_far_it_is_page_by_page_in_order),
-        cmocka_unit_test(a_page_is_noted_before_the_next_one_is_asked_for),
+        cmocka_unit_test(a_page_is_noted_before_the_next_one_is_moved),
         cmocka_unit_test(what_is_given_later_is_moved_in_a_pass_of_its_own),
         cmocka_unit_test(no_registers_at_all_are_moved_at_once),
         cmocka_unit_test(many_are_on_their_way_at_once_unless_that_makes_them_wait),
