@@ -156,6 +156,10 @@ static void check_emptiness(struct sim *sim)
     uint32_t number;
     while (!sim->is_broken && find_keeper(sim, &number) != PROCESS_NONE && sim_step(sim, until_ns))
         ;
+    /* With many keys, only a check of the whole disk finds that a configuration is empty. */
+    for (uint32_t i = 0; i < sim->host_count && find_keeper(sim, &number) != PROCESS_NONE; i++)
+        if (host_is_up(sim, i))
+            watch_disk(sim, i);
     const uint32_t keeper = find_keeper(sim, &number);
     if (keeper != PROCESS_NONE)
         broken(sim, "I10", "host %s still stores registers of c%u, which has been retired for %llu s",
