@@ -66,10 +66,12 @@ static struct {
 
 __attribute__((constructor)) static void layer_init(void)
 {
+    /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread */
     const char *cut_at = getenv("POWER_CUT_AT");
     layer.directory = getenv("POWER_DIR");
     layer.cut_file = getenv("POWER_CUT_FILE");
     layer.skip_flush = getenv("POWER_SKIP_FLUSH");
+    /* NOLINTEND(concurrency-mt-unsafe) */
     layer.calls_before_cut = cut_at ? strtol(cut_at, NULL, 10) : 0;
 }
 
@@ -192,6 +194,7 @@ static int64_t position_of(int descriptor, off_t offset)
     return offset == NO_OFFSET ? lseek(descriptor, 0, SEEK_CUR) : offset;
 }
 
+/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 REPLACEMENT ssize_t pwritev2(int descriptor, const struct iovec *parts, int part_count, off_t offset, int flags)
 {
     struct file *file = file_of(descriptor);
@@ -224,7 +227,8 @@ REPLACEMENT ssize_t writev(int descriptor, const struct iovec *parts, int part_c
 
 REPLACEMENT ssize_t pwrite(int descriptor, const void *from, size_t bytes, off_t offset)
 {
-    return pwritev2(descriptor, &(struct iovec){(void *)(uintptr_t)from, bytes}, 1, offset, 0);
+    const struct iovec part = {(void *)(uintptr_t)from, bytes}; /* NOLINT(performance-no-int-to-ptr): drops const */
+    return pwritev2(descriptor, &part, 1, offset, 0);
 }
 
 REPLACEMENT ssize_t pwrite64(int descriptor, const void *from, size_t bytes, off64_t offset)
@@ -300,6 +304,7 @@ static void directory_flush(void)
     DIR *directory = opendir(layer.directory);
     if (!directory)
         abort();
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this thread's */
     for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
         if (entry->d_name[0] != '.')
             close(side_open(entry->d_name, ".named"));
@@ -323,3 +328,4 @@ REPLACEMENT int fdatasync(int descriptor)
 {
     return fsync(descriptor);
 }
+/* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
