@@ -467,9 +467,9 @@ static void estimate(const struct shards *shards, const struct host_asked *hosts
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         struct plan *plan = &proposal->plans[i];
         const struct shard *shard = &shards->at[plan->base.shard];
-        const double bytes = shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * plan->base.code.k;
+        plan->data_bytes = shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * plan->base.code.k;
         const double entry_count = shard_share(shard, hosts, host_count, FIGURE_ENTRY_COUNT);
-        const double mean_bytes = entry_count > 0 ? bytes / entry_count + 0.5 : 0;
+        const double mean_bytes = entry_count > 0 ? plan->data_bytes / entry_count + 0.5 : 0;
         proposal->register_count += shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
         plan->value_bytes = mean_bytes < AREG_VALUE_BYTES_MAX ? (uint64_t)mean_bytes : AREG_VALUE_BYTES_MAX;
         plan->holder_bytes = shard_share(shard, hosts, host_count, FIGURE_USED_BYTES);

@@ -71,13 +71,16 @@ double plan_disk_factor(const struct plan *plan, const struct config *config)
     return footprint_bytes(&footprint, config->code) / (double)plan->value_bytes;
 }
 
-/* The model has only the mean value and a usual key, so it just scales what the hosts have measured. */
+/* The model has only the mean value and a usual key, so it just scales what the hosts have measured. With mixed sizes
+ * it may be too low, but the fragments need their bytes in any case. */
 double plan_wanted_holder_bytes(const struct plan *plan)
 {
     const struct footprint before = footprint_in(plan, &plan->base);
     const struct footprint after = footprint_in(plan, &plan->wanted);
-    return plan->holder_bytes * footprint_holder_bytes(&after, plan->wanted.code.k) /
-           footprint_holder_bytes(&before, plan->base.code.k);
+    const double scaled_bytes = plan->holder_bytes * footprint_holder_bytes(&after, plan->wanted.code.k) /
+                                footprint_holder_bytes(&before, plan->base.code.k);
+    const double fragment_bytes = plan->data_bytes / plan->wanted.code.k;
+    return scaled_bytes > fragment_bytes ? scaled_bytes : fragment_bytes;
 }
 
 /* ---------------------------------------------------------------- plan ids */

@@ -19,6 +19,7 @@ struct plan {
 
     /* Estimates from the hosts' status; 0: unknown, or no data. */
     uint64_t value_bytes; /* the mean size of the shard's values */
+    double data_bytes;    /* the size of all of them */
     double holder_bytes;  /* what the shard takes on the disk of each host that holds fragments of `base` */
 };
 

@@ -13,6 +13,8 @@ enum { BUCKET_COUNT = 1024 };
 /* Writes wait for others if so many have come during their first round, and for this long at most. */
 enum { CROWD_WRITE_COUNT_MIN = 8 };
 #define WRITE_DELAY_NS_MAX UINT64_C(10000000)
+/* A later write has nothing to do with that GET_TAG. */
+#define ROUND_NS_MAX UINT64_C(1000000000)
 
 /* A silent peer may be forgotten after this time. */
 #define IDLE_NS UINT64_C(600000000000)
@@ -197,7 +199,7 @@ uint64_t peers_note_write(struct peers *peers, struct peer *peer, uint64_t now_n
 {
     const bool is_crowded = peers->write_count - peer->write_count >= CROWD_WRITE_COUNT_MIN;
     if (peer->get_tag_ns > 0)
-        peer->round_ns = now_ns - peer->get_tag_ns;
+        peer->round_ns = now_ns - peer->get_tag_ns <= ROUND_NS_MAX ? now_ns - peer->get_tag_ns : 0;
     peer->get_tag_ns = 0;
     peer->write_count = ++peers->write_count;
     return is_crowded ? u64_min(peer->round_ns / 4, WRITE_DELAY_NS_MAX) : 0;

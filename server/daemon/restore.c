@@ -150,25 +150,44 @@ static enum areg_error accept_store(struct store *store, struct copy *copy)
     return error;
 }
 
-/** The index alone is an older copy of the directory, so a log that is missing or damaged can be given up. */
+static bool has_file(const char *path, const char *name)
+{
+    char full[PATH_MAX + sizeof "/data.mdb"];
+    snprintf(full, sizeof full, "%s/%s", path, name);
+    return access(full, F_OK) == 0;
+}
+
+/** The index alone is an older copy of the directory. A log is given up only after the admin has moved it away. */
 static enum areg_error open_copy(struct store **store, const char *path, FILE *out, char why[STORE_WHY_BYTES])
 {
-    char unused[STORE_WHY_BYTES];
     struct store_options options = {.path = path, .sync = true};
-    const enum areg_error error = store_lmdb_open(store, &options, why);
-    options.drops_log = true;
-    if (error != AREG_ECORRUPT || store_lmdb_open(store, &options, unused) != AREG_OK)
+    enum areg_error error = store_lmdb_open(store, &options, why);
+    if (error != AREG_ECORRUPT || has_file(path, "log.0") || has_file(path, "log.1"))
         return error;
-    fprintf(out, "warning: %s. It was replaced, and the writes since its last checkpoint are undone.\n", why);
-    why[0] = 0;
-    return AREG_OK;
+    options.drops_log = true;
+    error = store_lmdb_open(store, &options, why);
+    if (error == AREG_OK)
+        fputs(
+            "warning: log.0 and log.1 are missing. Unless the host had stopped cleanly, its latest writes are undone, "
+            "and large values that they replaced may be lost.\n",
+            out);
+    return error;
+}
+
+static const char *way_forward(enum areg_error error, const char *store_why)
+{
+    if (error == AREG_EBUSY)
+        return ": stop the host first";
+    if (error != AREG_ECORRUPT)
+        return "";
+    return strstr(store_why, STORE_LOG_DAMAGE)
+               ? ": rebuild the host. Or give up its latest writes: move log.0 and log.1 away, and repeat this command"
+               : ": a damaged directory must be rebuilt from the other hosts";
 }
 
 enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BYTES])
 {
-    char index[PATH_MAX + sizeof "/data.mdb"];
-    snprintf(index, sizeof index, "%s/data.mdb", path);
-    if (access(index, F_OK) != 0) { /* opening would make a new store */
+    if (!has_file(path, "data.mdb")) { /* opening would make a new store */
         char text[128];
         snprintf(why, HOST_WHY_BYTES, "%.300s is not the data directory of a host: data.mdb: %s", path,
                  strerror_r(errno, text, sizeof text));
@@ -195,9 +214,7 @@ enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BY
     if (error == AREG_OK)
         print_warnings(&copy, out);
     snprintf(why, HOST_WHY_BYTES, "%s. Nothing was accepted%s", store_why[0] ? store_why : store_error_sentence(error),
-             error == AREG_EBUSY      ? ": stop the host first"
-             : error == AREG_ECORRUPT ? ": a damaged directory must be rebuilt from the other hosts"
-                                      : "");
+             way_forward(error, store_why));
     return error;
 }
 

@@ -37,6 +37,8 @@ struct store_options {
 };
 
 enum { STORE_WHY_BYTES = 256 };
+/** In `why`, if the log is damaged and the index is of use without it. */
+#define STORE_LOG_DAMAGE "the log is damaged: "
 
 /**
  * Open the LMDB store of a directory, or make one there.

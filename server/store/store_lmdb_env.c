@@ -162,8 +162,10 @@ bool env_allocate(MDB_env *env, uint64_t from, uint64_t bytes)
 
 bool env_truncate(MDB_env *env, uint64_t bytes)
 {
+    struct stat file;
     int data_file;
-    return mdb_env_get_fd(env, &data_file) == MDB_SUCCESS && ftruncate(data_file, (off_t)bytes) == 0;
+    return mdb_env_get_fd(env, &data_file) == MDB_SUCCESS && fstat(data_file, &file) == 0 &&
+           ((uint64_t)file.st_size <= bytes || ftruncate(data_file, (off_t)bytes) == 0);
 }
 
 bool env_disk_is_full(MDB_env *env, uint64_t bytes)

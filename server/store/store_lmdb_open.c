@@ -234,7 +234,8 @@ static enum areg_error log_replay(struct lmdb_store *store, const struct index_p
         replayed_visit(store, note_corrupt, &has_corrupt);
     error = has_corrupt ? AREG_ECORRUPT : error;
     if (error == AREG_ECORRUPT)
-        snprintf(why, STORE_WHY_BYTES, "%.100s: the log is damaged: %s", store->guard.path, replay.problem);
+        snprintf(why, STORE_WHY_BYTES, "%.80s: %s%s", store->guard.path,
+                 position->is_partial ? "a checkpoint cannot be completed: " : STORE_LOG_DAMAGE, replay.problem);
     else if (error)
         snprintf(why, STORE_WHY_BYTES, "%.150s: cannot read the log: %s", store->guard.path, error_sentence(error));
     return error;

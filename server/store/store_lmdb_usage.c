@@ -83,10 +83,15 @@ void lmdb_keep_headroom(struct lmdb_store *store)
         lmdb_growth_bytes_max(store, LAYER_ACTIVE) + lmdb_growth_bytes_max(store, LAYER_FROZEN);
     const uint64_t wanted_bytes = u64_max(end_bytes, store->pages_bytes + growth_bytes) + HEADROOM_BYTES;
     const uint64_t from = u64_max(store->allocated_bytes, end_bytes);
-    if (from + HEADROOM_BYTES / 2 < wanted_bytes ? env_allocate(store->env, from, wanted_bytes - from)
-        : from > wanted_bytes + HEADROOM_BYTES   ? env_truncate(store->env, wanted_bytes)
-                                                 : false)
+    if (from + HEADROOM_BYTES / 2 >= wanted_bytes) {
+        if (from > wanted_bytes + HEADROOM_BYTES && env_truncate(store->env, wanted_bytes))
+            store->allocated_bytes = wanted_bytes;
+        return;
+    }
+    if (env_allocate(store->env, from, wanted_bytes - from))
         store->allocated_bytes = wanted_bytes;
+    /* A failed allocation may have left a part, and an earlier process its own. */
+    (void)!env_truncate(store->env, u64_max(store->allocated_bytes, end_bytes + HEADROOM_BYTES));
 }
 
 /* ---------------------------------------------------------------- all files */

@@ -133,6 +133,18 @@ class RottenRecords(unittest.TestCase):
 
 
 class Restores(unittest.TestCase):
+    def test_a_damaged_log_is_given_up_only_after_the_admin_has_moved_it_away(self) -> None:
+        with Cluster(1, "repl:1", name="log", sync="none") as cluster:
+            put_everywhere(cluster, "key")
+            cluster.stop()
+            (cluster.dir / "s1/log.0").unlink()
+            refusal = harness.run([harness.program("aregd"), "--accept-data", str(cluster.dir / "s1")])
+            self.assertIn(b"log.0 is missing. Nothing was accepted: rebuild the host. Or", refusal.stderr)
+            (cluster.dir / "s1/log.1").unlink()
+            self.assertIn("warning: log.0 and log.1 are missing", accept(cluster, "s1"))
+            cluster.start_hosts()
+            self.assertEqual(must(cluster.areg("get", "key")).stdout, b"key" + VALUE)
+
     def test_copies_of_different_ages_show_their_lost_registers_without_a_repair(self) -> None:
         with Cluster(5, "rs:5,3", name="rolling", sync="none") as cluster:
             for host in cluster.ids:

@@ -147,6 +147,7 @@ class FileSystems(unittest.TestCase):
             self.the_host_fills_and_returns(disk / "s1", 10)
         self.crash(host)
 
+    @slow
     def test_a_host_survives_a_full_btrfs(self) -> None:
         self.survives(self.make("btrfs"))
 

@@ -110,6 +110,7 @@ static void only_a_write_among_many_waits_and_for_a_part_of_its_round(void **sta
     assert_int_equal(delay_after(fixture, 4000, 0), 0);
     assert_int_equal(delay_after(fixture, 4000, 7), 0);
     assert_int_equal(delay_after(fixture, 4000, 8), 1000);
+    assert_int_equal(delay_after(fixture, SECOND + 1, 8), 0);
     assert_int_equal(delay_after(fixture, SECOND, 8), SECOND / 100);
     /* The others have stopped. */
     assert_int_equal(peers_note_write(fixture->peers, hear(fixture, "slow"), 3 * SECOND), 0);
