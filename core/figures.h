@@ -60,6 +60,7 @@
 #define FIGURE_RESTORED_SHARDS "restored_shards"
 #define FIGURE_KEPT_SHARDS "kept_shards"
 #define FIGURE_FENCE_CAN_MEND "fence.can_mend"
+#define FIGURE_FENCE_HAS_INDEX "fence.has_index"
 
 /* How often a host renews FIGURE_HEARD_MS, at least. Release 0.0.1 does so only after a STATUS. */
 enum { GREETING_INTERVAL_MS = 2000 };

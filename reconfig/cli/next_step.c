@@ -89,12 +89,12 @@ static void add_to_accept(struct remedy *remedy, const struct host_asked *host)
     remedy_add(remedy, &(struct remedy){.host_count = 1, .hosts = {{.id = host->id}}});
 }
 
-/* The step for the members whose damage can be mended. */
-static struct remedy mend_of(const struct cluster_view *view, const struct shard *shard)
+/* The step for the damaged members whose status has this figure. */
+static struct remedy mend_of(const struct cluster_view *view, const struct shard *shard, const char *figure)
 {
     struct remedy mend = {.step = REMEDY_ACCEPT_DATA};
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host_says(host, FIGURE_FENCE_CAN_MEND, "true") &&
+        if (host_says(host, figure, "true") &&
             (config_member_index(&shard->current, &host->id) >= 0 ||
              (shard->has_pending && config_member_index(&shard->pending, &host->id) >= 0)))
             add_to_accept(&mend, host);
@@ -107,10 +107,14 @@ static struct remedy remedy_with_all_data(const struct cluster_view *view, const
 {
     const struct remedy remedy = remedy_of(facts);
     const bool gives_up_all = remedy.step == REMEDY_START_OVER || remedy.loses_values;
-    const struct remedy mend = mend_of(view, shard);
+    const struct remedy mend = mend_of(view, shard, FIGURE_FENCE_CAN_MEND);
     if (mend.host_count > 0 && (gives_up_all || remedy.needs_rescue || remedy.step == REMEDY_ACCEPT_DATA ||
                                 (facts->has_lost && remedy.step != REMEDY_START_HOSTS)))
         return mend;
+    /* Without its log, a directory is an old copy. */
+    const struct remedy older = mend_of(view, shard, FIGURE_FENCE_HAS_INDEX);
+    if (older.host_count > 0 && gives_up_all)
+        return older;
     struct remedy revive = {.step = REMEDY_ACCEPT_DATA};
     for (const struct host_asked *host = view->hosts; gives_up_all && host < view->hosts + view->host_count; host++)
         if (host_keeps_data(host, &shard->current) &&

@@ -328,8 +328,9 @@ static void check_room(const struct proposal *proposal, const struct host_asked 
     if (proposal->is_forced || !host_free_bytes(host, &room_bytes) || needed_bytes <= (double)room_bytes)
         return;
     problems_add(problems, EXIT_CODE_REFUSED,
-                 "%s has %s of free space, but needs about %s; use --force to change anyway", host->id.text,
-                 units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
+                 "%s has %s of free space, but needs about %s; delete values, or raise its quota "
+                 "(with --force, the change waits for that space)",
+                 host->id.text, units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
 }
 
 /* A host at its limit would refuse to join, perhaps after the change is made in some shards. */
@@ -558,6 +559,7 @@ static void print_storage(double before, double after, FILE *to)
     fprintf(to, "  %-10s %.2f bytes of fragments for each byte of a value%s\n", "storage", after, text);
 }
 
+/* The mean is that of all pools, because hosts do not count them apart. */
 static void print_disks(const struct plan *plan, FILE *to)
 {
     char size[UNITS_TEXT_BYTES];
@@ -566,7 +568,7 @@ static void print_disks(const struct plan *plan, FILE *to)
     fprintf(to, "  %-10s about %.2f with keys, records and blocks", "on disk", after);
     if (after != before)
         fprintf(to, ", instead of %.2f", before);
-    fprintf(to, " (mean value: %s)\n", units_print_bytes(plan->value_bytes, size));
+    fprintf(to, " (the hosts' mean value: %s)\n", units_print_bytes(plan->value_bytes, size));
 }
 
 static void print_tolerance(unsigned before, unsigned after, FILE *to)

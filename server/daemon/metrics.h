@@ -43,7 +43,7 @@ struct metrics {
     /* status.c derives the rest. */
     struct settings settings;
     struct replica_counters replica;
-    bool can_decide, has_lost_data, is_restored, can_mend;
+    bool can_decide, has_lost_data, is_restored, can_mend, has_index;
     uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us;
     int64_t scrub_age_s;
     double messages_per_batch;
@@ -106,6 +106,7 @@ static const struct metric METRICS[] = {
         "`went_back` or `damaged`: it is fenced"),
     TEXT(FIGURE_FENCE_WHY, fence_why, "the cause, as a sentence; empty in the state `none`"),
     GAUGE(FIGURE_FENCE_CAN_MEND, "", can_mend, "`true`: `aregd --accept-data` can mend the damage; since 0.2.0"),
+    GAUGE(FIGURE_FENCE_HAS_INDEX, "", has_index, "`true`: only the log is damaged; since 0.2.0"),
     GAUGE(FIGURE_REGISTER_COUNT, "", store.register_count, "stored registers; a deleted one stays, without a value"),
     GAUGE("store.tombstone_count", "", store.tombstone_count, "deleted registers among them; since 0.2.0"),
     GAUGE(FIGURE_ENTRY_COUNT, "", store.entry_count, "entries of all registers, one for each tag"),

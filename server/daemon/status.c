@@ -156,6 +156,7 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->has_lost_data = atomic_load(&host->has_lost_data) || host_is_fenced(host);
     sample->fence_state = STATES[state];
     sample->can_mend = host->can_mend;
+    sample->has_index = strstr(host->damage, STORE_LOG_DAMAGE) != NULL;
     if (state == FENCE_NONE)
         sample->fence_why = "";
     sample->settings = host_settings(host);

@@ -94,6 +94,7 @@ struct store {
     const struct backend *backend;
     _Atomic uint64_t quota_bytes;
     _Atomic uint64_t reserve_bytes;
+    bool was_upgraded;
     bool has_other_fragments; /* see store_fragments_match() */
     _Atomic uint64_t checkpoint_count;
     atomic_bool is_stalled; /* the last checkpoint has failed */

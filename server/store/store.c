@@ -237,6 +237,11 @@ void store_set_quota(struct store *store, uint64_t quota_bytes, uint64_t reserve
     atomic_store(&store->reserve_bytes, reserve_bytes);
 }
 
+bool store_was_upgraded(const struct store *store)
+{
+    return store->was_upgraded;
+}
+
 enum areg_error store_checkpoint(struct store *store)
 {
     return store->backend->checkpoint(store);

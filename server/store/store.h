@@ -61,6 +61,8 @@ void store_close(struct store *store);
 enum areg_error store_checkpoint(struct store *store) MUST_USE;
 /** Change the limits of an open store (thread-safe). */
 void store_set_quota(struct store *store, uint64_t quota_bytes, uint64_t reserve_bytes);
+/** Whether the directory had an earlier format when the store was opened. */
+bool store_was_upgraded(const struct store *store);
 /** False if the file of fragments seemed missing, cut off or replaced when the store was opened. Thread-safe. */
 bool store_fragments_match(const struct store *store);
 

@@ -307,6 +307,7 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
         return error;
     const bool is_new = summary.state_offset == 0;
     const bool has_position = summary.position.generation != 0 && (!options->drops_log || summary.position.is_partial);
+    store->base.was_upgraded = !is_new && summary.position.generation == 0;
     store->sums = summary.sums;
     store->wal.salt = summary.position.salt;
     error = database_open(store, options, why);

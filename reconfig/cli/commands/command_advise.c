@@ -172,6 +172,8 @@ static enum exit_code consult_shards(struct consultation *it, const struct shard
                          "no host reported its load: give --reads-per-s and --writes-per-s");
     if (watches && it->admin->cluster->pool_count > 1)
         call_say(it->admin->call, "the measured load is that of all pools together");
+    if (it->admin->cluster->pool_count > 1)
+        call_say(it->admin->call, "the size of values is a mean over all pools; to set it, give --value");
     take_measured(it, &measured);
     it->moved_bytes = (double)measured.register_count * (double)measured.value_bytes;
     return EXIT_CODE_OK;
@@ -344,8 +346,8 @@ static void print_advices(const struct consultation *it)
         printf("\n%s, the current code, is the cheapest that meets these requirements\n", code);
     else if (best->code.n == it->current.member_count)
         printf("\n%s is the cheapest code that meets these requirements; for details of the change, run: "
-               "areg-reconfig plan recode %s\n",
-               code, code);
+               "areg-reconfig plan%s%s recode %s\n",
+               code, it->admin->pool_name ? " --pool " : "", it->admin->pool_name ? it->admin->pool_name : "", code);
     else
         printf("\n%s is the cheapest code that meets these requirements; to change to it, recode %s and %s %d host%s "
                "in one change\n",
