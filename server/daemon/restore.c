@@ -162,13 +162,13 @@ static enum areg_error open_copy(struct store **store, const char *path, FILE *o
 {
     struct store_options options = {.path = path, .sync = true};
     enum areg_error error = store_lmdb_open(store, &options, why);
-    if (error != AREG_ECORRUPT || has_file(path, "log.0") || has_file(path, "log.1"))
+    if (error != AREG_ECORRUPT || has_file(path, "wal.0") || has_file(path, "wal.1"))
         return error;
     options.drops_log = true;
     error = store_lmdb_open(store, &options, why);
     if (error == AREG_OK)
         fputs(
-            "warning: log.0 and log.1 are missing. Unless the host had stopped cleanly, its latest writes are undone, "
+            "warning: wal.0 and wal.1 are missing. Unless the host had stopped cleanly, its latest writes are undone, "
             "and large values that they replaced may be lost.\n",
             out);
     return error;
@@ -181,7 +181,7 @@ static const char *way_forward(enum areg_error error, const char *store_why)
     if (error != AREG_ECORRUPT)
         return "";
     return strstr(store_why, STORE_LOG_DAMAGE)
-               ? ": rebuild the host. Or give up its latest writes: move log.0 and log.1 away, and repeat this command"
+               ? ": rebuild the host. Or give up its latest writes: move wal.0 and wal.1 away, and repeat this command"
                : ": a damaged directory must be rebuilt from the other hosts";
 }
 

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const char *const FILE_NAMES[2] = {"log.0", "log.1"};
+static const char *const FILE_NAMES[2] = {"wal.0", "wal.1"};
 
 enum {
     ZEROES_BYTES = 256 << 10,

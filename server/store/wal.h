@@ -1,5 +1,5 @@
 /*
- * The write-ahead log: the files "log.0" and "log.1" of a data directory (docs/internals/store.md, "The log").
+ * The write-ahead log: the files "wal.0" and "wal.1" of a data directory (docs/internals/store.md, "The log").
  *
  * Generation g is in the file g % 2, and begins with an empty commit. The other file has the generation before, until
  * a checkpoint has put that into the index; it is then the *spare*. A file is filled with zeroes before it takes

@@ -10,7 +10,7 @@ enum { UNREADABLE_COUNT_MAX = 1 };
 
 enum areg_error wal_refuse(struct wal_replay *replay, uint64_t generation, const char *problem)
 {
-    snprintf(replay->problem, sizeof replay->problem, "log.%u %s", (unsigned)(generation % 2), problem);
+    snprintf(replay->problem, sizeof replay->problem, "wal.%u %s", (unsigned)(generation % 2), problem);
     return AREG_ECORRUPT;
 }
 

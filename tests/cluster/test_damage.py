@@ -137,14 +137,14 @@ class Restores(unittest.TestCase):
         with Cluster(1, "repl:1", name="log", sync="none") as cluster:
             put_everywhere(cluster, "key")
             cluster.stop()
-            (cluster.dir / "s1/log.0").unlink()
+            (cluster.dir / "s1/wal.0").unlink()
             cluster.start_hosts()
             self.assertIn(b"next: the old copies on s1 may have the missing data", cluster.reconfig("status").stdout)
             cluster.stop()
             refusal = harness.run([harness.program("aregd"), "--accept-data", str(cluster.dir / "s1")])
-            self.assertIn(b"log.0 is missing. Nothing was accepted: rebuild the host. Or", refusal.stderr)
-            (cluster.dir / "s1/log.1").unlink()
-            self.assertIn("warning: log.0 and log.1 are missing", accept(cluster, "s1"))
+            self.assertIn(b"wal.0 is missing. Nothing was accepted: rebuild the host. Or", refusal.stderr)
+            (cluster.dir / "s1/wal.1").unlink()
+            self.assertIn("warning: wal.0 and wal.1 are missing", accept(cluster, "s1"))
             cluster.start_hosts()
             self.assertEqual(must(cluster.areg("get", "key")).stdout, b"key" + VALUE)
 

@@ -227,8 +227,8 @@ class Damaged(unittest.TestCase):
             cluster.kill()
             copy(cluster, "s1")
             damages = DAMAGES | {"lost": pathlib.Path.unlink}
-            cases = [(name, [file]) for name in ("lost", "empty") for file in ("log.0", "log.1")]
-            for name, files in cases + [(name, ["log.0", "log.1"]) for name in ("lost", "cut", "heads")]:
+            cases = [(name, [file]) for name in ("lost", "empty") for file in ("wal.0", "wal.1")]
+            for name, files in cases + [(name, ["wal.0", "wal.1"]) for name in ("lost", "cut", "heads")]:
                 with self.subTest(name, files=files):
                     bring_back(cluster, "s1")
                     for file in files:

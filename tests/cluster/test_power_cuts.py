@@ -38,7 +38,7 @@ DELETE_SHARE = 0.1
 ALARM = re.compile(rb" error | warn .*(fence|damage|corrupt|lost|fragments)")
 
 # What a host is doing while a file has unflushed writes.
-ACTIVITIES = {"data.mdb": "a checkpoint", "log.0": "a commit", "log.1": "a commit", "fragments": "large fragments"}
+ACTIVITIES = {"data.mdb": "a checkpoint", "wal.0": "a commit", "wal.1": "a commit", "fragments": "large fragments"}
 
 Variables = dict[str, str]
 State = str | None  # of a register: a summary of its value
@@ -214,7 +214,7 @@ class PowerCuts(unittest.TestCase):
     def test_a_missing_flush_of_the_log_is_noticed(self) -> None:
         with harness.Workspace("power-planted") as workspace:
             with self.assertRaisesRegex(AssertionError, "lost|fenced|damaged"):
-                cut_repeatedly(workspace.dir, 100, {"POWER_SKIP_FLUSH": "log."})
+                cut_repeatedly(workspace.dir, 100, {"POWER_SKIP_FLUSH": "wal."})
 
 
 class Ext4Cuts(unittest.TestCase):

@@ -320,8 +320,8 @@ static void original_make(struct site *site, struct original *original)
     site_close(site);
     original->index = image_read(site, "data.mdb");
     original->fragments = image_read(site, "fragments");
-    original->logs[0] = image_read(site, "log.0");
-    original->logs[1] = image_read(site, "log.1");
+    original->logs[0] = image_read(site, "wal.0");
+    original->logs[1] = image_read(site, "wal.1");
     original->content = site->content;
 }
 
@@ -329,8 +329,8 @@ static void original_restore(struct site *site, const struct original *original)
 {
     image_write(site, "data.mdb", original->index);
     image_write(site, "fragments", original->fragments);
-    image_write(site, "log.0", original->logs[0]);
-    image_write(site, "log.1", original->logs[1]);
+    image_write(site, "wal.0", original->logs[0]);
+    image_write(site, "wal.1", original->logs[1]);
     site->content = original->content;
 }
 

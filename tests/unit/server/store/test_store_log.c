@@ -38,9 +38,9 @@ static enum areg_error put(struct store_txn *txn, uint32_t index, uint64_t z, ui
 
 /* Commit i, from 1 on, is in block i + 1 of the file. It writes the register and the value i. */
 enum { COMMIT_COUNT = 3 };
-#define ACTIVE_LOG "log.1"
+#define ACTIVE_LOG "wal.1"
 
-static const char *const FILE_NAMES[] = {"data.mdb", "fragments", "log.0", "log.1"};
+static const char *const FILE_NAMES[] = {"data.mdb", "fragments", "wal.0", "wal.1"};
 
 /** The directory of a host that was killed. */
 struct site {
@@ -221,10 +221,10 @@ static void a_lost_block_before_the_last_commit_is_damage_unless_it_has_a_copy(v
         site_copy(site);
     }
     blocks_erase(site, 0, 2);
-    expect_refusal(site, "log.1 does not begin");
+    expect_refusal(site, "wal.1 does not begin");
     for (off_t block = 2; block <= COMMIT_COUNT; block++) {
         blocks_erase(site, block, block + 1);
-        expect_refusal(site, "log.1 has a damaged commit");
+        expect_refusal(site, "wal.1 has a damaged commit");
     }
 }
 
@@ -272,7 +272,7 @@ static void a_log_of_another_time_or_store_is_damage(void **state)
     commit_one(site, 1);
     assert_int_equal(store_checkpoint(site->original.store), AREG_OK);
     file_copy(site, "data.mdb");
-    expect_refusal(site, "log.0 does not begin");
+    expect_refusal(site, "wal.0 does not begin");
 
     bench_fini(&site->original);
     bench_init(&site->original, BENCH_LMDB);
@@ -280,7 +280,7 @@ static void a_log_of_another_time_or_store_is_damage(void **state)
     bench_fini(&site->original);
     bench_init(&site->original, BENCH_LMDB);
     file_copy(site, ACTIVE_LOG);
-    expect_refusal(site, "log.1 does not begin");
+    expect_refusal(site, "wal.1 does not begin");
 }
 
 /* ---------------------------------------------------------------- the layers */
