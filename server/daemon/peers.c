@@ -16,6 +16,11 @@ enum { CROWD_WRITE_COUNT_MIN = 8 };
 /* A later write has nothing to do with that GET_TAG. */
 #define ROUND_NS_MAX UINT64_C(1000000000)
 
+/* The pause is this share of the time that small writes of a crowd have spent in queues, as a moving average. */
+enum { PAUSE_SHARE = 4, PAUSE_SAMPLE_COUNT = 8, PAUSE_WRITE_BYTES_MAX = 16 << 10 };
+#define PAUSE_NS_MIN UINT64_C(250000)
+#define PAUSE_NS_MAX UINT64_C(3000000)
+
 /* A silent peer may be forgotten after this time. */
 #define IDLE_NS UINT64_C(600000000000)
 /* The same while other peers wait for memory: the silent peer may be holding it with unread replies. */
@@ -29,6 +34,7 @@ struct peer {
     uint64_t heard_ns;
     uint64_t get_tag_ns;    /* of its last GET_TAG; 0: a write has followed */
     uint64_t round_ns;      /* from a GET_TAG to the write, the last time */
+    uint64_t round_ns_min;  /* the shortest, which stands for a round without queues; 0: none yet */
     uint64_t write_count;   /* that of all peers, at its last GET_TAG or write */
     uint32_t shard;         /* of its last request for a register; UINT32_MAX: none */
     struct peer_link *link; /* NULL: it was forgotten */
@@ -47,6 +53,8 @@ struct peers {
     struct random_source random;
     unsigned count;
     uint64_t write_count; /* packets with writes, from all peers */
+    uint64_t pause_ns;
+    uint64_t pause_noted_ns;
     struct peer *oldest;
     struct peer *newest;
     struct peer *due;
@@ -194,15 +202,33 @@ void peers_note_get_tag(struct peers *peers, struct peer *peer, uint64_t now_ns)
     peer->write_count = peers->write_count;
 }
 
+static void note_round(struct peers *peers, struct peer *peer, bool may_pause, uint64_t now_ns)
+{
+    peer->round_ns = now_ns - peer->get_tag_ns <= ROUND_NS_MAX ? now_ns - peer->get_tag_ns : 0;
+    peer->get_tag_ns = 0;
+    if (peer->round_ns == 0)
+        return;
+    if (peer->round_ns_min == 0 || peer->round_ns < peer->round_ns_min)
+        peer->round_ns_min = peer->round_ns;
+    const uint64_t pause_ns = may_pause ? (peer->round_ns - peer->round_ns_min) / PAUSE_SHARE : 0;
+    peers->pause_ns += u64_min(pause_ns, PAUSE_NS_MAX) / PAUSE_SAMPLE_COUNT - peers->pause_ns / PAUSE_SAMPLE_COUNT;
+    peers->pause_noted_ns = now_ns;
+}
+
 /* A client asks only a quorum for tags. The other hosts go by the last round that they have seen. */
-uint64_t peers_note_write(struct peers *peers, struct peer *peer, uint64_t now_ns)
+uint64_t peers_note_write(struct peers *peers, struct peer *peer, uint64_t bytes, uint64_t now_ns)
 {
     const bool is_crowded = peers->write_count - peer->write_count >= CROWD_WRITE_COUNT_MIN;
     if (peer->get_tag_ns > 0)
-        peer->round_ns = now_ns - peer->get_tag_ns <= ROUND_NS_MAX ? now_ns - peer->get_tag_ns : 0;
-    peer->get_tag_ns = 0;
+        note_round(peers, peer, is_crowded && bytes <= PAUSE_WRITE_BYTES_MAX, now_ns);
     peer->write_count = ++peers->write_count;
     return is_crowded ? u64_min(peer->round_ns / 4, WRITE_DELAY_NS_MAX) : 0;
+}
+
+uint64_t peers_pause_ns(const struct peers *peers, uint64_t now_ns)
+{
+    const bool is_recent = now_ns - peers->pause_noted_ns <= PAUSE_SHARE * peers->pause_ns;
+    return is_recent && peers->pause_ns >= PAUSE_NS_MIN ? peers->pause_ns : 0;
 }
 
 struct peer_link *peer_link_of(const struct peer *peer)

@@ -32,7 +32,12 @@ void peers_note_get_tag(struct peers *peers, struct peer *peer, uint64_t now_ns)
  * quarter of the time that the peer's first round took, if many other writes were queued during that round. Then more
  * are likely to follow, and the wait is small beside the write's latency. With a few clients it is 0.
  */
-uint64_t peers_note_write(struct peers *peers, struct peer *peer, uint64_t now_ns);
+uint64_t peers_note_write(struct peers *peers, struct peer *peer, uint64_t bytes, uint64_t now_ns);
+/**
+ * How long the network thread should let packets gather before its next turn. While many clients with small writes wait
+ * in queues anyway, fewer wake-ups serve them all sooner. Otherwise 0, also for clients that are only far away.
+ */
+uint64_t peers_pause_ns(const struct peers *peers, uint64_t now_ns);
 /** NULL if it was forgotten. */
 struct peer_link *peer_link_of(const struct peer *peer);
 /** Mark the peer for the next peers_send(), after posting to its link or receiving from it. */

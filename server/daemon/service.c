@@ -275,7 +275,7 @@ static bool hand_over(struct service *service, struct peer *from, struct work_qu
         const unsigned awaited_count = job->awaited_count;
         job->is_admitted = link_has_pieces(link) && requests[0].payload.bytes > PIECE_BYTES_MAX;
         if (queue == service->jobs && awaited_count > 0)
-            job->delay_ns = peers_note_write(service->peers, from, service->now_ns);
+            job->delay_ns = peers_note_write(service->peers, from, job->bytes, service->now_ns);
         job->turn = link_work_begin(link, awaited_count);
         if (awaited_count > 0)
             peer_hold(from);
@@ -563,6 +563,14 @@ static void finish(struct service *service)
     } while (!is_last);
 }
 
+static void wait_for_packets(struct service *service)
+{
+    tcp_server_wait(service->server, peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1);
+    const uint64_t pause_ns = peers_pause_ns(service->peers, clock_now_ns());
+    if (pause_ns > 0)
+        nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
+}
+
 static void *run(void *arg)
 {
     struct service *service = arg;
@@ -571,7 +579,7 @@ static void *run(void *arg)
         if (atomic_exchange(&service->wants_dump, false))
             dump_status(service);
         if (!has_more)
-            tcp_server_wait(service->server, peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1);
+            wait_for_packets(service);
     }
     finish(service);
     return NULL;

@@ -100,8 +100,8 @@ static uint64_t delay_after(struct fixture *fixture, uint64_t round_ns, unsigned
     struct peer *peer = hear(fixture, "slow");
     peers_note_get_tag(fixture->peers, peer, SECOND);
     for (unsigned i = 0; i < other_count; i++)
-        assert_int_equal(peers_note_write(fixture->peers, hear(fixture, "busy"), SECOND), 0);
-    return peers_note_write(fixture->peers, peer, SECOND + round_ns);
+        assert_int_equal(peers_note_write(fixture->peers, hear(fixture, "busy"), 0, SECOND), 0);
+    return peers_note_write(fixture->peers, peer, 0, SECOND + round_ns);
 }
 
 static void only_a_write_among_many_waits_and_for_a_part_of_its_round(void **state)
@@ -113,12 +113,30 @@ static void only_a_write_among_many_waits_and_for_a_part_of_its_round(void **sta
     assert_int_equal(delay_after(fixture, SECOND + 1, 8), 0);
     assert_int_equal(delay_after(fixture, SECOND, 8), SECOND / 100);
     /* The others have stopped. */
-    assert_int_equal(peers_note_write(fixture->peers, hear(fixture, "slow"), 3 * SECOND), 0);
+    assert_int_equal(peers_note_write(fixture->peers, hear(fixture, "slow"), 0, 3 * SECOND), 0);
+}
+
+static void the_network_pauses_only_while_a_crowd_waits_in_queues(void **state)
+{
+    struct fixture *fixture = *state;
+    const uint64_t far_ns = SECOND / 10;
+    const uint64_t queued_ns = SECOND / 250;
+    for (unsigned i = 0; i < 50; i++)
+        delay_after(fixture, far_ns, 8);
+    assert_int_equal(peers_pause_ns(fixture->peers, SECOND + far_ns), 0);
+    for (unsigned i = 0; i < 50; i++)
+        delay_after(fixture, far_ns + queued_ns, 8);
+    assert_in_range(peers_pause_ns(fixture->peers, SECOND + far_ns + queued_ns), queued_ns / 5, queued_ns / 4);
+    assert_int_equal(peers_pause_ns(fixture->peers, 2 * SECOND), 0);
+    for (unsigned i = 0; i < 50; i++)
+        delay_after(fixture, far_ns + queued_ns, 7);
+    assert_int_equal(peers_pause_ns(fixture->peers, SECOND + far_ns + queued_ns), 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(the_network_pauses_only_while_a_crowd_waits_in_queues, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_a_write_among_many_waits_and_for_a_part_of_its_round, set_up, tear_down),
         cmocka_unit_test_setup_teardown(ten_readers_that_take_no_replies_leave_room_for_others, set_up, tear_down),
         cmocka_unit_test_setup_teardown(readers_that_are_gone_are_given_up_after_five_seconds, set_up, tear_down),
