@@ -56,8 +56,8 @@ static int compare(const void *a, const void *b)
 {
     const struct advice *x = a;
     const struct advice *y = b;
-    if (x->disk != y->disk)
-        return x->disk < y->disk ? -1 : 1;
+    if (x->stored != y->stored)
+        return x->stored < y->stored ? -1 : 1;
     if (x->mean_bytes != y->mean_bytes)
         return x->mean_bytes < y->mean_bytes ? -1 : 1;
     if (x->code.n != y->code.n)

@@ -41,7 +41,7 @@ struct advices {
 /**
  * Evaluate code_plain() for each n up to `wish->host_count_max` and each k, and also the current code unless it has
  * directories. Codes that tolerate too few failures are left out. So are grids that are not in use: they store more
- * than replication with the same tolerance. Codes are ranked by `disk`, then by traffic, then by number of members.
+ * than replication with the same tolerance. Codes are ranked by `stored`, then by traffic, then by number of members.
  *
  * @base  The current configuration; NULL if unknown.
  */

@@ -77,23 +77,23 @@ struct op_state stage_state(const struct stage *stage, unsigned op)
                              .end_ns = begun->end_ns};
 }
 
-struct slice stage_value(const struct script *script, const struct script_op *op)
+struct slice stage_value(const struct script *script, const struct script_op *op, char large[SCRIPT_LARGE_BYTES])
 {
-    static char large[SCRIPT_LARGE_BYTES];
     if (op->kind != CLIENT_PUT)
         return (struct slice){0};
     const size_t text_bytes = strlen(op->value);
     if (!script->has_large_values)
         return slice_borrow(op->value, text_bytes);
-    for (size_t i = 0; i < sizeof large; i++)
+    for (size_t i = 0; i < SCRIPT_LARGE_BYTES; i++)
         large[i] = op->value[i % (text_bytes + 1)];
-    return slice_borrow(large, sizeof large);
+    return slice_borrow(large, SCRIPT_LARGE_BYTES);
 }
 
 struct entry stage_entry(const struct stage *stage, unsigned op)
 {
     const struct script_op *writer = &stage->script->ops[op];
-    const struct slice value = stage_value(stage->script, writer);
+    char large[SCRIPT_LARGE_BYTES];
+    const struct slice value = stage_value(stage->script, writer, large);
     return (struct entry){.value_digest = checksum_value(value),
                           .value_bytes = (uint32_t)value.bytes,
                           .flags = writer->kind == CLIENT_DEL ? ENTRY_TOMBSTONE : 0};

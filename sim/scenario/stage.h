@@ -50,8 +50,8 @@ struct op_state stage_state(const struct stage *stage, unsigned op);
 const struct sim_op *stage_op(const struct stage *stage, unsigned op);
 /** The simulator's reconfiguration; NULL if it has not begun. */
 const struct sim_change *stage_change(const struct stage *stage, unsigned op);
-/** The value of a PUT; empty for other operations. Lent until the next call. */
-struct slice stage_value(const struct script *script, const struct script_op *op);
+/** The value of a PUT; empty for other operations. It may be in `large`. */
+struct slice stage_value(const struct script *script, const struct script_op *op, char large[SCRIPT_LARGE_BYTES]);
 /** The digest, size and flags that hosts store for a write. */
 struct entry stage_entry(const struct stage *stage, unsigned op);
 /** Find a write's tag in its result or on the hosts' disks. Returns false if it is in neither yet. */

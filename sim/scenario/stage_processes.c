@@ -10,8 +10,11 @@
 
 static uint32_t submit_access(struct stage *stage, const struct script_op *op)
 {
-    struct op_request request = {
-        .kind = op->kind, .key_index = op->key, .value = stage_value(stage->script, op), .timeout_ns = op->timeout_ns};
+    char large[SCRIPT_LARGE_BYTES];
+    struct op_request request = {.kind = op->kind,
+                                 .key_index = op->key,
+                                 .value = stage_value(stage->script, op, large),
+                                 .timeout_ns = op->timeout_ns};
     request.has_base = op->base != BASE_NONE;
     if (op->base >= 0 && !stage_tag(stage, (unsigned)op->base, &request.base)) {
         stage_fail(stage, "the tag of %s is not known yet", stage->script->ops[op->base].name);

@@ -254,6 +254,8 @@ class Advice(AdminTest):
         advice = document(first)
         self.assertEqual((advice["present"], advice["best"], advice["nearest"]), (None, "rs:7,5", None))
         self.assertEqual({code["moved_bytes"] for code in advice["codes"]}, {None})
+        small = [*arguments, "--hosts", 7, "--value", 100, *self.LOAD, *self.MACHINES]
+        self.assertIn(b"just this size, rs:4,2 takes 22 % less", harness.must(harness.run([*map(str, small)])).stdout)
         safer = document(harness.must(harness.run([*map(str, words), "--tolerate", "2"])))
         self.assertEqual(safer["best"], "rs:7,3")
         self.assertEqual({code["tolerance"] for code in safer["codes"]}, {2, 3})

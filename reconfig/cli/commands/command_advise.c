@@ -326,6 +326,20 @@ static void print_row(const struct consultation *it, int index)
     table_print(code_columns, &row, stdout);
 }
 
+/* Keys, records and blocks can make a narrower code the smaller one. */
+static void print_smallest(const struct advices *advices)
+{
+    char code[CODE_TEXT_BYTES];
+    const struct advice *best = &advices->at[advices->best];
+    const struct advice *smallest = best;
+    for (const struct advice *advice = advices->at; advice < advices->at + advices->count; advice++)
+        if (advice->is_fast_enough && advice->disk < smallest->disk)
+            smallest = advice;
+    if (smallest->disk < 0.9 * best->disk)
+        printf("\nfor values of just this size, %s takes %.0f %% less space on the disks than the marked code\n",
+               code_print(smallest->code, code), 100 * (1 - smallest->disk / best->disk));
+}
+
 static void print_advices(const struct consultation *it)
 {
     const struct advices *advices = &it->advices;
@@ -337,6 +351,7 @@ static void print_advices(const struct consultation *it)
         print_row(it, (int)i);
     if (advices->best < 0)
         return;
+    print_smallest(advices);
     char code[CODE_TEXT_BYTES];
     const struct advice *best = &advices->at[advices->best];
     code_print(best->code, code);
@@ -517,9 +532,9 @@ const struct command command_advise = {
         "Predict for every repl:N and rs:N,K that the available hosts allow, and for a grid that is in use: how many\n"
         "failures the code tolerates, what it stores and sends, the latency of reads and writes, the load of the\n"
         "busiest resource, and how much changing to it sends over the network. There is no prediction for ldr:D,R.\n\n"
-        "Of the codes that tolerate enough failures and are fast enough, the cheapest is marked: it takes least\n"
-        "space on the disks, then sends least, then has fewest members. Latencies are accurate to a few percent while\n"
-        "nothing fails; a code counts as fast enough if it stays below --slo-p99 by such a margin.\n\n"
+        "Of the codes that tolerate enough failures and are fast enough, the cheapest is marked: it stores least,\n"
+        "then sends least, then has fewest members. Latencies are accurate to a few percent while nothing fails; a\n"
+        "code counts as fast enough if it stays below --slo-p99 by such a margin.\n\n"
         "Inputs without a flag are measured on the cluster. Without a cluster, give --hosts, --value, --reads-per-s "
         "and\n"
         "--writes-per-s.\n\n"

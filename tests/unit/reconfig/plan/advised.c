@@ -181,18 +181,18 @@ enum advised_verdict advised_assess(const struct case_of_advice *it, const struc
                                     const struct truth *truths)
 {
     const double wished_ns = (double)it->wish.p99_ns;
-    double least_disk = INFINITY;
+    double least_stored = INFINITY;
     for (unsigned i = 0; i < advices->count; i++)
-        if (truths[i].p99_ns <= wished_ns * (1 - ADVISED_EDGE) && advices->at[i].disk < least_disk)
-            least_disk = advices->at[i].disk;
+        if (truths[i].p99_ns <= wished_ns * (1 - ADVISED_EDGE) && advices->at[i].stored < least_stored)
+            least_stored = advices->at[i].stored;
     if (advices->best < 0)
-        return isfinite(least_disk) ? ADVISED_NOTHING : ADVISED_WELL;
+        return isfinite(least_stored) ? ADVISED_NOTHING : ADVISED_WELL;
     const struct advice *best = &advices->at[advices->best];
     if (code_tolerance(best->code) < it->wish.tolerance)
         return ADVISED_UNSAFE;
     if (truths[advices->best].p99_ns > wished_ns * (1 + ADVISED_EDGE))
         return ADVISED_TOO_SLOW;
-    return best->disk > 1.1 * least_disk ? ADVISED_TOO_DEAR : ADVISED_WELL;
+    return best->stored > 1.1 * least_stored ? ADVISED_TOO_DEAR : ADVISED_WELL;
 }
 
 enum advised_verdict advised_check(uint64_t seed, uint32_t op_count, struct case_of_advice *it, struct advices *advices,

@@ -35,8 +35,8 @@ static void the_assessment_finds_each_kind_of_bad_advice(void **state)
     struct case_of_advice it = {.wish = {.host_count_max = 5, .tolerance = 1, .p99_ns = 100}};
     advices = (struct advices){.count = 2,
                                .best = 0,
-                               .at = {{.code = {.dap = DAP_TREAS, .n = 5, .k = 3}, .disk = 5.0 / 3},
-                                      {.code = {.dap = DAP_ABD, .n = 3, .k = 1}, .disk = 3}}};
+                               .at = {{.code = {.dap = DAP_TREAS, .n = 5, .k = 3}, .stored = 5.0 / 3},
+                                      {.code = {.dap = DAP_ABD, .n = 3, .k = 1}, .stored = 3}}};
     truths[0] = truth_of(105);
     truths[1] = truth_of(50);
     assert_int_equal(advised_assess(&it, &advices, truths), ADVISED_WELL);

@@ -60,13 +60,11 @@ static void the_cheapest_stores_least_then_sends_least_then_has_fewest_members(v
     (void)state;
     static struct advices advices;
     const struct advise_wish wish = {.host_count_max = 8, .tolerance = 1};
-    advise(&(struct workload){.value_bytes = 16}, &plain, &wish, NULL, &advices);
-    assert_int_equal(advices.at[advices.best].code.n, 3); /* each member has a key and a record */
-    advise(&(struct workload){.value_bytes = 1 << 20}, &plain, &wish, NULL, &advices);
+    advise(&light, &plain, &wish, NULL, &advices);
     for (unsigned i = 1; i < advices.count; i++) {
         const struct advice *a = &advices.at[i - 1];
         const struct advice *b = &advices.at[i];
-        assert_true(a->disk < b->disk || (a->disk == b->disk && a->mean_bytes <= b->mean_bytes));
+        assert_true(a->stored < b->stored || (a->stored == b->stored && a->mean_bytes <= b->mean_bytes));
     }
     assert_true(code_equal(advices.at[advices.best].code, code_of("rs:8,6")));
 }
