@@ -11,7 +11,8 @@ from typing import Any
 import harness
 
 Result = subprocess.CompletedProcess[bytes]
-VALUES = {f"{pool}k{i}": bytes([i]) * (100 if i % 2 else 20000) for pool in ("", "meta/") for i in range(6)}
+# Values of up to 1 KiB would travel with their keys, in any change.
+VALUES = {f"{pool}k{i}": bytes([i]) * (1500 if i % 2 else 20000) for pool in ("", "meta/") for i in range(6)}
 META = '{ name = "meta"; prefix = "meta/"; code = "repl:3"; on = [ "s1", "s2", "s3" ]; decided = true; }'
 
 
