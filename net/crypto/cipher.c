@@ -7,6 +7,7 @@
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <limits.h>
 #include <pthread.h>
 #include <sodium/core.h>
 #include <stdatomic.h>
@@ -25,10 +26,19 @@ static struct {
     bool has_begun_sodium;
 } loaded;
 
+/* The Python wheel has its own copies beside libareg, under names that nothing else loads (python/bundle.py). */
+static void *open_library(const char *file)
+{
+    char bundled[NAME_MAX + 1];
+    snprintf(bundled, sizeof bundled, "areg-%s", file);
+    void *library = dlopen(bundled, RTLD_NOW | RTLD_LOCAL);
+    return library ? library : dlopen(file, RTLD_NOW | RTLD_LOCAL);
+}
+
 bool cipher_import(const char *file, const struct cipher_import *imports, size_t import_count,
                    char why[CIPHER_WHY_BYTES])
 {
-    void *library = dlopen(file, RTLD_NOW | RTLD_LOCAL);
+    void *library = open_library(file);
     void *function = library;
     for (size_t i = 0; function && i < import_count; i++) {
         function = dlsym(library, imports[i].name);

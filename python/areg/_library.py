@@ -236,14 +236,29 @@ FUNCTIONS: dict[str, tuple[Any, Any]] = {
 }
 
 
+def _open() -> tuple[str, ctypes.CDLL]:
+    """The library that $AREG_LIBRARY names; without that, the package's own, or else the system's."""
+    own = os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib", "libareg.so.0")
+    named = os.environ.get("AREG_LIBRARY")
+    paths = [named] if named else [own, "libareg.so.0"] if os.path.exists(own) else ["libareg.so.0"]
+    problems = []
+    for path in paths:
+        try:
+            return path, ctypes.CDLL(path)
+        except OSError as error:
+            problems.append(str(error))
+    advice = (
+        "correct or unset $AREG_LIBRARY"
+        if named
+        else "install areg's manylinux wheel, which includes it, or install the library, or name its path in "
+        "$AREG_LIBRARY. pip compiles it if you run areg's scripts/setup.sh, and then install this package again with "
+        "--force-reinstall --no-cache-dir"
+    )
+    raise ImportError(f"areg's C library cannot be loaded ({'; '.join(problems)}): {advice}")
+
+
 def _load() -> ctypes.CDLL:
-    path = os.environ.get("AREG_LIBRARY", "libareg.so.0")
-    try:
-        library = ctypes.CDLL(path)
-    except OSError as error:
-        raise ImportError(
-            f"areg's C library cannot be loaded ({error}): install it, or name its path in $AREG_LIBRARY"
-        ) from None
+    path, library = _open()
     if not hasattr(library, "areg_open"):
         raise ImportError(f"{path} is not areg's C library: name the path of libareg.so.0 in $AREG_LIBRARY")
     for name, (result, arguments) in FUNCTIONS.items():

@@ -103,6 +103,7 @@ areg_cluster_test(python WAITS LABELS install)
 areg_cluster_test(python_exceptions WAITS LABELS install)
 areg_cluster_test(values WAITS LABELS install)
 areg_cluster_test(languages LABELS install)
+areg_cluster_test(wheel WAITS LABELS install)
 # Its example is a plain program, which cannot load a library with a sanitizer in it.
 areg_cluster_test(readme WAITS LABELS install)
 set_tests_properties(cluster.readme cluster.report cluster.admin PROPERTIES COST 50)

@@ -31,6 +31,7 @@ class Languages(unittest.TestCase):
             "LIBRARY_PATH": str(LIBRARY_DIR),
             "LD_LIBRARY_PATH": str(LIBRARY_DIR),
             "NODE_PATH": str(NODE_MODULES),
+            "AREG_WHEEL_LIBRARY": "none",  # test_wheel.py has the package with its own library
             "PIP_NO_INDEX": "1",
             "PIP_DISABLE_PIP_VERSION_CHECK": "1",
         }

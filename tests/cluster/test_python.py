@@ -436,7 +436,8 @@ class Ordinary(unittest.TestCase):
             self.assertIs(pickle.loads(f"careg._calls\n{name}\n.".encode()), getattr(areg, name))
 
     def test_the_wheel_is_marked_as_typed(self) -> None:
-        wheel = importlib.import_module("backend").build_wheel(str(cluster.dir))
+        with mock.patch.dict(os.environ, AREG_WHEEL_LIBRARY="none"):
+            wheel = importlib.import_module("backend").build_wheel(str(cluster.dir))
         with zipfile.ZipFile(cluster.dir / wheel) as archive:
             self.assertIn("areg/py.typed", archive.namelist())
 

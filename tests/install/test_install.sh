@@ -81,7 +81,7 @@ done
 # The Python package has the same version, also when it is built from its sdist.
 (cd "$consumer/../../../python" && python3 -B -c "import backend; backend.build_sdist('$work')")
 tar -x -C "$work" -f "$work/areg-$version.tar.gz"
-(cd "$work/areg-$version" && python3 -B -c "import backend; backend.build_wheel('$work')")
+(cd "$work/areg-$version" && AREG_WHEEL_LIBRARY=none python3 -B -c "import backend; backend.build_wheel('$work')")
 [[ -f $work/areg-$version-py3-none-any.whl ]] || fail "the wheel has another version"
 
 # areg-lab finds its Python package in the prefix.
