@@ -190,9 +190,10 @@ bool process_await_end(struct process process, uint32_t wait_ms)
 
 enum areg_error process_ask_to_end(struct process process)
 {
-    const enum areg_error error = process_signal(process, SIGTERM);
-    /* A paused process handles SIGTERM only after it is resumed. */
-    return error ? error : process_signal(process, SIGCONT);
+    /* A paused process handles SIGTERM only after it is resumed. SIGCONT goes first: at the exit, it would discard the
+     * SIGSTOP by which LeakSanitizer halts the process, and the process would hang. */
+    const enum areg_error error = process_signal(process, SIGCONT);
+    return error ? error : process_signal(process, SIGTERM);
 }
 
 /* For free(); the strings are borrowed. NULL if out of memory. */
