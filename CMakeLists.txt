@@ -14,7 +14,7 @@ set(AREG_FOLDERS
     core core/text core/os core/cli
     codec
     net/wire net/link net/crypto net/socket net/server
-    client/dap client/engine client/log client/call client/lib client/cli client/cli/commands
+    client/dap client/engine client/log client/call client/lib client/health client/cli client/cli/commands
     server/store server/dap server/replica server/tasks server/daemon
     reconfig/plan reconfig/cli reconfig/cli/commands
     sim/history sim sim/scenario
@@ -26,7 +26,7 @@ if(PROJECT_IS_TOP_LEVEL)
 else()
     # Inside another project (FetchContent, add_subdirectory), only the library is built.
     list(FILTER folders INCLUDE REGEX "^(core|codec|net|client)")
-    list(FILTER folders EXCLUDE REGEX "^(net/server|client/cli)")
+    list(FILTER folders EXCLUDE REGEX "^(net/server|client/health|client/cli)")
 endif()
 foreach(folder ${folders})
     add_subdirectory(${folder})

@@ -1,6 +1,7 @@
 #include "core/text/units.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -146,4 +147,17 @@ const char *units_print_duration(uint64_t duration_ns, char text[UNITS_TEXT_BYTE
 {
     enum { UNIT_COUNT_TO_SECONDS = 4 };
     return print_with_unit(duration_ns, duration_units, UNIT_COUNT_TO_SECONDS, text);
+}
+
+const char *units_print_age(uint64_t age_s, char text[UNITS_TEXT_BYTES])
+{
+    static const struct {
+        const char *name;
+        uint64_t seconds;
+    } units[] = {{"d", 86400}, {"h", 3600}, {"min", 60}, {"s", 1}};
+    size_t i = 0;
+    while (units[i].seconds > 1 && age_s < 2 * units[i].seconds)
+        i++;
+    snprintf(text, UNITS_TEXT_BYTES, "%" PRIu64 " %s", age_s / units[i].seconds, units[i].name);
+    return text;
 }

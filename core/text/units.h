@@ -22,5 +22,7 @@ enum { UNITS_TEXT_BYTES = 32 };
 const char *units_print_bytes(uint64_t bytes, char text[UNITS_TEXT_BYTES]);
 /** "850 us", "1.25 ms", "30 s": three significant digits; returns `text`. */
 const char *units_print_duration(uint64_t duration_ns, char text[UNITS_TEXT_BYTES]);
+/** "90 s", "5 min", "30 h", "7 d": rounded down; returns `text`. */
+const char *units_print_age(uint64_t age_s, char text[UNITS_TEXT_BYTES]);
 
 #endif

@@ -2,8 +2,8 @@
 #ifndef RECONFIG_CLI_ALLOW_EDIT_H
 #define RECONFIG_CLI_ALLOW_EDIT_H
 
+#include "client/health/hosts.h"
 #include "core/cli/exit_code.h"
-#include "reconfig/cli/hosts.h"
 
 enum allow_edit_kind {
     EDIT_ADD,         /* list `key` with `name` and `grant` */

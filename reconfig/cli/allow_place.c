@@ -1,7 +1,9 @@
 #include "reconfig/cli/allow_place.h"
 
 #include "core/cli/allow_file.h"
+#include "core/text/append.h"
 #include "core/text/json.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/print.h"
 
 #include <errno.h>
@@ -85,12 +87,12 @@ static enum exit_code open_cluster(struct allow_place *place, enum view_kind kin
     if (admin->pool_name)
         return call_fail_usage(admin->call, "the allow-list belongs to the whole cluster; leave out --pool");
     enum exit_code code = admin_open(admin);
-    if (!code && !admin->client->keyring)
+    if (!code && !admin->inquiry->client->keyring)
         return call_fail(admin->call, EXIT_CODE_DENIED,
                          "access denied: this command needs an admin's key; give --secret FILE, and seeds with a "
                          "host's key (tcp://HOST:PORT/KEY)");
     if (!code)
-        code = view_take(admin, kind, &place->view);
+        code = admin_take_view(admin, kind, &place->view);
     return code ? code : hosts_check_admin(admin, place->view.hosts, place->view.host_count);
 }
 
@@ -137,9 +139,9 @@ static enum areg_error send_changes(struct allow_place *place, const struct allo
         hosts[i].changes = changes;
     }
     place->has_stored = calloc(view->host_count, sizeof *place->has_stored);
-    enum areg_error error = hosts && place->has_stored
-                                ? hosts_ask(place->admin, hosts, host_count, admin_deadline_ns(place->admin))
-                                : AREG_ENOMEM;
+    enum areg_error error = hosts && place->has_stored ? hosts_ask(place->admin->inquiry, hosts, host_count,
+                                                                   inquiry_deadline_ns(place->admin->inquiry))
+                                                       : AREG_ENOMEM;
     for (unsigned i = 0; i < view->host_count && !error; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &view->hosts[i].id);
         place->has_stored[i] = host && has_stored(place->admin, host);

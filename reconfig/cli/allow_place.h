@@ -7,7 +7,8 @@
 #ifndef RECONFIG_CLI_ALLOW_PLACE_H
 #define RECONFIG_CLI_ALLOW_PLACE_H
 
-#include "reconfig/cli/view.h"
+#include "client/health/view.h"
+#include "reconfig/cli/program.h"
 
 struct allow_place {
     struct admin *admin;

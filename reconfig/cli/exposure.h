@@ -2,8 +2,8 @@
 #ifndef RECONFIG_CLI_EXPOSURE_H
 #define RECONFIG_CLI_EXPOSURE_H
 
+#include "client/health/hosts.h"
 #include "net/server/gate.h"
-#include "reconfig/cli/hosts.h"
 
 enum host_security {
     SECURITY_UNKNOWN, /* no answer, or another host's */

@@ -65,7 +65,8 @@ static bool reach_each_other_now(const struct admin *admin, const struct proposa
     for (unsigned i = 0; i < proposal->host_count && hosts; i++)
         if (proposal->hosts[i].wait == DIRECT_AWAITED)
             hosts[host_count++] = host_query(&proposal->hosts[i].id, proposal->hosts[i].address, DIRECT_AWAITED);
-    const bool is_asked = hosts && hosts_ask(admin, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
+    const bool is_asked =
+        hosts && hosts_ask(admin->inquiry, hosts, host_count, inquiry_answer_ns(admin->inquiry)) == AREG_OK;
     const bool do_reach = !is_asked || reach_each_other(proposal, hosts, host_count, why);
     hosts_free(hosts, host_count);
     return do_reach;
@@ -78,10 +79,10 @@ void forecast_reach(const struct admin *admin, const struct shards *shards, cons
         if (!has_quorum(shards, proposal, &proposal->plans[i].base, problems))
             return;
     char why[PROPOSAL_PROBLEM_BYTES];
-    const uint64_t until_ns = admin_polling_end_ns(admin, UINT64_MAX);
+    const uint64_t until_ns = inquiry_polling_end_ns(admin->inquiry, UINT64_MAX);
     bool do_reach = reach_each_other(proposal, proposal->hosts, proposal->host_count, why);
     while (!do_reach && clock_now_ns() < until_ns) {
-        admin_pause(admin, AGAIN_NS);
+        inquiry_pause(admin->inquiry, AGAIN_NS);
         do_reach = reach_each_other_now(admin, proposal, why);
     }
     if (!do_reach)

@@ -2,6 +2,7 @@
 #ifndef RECONFIG_CLI_FORECAST_H
 #define RECONFIG_CLI_FORECAST_H
 
+#include "reconfig/cli/program.h"
 #include "reconfig/cli/proposal.h"
 
 /**

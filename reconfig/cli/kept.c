@@ -2,6 +2,7 @@
 
 #include "core/cli/file.h"
 #include "core/digest.h"
+#include "core/text/append.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print.h"
 
@@ -44,7 +45,7 @@ static void make_folders(const char *path)
 static bool configs_path(const struct admin *admin, char path[PATH_MAX])
 {
     char name[CONFIG_ID_TEXT_BYTES + sizeof ".configs"];
-    config_id_print(admin->cluster->digest, name);
+    config_id_print(admin->inquiry->cluster->digest, name);
     text_append(name, sizeof name, ".configs");
     return kept_path(admin, name, path);
 }

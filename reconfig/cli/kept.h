@@ -11,8 +11,10 @@
 #ifndef RECONFIG_CLI_KEPT_H
 #define RECONFIG_CLI_KEPT_H
 
-#include "reconfig/cli/shards.h"
+#include "client/health/shards.h"
+#include "reconfig/cli/program.h"
 #include "reconfig/plan/change.h"
+#include "reconfig/plan/plan.h"
 
 enum { KEPT_WHY_BYTES = 512, KEPT_PLAN_BYTES_MAX = 256 << 10 };
 

@@ -138,10 +138,11 @@ static enum exit_code take_turn(struct measuring *measuring, struct reading *rea
 {
     struct host_asked *hosts;
     unsigned host_count;
-    const enum exit_code code =
-        shards_ask_hosts(measuring->admin, measuring->shards, admin_answer_ns(measuring->admin), &hosts, &host_count);
-    if (code)
-        return code;
+    struct inquiry *inquiry = measuring->admin->inquiry;
+    const enum areg_error error =
+        shards_ask_hosts(inquiry, measuring->shards, inquiry_answer_ns(inquiry), &hosts, &host_count);
+    if (error)
+        return admin_fail(measuring->admin, error);
     *reading = (struct reading){.time_ns = clock_now_ns()};
     for (unsigned i = 0; i < host_count; i++)
         if (shards_select_host(measuring->shards, &hosts[i].id))
@@ -162,7 +163,7 @@ enum exit_code measure(struct admin *admin, const struct shards *shards, struct 
     struct reading after = before;
     const uint64_t end_ns = before.time_ns + window_ns;
     while (!outcome && after.time_ns < end_ns) {
-        admin_pause(admin, u64_min(TURN_NS, end_ns - after.time_ns));
+        inquiry_pause(admin->inquiry, u64_min(TURN_NS, end_ns - after.time_ns));
         outcome = take_turn(&measuring, &after);
     }
     measure_rates(before.at, after.at, after.count, (double)(after.time_ns - before.time_ns) / 1e9, code, measured);

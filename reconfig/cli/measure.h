@@ -5,7 +5,8 @@
 #ifndef RECONFIG_CLI_MEASURE_H
 #define RECONFIG_CLI_MEASURE_H
 
-#include "reconfig/cli/shards.h"
+#include "client/health/shards.h"
+#include "reconfig/cli/program.h"
 
 /** A field is zero if no host reported it. */
 struct measured {

@@ -15,9 +15,9 @@
 bool moves_apply(const struct admin *admin, struct config *config)
 {
     bool has_moved = false;
-    for (unsigned i = 0; i < config->member_count && admin->client; i++) {
+    for (unsigned i = 0; i < config->member_count && admin->inquiry->client; i++) {
         struct member *member = &config->members[i];
-        const char *address = client_address_of(admin->client->engine, &member->id, member->address);
+        const char *address = client_address_of(admin->inquiry->client->engine, &member->id, member->address);
         if (strcmp(address, member->address) == 0)
             continue;
         snprintf(member->address, sizeof member->address, "%s", address);
@@ -40,15 +40,15 @@ static const struct host_asked *find_waiting(const struct host_asked *hosts, uns
 /* A host that has just started needs a moment to hear the others. */
 static enum areg_error ask_hosts(const struct admin *admin, const struct moved *moved, struct host_asked *hosts)
 {
-    const uint64_t until_ns = admin_polling_end_ns(admin, UINT64_MAX);
+    const uint64_t until_ns = inquiry_polling_end_ns(admin->inquiry, UINT64_MAX);
     for (;;) {
         for (unsigned i = 0; i < moved->count; i++)
             hosts[i] = host_query(&moved->hosts[i].id, moved->hosts[i].address, DIRECT_AWAITED);
-        const enum areg_error error = hosts_ask(admin, hosts, moved->count, admin_answer_ns(admin));
+        const enum areg_error error = hosts_ask(admin->inquiry, hosts, moved->count, inquiry_answer_ns(admin->inquiry));
         if (error || !find_waiting(hosts, moved->count) || clock_now_ns() >= until_ns)
             return error;
         hosts_fini(hosts, moved->count);
-        admin_pause(admin, AGAIN_NS);
+        inquiry_pause(admin->inquiry, AGAIN_NS);
     }
 }
 
@@ -66,7 +66,7 @@ static enum exit_code check_host(const struct admin *admin, const struct host_as
     if (!host_is_there(host))
         return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "the host at %s is %s, not %s; nothing was changed",
                          host->address, host->hello.host.text, id);
-    if (host_is_foreign(host, admin->cluster->digest))
+    if (host_is_foreign(host, admin->inquiry->cluster->digest))
         return call_fail(admin->call, EXIT_CODE_REFUSED,
                          "the host at %s was started from another cluster file; nothing was changed", host->address);
     return EXIT_CODE_OK;
@@ -85,7 +85,7 @@ static enum exit_code check_and_look(struct admin *admin, const struct change *c
         moves_advise(admin, change, code);
     }
     if (!code)
-        code = shards_look(admin, shards);
+        code = admin_look(admin, shards);
     for (unsigned i = 0; i < moved->count && !code && shards->unknown_count == 0; i++)
         if (!shards_have_host(shards, &hosts[i].id))
             code = call_fail(admin->call, EXIT_CODE_NOT_FOUND, "%s is not a member of any shard; nothing was changed",
@@ -101,16 +101,16 @@ static enum exit_code open_with(struct admin *admin, const struct change *change
         if (problem)
             return call_fail_usage(admin->call, "\"%s\": %s", change->moves[i], problem);
     }
-    if (!call_open(admin->call, &admin->client, &code))
+    if (!call_open(admin->call, &admin->inquiry->client, &code))
         return code;
-    code = admin_fail(admin, handle_add_moved(admin->client, moved));
+    code = admin_fail(admin, handle_add_moved(admin->inquiry->client, moved));
     return code ? code : admin_open(admin);
 }
 
 enum exit_code moves_look(struct admin *admin, const struct change *change, struct shards *shards)
 {
     if (change->move_count == 0)
-        return shards_look(admin, shards);
+        return admin_look(admin, shards);
     *shards = (struct shards){0};
     struct moved *moved = calloc(1, sizeof *moved);
     struct host_asked *hosts = calloc(change->move_count, sizeof *hosts);
@@ -168,7 +168,7 @@ void moves_check(const struct admin *admin, const struct shards *shards, const s
         for (unsigned i = 0; i < plan->wanted.member_count; i++) {
             const struct member *member = &plan->wanted.members[i];
             const char *id = member->id.text;
-            const char *address = client_address_of(admin->client->engine, &member->id, NULL);
+            const char *address = client_address_of(admin->inquiry->client->engine, &member->id, NULL);
             if (!address || is_checked(proposal, plan, member))
                 continue;
             if (strcmp(address, member->address) != 0) {
@@ -232,7 +232,7 @@ void moves_advise(const struct admin *admin, const struct change *change, enum e
                   list);
     else if (code == EXIT_CODE_UNKNOWN_OUTCOME)
         call_warn(admin->call, "to continue, repeat this command. Other commands may need AREG_MOVED='%s'", list);
-    else if (code == EXIT_CODE_OK && !admin->pool && !admin->call->flags.json)
+    else if (code == EXIT_CODE_OK && !admin->inquiry->pool && !admin->call->flags.json)
         call_say(admin->call, "give the clients new seeds, and remove the setting moved wherever you have set it");
     free(list);
 }

@@ -2,9 +2,10 @@
 #ifndef RECONFIG_CLI_MOVES_H
 #define RECONFIG_CLI_MOVES_H
 
+#include "reconfig/cli/program.h"
 #include "reconfig/cli/proposal.h"
 
-/** Like shards_look(), but with the new addresses that the change names, if each of them leads to its host. */
+/** Like admin_look(), but with the new addresses that the change names, if each of them leads to its host. */
 enum exit_code moves_look(struct admin *admin, const struct change *change, struct shards *shards) MUST_USE;
 /** Give the members the addresses at which this program looks for them. Returns whether any address has changed. */
 bool moves_apply(const struct admin *admin, struct config *config);

@@ -1,6 +1,6 @@
 #include "reconfig/cli/next_step.h"
 
-#include "reconfig/cli/health.h"
+#include "client/health/health.h"
 
 /* ---------------------------------------------------------------- the facts of a shard */
 

@@ -2,7 +2,7 @@
 #ifndef RECONFIG_CLI_NEXT_STEP_H
 #define RECONFIG_CLI_NEXT_STEP_H
 
-#include "reconfig/cli/view.h"
+#include "client/health/view.h"
 #include "reconfig/plan/remedy.h"
 
 #include <stdio.h>

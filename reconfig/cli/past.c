@@ -98,7 +98,7 @@ void past_fini(struct past *past)
 
 bool past_parent(const struct past *past, const struct admin *admin, uint32_t shard, struct config *parent)
 {
-    cluster_genesis_config(admin->cluster, shard, parent);
+    cluster_genesis_config(admin->inquiry->cluster, shard, parent);
     return config_id_equal(parent->id, past->shards->at[shard].current.parent) ||
            (past->at[shard].count > 1 && config_decode(past->at[shard].chain[1], parent) == AREG_OK);
 }
@@ -118,7 +118,7 @@ struct holdings {
     struct holding *at; /* room for the members of two configurations */
 };
 
-struct inquiry {
+struct search {
     struct past *past;
     bool is_handover;
     struct direct direct;                             /* the context of each request is its holding */
@@ -134,41 +134,41 @@ static bool keeps_history(const struct host_asked *host, struct config_id cluste
            !host_is_foreign(host, cluster) && !host->facts.is_fenced && !host->facts.is_waiting;
 }
 
-/* Choose the hosts that keep history. Call inquiry_close() in any case. */
-static enum areg_error inquiry_open(struct inquiry *inquiry, const struct admin *admin, const struct host_asked *hosts,
-                                    unsigned host_count)
+/* Choose the hosts that keep history. Call search_close() in any case. */
+static enum areg_error search_open(struct search *search, const struct admin *admin, const struct host_asked *hosts,
+                                   unsigned host_count)
 {
     for (unsigned i = 0, count = 0; i < host_count; i++)
-        if (keeps_history(&hosts[i], admin->cluster->digest)) {
-            direct_add_host(&inquiry->direct, hosts[i].address, DIRECT_BULK);
-            inquiry->hosts[count++] = &hosts[i];
+        if (keeps_history(&hosts[i], admin->inquiry->cluster->digest)) {
+            direct_add_host(&search->direct, hosts[i].address, DIRECT_BULK);
+            search->hosts[count++] = &hosts[i];
         }
-    inquiry->holdings = calloc(inquiry->past->shards->count, sizeof *inquiry->holdings);
-    return inquiry->holdings ? AREG_OK : AREG_ENOMEM;
+    search->holdings = calloc(search->past->shards->count, sizeof *search->holdings);
+    return search->holdings ? AREG_OK : AREG_ENOMEM;
 }
 
-static void inquiry_close(struct inquiry *inquiry)
+static void search_close(struct search *search)
 {
-    for (unsigned i = 0; inquiry->holdings && i < inquiry->past->shards->count; i++)
-        free(inquiry->holdings[i].at);
-    free(inquiry->holdings);
-    direct_fini(&inquiry->direct);
+    for (unsigned i = 0; search->holdings && i < search->past->shards->count; i++)
+        free(search->holdings[i].at);
+    free(search->holdings);
+    direct_fini(&search->direct);
 }
 
 /* Queue a request for their lists to the members of the shard's current configuration, and of `next` unless NULL. */
-static enum areg_error ask_members(struct inquiry *inquiry, const struct shard *shard, const struct config *next)
+static enum areg_error ask_members(struct search *search, const struct shard *shard, const struct config *next)
 {
-    struct holdings *holdings = &inquiry->holdings[shard->shard];
+    struct holdings *holdings = &search->holdings[shard->shard];
     const struct request request = {.kind = MESSAGE_READ_HISTORY, .shard = shard->shard};
     holdings->at = calloc((size_t)shard->current.member_count + (next ? next->member_count : 0), sizeof *holdings->at);
     if (!holdings->at)
         return AREG_ENOMEM;
-    for (unsigned i = 0; i < inquiry->direct.host_count; i++) {
-        const bool is_heir = next && config_member_index(next, &inquiry->hosts[i]->id) >= 0;
-        if (!is_heir && config_member_index(&shard->current, &inquiry->hosts[i]->id) < 0)
+    for (unsigned i = 0; i < search->direct.host_count; i++) {
+        const bool is_heir = next && config_member_index(next, &search->hosts[i]->id) >= 0;
+        if (!is_heir && config_member_index(&shard->current, &search->hosts[i]->id) < 0)
             continue;
         holdings->at[holdings->count] = (struct holding){.host = i, .is_heir = is_heir};
-        direct_add(&inquiry->direct, i, &request, &holdings->at[holdings->count++]);
+        direct_add(&search->direct, i, &request, &holdings->at[holdings->count++]);
     }
     return AREG_OK;
 }
@@ -178,9 +178,9 @@ static bool is_granted(const struct direct_request *query)
     return !query->error && query->reply.status == REPLY_OK;
 }
 
-static void hear_list(struct inquiry *inquiry, const struct direct_request *query, const struct history_page *page)
+static void hear_list(struct search *search, const struct direct_request *query, const struct history_page *page)
 {
-    const uint32_t current_index = inquiry->past->shards->at[query->request.shard].current.index;
+    const uint32_t current_index = search->past->shards->at[query->request.shard].current.index;
     struct holding *holding = query->context;
     for (unsigned i = 0; i < page->count; i++) {
         const uint32_t index = page->entries[i].index;
@@ -228,22 +228,21 @@ static bool leads_to_lacked(const struct shard_past *past, const struct holdings
 }
 
 /* Queue a request for the next part of the shard's chain, if that is needed, and a host has it. */
-static void ask_for_more(struct inquiry *inquiry, uint32_t shard)
+static void ask_for_more(struct search *search, uint32_t shard)
 {
-    const struct shard_past *past = &inquiry->past->at[shard];
-    const struct holdings *holdings = &inquiry->holdings[shard];
+    const struct shard_past *past = &search->past->at[shard];
+    const struct holdings *holdings = &search->holdings[shard];
     struct holding *source = is_whole(past) ? NULL : find_source(holdings, past->count);
-    if (!source || (inquiry->is_handover && !leads_to_lacked(past, holdings)))
+    if (!source || (search->is_handover && !leads_to_lacked(past, holdings)))
         return;
     const struct request request = {
         .kind = MESSAGE_READ_HISTORY, .shard = shard, .read_history.index_max = past->trail.index};
-    direct_add(&inquiry->direct, source->host, &request, source);
+    direct_add(&search->direct, source->host, &request, source);
 }
 
-static void hear_descriptors(struct inquiry *inquiry, const struct direct_request *query,
-                             const struct history_page *page)
+static void hear_descriptors(struct search *search, const struct direct_request *query, const struct history_page *page)
 {
-    struct shard_past *past = &inquiry->past->at[query->request.shard];
+    struct shard_past *past = &search->past->at[query->request.shard];
     struct holding *holding = query->context;
     const unsigned age = past->count;
     for (unsigned i = 0; i < page->count; i++) {
@@ -257,9 +256,9 @@ static void hear_descriptors(struct inquiry *inquiry, const struct direct_reques
 }
 
 /* Run the queued requests for lists, then read descriptors. Each round extends a chain or rules out a source. */
-static enum areg_error read_chains(struct inquiry *inquiry)
+static enum areg_error read_chains(struct search *search)
 {
-    struct direct *direct = &inquiry->direct;
+    struct direct *direct = &search->direct;
     enum areg_error error;
     while ((error = direct_run(direct, UINT64_MAX)) == AREG_OK && direct->request_count > 0) {
         for (unsigned i = 0; i < direct->request_count; i++) {
@@ -269,13 +268,13 @@ static enum areg_error read_chains(struct inquiry *inquiry)
             if (!is_granted(query) || history_page_decode(query->reply.payload, &page) != AREG_OK)
                 holding->is_silent = true;
             else if (query->request.read_history.index_max == 0)
-                hear_list(inquiry, query, &page);
+                hear_list(search, query, &page);
             else
-                hear_descriptors(inquiry, query, &page);
+                hear_descriptors(search, query, &page);
         }
         direct_clear(direct);
-        for (unsigned i = 0; i < inquiry->past->shards->count; i++)
-            ask_for_more(inquiry, i);
+        for (unsigned i = 0; i < search->past->shards->count; i++)
+            ask_for_more(search, i);
     }
     return error;
 }
@@ -295,17 +294,17 @@ static enum areg_error gather(struct past *past, const struct admin *admin)
         hosts[i].probe_count = 0;
         hosts[i].wait = DIRECT_USUAL;
     }
-    struct inquiry inquiry = {.past = past, .direct.client = admin->client};
-    enum areg_error error = hosts_ask(admin, hosts, host_count, admin_answer_ns(admin));
+    struct search search = {.past = past, .direct.client = admin->inquiry->client};
+    enum areg_error error = hosts_ask(admin->inquiry, hosts, host_count, inquiry_answer_ns(admin->inquiry));
     if (!error)
-        error = inquiry_open(&inquiry, admin, hosts, host_count);
+        error = search_open(&search, admin, hosts, host_count);
     const struct shards *shards = past->shards;
     for (const struct shard *shard = shards->at; !error && shard < shards->at + shards->count; shard++)
         if (!is_whole(&past->at[shard->shard]))
-            error = ask_members(&inquiry, shard, shard->has_pending ? &shard->pending : NULL);
+            error = ask_members(&search, shard, shard->has_pending ? &shard->pending : NULL);
     if (!error)
-        error = read_chains(&inquiry);
-    inquiry_close(&inquiry);
+        error = read_chains(&search);
+    search_close(&search);
     hosts_free(hosts, host_count);
     return error;
 }
@@ -347,62 +346,62 @@ static bool lacks_any(const struct holding *holding, unsigned age, unsigned end)
 }
 
 /* Queue each page of the shard's chain for the heirs that lack a part of it. */
-static enum areg_error offer_pages(struct inquiry *inquiry, uint32_t shard)
+static enum areg_error offer_pages(struct search *search, uint32_t shard)
 {
-    const struct shard_past *past = &inquiry->past->at[shard];
-    const struct holdings *holdings = &inquiry->holdings[shard];
+    const struct shard_past *past = &search->past->at[shard];
+    const struct holdings *holdings = &search->holdings[shard];
     bool has_memory = true;
     for (unsigned age = 0; age < past->count && has_memory;) {
         const unsigned first = age;
-        struct request request = make_page(past, &inquiry->past->shards->at[shard].current, &age);
+        struct request request = make_page(past, &search->past->shards->at[shard].current, &age);
         has_memory = request.payload.owner != NULL;
         for (unsigned i = 0; i < holdings->count && has_memory; i++)
             if (lacks_any(&holdings->at[i], first, age))
-                direct_add(&inquiry->direct, holdings->at[i].host, &request, &holdings->at[i]);
+                direct_add(&search->direct, holdings->at[i].host, &request, &holdings->at[i]);
         slice_unref(&request.payload);
     }
     return has_memory ? AREG_OK : AREG_ENOMEM;
 }
 
-static void mention_failures(const struct inquiry *inquiry, const struct admin *admin)
+static void mention_failures(const struct search *search, const struct admin *admin)
 {
     bool has_failed[DEALER_COUNT_MAX] = {0};
-    for (unsigned i = 0; i < inquiry->past->shards->count; i++)
-        for (unsigned j = 0; j < inquiry->holdings[i].count; j++) {
-            const struct holding *holding = &inquiry->holdings[i].at[j];
+    for (unsigned i = 0; i < search->past->shards->count; i++)
+        for (unsigned j = 0; j < search->holdings[i].count; j++) {
+            const struct holding *holding = &search->holdings[i].at[j];
             has_failed[holding->host] |= holding->is_heir && holding->is_silent;
         }
-    for (unsigned i = 0; i < inquiry->direct.request_count; i++)
-        has_failed[inquiry->direct.requests[i].host] |= !is_granted(&inquiry->direct.requests[i]);
-    for (unsigned i = 0; i < inquiry->direct.host_count; i++)
+    for (unsigned i = 0; i < search->direct.request_count; i++)
+        has_failed[search->direct.requests[i].host] |= !is_granted(&search->direct.requests[i]);
+    for (unsigned i = 0; i < search->direct.host_count; i++)
         if (has_failed[i])
             call_say(admin->call,
                      "%s did not store the list of earlier configurations: it is full, or did not answer. No data is "
                      "affected, and the next change tries again",
-                     inquiry->hosts[i]->id.text);
+                     search->hosts[i]->id.text);
 }
 
 void past_hand_over(const struct admin *admin, const struct shards *shards, const struct config *const *next,
                     unsigned next_count, const struct host_asked *hosts, unsigned host_count)
 {
     struct past past;
-    struct inquiry inquiry = {.past = &past, .is_handover = true, .direct.client = admin->client};
+    struct search search = {.past = &past, .is_handover = true, .direct.client = admin->inquiry->client};
     enum areg_error error =
-        past_init(&past, admin, shards) ? inquiry_open(&inquiry, admin, hosts, host_count) : AREG_ENOMEM;
+        past_init(&past, admin, shards) ? search_open(&search, admin, hosts, host_count) : AREG_ENOMEM;
     for (unsigned i = 0; i < next_count && !error; i++)
         if (past.at[next[i]->shard].count > 0)
-            error = ask_members(&inquiry, &shards->at[next[i]->shard], next[i]);
+            error = ask_members(&search, &shards->at[next[i]->shard], next[i]);
     if (!error)
-        error = read_chains(&inquiry);
+        error = read_chains(&search);
     for (unsigned i = 0; i < next_count && !error; i++)
-        error = offer_pages(&inquiry, next[i]->shard);
+        error = offer_pages(&search, next[i]->shard);
     if (!error)
-        error = direct_run(&inquiry.direct, UINT64_MAX);
+        error = direct_run(&search.direct, UINT64_MAX);
     if (error)
         call_say(admin->call, "the new members do not get the list of earlier configurations: %s. No data is affected",
                  areg_strerror(error));
     else
-        mention_failures(&inquiry, admin);
-    inquiry_close(&inquiry);
+        mention_failures(&search, admin);
+    search_close(&search);
     past_fini(&past);
 }

@@ -6,8 +6,9 @@
 #ifndef RECONFIG_CLI_PAST_H
 #define RECONFIG_CLI_PAST_H
 
+#include "client/health/shards.h"
 #include "core/history_page.h"
-#include "reconfig/cli/shards.h"
+#include "reconfig/cli/program.h"
 
 struct shard_past {
     unsigned count;

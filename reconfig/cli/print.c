@@ -3,7 +3,6 @@
 #include "core/text/json.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <string.h>
 #include <time.h>
 
@@ -31,15 +30,6 @@ void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last
     fprintf(to, "pool %s, shard%s %u", pool, last > first ? "s" : "", first);
     if (last > first)
         fprintf(to, "..%u", last);
-}
-
-void text_append(char *to, size_t room_bytes, const char *format, ...)
-{
-    const size_t used_bytes = strlen(to);
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(to + used_bytes, room_bytes - used_bytes, format, arguments);
-    va_end(arguments);
 }
 
 static bool is_printable(unsigned char byte, bool is_in_utf8)
@@ -104,18 +94,5 @@ const char *print_time(uint64_t time_ns, char text[TIME_TEXT_BYTES])
     if (time_ns == 0 || !gmtime_r(&seconds, &calendar) ||
         strftime(text, TIME_TEXT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &calendar) == 0)
         snprintf(text, TIME_TEXT_BYTES, "-");
-    return text;
-}
-
-const char *print_age(uint64_t age_s, char text[AGE_TEXT_BYTES])
-{
-    static const struct {
-        const char *name;
-        uint64_t seconds;
-    } units[] = {{"d", 86400}, {"h", 3600}, {"min", 60}, {"s", 1}};
-    size_t i = 0;
-    while (units[i].seconds > 1 && age_s < 2 * units[i].seconds)
-        i++;
-    snprintf(text, AGE_TEXT_BYTES, "%" PRIu64 " %s", age_s / units[i].seconds, units[i].name);
     return text;
 }

@@ -1,4 +1,4 @@
-/* Prints configurations as text and as JSON, and helps to build messages. */
+/* Prints configurations as text and as JSON. */
 #ifndef RECONFIG_CLI_PRINT_H
 #define RECONFIG_CLI_PRINT_H
 
@@ -13,8 +13,6 @@ void print_config(FILE *to, const struct config *config);
 void print_members(FILE *to, const struct config *config, struct voters which, const char *separator);
 /** "pool default, shard 3", or "pool default, shards 3..7". */
 void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last);
-/** Append to the string in `to`, as far as there is room. */
-void text_append(char *to, size_t room_bytes, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /** Print free text from a descriptor, with '?' for control characters and invalid UTF-8. */
 void print_text(FILE *to, const char *text);
 /** Make the same replacements in place, in a message that repeats a user's words. Returns `text`. */
@@ -28,9 +26,5 @@ void print_members_json(FILE *to, const struct config *config, struct voters whi
 enum { TIME_TEXT_BYTES = 24 };
 /** "2026-07-30T12:00:00Z", or "-" for 0. */
 const char *print_time(uint64_t time_ns, char text[TIME_TEXT_BYTES]);
-
-enum { AGE_TEXT_BYTES = 32 };
-/** "90 s", "5 min", "30 h", "7 d": rounded down. */
-const char *print_age(uint64_t age_s, char text[AGE_TEXT_BYTES]);
 
 #endif

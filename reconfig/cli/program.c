@@ -1,7 +1,5 @@
 #include "reconfig/cli/program.h"
 
-#include "core/minmax.h"
-#include "core/os/clock.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "net/socket/keyring.h"
@@ -12,45 +10,16 @@
 #include <string.h>
 #include <unistd.h>
 
-uint64_t admin_timeout_ns(const struct admin *admin)
-{
-    return admin->call->flags.timeout_ms * UINT64_C(1000000);
-}
-
-uint64_t admin_deadline_ns(const struct admin *admin)
-{
-    return clock_now_ns() + patience_for_replies_ns(admin->patience, admin_timeout_ns(admin));
-}
-
-uint64_t admin_answer_ns(const struct admin *admin)
-{
-    const bool is_bounded = admin->call->command->timeout_ms > TIMEOUT_MS_QUICK;
-    return u64_min(admin_deadline_ns(admin),
-                   is_bounded ? clock_now_ns() + TIMEOUT_MS_QUICK * UINT64_C(1000000) : UINT64_MAX);
-}
-
-uint64_t admin_polling_end_ns(const struct admin *admin, uint64_t most_ns)
-{
-    const uint64_t polling_ns = patience_for_polling_ns(admin->patience, admin_timeout_ns(admin));
-    return u64_min(clock_now_ns() + u64_min(polling_ns, most_ns), admin_answer_ns(admin));
-}
-
-void admin_pause(const struct admin *admin, uint64_t pause_ns)
-{
-    const uint64_t until_ns = clock_now_ns() + pause_ns;
-    while (clock_now_ns() < until_ns)
-        handle_run(admin->client, until_ns);
-}
-
 static enum exit_code find_pool(struct admin *admin)
 {
+    struct inquiry *inquiry = admin->inquiry;
     const char *names[POOL_COUNT_MAX + 1] = {0};
-    for (unsigned i = 0; i < admin->cluster->pool_count; i++) {
-        names[i] = admin->cluster->pools[i].name;
+    for (unsigned i = 0; i < inquiry->cluster->pool_count; i++) {
+        names[i] = inquiry->cluster->pools[i].name;
         if (admin->pool_name && strcmp(admin->pool_name, names[i]) == 0)
-            admin->pool = &admin->cluster->pools[i];
+            inquiry->pool = &inquiry->cluster->pools[i];
     }
-    if (!admin->pool_name || admin->pool)
+    if (!admin->pool_name || inquiry->pool)
         return EXIT_CODE_OK;
     const char *near = text_suggest(admin->pool_name, names);
     return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
@@ -59,16 +28,39 @@ static enum exit_code find_pool(struct admin *admin)
 
 enum exit_code admin_open(struct admin *admin)
 {
+    struct inquiry *inquiry = admin->inquiry;
     enum exit_code code = EXIT_CODE_OK;
-    if (admin->cluster || (!admin->client && !call_open(admin->call, &admin->client, &code)))
+    if (inquiry->cluster || (!inquiry->client && !call_open(admin->call, &inquiry->client, &code)))
         return code;
-    admin->cluster = handle_await_cluster(admin->client, admin_deadline_ns(admin));
-    if (admin->cluster)
+    inquiry->timeout_ns = admin->call->flags.timeout_ms * UINT64_C(1000000);
+    if (admin->call->command->timeout_ms > TIMEOUT_MS_QUICK)
+        inquiry->answer_ns_max = TIMEOUT_MS_QUICK * UINT64_C(1000000);
+    inquiry->cluster = handle_await_cluster(inquiry->client, inquiry_deadline_ns(inquiry));
+    if (inquiry->cluster)
         return find_pool(admin);
-    const enum areg_error error = handle_no_cluster(admin->client);
+    const enum areg_error error = handle_no_cluster(inquiry->client);
     return call_fail_error(admin->call, error, "%s: %s",
                            error == AREG_EACCES ? "access denied" : "the cluster cannot be reached",
-                           areg_detail(admin->client));
+                           areg_detail(inquiry->client));
+}
+
+enum exit_code admin_look(struct admin *admin, struct shards *shards)
+{
+    *shards = (struct shards){0};
+    const enum exit_code code = admin_open(admin);
+    return code ? code : admin_fail(admin, shards_look(admin->inquiry, inquiry_replies_ns(admin->inquiry), shards));
+}
+
+enum exit_code admin_take_view(struct admin *admin, enum view_kind kind, struct cluster_view *view)
+{
+    *view = (struct cluster_view){0};
+    const enum exit_code code = admin_open(admin);
+    if (code)
+        return code;
+    const enum areg_error error = view_take(admin->inquiry, kind, view);
+    if (error == AREG_ETOOBIG)
+        return call_fail_error(admin->call, error, "the hosts' allow-lists are too large to be merged");
+    return admin_fail(admin, error);
 }
 
 enum exit_code admin_fail(const struct admin *admin, enum areg_error error)
@@ -110,9 +102,9 @@ void admin_name_author(char author[HOST_ID_BYTES_MAX + 1])
 bool admin_own_key(const struct admin *admin, struct public_key *key)
 {
     struct key_pair own;
-    if (!admin->client || !admin->client->keyring)
+    if (!admin->inquiry->client || !admin->inquiry->client->keyring)
         return false;
-    keyring_own(admin->client->keyring, &own);
+    keyring_own(admin->inquiry->client->keyring, &own);
     *key = own.public;
     key_pair_wipe(&own);
     return true;

@@ -82,11 +82,11 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
                              struct proposal *proposal)
 {
     *proposal = (struct proposal){.is_forced = change->is_forced};
-    if (change->is_decided && !admin->pool && admin->cluster->pool_count > 1)
+    if (change->is_decided && !admin->inquiry->pool && admin->inquiry->cluster->pool_count > 1)
         return call_fail_usage(
             admin->call,
             "the switch to a decided pool cannot be undone, and the cluster has %u pools: name one with --pool",
-            admin->cluster->pool_count);
+            admin->inquiry->cluster->pool_count);
     char why[CHANGE_WHY_BYTES];
     if (change_repeats_host(change, why))
         return call_fail(admin->call, EXIT_CODE_REFUSED, "%s", why);
@@ -106,7 +106,7 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
         if (!moves_apply(admin, &moved))
             narrowed.move_count = 0;
         const enum change_verdict verdict =
-            change_apply(&narrowed, &moved, admin->cluster, &plan->wanted, &plan->renewed, why);
+            change_apply(&narrowed, &moved, admin->inquiry->cluster, &plan->wanted, &plan->renewed, why);
         if (verdict == CHANGE_REFUSED)
             return call_fail(admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
                              why);
@@ -455,7 +455,8 @@ static void warn_of_restore(const struct admin *admin, const struct proposal *pr
                 call_warn(admin->call,
                           "warning: some shards were restored from copies, so tokens of locks and queues may repeat; "
                           "after this change, run: areg-reconfig rescue --force%s%s",
-                          admin->pool ? " --pool " : "", admin->pool ? admin->pool->name : "");
+                          admin->inquiry->pool ? " --pool " : "",
+                          admin->inquiry->pool ? admin->inquiry->pool->name : "");
                 return;
             }
 }
@@ -485,7 +486,7 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     struct host_asked *hosts = list_hosts(proposal, &host_count);
     struct allow_list *list = NULL;
     enum areg_error error = hosts && add_probes(proposal, hosts, host_count)
-                                ? hosts_ask(admin, hosts, host_count, admin_answer_ns(admin))
+                                ? hosts_ask(admin->inquiry, hosts, host_count, inquiry_answer_ns(admin->inquiry))
                                 : AREG_ENOMEM;
     if (!error)
         error = hosts_merge_lists(hosts, host_count, &list);

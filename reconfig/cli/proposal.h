@@ -6,7 +6,9 @@
 #define RECONFIG_CLI_PROPOSAL_H
 
 #include "reconfig/cli/past.h"
+#include "reconfig/cli/program.h"
 #include "reconfig/plan/change.h"
+#include "reconfig/plan/plan.h"
 
 struct proposal {
     bool is_forced;

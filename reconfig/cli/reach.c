@@ -1,5 +1,6 @@
 #include "reconfig/cli/reach.h"
 
+#include "core/text/append.h"
 #include "core/text/json_reader.h"
 #include "reconfig/cli/print.h"
 

@@ -5,7 +5,7 @@
 #ifndef RECONFIG_CLI_REACH_H
 #define RECONFIG_CLI_REACH_H
 
-#include "reconfig/cli/shards.h"
+#include "client/health/shards.h"
 
 /**
  * Check that each of `members` of the pending configuration has, within the last `age_ms_max`, heard from a quorum of

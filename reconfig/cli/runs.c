@@ -1,9 +1,10 @@
 #include "reconfig/cli/runs.h"
 
 #include "client/dap/config.h"
+#include "client/health/health.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
-#include "reconfig/cli/health.h"
+#include "core/text/append.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/reach.h"
 #include "reconfig/cli/workers.h"
@@ -63,7 +64,7 @@ static void begin_run(struct runs *runs, struct run *run)
         .kind = CLIENT_RECONFIGURE,
         .goal = run->plan ? RECONFIGURE_CHANGE : RECONFIGURE_FINISH,
         .shard = run->shard->shard,
-        .deadline_ns = clock_now_ns() + admin_timeout_ns(runs->admin),
+        .deadline_ns = clock_now_ns() + runs->admin->inquiry->timeout_ns,
         .is_held = run->plan != NULL,
         .bytes_per_s = runs->bytes_per_s,
         .rescue = run->rescue,
@@ -74,14 +75,14 @@ static void begin_run(struct runs *runs, struct run *run)
     }
     const struct ticket how = {.outcome = end_run, .arg = run};
     run->changed_ns = clock_now_ns();
-    run->error = ticket_begin(runs->admin->client, &op, &how, &run->ticket);
+    run->error = ticket_begin(runs->admin->inquiry->client, &op, &how, &run->ticket);
     run->state = run->error ? RUN_ENDED : RUN_UNDER_WAY;
 }
 
 static void give_up(struct runs *runs, struct run *run, enum run_end end, const char *why)
 {
     /* Canceling fails if the run has just ended by itself. */
-    if (run->end != RUN_END_OWN || areg_cancel(runs->admin->client, run->ticket) != AREG_OK)
+    if (run->end != RUN_END_OWN || areg_cancel(runs->admin->inquiry->client, run->ticket) != AREG_OK)
         return;
     run->end = end;
     run->error = end == RUN_END_INTERRUPTED ? AREG_ECANCELED : AREG_EUNAVAIL;
@@ -142,14 +143,14 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
         shards.at[i] = shard_of(held[i]);
         shards.at[i].has_current = false; /* Leaving hosts do not know the new members yet. */
     }
-    if (!shards.at || shards_ask_hosts(runs->admin, &shards, until_ns, &hosts, &host_count) != EXIT_CODE_OK) {
+    if (!shards.at || shards_ask_hosts(runs->admin->inquiry, &shards, until_ns, &hosts, &host_count) != AREG_OK) {
         free(shards.at);
         return;
     }
     const uint64_t now_ns = clock_now_ns();
     for (unsigned i = 0; i < held_count; i++) {
         struct run *run = held[i];
-        const struct ticket *ticket = ticket_find(runs->admin->client, run->ticket);
+        const struct ticket *ticket = ticket_find(runs->admin->inquiry->client, run->ticket);
         const uint64_t age_ms = (now_ns - run->changed_ns) / 1000000;
         /* A query that hit the deadline is incomplete: keep the previous explanation. */
         if (now_ns >= until_ns && run->detail[0])
@@ -157,7 +158,7 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
         if (reach_is_proven(&shards.at[i], voters_all(MEMBER_COUNT_MAX), hosts, host_count, age_ms, run->detail,
                             sizeof run->detail) &&
             ticket)
-            client_reconfigure_propose(runs->admin->client->engine, now_ns, ticket->engine_id);
+            client_reconfigure_propose(runs->admin->inquiry->client->engine, now_ns, ticket->engine_id);
     }
     hosts_free(hosts, host_count);
     free(shards.at);
@@ -171,7 +172,7 @@ static bool await_proof(struct runs *runs)
     bool is_joining = false;
     struct run *held[RUNS_AT_ONCE];
     unsigned held_count = 0;
-    uint64_t until_ns = admin_answer_ns(runs->admin);
+    uint64_t until_ns = inquiry_answer_ns(runs->admin->inquiry);
     for (unsigned i = 0; i < runs->count; i++) {
         struct run *run = &runs->at[i];
         if (run->state != RUN_UNDER_WAY || !run->plan || run->progress.step > RECONFIGURE_JOINING)
@@ -179,7 +180,7 @@ static bool await_proof(struct runs *runs)
         is_joining = true;
         if (!run->progress.is_held)
             continue;
-        const uint64_t end_ns = run->changed_ns + admin_timeout_ns(runs->admin);
+        const uint64_t end_ns = run->changed_ns + runs->admin->inquiry->timeout_ns;
         until_ns = u64_min(until_ns, end_ns);
         held[held_count++] = run;
     }
@@ -243,8 +244,9 @@ static bool are_cut_off(const struct runs *runs, struct shard *shard, struct vot
     while (!is_proven && clock_now_ns() < begun_ns + REACH_NS) {
         struct host_asked *hosts;
         unsigned host_count;
-        handle_run(runs->admin->client, clock_now_ns() + JOINING_MS * UINT64_C(1000000));
-        if (shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count) != EXIT_CODE_OK)
+        handle_run(runs->admin->inquiry->client, clock_now_ns() + JOINING_MS * UINT64_C(1000000));
+        if (shards_ask_hosts(runs->admin->inquiry, &alone, inquiry_answer_ns(runs->admin->inquiry), &hosts,
+                             &host_count) != AREG_OK)
             return false;
         is_proven = reach_is_proven(shard, members, hosts, host_count, (clock_now_ns() - begun_ns) / 1000000,
                                     stall->text, sizeof stall->text);
@@ -263,11 +265,12 @@ static bool is_stalled(const struct runs *runs, struct run *run, uint64_t now_ns
     unsigned host_count;
     struct workers workers;
     if (workers_ask(runs->admin, &shard, &workers) != AREG_OK ||
-        shards_ask_hosts(runs->admin, &alone, admin_answer_ns(runs->admin), &hosts, &host_count) != EXIT_CODE_OK)
+        shards_ask_hosts(runs->admin->inquiry, &alone, inquiry_answer_ns(runs->admin->inquiry), &hosts, &host_count) !=
+            AREG_OK)
         return false;
     const bool has_cause = lacks_quorum(&shard, hosts, host_count, stall) || are_held_up(&workers, stall);
     const bool stands_still = !may_older_move(run, &workers, hosts, host_count) &&
-                              now_ns >= runs->changed_ns + u64_max(admin_timeout_ns(runs->admin), STILL_NS_MIN);
+                              now_ns >= runs->changed_ns + u64_max(runs->admin->inquiry->timeout_ns, STILL_NS_MIN);
     hosts_free(hosts, host_count);
     struct stall cut = {0};
     if (has_cause || !are_cut_off(runs, &shard, workers_busy(&workers), &cut))
@@ -279,11 +282,11 @@ static bool is_stalled(const struct runs *runs, struct run *run, uint64_t now_ns
 /* Give up a run whose steps are answered but make no progress. The engine itself times out steps that get no answer. */
 static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
 {
-    const uint64_t patience_ns = admin_timeout_ns(runs->admin);
+    const uint64_t patience_ns = runs->admin->inquiry->timeout_ns;
     if (now_ns < run->changed_ns + patience_ns + patience_ns / 8)
         return;
     run->changed_ns = now_ns;
-    runs->admin->patience->wasted_ns += patience_ns;
+    runs->admin->inquiry->wasted_ns += patience_ns;
     struct stall stall;
     if (run->progress.step == RECONFIGURE_TRANSFERRING && !is_stalled(runs, run, now_ns, &stall))
         return;
@@ -295,14 +298,14 @@ static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
 
 static void look_at_run(struct runs *runs, struct run *run)
 {
-    struct ticket *ticket = ticket_find(runs->admin->client, run->ticket);
+    struct ticket *ticket = ticket_find(runs->admin->inquiry->client, run->ticket);
     struct reconfigure_progress progress;
-    if (!ticket || !client_reconfigure_progress(runs->admin->client->engine, ticket->engine_id, &progress))
+    if (!ticket || !client_reconfigure_progress(runs->admin->inquiry->client->engine, ticket->engine_id, &progress))
         return;
     const uint64_t now_ns = clock_now_ns();
     if (!progress_is_same(&progress, &run->progress)) {
         runs->changed_ns = run->changed_ns = now_ns;
-        runs->admin->patience->wasted_ns = 0;
+        runs->admin->inquiry->wasted_ns = 0;
     }
     /* A worker that waits for its rate limit goes on reporting bytes, even when it has lost its quorum. */
     if (progress.bytes != run->progress.bytes)
@@ -350,6 +353,6 @@ void runs_run(struct runs *runs)
         if (active_count == 0 && (begun_count == runs->count || runs->was_interrupted))
             return;
         const uint64_t pause_ms = await_proof(runs) ? JOINING_MS : WATCH_MS;
-        handle_run(runs->admin->client, clock_now_ns() + pause_ms * UINT64_C(1000000));
+        handle_run(runs->admin->inquiry->client, clock_now_ns() + pause_ms * UINT64_C(1000000));
     }
 }

@@ -2,7 +2,9 @@
 #ifndef RECONFIG_CLI_RUNS_H
 #define RECONFIG_CLI_RUNS_H
 
-#include "reconfig/cli/shards.h"
+#include "client/health/shards.h"
+#include "reconfig/cli/program.h"
+#include "reconfig/plan/plan.h"
 
 enum run_state {
     RUN_WAITING,

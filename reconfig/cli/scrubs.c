@@ -1,6 +1,6 @@
 #include "reconfig/cli/scrubs.h"
 
-#include "reconfig/cli/lack.h"
+#include "client/health/lack.h"
 
 /* Take a figure, if the host reports it. Returns whether it has changed. */
 static bool update(const struct host_asked *host, const char *path, uint64_t *number)

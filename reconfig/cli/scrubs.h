@@ -2,7 +2,7 @@
 #ifndef RECONFIG_CLI_SCRUBS_H
 #define RECONFIG_CLI_SCRUBS_H
 
-#include "reconfig/cli/hosts.h"
+#include "client/health/hosts.h"
 
 /*
  * ASKING <--> RUNNING --> FINISHED: a host that restarts is asked again for what it may have forgotten.

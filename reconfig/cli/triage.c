@@ -1,7 +1,8 @@
 #include "reconfig/cli/triage.h"
 
+#include "client/health/findings.h"
 #include "core/text/suggest.h"
-#include "reconfig/cli/findings.h"
+#include "reconfig/cli/health_text.h"
 #include "reconfig/cli/next_step.h"
 #include "reconfig/cli/proposal.h"
 

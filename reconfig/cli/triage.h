@@ -2,8 +2,9 @@
 #ifndef RECONFIG_CLI_TRIAGE_H
 #define RECONFIG_CLI_TRIAGE_H
 
+#include "client/health/view.h"
 #include "core/rescue.h"
-#include "reconfig/cli/view.h"
+#include "reconfig/cli/program.h"
 #include "reconfig/plan/change.h"
 
 /** What a rescue does in one shard. */

@@ -1,12 +1,13 @@
 #include "reconfig/cli/watch.h"
 
+#include "client/health/lost.h"
 #include "core/cli/table.h"
 #include "core/key.h"
 #include "core/os/clock.h"
+#include "core/text/append.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/kept.h"
-#include "reconfig/cli/lost.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/cli/verdict.h"
@@ -257,7 +258,7 @@ static void print_results(const struct shards *shards, const struct runs *runs, 
     if (is_json)
         puts("]}");
     fflush(stdout);
-    if (discarded_count > 0 && admin->client->keyring)
+    if (discarded_count > 0 && admin->inquiry->client->keyring)
         call_say(admin->call,
                  "a removed host keeps full access until you remove its key: areg-reconfig allow del HOST");
 }
@@ -277,11 +278,12 @@ static void ask_for_lost(const struct runs *runs, struct lost_keys *lost)
     }
     struct host_asked *hosts = NULL;
     unsigned host_count = 0;
-    enum areg_error error = stuck.at && shards_list_hosts(&stuck, &hosts, &host_count)
-                                ? hosts_ask(runs->admin, hosts, host_count, admin_answer_ns(runs->admin))
-                                : AREG_ENOMEM;
+    enum areg_error error =
+        stuck.at && shards_list_hosts(&stuck, &hosts, &host_count)
+            ? hosts_ask(runs->admin->inquiry, hosts, host_count, inquiry_answer_ns(runs->admin->inquiry))
+            : AREG_ENOMEM;
     for (unsigned i = 0; i < stuck.count && !error; i++)
-        error = lost_keys_add(lost, runs->admin, &stuck.at[i], hosts, host_count);
+        error = lost_keys_add(lost, runs->admin->inquiry, &stuck.at[i], hosts, host_count);
     lost->has_more |= error != AREG_OK;
     hosts_free(hosts, host_count);
     shards_fini(&stuck);

@@ -1,5 +1,6 @@
 #include "reconfig/cli/workers.h"
 
+#include "core/text/append.h"
 #include "reconfig/cli/print.h"
 
 #include <inttypes.h>
@@ -42,7 +43,8 @@ enum areg_error workers_ask(const struct admin *admin, const struct shard *shard
     workers->count = shard->pending.member_count;
     for (unsigned i = 0; i < workers->count; i++)
         prepare(shard, i, &workers->hosts[i]);
-    const enum areg_error error = hosts_ask(admin, workers->hosts, workers->count, admin_answer_ns(admin));
+    const enum areg_error error =
+        hosts_ask(admin->inquiry, workers->hosts, workers->count, inquiry_answer_ns(admin->inquiry));
     sum_up(workers);
     return error;
 }
@@ -63,7 +65,7 @@ enum areg_error workers_set_pace(const struct admin *admin, const struct shard *
             .bytes_per_s = pace->sets_rate ? pace->bytes_per_s : before.bytes_per_s,
         };
     }
-    error = hosts_ask(admin, workers->hosts, workers->count, admin_deadline_ns(admin));
+    error = hosts_ask(admin->inquiry, workers->hosts, workers->count, inquiry_deadline_ns(admin->inquiry));
     sum_up(workers);
     for (unsigned i = 0; i < workers->count && !error; i++)
         if (workers->hosts[i].denial)

@@ -5,7 +5,8 @@
 #ifndef RECONFIG_CLI_WORKERS_H
 #define RECONFIG_CLI_WORKERS_H
 
-#include "reconfig/cli/shards.h"
+#include "client/health/shards.h"
+#include "reconfig/cli/program.h"
 
 /** The workers of one shard. */
 struct workers {

@@ -2,12 +2,13 @@
  * The status of a host, as areg-reconfig reads it. Whatever it holds, no control character reaches the terminal, and
  * the JSON that is made from it is well-formed.
  */
+#include "client/health/census.h"
+#include "client/health/findings.h"
 #include "core/text/json.h"
-#include "reconfig/cli/census.h"
-#include "reconfig/cli/findings.h"
+#include "reconfig/cli/health_text.h"
 #include "reconfig/cli/next_step.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/reconfig/cli/reported.h"
+#include "tests/unit/client/health/reported.h"
 
 #include <stdlib.h>
 

@@ -4,8 +4,10 @@
  */
 #include "core/cli/table.h"
 #include "core/minmax.h"
+#include "core/text/append.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/measure.h"
 #include "reconfig/cli/print.h"
@@ -138,10 +140,10 @@ static void take_measured(struct consultation *it, const struct measured *measur
 static enum exit_code find_current(struct consultation *it, const struct shards *shards)
 {
     const struct admin *admin = it->admin;
-    if (!admin->pool && admin->cluster->pool_count > 1) {
+    if (!admin->inquiry->pool && admin->inquiry->cluster->pool_count > 1) {
         char names[256] = "";
-        for (unsigned i = 0; i < admin->cluster->pool_count; i++)
-            text_append(names, sizeof names, " %s", admin->cluster->pools[i].name);
+        for (unsigned i = 0; i < admin->inquiry->cluster->pool_count; i++)
+            text_append(names, sizeof names, " %s", admin->inquiry->cluster->pools[i].name);
         return call_fail_usage(admin->call, "name a pool; the cluster has%s", names);
     }
     for (unsigned i = 0; i < shards->count; i++) {
@@ -170,9 +172,9 @@ static enum exit_code consult_shards(struct consultation *it, const struct shard
     if (watches && !measured.has_rates)
         return call_fail(it->admin->call, EXIT_CODE_UNAVAILABLE,
                          "no host reported its load: give --reads-per-s and --writes-per-s");
-    if (watches && it->admin->cluster->pool_count > 1)
+    if (watches && it->admin->inquiry->cluster->pool_count > 1)
         call_say(it->admin->call, "the measured load is that of all pools together");
-    if (it->admin->cluster->pool_count > 1)
+    if (it->admin->inquiry->cluster->pool_count > 1)
         call_say(it->admin->call, "the size of values is a mean over all pools; to set it, give --value");
     take_measured(it, &measured);
     it->moved_bytes = (double)measured.register_count * (double)measured.value_bytes;
@@ -184,7 +186,7 @@ static enum exit_code consult_cluster(struct consultation *it)
     struct shards shards;
     if (it->admin->call->word_count > 0)
         it->admin->pool_name = it->admin->call->words[0];
-    enum exit_code code = shards_look(it->admin, &shards);
+    enum exit_code code = admin_look(it->admin, &shards);
     if (!code)
         code = shards_check_access(it->admin, &shards);
     if (!code)

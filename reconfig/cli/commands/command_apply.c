@@ -1,6 +1,7 @@
 /* areg-reconfig apply and undo: plan a change, check it, and carry it out until it is finalized. */
 #include "core/os/clock.h"
 #include "core/text/json.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/moves.h"
@@ -73,7 +74,7 @@ static enum exit_code read_words(struct apply *apply)
 static enum exit_code check_kept(const struct apply *apply, const struct shards *shards)
 {
     const struct admin *admin = apply->admin;
-    if (apply->plan_id && !config_id_equal(apply->kept.cluster, admin->cluster->digest))
+    if (apply->plan_id && !config_id_equal(apply->kept.cluster, admin->inquiry->cluster->digest))
         return call_fail(admin->call, EXIT_CODE_CONFLICT, "%s was made for another cluster", apply->plan_id);
     for (unsigned i = 0; i < apply->kept.base_count; i++) {
         const struct kept_base *base = &apply->kept.bases[i];

@@ -1,5 +1,6 @@
 /* areg-reconfig history: lists the past and present configurations of each shard. */
 #include "core/minmax.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/past.h"
 #include "reconfig/cli/print.h"
@@ -39,7 +40,7 @@ static void list_shard(const struct admin *admin, const struct past *all, unsign
     const struct shard_past *past = &all->at[index];
     struct config *at = listing->at;
     unsigned count = 0;
-    cluster_genesis_config(admin->cluster, index, &at[count++]);
+    cluster_genesis_config(admin->inquiry->cluster, index, &at[count++]);
     if (shard->has_pending)
         at[count++] = shard->pending;
     for (unsigned i = 0; i < past->count; i++)
@@ -174,7 +175,7 @@ static enum exit_code run_history(struct call *call)
         return code;
     if (call->word_count > 0)
         admin->pool_name = call->words[0];
-    code = shards_look(admin, &shards);
+    code = admin_look(admin, &shards);
     if (!code)
         code = shards_check_access(admin, &shards);
     if (!code)

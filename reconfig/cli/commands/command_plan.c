@@ -1,5 +1,6 @@
 /* areg-reconfig plan: shows what a change would do, and saves the plan on this machine. The cluster is not changed. */
 #include "core/text/json.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/forecast.h"
 #include "reconfig/cli/kept.h"
@@ -11,14 +12,14 @@
 static bool keep(const struct admin *admin, const struct proposal *proposal)
 {
     struct kept_plan kept = {
-        .cluster = admin->cluster->digest,
+        .cluster = admin->inquiry->cluster->digest,
         .is_forced = proposal->is_forced,
         .word_count = admin->call->word_count,
         .base_count = proposal->plan_count,
         .bases = calloc(proposal->plan_count, sizeof *kept.bases),
     };
-    if (admin->pool)
-        snprintf(kept.pool, sizeof kept.pool, "%s", admin->pool->name);
+    if (admin->inquiry->pool)
+        snprintf(kept.pool, sizeof kept.pool, "%s", admin->inquiry->pool->name);
     memcpy(kept.words, admin->call->words, kept.word_count * sizeof kept.words[0]);
     for (unsigned i = 0; i < proposal->plan_count && kept.bases; i++) {
         const struct config *base = &proposal->plans[i].base;

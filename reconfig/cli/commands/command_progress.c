@@ -1,5 +1,6 @@
 /* areg-reconfig progress, pause, throttle and resume: the commands for pending changes. */
 #include "core/text/units.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/print.h"
@@ -22,7 +23,7 @@ typedef enum exit_code pending_fn(struct admin *admin, struct shards *shards, co
 static enum exit_code with_shards(struct admin *admin, pending_fn *run, const struct pace *pace)
 {
     struct shards shards;
-    enum exit_code code = shards_look(admin, &shards);
+    enum exit_code code = admin_look(admin, &shards);
     if (!code)
         code = shards_check_admin(admin, &shards);
     if (!code)
@@ -261,7 +262,7 @@ static double prepare(struct admin *admin, const struct shards *shards)
     const struct config *next[SHARD_COUNT_MAX];
     unsigned next_count = 0;
     double sum = 0;
-    if (shards_ask_hosts(admin, shards, admin_answer_ns(admin), &hosts, &host_count) != EXIT_CODE_OK)
+    if (shards_ask_hosts(admin->inquiry, shards, inquiry_answer_ns(admin->inquiry), &hosts, &host_count) != AREG_OK)
         return 0;
     for (unsigned i = 0; i < shards->count; i++) {
         if (!is_pending(&shards->at[i]))

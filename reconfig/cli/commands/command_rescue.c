@@ -1,8 +1,9 @@
 /* areg-reconfig rescue: change shards that have lost more members than their code tolerates, or were restored. */
+#include "client/health/health.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/health.h"
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/next_step.h"
 #include "reconfig/cli/triage.h"
@@ -37,7 +38,8 @@ struct rescuer {
 
 static enum exit_code ask_hosts(struct rescuer *rescuer)
 {
-    const enum exit_code code = view_ask(rescuer->admin, VIEW_MEMBERS, &rescuer->view);
+    const enum exit_code code =
+        admin_fail(rescuer->admin, view_ask(rescuer->admin->inquiry, VIEW_MEMBERS, &rescuer->view));
     if (!code)
         hosts_take_facts(rescuer->view.hosts, rescuer->view.host_count);
     return code;
@@ -47,7 +49,9 @@ static enum exit_code look(struct rescuer *rescuer)
 {
     struct admin *admin = rescuer->admin;
     struct shards *shards = &rescuer->view.shards;
-    enum exit_code code = shards_look_for(admin, u64_min(LOOK_NS, admin_timeout_ns(admin)), shards);
+    enum exit_code code = admin_open(admin);
+    if (!code)
+        code = admin_fail(admin, shards_look(admin->inquiry, u64_min(LOOK_NS, admin->inquiry->timeout_ns), shards));
     if (!code)
         code = shards_check_access(admin, shards);
     for (unsigned i = 0; i < shards->count && !code; i++)
@@ -92,7 +96,7 @@ static enum change_verdict plan_shard(const struct rescuer *rescuer, const struc
     last.config = &moved;
     struct change change = rescuer->change;
     change.has_code &= rescuer->triage.treatments[shard->shard].has_named;
-    const enum change_verdict verdict = rescue_plan(&change, &last, rescuer->admin->cluster, plan, why);
+    const enum change_verdict verdict = rescue_plan(&change, &last, rescuer->admin->inquiry->cluster, plan, why);
     plan->base = *base;
     return verdict;
 }
@@ -117,7 +121,7 @@ static enum exit_code plan(struct rescuer *rescuer, const char *consequence)
         if (verdict == CHANGE_REFUSED)
             return call_fail(rescuer->admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s; %s%s", shard->pool->name,
                              shard->shard, why, consequence,
-                             rescuer->admin->cluster->pool_count > 1 && !rescuer->admin->pool
+                             rescuer->admin->inquiry->cluster->pool_count > 1 && !rescuer->admin->inquiry->pool
                                  ? "; with --pool, each pool can have its own words"
                                  : "");
         proposal->plan_count += verdict == CHANGE_POSSIBLE || treatment->must_renew;
@@ -138,7 +142,7 @@ static void warn_of_force(struct rescuer *rescuer)
     rescuer->has_warned_of_force = true;
     call_warn(call, "warning: with --force, acknowledged writes may be missing, and tokens of locks and queues may "
                     "repeat; restart all clients afterwards");
-    if (rescuer->admin->client->keyring)
+    if (rescuer->admin->inquiry->client->keyring)
         call_warn(call, "warning: removed keys may be valid again; check: areg-reconfig allow list");
     if (rescuer->change.host_count > 0)
         call_warn(call, "warning: never start the named hosts with their old data directories");

@@ -1,14 +1,16 @@
 /* areg-reconfig scrub and repair: make hosts check and rebuild their fragments now, and wait for the result. */
+#include "client/health/census.h"
+#include "client/health/findings.h"
+#include "client/health/settle.h"
 #include "core/cli/table.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/units.h"
-#include "reconfig/cli/census.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/findings.h"
+#include "reconfig/cli/health_text.h"
 #include "reconfig/cli/next_step.h"
 #include "reconfig/cli/scrubs.h"
-#include "reconfig/cli/settle.h"
 #include "reconfig/cli/signals.h"
 
 #include <inttypes.h>
@@ -52,10 +54,11 @@ static enum areg_error take_turn(struct scrubbing *scrubbing)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))
             scrubbing->queries[count++] = scrub_run_query(&scrubbing->runs[i]);
     /* Each host has a timeout of its own, so one that has missed a turn is still awaited. */
-    const uint64_t wasted_ns = admin->patience->wasted_ns;
-    admin->patience->wasted_ns = 0;
-    const enum areg_error error = hosts_ask(admin, scrubbing->queries, count, admin_answer_ns(admin));
-    admin->patience->wasted_ns += wasted_ns;
+    const uint64_t wasted_ns = admin->inquiry->wasted_ns;
+    admin->inquiry->wasted_ns = 0;
+    const enum areg_error error =
+        hosts_ask(admin->inquiry, scrubbing->queries, count, inquiry_answer_ns(admin->inquiry));
+    admin->inquiry->wasted_ns += wasted_ns;
     hosts_take_facts(scrubbing->queries, count);
     for (unsigned i = 0, next = 0; i < scrubbing->run_count && !error; i++)
         if (is_awaited(scrubbing, &scrubbing->runs[i]))
@@ -97,7 +100,7 @@ static enum areg_error await_runs(struct scrubbing *scrubbing)
     for (uint64_t pause_ns = LOOK_NS_FIRST; !error && count_awaited(scrubbing) > 0;) {
         if (is_shown)
             show_progress(scrubbing);
-        admin_pause(scrubbing->admin, pause_ns);
+        inquiry_pause(scrubbing->admin->inquiry, pause_ns);
         scrubbing->was_interrupted = signals_take(signal_fd);
         if (scrubbing->was_interrupted)
             break;
@@ -264,7 +267,7 @@ static enum exit_code report_end(const struct scrubbing *scrubbing, struct clust
 {
     const struct admin *admin = scrubbing->admin;
     bool is_whole = true;
-    settle_view(admin, view);
+    settle_view(admin->inquiry, view);
     for (const struct scrub_run *run = scrubbing->runs; run < scrubbing->runs + scrubbing->run_count; run++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &run->host->id);
         if (!host || run->state != SCRUB_FINISHED)
@@ -284,7 +287,7 @@ static enum exit_code report_end(const struct scrubbing *scrubbing, struct clust
     } else {
         print_table(scrubbing, view);
         putchar('\n');
-        findings_print_warnings(stdout, admin->cluster, view);
+        findings_print_warnings(stdout, admin->inquiry->cluster, view);
         census_print(stdout, view, &census, admin->call->flags.verbose);
         struct next_step next;
         next_step_take(view, admin->pool_name, &next);
@@ -321,12 +324,11 @@ static enum exit_code scrub_hosts(struct scrubbing *scrubbing, struct cluster_vi
         return report_start(scrubbing, view);
     /* A scrub may take hours, and configurations may change meanwhile. A missing quorum was awaited long enough. */
     struct cluster_view after = {0};
-    const uint64_t timeout_ns = admin_timeout_ns(admin);
-    const uint64_t patience_ns =
-        view->shards.unknown_count > 0 ? patience_for_polling_ns(admin->patience, timeout_ns) : timeout_ns;
-    enum exit_code code = shards_look_for(admin, patience_ns, &after.shards);
+    struct inquiry *inquiry = admin->inquiry;
+    const uint64_t patience_ns = view->shards.unknown_count > 0 ? inquiry_polling_ns(inquiry) : inquiry->timeout_ns;
+    enum exit_code code = admin_fail(admin, shards_look(inquiry, patience_ns, &after.shards));
     if (!code)
-        code = view_ask(admin, VIEW_MEMBERS, &after);
+        code = admin_fail(admin, view_ask(inquiry, VIEW_MEMBERS, &after));
     if (!code)
         code = report_end(scrubbing, &after);
     view_drop(&after);
@@ -361,7 +363,7 @@ static enum exit_code run_either(struct call *call)
         call->flags.timeout_ms = TIMEOUT_MS_QUICK; /* Wait for quorums only as long as status does. */
     code = admin_parse_hosts(admin, ids);
     if (!code)
-        code = view_take(admin, VIEW_MEMBERS, &view);
+        code = admin_take_view(admin, VIEW_MEMBERS, &view);
     if (!code)
         code = check_view(admin, &view, ids);
     scrubbing.runs = calloc(view.host_count + 1, sizeof *scrubbing.runs);

@@ -5,6 +5,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/allow_edit.h"
 #include "reconfig/cli/allow_place.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/exposure.h"
 
@@ -140,16 +141,16 @@ static enum exit_code show(const struct admin *admin, const struct cluster_view 
         print_callers(callers);
         puts(exposure_sentence(exposure_of(view->hosts, view->host_count)));
     }
-    if (callers.count > 0 && !admin->client->keyring)
+    if (callers.count > 0 && !admin->inquiry->client->keyring)
         call_say(admin->call, "this command has no key either, so its own connections are listed, too");
     free(callers.at);
     return EXIT_CODE_OK;
 }
 
-/* As view_take(), for a command that only prints something about the members. */
+/* As admin_take_view(), for a command that only prints something about the members. */
 static enum exit_code find_members(struct admin *admin, struct cluster_view *view)
 {
-    enum exit_code code = view_take(admin, VIEW_MEMBERS, view);
+    enum exit_code code = admin_take_view(admin, VIEW_MEMBERS, view);
     if (code || view->host_count > 0)
         return code;
     code = shards_check_access(admin, &view->shards);
@@ -229,7 +230,8 @@ static const struct host_id *find_unverified(const struct allow_place *place, en
     const struct cluster_view *view = &place->view;
     const struct host_id *unverified = NULL;
     unsigned host_count;
-    struct host_asked *hosts = view_ask_again(place->admin, view, admin_answer_ns(place->admin), &host_count);
+    struct host_asked *hosts =
+        view_ask_again(place->admin->inquiry, view, inquiry_answer_ns(place->admin->inquiry), &host_count);
     for (unsigned i = 0; i < view->host_count && !unverified; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &view->hosts[i].id);
         uint64_t open_count = 0;
@@ -245,10 +247,10 @@ static const struct host_id *find_unverified(const struct allow_place *place, en
 
 static enum exit_code verify(const struct allow_place *place, enum host_security wanted)
 {
-    const uint64_t until_ns = admin_deadline_ns(place->admin);
+    const uint64_t until_ns = inquiry_deadline_ns(place->admin->inquiry);
     const struct host_id *unverified;
     while ((unverified = find_unverified(place, wanted)) && clock_now_ns() < until_ns)
-        admin_pause(place->admin, VERIFY_MS * UINT64_C(1000000));
+        inquiry_pause(place->admin->inquiry, VERIFY_MS * UINT64_C(1000000));
     if (!unverified)
         return EXIT_CODE_OK;
     return call_fail(place->admin->call, EXIT_CODE_UNKNOWN_OUTCOME,
@@ -369,7 +371,7 @@ static void print_seeds(const struct admin *admin, const struct cluster_view *vi
                quote);
     }
     puts(is_json ? "]}" : is_setting ? " ];" : "");
-    if (key_count > 0 && !admin->client->keyring)
+    if (key_count > 0 && !admin->inquiry->client->keyring)
         call_warn(admin->call, "these keys came over open connections, so they may be forged; compare them with the "
                                "output of areg-reconfig keygen --show on the hosts");
 }

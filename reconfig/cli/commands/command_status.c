@@ -1,17 +1,19 @@
 /* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
+#include "client/health/census.h"
+#include "client/health/findings.h"
+#include "client/health/health.h"
+#include "client/health/settle.h"
 #include "core/cli/table.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
-#include "reconfig/cli/census.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/exposure.h"
-#include "reconfig/cli/findings.h"
-#include "reconfig/cli/health.h"
+#include "reconfig/cli/health_text.h"
 #include "reconfig/cli/next_step.h"
 #include "reconfig/cli/print.h"
-#include "reconfig/cli/settle.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -44,12 +46,12 @@ static void note_drift(const struct host_asked *hosts, unsigned host_count, stru
 
 static void find_drift(const struct admin *admin, const struct cluster_view *view, struct drift *drift)
 {
-    const uint64_t until_ns = admin_polling_end_ns(admin, DRIFT_NS);
+    const uint64_t until_ns = inquiry_polling_end_ns(admin->inquiry, DRIFT_NS);
     note_drift(view->hosts, view->host_count, drift);
     while (drift->count > 0 && clock_now_ns() < until_ns) {
         unsigned host_count;
-        admin_pause(admin, u64_min(DRIFT_LOOK_NS, admin_timeout_ns(admin) / 8));
-        struct host_asked *hosts = view_ask_again(admin, view, admin_answer_ns(admin), &host_count);
+        inquiry_pause(admin->inquiry, u64_min(DRIFT_LOOK_NS, admin->inquiry->timeout_ns / 8));
+        struct host_asked *hosts = view_ask_again(admin->inquiry, view, inquiry_answer_ns(admin->inquiry), &host_count);
         if (hosts)
             note_drift(hosts, host_count, drift);
         hosts_free(hosts, host_count);
@@ -216,14 +218,15 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
         print_shards(view, &step, i, next - 1);
     }
     putchar('\n');
-    findings_print_warnings(stdout, admin->cluster, view);
+    findings_print_warnings(stdout, admin->inquiry->cluster, view);
     struct census census;
     census_take(view, &census);
     census_print(stdout, view, &census, admin->call->flags.verbose);
     census_print_scrubs(stdout, view);
     print_security(view, drift);
     next_step_print(stdout, &step);
-    printf("%s %s: %s\n", admin->pool ? "pool" : "cluster", admin->pool ? admin->pool->name : admin->cluster->name,
+    printf("%s %s: %s\n", admin->inquiry->pool ? "pool" : "cluster",
+           admin->inquiry->pool ? admin->inquiry->pool->name : admin->inquiry->cluster->name,
            health_name(findings_worst_health(view)));
 }
 
@@ -292,7 +295,7 @@ static void print_shard_json(const struct cluster_view *view, const struct shard
 
 static void print_json_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
-    printf("{\"v\":1,\"cluster\":\"%s\",\"health\":\"%s\",\"hosts\":[", admin->cluster->name,
+    printf("{\"v\":1,\"cluster\":\"%s\",\"health\":\"%s\",\"hosts\":[", admin->inquiry->cluster->name,
            health_json_name(findings_worst_health(view)));
     for (unsigned i = 0, count = 0; i < view->host_count; i++)
         if (findings_of_host(view, &view->hosts[i]).is_member) {
@@ -316,14 +319,14 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
     next_step_take(view, admin->pool_name, &step);
     next_step_print_json(stdout, &step);
     char digest[CONFIG_ID_TEXT_BYTES];
-    printf(",\"genesis\":\"%s\"}\n", config_id_print(admin->cluster->digest, digest));
+    printf(",\"genesis\":\"%s\"}\n", config_id_print(admin->inquiry->cluster->digest, digest));
 }
 
 static enum exit_code show_status(const struct admin *admin, struct cluster_view *view)
 {
     struct drift drift;
-    settle_view(admin, view);
-    const enum exit_code code = view_ask_lost(admin, view);
+    settle_view(admin->inquiry, view);
+    const enum exit_code code = admin_fail(admin, view_ask_lost(admin->inquiry, view));
     if (code)
         return code;
     find_drift(admin, view, &drift);
@@ -343,7 +346,7 @@ static enum exit_code run_status(struct call *call)
     if (admin->call->word_count > 0)
         admin->pool_name = admin->call->words[0];
     struct cluster_view view;
-    code = view_take(admin, VIEW_MEMBERS_LIST, &view);
+    code = admin_take_view(admin, VIEW_MEMBERS_LIST, &view);
     if (!code)
         code = shards_check_access(admin, &view.shards);
     if (!code)
@@ -412,7 +415,7 @@ static void warn_of_doubts(const struct admin *admin, const struct cluster_view 
 static enum exit_code check_stop(const struct admin *admin, struct cluster_view *view, const struct host_id *ids)
 {
     const unsigned id_count = admin->call->word_count;
-    settle_view(admin, view);
+    settle_view(admin->inquiry, view);
     enum health worst = findings_worst_health(view); /* A host that stops no longer reports its lost values. */
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
         if (!shard->is_selected)
@@ -443,7 +446,7 @@ static enum exit_code run_ok_to_stop(struct call *call)
         return code;
     code = admin_parse_hosts(admin, ids);
     if (!code)
-        code = view_take(admin, VIEW_MEMBERS, &view);
+        code = admin_take_view(admin, VIEW_MEMBERS, &view);
     if (!code)
         code = shards_check_access(admin, &view.shards);
     if (!code)

@@ -36,8 +36,8 @@ static const struct program program = {
 int main(int argc, char **argv)
 {
     struct call call = {.program = &program};
-    struct patience patience = {0};
-    struct admin admin = {.call = &call, .patience = &patience};
+    struct inquiry inquiry = {0};
+    struct admin admin = {.call = &call, .inquiry = &inquiry};
     const struct flag flags[] = {
         {"pool", 0, FLAG_TEXT, &admin.pool_name, "POOL", "only this pool (default: all)", 0, 0},
         {"plans", 0, FLAG_TEXT, &admin.plans, "DIR", "where plans and history are kept (default: ~/.cache/areg)", 0, 0},
@@ -45,6 +45,6 @@ int main(int argc, char **argv)
     call.program_flags = flags;
     call.own = &admin;
     const int code = program_main(&call, argc, argv);
-    areg_close(admin.client);
+    areg_close(inquiry.client);
     return code;
 }

@@ -5,7 +5,7 @@
 #ifndef TESTS_UNIT_RECONFIG_CLI_CLUSTER_H
 #define TESTS_UNIT_RECONFIG_CLI_CLUSTER_H
 
-#include "reconfig/cli/shards.h"
+#include "reconfig/cli/program.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +14,7 @@ struct fixture {
     struct cluster cluster;
     struct command command;
     struct call call;
+    struct inquiry inquiry;
     struct admin admin;
     struct shards shards;
 };
@@ -48,7 +49,8 @@ static inline struct fixture *fixture_create(const char *command_name)
     fixture->command.name = command_name;
     fixture->call.command = &fixture->command;
     fixture->admin.call = &fixture->call;
-    fixture->admin.cluster = cluster;
+    fixture->admin.inquiry = &fixture->inquiry;
+    fixture->inquiry.cluster = cluster;
     fixture->shards.count = 3;
     fixture->shards.at = calloc(3, sizeof *fixture->shards.at);
     for (unsigned i = 0; i < 3; i++) {

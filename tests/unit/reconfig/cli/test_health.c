@@ -1,7 +1,8 @@
 /* How many more hosts a shard can lose. */
-#include "reconfig/cli/health.h"
+#include "client/health/health.h"
 
-#include "reconfig/cli/findings.h"
+#include "client/health/findings.h"
+#include "reconfig/cli/health_text.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>

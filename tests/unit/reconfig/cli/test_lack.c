@@ -1,8 +1,9 @@
 /* How lacking fragments and fenced hosts count for a shard's health, and for stopping hosts. */
-#include "reconfig/cli/lack.h"
+#include "client/health/lack.h"
 
-#include "reconfig/cli/findings.h"
-#include "tests/unit/reconfig/cli/reported.h"
+#include "client/health/findings.h"
+#include "reconfig/cli/health_text.h"
+#include "tests/unit/client/health/reported.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* The step that status names: one for all shards, with a command that can work in all of them. */
 #include "reconfig/cli/next_step.h"
 
-#include "tests/unit/reconfig/cli/reported.h"
+#include "tests/unit/client/health/reported.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -211,7 +211,7 @@ static void a_pool_ignores_words_about_hosts_of_other_pools(void **state)
     assert_fails(fixture, "replace s1 s6 replace s9 s8@tcp://h8:1", EXIT_CODE_REFUSED); /* no pool has s9 */
     fixture->shards.at[2].current.members[1].id = (struct host_id){"s6"};
     assert_fails(fixture, "replace s2 s7@tcp://h7:1 replace s6 s7@tcp://h7:2", EXIT_CODE_REFUSED);
-    fixture->admin.pool = &fixture->cluster.pools[1];
+    fixture->inquiry.pool = &fixture->cluster.pools[1];
     fixture->shards.at[0].is_selected = fixture->shards.at[1].is_selected = false;
     assert_fails(fixture, "replace s2 s8@tcp://h8:1 replace s1 s7@tcp://h7:1", EXIT_CODE_REFUSED);
     fixture_destroy(fixture);

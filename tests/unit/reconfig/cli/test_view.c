@@ -1,6 +1,7 @@
 /* When the allow-lists that the hosts have sent are enough to base a change on. */
-#include "reconfig/cli/view.h"
+#include "client/health/view.h"
 
+#include "reconfig/cli/checks.h"
 #include "tests/unit/reconfig/cli/cluster.h"
 
 #include <setjmp.h>

@@ -1,9 +1,9 @@
 /* Sums up, over the selected shards, which values lack fragments or are lost, and when hosts were last scrubbed. */
-#ifndef RECONFIG_CLI_CENSUS_H
-#define RECONFIG_CLI_CENSUS_H
+#ifndef CLIENT_HEALTH_CENSUS_H
+#define CLIENT_HEALTH_CENSUS_H
 
-#include "reconfig/cli/lack.h"
-#include "reconfig/cli/view.h"
+#include "client/health/lack.h"
+#include "client/health/view.h"
 
 #include <stdio.h>
 

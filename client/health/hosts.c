@@ -1,4 +1,4 @@
-#include "reconfig/cli/hosts.h"
+#include "client/health/hosts.h"
 
 #include "client/engine/moved.h"
 #include "core/digest.h"
@@ -152,30 +152,30 @@ static enum direct_verdict hear(struct direct *direct, struct direct_request *as
     return verdict;
 }
 
-static void note_silence(struct patience *patience, const struct host_asked *hosts, unsigned host_count,
+static void note_silence(struct inquiry *inquiry, const struct host_asked *hosts, unsigned host_count,
                          uint64_t waited_ns)
 {
     bool is_wasted = false;
     for (const struct host_asked *host = hosts; host < hosts + host_count; host++) {
         if (host->is_up || host->denial) {
-            patience_note_heard(patience, host->address);
+            inquiry_note_heard(inquiry, host->address);
         } else if (host->wait != DIRECT_OPTIONAL) {
-            patience_note_silent(patience, host->address);
+            inquiry_note_silent(inquiry, host->address);
             is_wasted = true;
         }
     }
-    patience->wasted_ns += is_wasted ? waited_ns : 0;
+    inquiry->wasted_ns += is_wasted ? waited_ns : 0;
 }
 
-enum areg_error hosts_ask(const struct admin *admin, struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
+enum areg_error hosts_ask(struct inquiry *inquiry, struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
 {
     const uint64_t begun_ns = clock_now_ns();
-    const bool is_hurried = patience_is_used_up(admin->patience, admin_timeout_ns(admin));
-    struct direct direct = {.client = admin->client, .on_connect = ask, .on_reply = hear, .arg = hosts};
+    const bool is_hurried = inquiry_is_used_up(inquiry);
+    struct direct direct = {.client = inquiry->client, .on_connect = ask, .on_reply = hear, .arg = hosts};
     for (unsigned i = 0; i < host_count; i++) {
-        const char *address = client_address_of(admin->client->engine, &hosts[i].id, hosts[i].address);
+        const char *address = client_address_of(inquiry->client->engine, &hosts[i].id, hosts[i].address);
         memmove(hosts[i].address, address, strlen(address) + 1);
-        const bool is_skipped = is_hurried && patience_was_silent(admin->patience, hosts[i].address);
+        const bool is_skipped = is_hurried && inquiry_was_silent(inquiry, hosts[i].address);
         hosts[i].is_hurried = is_hurried;
         direct_add_host(&direct, hosts[i].address, is_skipped ? DIRECT_NEVER : hosts[i].wait);
         direct_add(&direct, i, &(struct request){.kind = MESSAGE_HELLO}, NULL);
@@ -190,21 +190,21 @@ enum areg_error hosts_ask(const struct admin *admin, struct host_asked *hosts, u
     }
     direct_fini(&direct);
     if (!error)
-        note_silence(admin->patience, hosts, host_count, clock_now_ns() - begun_ns);
-    return error;
+        note_silence(inquiry, hosts, host_count, clock_now_ns() - begun_ns);
+    return !error && inquiry_is_interrupted(inquiry) ? AREG_ECANCELED : error;
 }
 
-void hosts_find_silent(const struct admin *admin, uint64_t until_ns)
+void hosts_find_silent(struct inquiry *inquiry, uint64_t until_ns)
 {
-    const unsigned count = client_peer_count(admin->client->engine);
+    const unsigned count = client_peer_count(inquiry->client->engine);
     struct host_asked *hosts = calloc(count, sizeof *hosts);
     if (!hosts)
         return;
     for (unsigned i = 0; i < count; i++) {
-        hosts[i] = host_query(&(struct host_id){{0}}, client_peer_address(admin->client->engine, i), DIRECT_AWAITED);
+        hosts[i] = host_query(&(struct host_id){{0}}, client_peer_address(inquiry->client->engine, i), DIRECT_AWAITED);
         hosts[i].request = (struct request){0};
     }
-    const enum areg_error error = hosts_ask(admin, hosts, count, until_ns);
+    const enum areg_error error = hosts_ask(inquiry, hosts, count, until_ns);
     (void)error; /* It only costs time. */
     hosts_free(hosts, count);
 }

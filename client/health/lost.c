@@ -1,4 +1,4 @@
-#include "reconfig/cli/lost.h"
+#include "client/health/lost.h"
 
 #include "core/key.h"
 #include "core/key_page.h"
@@ -50,12 +50,12 @@ static void sort_from(struct lost_keys *lost, size_t first)
     lost->count = count;
 }
 
-enum areg_error lost_keys_add(struct lost_keys *lost, const struct admin *admin, struct shard *shard,
+enum areg_error lost_keys_add(struct lost_keys *lost, struct inquiry *inquiry, struct shard *shard,
                               const struct host_asked *hosts, unsigned host_count)
 {
     const struct request request = {.kind = MESSAGE_LIST_LOST, .shard = shard->shard, .config = shard->pending.id};
     const size_t first = lost->count;
-    struct direct direct = {.client = admin->client};
+    struct direct direct = {.client = inquiry->client};
     for (unsigned i = 0; i < shard->pending.member_count; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &shard->pending.members[i].id);
         if (member_state(&shard->pending, i, host) != MEMBER_UP || host_is_older(host))
@@ -63,7 +63,7 @@ enum areg_error lost_keys_add(struct lost_keys *lost, const struct admin *admin,
         direct_add_host(&direct, host->address, DIRECT_USUAL);
         direct_add(&direct, direct.host_count - 1, &request, NULL);
     }
-    enum areg_error error = direct_run(&direct, admin_answer_ns(admin));
+    enum areg_error error = direct_run(&direct, inquiry_answer_ns(inquiry));
     for (unsigned i = 0; i < direct.request_count && !error; i++) {
         const struct direct_request *asked = &direct.requests[i];
         if (asked->error || asked->reply.status != REPLY_OK)

@@ -1,10 +1,8 @@
-#include "reconfig/cli/view.h"
+#include "client/health/view.h"
 
 #include "client/engine/moved.h"
-#include "core/text/suggest.h"
-#include "reconfig/cli/health.h"
-#include "reconfig/cli/lost.h"
-#include "reconfig/cli/print.h"
+#include "client/health/health.h"
+#include "client/health/lost.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -26,45 +24,11 @@ const struct shard *view_find_minority(const struct cluster_view *view, host_cou
     return NULL;
 }
 
-static bool has_sent_list(const struct host_id *id, const void *arg)
+bool view_has_list_of(const struct host_id *id, const void *arg)
 {
     const struct cluster_view *view = arg;
     const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
     return host && host->list && host_is_proved(host);
-}
-
-static enum exit_code fail_minority(const struct admin *admin, const struct cluster_view *view,
-                                    const struct shard *shard)
-{
-    char missing[MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) + 1] = "";
-    enum denial denial = DENIAL_NONE;
-    for (unsigned i = 0; i < shard->current.member_count; i++) {
-        const struct host_id *id = &shard->current.members[i].id;
-        const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
-        if (has_sent_list(id, view))
-            continue;
-        text_append(missing, sizeof missing, " %s", id->text);
-        denial = host && host->denial ? host->denial : denial;
-    }
-    return call_fail(admin->call, denial ? EXIT_CODE_DENIED : EXIT_CODE_UNAVAILABLE,
-                     "pool %s, shard %u: no majority has sent its allow-list (missing:%s); nothing was changed; %s",
-                     shard->pool->name, shard->shard, missing,
-                     denial ? denial_sentence(denial) : "try again when more hosts are up");
-}
-
-enum exit_code view_check_list(const struct admin *admin, const struct cluster_view *view)
-{
-    const enum exit_code code = hosts_check_admin(admin, view->hosts, view->host_count);
-    if (code)
-        return code;
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
-        if (shard->error || !shard->has_current)
-            return call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
-                                   "pool %s, shard %u: cannot read its configuration: %s; nothing was changed",
-                                   shard->pool->name, shard->shard,
-                                   shard->detail[0] ? shard->detail : areg_strerror(shard->error));
-    const struct shard *short_shard = view_find_minority(view, has_sent_list, view);
-    return short_shard ? fail_minority(admin, view, short_shard) : EXIT_CODE_OK;
 }
 
 /* ---------------------------------------------------------------- asking */
@@ -102,13 +66,13 @@ static void drop_other_hosts(struct cluster_view *view, unsigned first)
     view->host_count = count;
 }
 
-static enum areg_error ask(const struct admin *admin, enum view_kind kind, struct cluster_view *view)
+static enum areg_error ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     if (!shards_list_hosts(&view->shards, &view->hosts, &view->host_count))
         return AREG_ENOMEM;
     const unsigned member_count = view->host_count;
     const bool seeks_data = kind == VIEW_MEMBERS_LIST && view->shards.unknown_count > 0;
-    if ((kind >= VIEW_ALL_LIST || seeks_data) && !add_other_hosts(admin->cluster, view))
+    if ((kind >= VIEW_ALL_LIST || seeks_data) && !add_other_hosts(inquiry->cluster, view))
         return AREG_ENOMEM;
     for (unsigned i = 0; i < view->host_count; i++) {
         view->hosts[i].asks_list = kind != VIEW_MEMBERS;
@@ -117,7 +81,7 @@ static enum areg_error ask(const struct admin *admin, enum view_kind kind, struc
             view->hosts[i].probe_count = 0;
         }
     }
-    const enum areg_error error = hosts_ask(admin, view->hosts, view->host_count, admin_answer_ns(admin));
+    const enum areg_error error = hosts_ask(inquiry, view->hosts, view->host_count, inquiry_answer_ns(inquiry));
     if (seeks_data)
         drop_other_hosts(view, member_count);
     return error;
@@ -128,7 +92,7 @@ static bool needs_slow_members(const struct cluster_view *view)
 {
     const enum role role = hosts_role(view->hosts, view->host_count);
     return view->shards.unknown_count == 0 && role != ROLE_READ && role != ROLE_WRITE &&
-           view_find_minority(view, has_sent_list, view);
+           view_find_minority(view, view_has_list_of, view);
 }
 
 /* Without a quorum, single members still show the successors that they store. */
@@ -143,12 +107,12 @@ static bool follow_links(struct cluster_view *view)
     return has_news;
 }
 
-static enum areg_error ask_and_follow(const struct admin *admin, enum view_kind kind, struct cluster_view *view)
+static enum areg_error ask_and_follow(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
-    enum areg_error error = ask(admin, kind, view);
+    enum areg_error error = ask(inquiry, kind, view);
     while (!error && follow_links(view)) {
         hosts_free(view->hosts, view->host_count);
-        error = ask(admin, kind, view);
+        error = ask(inquiry, kind, view);
     }
     return error;
 }
@@ -160,7 +124,7 @@ static bool is_elsewhere_in(const struct config *config, const struct host_asked
 }
 
 /* Whether the host at this address is that member, and not a successor with its id and an empty directory. */
-static bool has_data_at(const struct admin *admin, const struct shards *shards, const struct host_id *id,
+static bool has_data_at(struct inquiry *inquiry, const struct shards *shards, const struct host_id *id,
                         const char *address)
 {
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
@@ -168,8 +132,8 @@ static bool has_data_at(const struct admin *admin, const struct shards *shards, 
         if (position < 0)
             continue;
         struct host_asked host = host_query(id, address, DIRECT_USUAL);
-        const bool is_asked =
-            host_probe_add(&host, &shard->current) && hosts_ask(admin, &host, 1, admin_answer_ns(admin)) == AREG_OK;
+        const bool is_asked = host_probe_add(&host, &shard->current) &&
+                              hosts_ask(inquiry, &host, 1, inquiry_answer_ns(inquiry)) == AREG_OK;
         const enum member_state state = member_state(&shard->current, (unsigned)position, &host);
         hosts_fini(&host, 1);
         return is_asked && (state == MEMBER_UP || state == MEMBER_WAITING);
@@ -178,10 +142,9 @@ static bool has_data_at(const struct admin *admin, const struct shards *shards, 
 }
 
 /* The setting `moved` has led us to the host, or a seed has answered with the id of a member that is down. */
-static const char *find_new_address(const struct admin *admin, const struct shards *shards,
-                                    const struct host_asked *host)
+static const char *find_new_address(struct inquiry *inquiry, const struct shards *shards, const struct host_asked *host)
 {
-    const struct client *engine = admin->client->engine;
+    const struct client *engine = inquiry->client->engine;
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count && host_is_there(host); shard++)
         if (shard->is_selected && is_elsewhere_in(&shard->current, host))
             return client_address_of(engine, &host->id, NULL);
@@ -189,7 +152,7 @@ static const char *find_new_address(const struct admin *admin, const struct shar
         const struct client_peer_name name = client_peer_name(engine, i);
         const char *address = client_peer_address(engine, i);
         if (host_id_equal(&name.host, &host->id) && strcmp(address, host->address) != 0 &&
-            has_data_at(admin, shards, &host->id, address))
+            has_data_at(inquiry, shards, &host->id, address))
             return address;
     }
     return NULL;
@@ -212,9 +175,9 @@ static const char *lend_address(const struct client *engine, const char *address
 }
 
 /* The engine stops greeting seeds when it has the cluster map, so it may lack the ids of the slower ones. */
-static enum areg_error find_at_unnamed_seeds(const struct admin *admin, struct cluster_view *view)
+static enum areg_error find_at_unnamed_seeds(struct inquiry *inquiry, struct cluster_view *view)
 {
-    const struct client *engine = admin->client->engine;
+    const struct client *engine = inquiry->client->engine;
     struct host_asked *seeds = calloc(client_peer_count(engine), sizeof *seeds);
     if (!seeds)
         return AREG_ENOMEM;
@@ -222,52 +185,48 @@ static enum areg_error find_at_unnamed_seeds(const struct admin *admin, struct c
     for (unsigned i = 0; i < client_peer_count(engine); i++)
         if (!client_peer_name(engine, i).host.text[0] && !has_address(view, client_peer_address(engine, i)))
             seeds[count++] = host_query(&(struct host_id){{0}}, client_peer_address(engine, i), DIRECT_OPTIONAL);
-    const uint64_t until_ns = admin_polling_end_ns(admin, GREETING_NS);
-    const enum areg_error error = count > 0 ? hosts_ask(admin, seeds, count, until_ns) : AREG_OK;
+    const uint64_t until_ns = inquiry_polling_end_ns(inquiry, GREETING_NS);
+    const enum areg_error error = count > 0 ? hosts_ask(inquiry, seeds, count, until_ns) : AREG_OK;
     for (const struct host_asked *seed = seeds; seed < seeds + count && !error; seed++)
         for (struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
             if (seed->is_up && host_id_equal(&seed->hello.host, &host->id) && !host_is_there(host) &&
-                !host->new_address && has_data_at(admin, &view->shards, &host->id, seed->address))
+                !host->new_address && has_data_at(inquiry, &view->shards, &host->id, seed->address))
                 host->new_address = lend_address(engine, seed->address);
     hosts_free(seeds, count);
     return error;
 }
 
-enum exit_code view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view)
+enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     *view = (struct cluster_view){0};
-    const enum exit_code code = shards_look(admin, &view->shards);
-    return code ? code : view_ask(admin, kind, view);
+    const enum areg_error error = shards_look(inquiry, inquiry_replies_ns(inquiry), &view->shards);
+    return error ? error : view_ask(inquiry, kind, view);
 }
 
-enum exit_code view_ask(const struct admin *admin, enum view_kind kind, struct cluster_view *view)
+enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     hosts_free(view->hosts, view->host_count);
     allow_unref(view->list);
     view->list = NULL;
-    enum areg_error error = ask_and_follow(admin, kind, view);
+    enum areg_error error = ask_and_follow(inquiry, kind, view);
     if (!error && kind == VIEW_ALL_QUICK && needs_slow_members(view)) {
         hosts_free(view->hosts, view->host_count);
-        error = ask(admin, VIEW_ALL_LIST, view);
+        error = ask(inquiry, VIEW_ALL_LIST, view);
     }
     for (unsigned i = 0; i < view->host_count && !error; i++)
-        view->hosts[i].new_address = find_new_address(admin, &view->shards, &view->hosts[i]);
+        view->hosts[i].new_address = find_new_address(inquiry, &view->shards, &view->hosts[i]);
     if (!error && view->shards.unknown_count > 0)
-        error = find_at_unnamed_seeds(admin, view);
-    if (!error)
-        error = hosts_merge_lists(view->hosts, view->host_count, &view->list);
-    if (error == AREG_ETOOBIG)
-        return call_fail_error(admin->call, error, "the hosts' allow-lists are too large to be merged");
-    return admin_fail(admin, error);
+        error = find_at_unnamed_seeds(inquiry, view);
+    return error ? error : hosts_merge_lists(view->hosts, view->host_count, &view->list);
 }
 
-enum exit_code view_ask_lost(const struct admin *admin, struct cluster_view *view)
+enum areg_error view_ask_lost(struct inquiry *inquiry, struct cluster_view *view)
 {
     struct lost_keys lost = {0};
     enum areg_error error = AREG_OK;
     for (struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count && !error; shard++)
         if (shard->is_selected && shard_health(shard, view->hosts, view->host_count, NULL, 0).change == CHANGE_STUCK)
-            error = lost_keys_add(&lost, admin, shard, view->hosts, view->host_count);
+            error = lost_keys_add(&lost, inquiry, shard, view->hosts, view->host_count);
     size_t bytes;
     FILE *text = error ? NULL : open_memstream(&view->stuck_keys, &bytes);
     if (text)
@@ -275,7 +234,7 @@ enum exit_code view_ask_lost(const struct admin *admin, struct cluster_view *vie
     view->stuck_count = lost.count;
     view->has_more_stuck = lost.has_more;
     lost_keys_fini(&lost);
-    return admin_fail(admin, text && fclose(text) == 0 ? AREG_OK : AREG_ENOMEM);
+    return text && fclose(text) == 0 ? AREG_OK : AREG_ENOMEM;
 }
 
 void view_drop(struct cluster_view *view)
@@ -301,30 +260,13 @@ struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_
     return hosts;
 }
 
-struct host_asked *view_ask_again(const struct admin *admin, const struct cluster_view *view, uint64_t until_ns,
+struct host_asked *view_ask_again(struct inquiry *inquiry, const struct cluster_view *view, uint64_t until_ns,
                                   unsigned *host_count)
 {
     struct host_asked *hosts = view_list_up(view, host_count);
-    if (hosts_ask(admin, hosts, *host_count, until_ns) == AREG_OK)
+    if (hosts_ask(inquiry, hosts, *host_count, until_ns) == AREG_OK)
         return hosts;
     hosts_free(hosts, *host_count);
     *host_count = 0;
     return NULL;
-}
-
-enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids)
-{
-    const char *names[HOST_COUNT_MAX + 1] = {0};
-    for (unsigned i = 0; i < view->host_count && i < HOST_COUNT_MAX; i++)
-        names[i] = view->hosts[i].id.text;
-    for (unsigned i = 0; i < admin->call->word_count; i++) {
-        if (shards_have_host(&view->shards, &ids[i]))
-            continue;
-        const char *near = text_suggest(ids[i].text, names);
-        return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
-                         near ? "%s is not a member of any shard (did you mean %s?)"
-                              : "%s is not a member of any shard",
-                         ids[i].text, near);
-    }
-    return EXIT_CODE_OK;
 }

@@ -1,8 +1,8 @@
-#include "reconfig/cli/settle.h"
+#include "client/health/settle.h"
 
+#include "client/health/findings.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
-#include "reconfig/cli/findings.h"
 
 #include <stdlib.h>
 
@@ -25,10 +25,10 @@ static bool may_pass(const struct cluster_view *view)
 }
 
 /* Replace the status of each host that answers again. */
-static void ask_again(const struct admin *admin, struct cluster_view *view, uint64_t until_ns)
+static void ask_again(struct inquiry *inquiry, struct cluster_view *view, uint64_t until_ns)
 {
     unsigned host_count;
-    struct host_asked *hosts = view_ask_again(admin, view, until_ns, &host_count);
+    struct host_asked *hosts = view_ask_again(inquiry, view, until_ns, &host_count);
     for (unsigned i = 0; i < view->host_count; i++) {
         const struct host_asked *again = hosts_find(hosts, host_count, &view->hosts[i].id);
         if (!again || !again->text || !host_is_there(again))
@@ -40,15 +40,16 @@ static void ask_again(const struct admin *admin, struct cluster_view *view, uint
     hosts_free(hosts, host_count);
 }
 
-void settle_view(const struct admin *admin, struct cluster_view *view)
+void settle_view(struct inquiry *inquiry, struct cluster_view *view)
 {
-    const uint64_t until_ns = admin_polling_end_ns(admin, SETTLE_NS);
+    const uint64_t until_ns = inquiry_polling_end_ns(inquiry, SETTLE_NS);
     hosts_take_facts(view->hosts, view->host_count);
-    for (uint64_t pause_ns = LOOK_NS_FIRST; may_pass(view) && clock_now_ns() < until_ns;) {
-        admin_pause(admin, pause_ns);
-        admin->patience->wasted_ns += pause_ns;
-        ask_again(admin, view, admin_deadline_ns(admin));
+    uint64_t pause_ns = u64_max(LOOK_NS_FIRST, inquiry->pause_ns_min);
+    while (may_pass(view) && clock_now_ns() < until_ns && !inquiry_is_interrupted(inquiry)) {
+        inquiry_pause(inquiry, pause_ns);
+        inquiry->wasted_ns += pause_ns;
+        ask_again(inquiry, view, inquiry_deadline_ns(inquiry));
         hosts_take_facts(view->hosts, view->host_count);
-        pause_ns = u64_min(2 * pause_ns, LOOK_NS_MAX);
+        pause_ns = u64_max(pause_ns, u64_min(2 * pause_ns, LOOK_NS_MAX));
     }
 }

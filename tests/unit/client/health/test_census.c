@@ -1,7 +1,7 @@
 /* What status says of stored data. */
-#include "reconfig/cli/census.h"
+#include "client/health/census.h"
 
-#include "tests/unit/reconfig/cli/reported.h"
+#include "tests/unit/client/health/reported.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

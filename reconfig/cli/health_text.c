@@ -1,6 +1,5 @@
-#include "reconfig/cli/findings.h"
+#include "reconfig/cli/health_text.h"
 
-#include "core/minmax.h"
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print.h"
@@ -118,46 +117,7 @@ void findings_print_refusal(FILE *to, const struct shard *shard, const struct sh
     }
 }
 
-enum health findings_worst_health(const struct cluster_view *view)
-{
-    enum health worst = HEALTH_GOOD;
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        const enum health health = shard_health(shard, view->hosts, view->host_count, NULL, 0).health;
-        worst = shard->is_selected && health > worst ? health : worst;
-    }
-    return worst;
-}
-
 /* ---------------------------------------------------------------- hosts */
-
-/* The configurations of all shards, two for each; NULL if a shard lacks this one. */
-static const struct config *config_at(const struct cluster_view *view, unsigned index)
-{
-    const struct shard *shard = &view->shards.at[index / 2];
-    if (index % 2 == 0)
-        return shard->has_current ? &shard->current : NULL;
-    return shard->has_pending ? &shard->pending : NULL;
-}
-
-struct host_findings findings_of_host(const struct cluster_view *view, const struct host_asked *host)
-{
-    struct host_findings findings = {.state = host->is_up ? MEMBER_UP : MEMBER_DOWN};
-    for (unsigned i = 0; i < 2 * view->shards.count; i++) {
-        const struct config *config = config_at(view, i);
-        const int position = config ? config_member_index(config, &host->id) : -1;
-        if (position < 0)
-            continue;
-        const enum member_state state = member_state(config, (unsigned)position, host);
-        findings.state = state > findings.state ? state : findings.state;
-        if (!view->shards.at[i / 2].is_selected)
-            continue;
-        findings.is_member = true;
-        findings.is_full |= health_is_full(config->code, (unsigned)position, host);
-        findings.needed_bytes =
-            u64_max(findings.needed_bytes, health_needed_bytes(config->code, (unsigned)position, host));
-    }
-    return findings;
-}
 
 const char *findings_state_text(enum member_state state, const struct host_asked *host, char text[STATE_TEXT_BYTES])
 {
@@ -174,54 +134,6 @@ const char *findings_state_text(enum member_state state, const struct host_asked
         return texts[state];
     snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
     return text;
-}
-
-static bool serves(const struct config *config, const struct host_asked *host)
-{
-    const int position = config_member_index(config, &host->id);
-    return position >= 0 && member_state(config, (unsigned)position, host) == MEMBER_UP;
-}
-
-bool findings_counts(const struct cluster_view *view, const struct host_asked *host, uint32_t shard)
-{
-    if (shard == SHARD_OTHERS) {
-        const struct host_findings findings = findings_of_host(view, host);
-        return findings.is_member && findings.state == MEMBER_UP;
-    }
-    const struct shard *known = shard < view->shards.count ? &view->shards.at[shard] : NULL;
-    return known && known->is_selected && known->has_current &&
-           (serves(&known->current, host) || (known->has_pending && serves(&known->pending, host)));
-}
-
-struct lack findings_lack(const struct cluster_view *view, const struct host_asked *host)
-{
-    struct json_reader reader = lack_reader_on(host);
-    struct lack sum = {0};
-    struct lack lack;
-    for (uint32_t shard; lack_next(host, &reader, &shard, &lack);)
-        if (findings_counts(view, host, shard))
-            lack_add(&sum, lack);
-    return sum;
-}
-
-/* A member needs the others of its configuration, and a new member also needs the old ones. */
-static bool needs(const struct cluster_view *view, const struct host_asked *from, const struct host_asked *to)
-{
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        if (!shard->is_selected || !shard->has_current)
-            continue;
-        const bool is_to_old = serves(&shard->current, to);
-        if (is_to_old && serves(&shard->current, from))
-            return true;
-        if (shard->has_pending && serves(&shard->pending, from) && (is_to_old || serves(&shard->pending, to)))
-            return true;
-    }
-    return false;
-}
-
-bool findings_is_cut(const struct cluster_view *view, const struct host_asked *from, const struct host_asked *to)
-{
-    return host_misses(view->hosts, from, to) && needs(view, from, to);
 }
 
 static void warn_of_cuts(FILE *to, const struct cluster_view *view, const struct host_asked *host)
@@ -261,12 +173,12 @@ static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack la
 {
     const char *id = host->id.text;
     char text[LACK_TEXT_BYTES];
-    char age[AGE_TEXT_BYTES];
+    char age[UNITS_TEXT_BYTES];
     if (lack.damaged_count + lack.missing_count > 0) {
         const struct lack rebuilt = {.damaged_count = lack.damaged_count, .missing_count = lack.missing_count};
         fprintf(to, "warning: %s lacks fragments: %s", id, lack_print(rebuilt, text));
         if (lack.missing_count > 0)
-            fprintf(to, " for %s", print_age(lack.missing_s, age));
+            fprintf(to, " for %s", units_print_age(lack.missing_s, age));
         fprintf(to, "; it rebuilds them %s%s\n", is_full ? "when it has room" : "from the other members",
                 lack.damaged_count > 0 ? ". Check its disk" : "");
     }

@@ -1,4 +1,4 @@
-#include "reconfig/cli/shards.h"
+#include "client/health/shards.h"
 
 #include "core/minmax.h"
 #include "core/os/clock.h"
@@ -52,7 +52,7 @@ static void end_look(struct areg_client *client, struct client_done *done, void 
     shard_take(arg, done);
 }
 
-static enum areg_error begin_look(struct admin *admin, struct shard *shard, uint64_t patience_ns)
+static enum areg_error begin_look(struct inquiry *inquiry, struct shard *shard, uint64_t patience_ns)
 {
     const struct client_op op = {
         .kind = CLIENT_RECONFIGURE,
@@ -62,56 +62,62 @@ static enum areg_error begin_look(struct admin *admin, struct shard *shard, uint
     };
     const struct ticket how = {.outcome = end_look, .arg = shard};
     uint64_t id;
-    return ticket_begin(admin->client, &op, &how, &id);
+    return ticket_begin(inquiry->client, &op, &how, &id);
 }
 
-static enum areg_error look_at_all(struct admin *admin, struct shards *shards, uint64_t patience_ns)
+/* After an interrupt the looks are abandoned, because their outcomes would be written to the caller's shards. */
+static enum areg_error await_looks(const struct inquiry *inquiry, uint64_t until_ns)
+{
+    struct areg_client *client = inquiry->client;
+    while (client->ticket_count > 0 && clock_now_ns() < until_ns && !inquiry_is_interrupted(inquiry))
+        handle_run(client, until_ns);
+    if (!inquiry_is_interrupted(inquiry))
+        return AREG_OK;
+    for (uint32_t i = 0; i < client->ticket_max; i++)
+        if (client->tickets[i].id != 0 && client->tickets[i].outcome == end_look)
+            ticket_abandon(client, client->tickets[i].id);
+    return AREG_ECANCELED;
+}
+
+static enum areg_error look_at_all(struct inquiry *inquiry, struct shards *shards, uint64_t patience_ns)
 {
     const uint64_t begun_ns = clock_now_ns();
-    const uint64_t wasted_ns = admin->patience->wasted_ns;
+    const uint64_t wasted_ns = inquiry->wasted_ns;
     const uint64_t doubt_ns = begun_ns + patience_ns - u64_min(patience_ns / 2, FIND_SILENT_NS);
     enum areg_error error = AREG_OK;
     for (unsigned i = 0; i < shards->count && !error; i++)
-        while ((error = begin_look(admin, &shards->at[i], patience_ns)) == AREG_EBUSY)
-            handle_run(admin->client, UINT64_MAX);
-    while (admin->client->ticket_count > 0 && clock_now_ns() < doubt_ns)
-        handle_run(admin->client, doubt_ns);
-    if (admin->client->ticket_count == 0)
+        while ((error = begin_look(inquiry, &shards->at[i], patience_ns)) == AREG_EBUSY &&
+               !inquiry_is_interrupted(inquiry))
+            handle_run(inquiry->client, UINT64_MAX);
+    if (await_looks(inquiry, doubt_ns) != AREG_OK)
+        return AREG_ECANCELED;
+    if (inquiry->client->ticket_count == 0)
         return error;
-    hosts_find_silent(admin, begun_ns + patience_ns);
-    while (admin->client->ticket_count > 0)
-        handle_run(admin->client, UINT64_MAX);
+    hosts_find_silent(inquiry, begun_ns + patience_ns);
+    if (await_looks(inquiry, UINT64_MAX) != AREG_OK)
+        return AREG_ECANCELED;
     for (unsigned i = 0; i < shards->count; i++)
         if (shards->at[i].error)
-            admin->patience->wasted_ns = wasted_ns + clock_now_ns() - begun_ns;
+            inquiry->wasted_ns = wasted_ns + clock_now_ns() - begun_ns;
     return error;
 }
 
-enum exit_code shards_look(struct admin *admin, struct shards *shards)
+enum areg_error shards_look(struct inquiry *inquiry, uint64_t patience_ns, struct shards *shards)
 {
-    return shards_look_for(admin, patience_for_replies_ns(admin->patience, admin_timeout_ns(admin)), shards);
-}
-
-enum exit_code shards_look_for(struct admin *admin, uint64_t patience_ns, struct shards *shards)
-{
-    *shards = (struct shards){0};
-    const enum exit_code code = admin_open(admin);
-    if (code)
-        return code;
-    shards->at = calloc(admin->cluster->shard_count, sizeof *shards->at);
+    *shards = (struct shards){.at = calloc(inquiry->cluster->shard_count, sizeof *shards->at)};
     if (!shards->at)
-        return admin_fail(admin, AREG_ENOMEM);
-    shards->count = admin->cluster->shard_count;
+        return AREG_ENOMEM;
+    shards->count = inquiry->cluster->shard_count;
     for (unsigned i = 0; i < shards->count; i++) {
         struct shard *shard = &shards->at[i];
         shard->shard = i;
-        shard->pool = cluster_pool_of_shard(admin->cluster, i);
-        shard->is_selected = !admin->pool || shard->pool == admin->pool;
+        shard->pool = cluster_pool_of_shard(inquiry->cluster, i);
+        shard->is_selected = !inquiry->pool || shard->pool == inquiry->pool;
     }
-    const enum areg_error error = look_at_all(admin, shards, patience_ns);
+    const enum areg_error error = look_at_all(inquiry, shards, patience_ns);
     for (unsigned i = 0; i < shards->count; i++)
         shards->unknown_count += shards->at[i].is_selected && shards->at[i].error;
-    return admin_fail(admin, error);
+    return error;
 }
 
 void shards_fini(struct shards *shards)
@@ -166,52 +172,14 @@ bool shards_list_hosts(const struct shards *shards, struct host_asked **hosts, u
     return has_memory;
 }
 
-enum exit_code shards_ask_hosts(const struct admin *admin, const struct shards *shards, uint64_t until_ns,
-                                struct host_asked **hosts, unsigned *host_count)
+enum areg_error shards_ask_hosts(struct inquiry *inquiry, const struct shards *shards, uint64_t until_ns,
+                                 struct host_asked **hosts, unsigned *host_count)
 {
     const enum areg_error error =
-        shards_list_hosts(shards, hosts, host_count) ? hosts_ask(admin, *hosts, *host_count, until_ns) : AREG_ENOMEM;
+        shards_list_hosts(shards, hosts, host_count) ? hosts_ask(inquiry, *hosts, *host_count, until_ns) : AREG_ENOMEM;
     if (error)
         hosts_free(*hosts, *host_count);
-    return admin_fail(admin, error);
-}
-
-enum exit_code shards_check_access(const struct admin *admin, const struct shards *shards)
-{
-    for (unsigned i = 0; i < shards->count; i++)
-        if (shards->at[i].is_selected && shards->at[i].error == AREG_EACCES)
-            return call_fail(admin->call, EXIT_CODE_DENIED, "pool %s, shard %u: access denied: %s",
-                             shards->at[i].pool->name, i, shards->at[i].detail);
-    return EXIT_CODE_OK;
-}
-
-enum exit_code hosts_check_admin(const struct admin *admin, const struct host_asked *hosts, unsigned host_count)
-{
-    const enum role role = hosts_role(hosts, host_count);
-    if (role == ROLE_OPEN || role >= ROLE_ADMIN)
-        return EXIT_CODE_OK;
-    return call_fail(admin->call, EXIT_CODE_DENIED,
-                     "access denied: your key has the role %s, and this command needs the role admin; give "
-                     "an admin's key with --secret FILE",
-                     role_name(role));
-}
-
-/* Any host reports our role in its handshake. If none answers, the command itself finds out what is wrong. */
-enum exit_code shards_check_admin(const struct admin *admin, const struct shards *shards)
-{
-    struct host_asked *hosts;
-    unsigned host_count;
-    if (!admin->client->keyring || !shards_list_hosts(shards, &hosts, &host_count))
-        return EXIT_CODE_OK;
-    for (unsigned i = 0; i < host_count; i++) {
-        hosts[i].request = (struct request){0};
-        hosts[i].probe_count = 0;
-        hosts[i].wait = DIRECT_OPTIONAL;
-    }
-    const bool is_asked = hosts_ask(admin, hosts, host_count, admin_answer_ns(admin)) == AREG_OK;
-    const enum exit_code code = is_asked ? hosts_check_admin(admin, hosts, host_count) : EXIT_CODE_OK;
-    hosts_free(hosts, host_count);
-    return code;
+    return error;
 }
 
 unsigned shard_count_memberships(const struct shard *shard, const struct host_id *id)

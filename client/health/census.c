@@ -1,10 +1,10 @@
-#include "reconfig/cli/census.h"
+#include "client/health/census.h"
 
+#include "client/health/findings.h"
 #include "core/minmax.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
-#include "reconfig/cli/findings.h"
-#include "reconfig/cli/print.h"
+#include "core/text/units.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -256,7 +256,7 @@ void census_print(FILE *to, const struct cluster_view *view, const struct census
 
 void census_print_scrubs(FILE *to, const struct cluster_view *view)
 {
-    char age[AGE_TEXT_BYTES];
+    char age[UNITS_TEXT_BYTES];
     uint64_t age_s = 0;
     const struct host_asked *oldest = find_oldest_scrub(view, &age_s);
     if (!has_any(view, is_checked))
@@ -266,7 +266,7 @@ void census_print_scrubs(FILE *to, const struct cluster_view *view)
     else if (has_any(view, is_never_scrubbed))
         print_hosts(to, view, is_never_scrubbed, "scrub: none has finished yet on ", "");
     else
-        fprintf(to, "scrub: the oldest ended %s ago, on %s", print_age(age_s, age), oldest->id.text);
+        fprintf(to, "scrub: the oldest ended %s ago, on %s", units_print_age(age_s, age), oldest->id.text);
     print_hosts(to, view, is_scrubbing, "; running on ", "");
     print_hosts(to, view, is_unscheduled, "; only on request on ", "");
     fputc('\n', to);

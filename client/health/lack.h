@@ -1,8 +1,8 @@
 /* Reads from a host's status which fragments the host lacks [FIGURE_REPAIR_SHARDS, FIGURE_REPAIR_KEYS]. */
-#ifndef RECONFIG_CLI_LACK_H
-#define RECONFIG_CLI_LACK_H
+#ifndef CLIENT_HEALTH_LACK_H
+#define CLIENT_HEALTH_LACK_H
 
-#include "reconfig/cli/hosts.h"
+#include "client/health/hosts.h"
 
 #include <stdio.h>
 

@@ -1,9 +1,9 @@
 /* One pool on hosts s0, s1, ..., whose status the tests write. */
-#ifndef TESTS_UNIT_RECONFIG_CLI_REPORTED_H
-#define TESTS_UNIT_RECONFIG_CLI_REPORTED_H
+#ifndef TESTS_UNIT_CLIENT_HEALTH_REPORTED_H
+#define TESTS_UNIT_CLIENT_HEALTH_REPORTED_H
 
+#include "client/health/view.h"
 #include "core/check.h"
-#include "reconfig/cli/view.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,8 +1,8 @@
-#include "reconfig/cli/lack.h"
+#include "client/health/lack.h"
 
 #include "core/minmax.h"
+#include "core/text/append.h"
 #include "core/text/units.h"
-#include "reconfig/cli/print.h"
 
 #include <inttypes.h>
 #include <string.h>

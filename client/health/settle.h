@@ -1,10 +1,10 @@
 /* Asks hosts again for a short while, so that a state that passes by itself is not reported as a fault. */
-#ifndef RECONFIG_CLI_SETTLE_H
-#define RECONFIG_CLI_SETTLE_H
+#ifndef CLIENT_HEALTH_SETTLE_H
+#define CLIENT_HEALTH_SETTLE_H
 
-#include "reconfig/cli/view.h"
+#include "client/health/view.h"
 
 /** Call hosts_take_facts(). While hosts are cut off from each other, or are catching up, renew their status. */
-void settle_view(const struct admin *admin, struct cluster_view *view);
+void settle_view(struct inquiry *inquiry, struct cluster_view *view);
 
 #endif

@@ -1,7 +1,7 @@
-#include "reconfig/cli/facts.h"
+#include "client/health/facts.h"
 
+#include "client/health/hosts.h"
 #include "core/check.h"
-#include "reconfig/cli/hosts.h"
 
 #include <string.h>
 

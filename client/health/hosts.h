@@ -1,11 +1,11 @@
 /* Queries hosts for their identity, status, transfer progress and allow-list, by direct requests. */
-#ifndef RECONFIG_CLI_HOSTS_H
-#define RECONFIG_CLI_HOSTS_H
+#ifndef CLIENT_HEALTH_HOSTS_H
+#define CLIENT_HEALTH_HOSTS_H
 
+#include "client/health/facts.h"
+#include "client/health/inquiry.h"
 #include "client/lib/direct.h"
 #include "core/figures.h"
-#include "reconfig/cli/facts.h"
-#include "reconfig/cli/program.h"
 
 /** A query whether a host serves one configuration. */
 struct host_probe {
@@ -51,11 +51,11 @@ struct host_asked {
 
 /** A query for the host's status. */
 struct host_asked host_query(const struct host_id *id, const char *address, enum direct_wait wait);
-/** Query all hosts in parallel, until `until_ns` at most, and by the rules of patience.h. Errors of direct_run(). */
-enum areg_error hosts_ask(const struct admin *admin, struct host_asked *hosts, unsigned host_count,
+/** Query all hosts in parallel, until `until_ns` at most. AREG_ECANCELED, and the errors of direct_run(). */
+enum areg_error hosts_ask(struct inquiry *inquiry, struct host_asked *hosts, unsigned host_count,
                           uint64_t until_ns) MUST_USE;
 /** Find out which of the hosts that the client has contacted are silent until `until_ns`. */
-void hosts_find_silent(const struct admin *admin, uint64_t until_ns);
+void hosts_find_silent(struct inquiry *inquiry, uint64_t until_ns);
 void hosts_fini(struct host_asked *hosts, unsigned host_count);
 /** The same, and free the array. */
 void hosts_free(struct host_asked *hosts, unsigned host_count);

@@ -1,8 +1,8 @@
 /* A snapshot of the cluster: the configurations of all shards, the status of their members, and the allow-list. */
-#ifndef RECONFIG_CLI_VIEW_H
-#define RECONFIG_CLI_VIEW_H
+#ifndef CLIENT_HEALTH_VIEW_H
+#define CLIENT_HEALTH_VIEW_H
 
-#include "reconfig/cli/shards.h"
+#include "client/health/shards.h"
 
 struct cluster_view {
     struct shards shards;
@@ -22,33 +22,25 @@ enum view_kind {
     VIEW_ALL_QUICK,    /* the same, but wait for slow members only if a majority needs them */
 };
 
-/** Open the cluster, and take a view of it. Call view_drop() in any case. */
-enum exit_code view_take(struct admin *admin, enum view_kind kind, struct cluster_view *view) MUST_USE;
+/** Call view_drop() in any case. AREG_ENOMEM, AREG_ECANCELED; AREG_ETOOBIG: the allow-lists cannot be merged. */
+enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view) MUST_USE;
 /** Query the hosts of `view->shards`, in place of earlier replies. A shard without a quorum may get further. */
-enum exit_code view_ask(const struct admin *admin, enum view_kind kind, struct cluster_view *view) MUST_USE;
+enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view) MUST_USE;
 /** Ask the workers of stuck changes for their lost registers, after hosts_take_facts(). */
-enum exit_code view_ask_lost(const struct admin *admin, struct cluster_view *view) MUST_USE;
+enum areg_error view_ask_lost(struct inquiry *inquiry, struct cluster_view *view) MUST_USE;
 void view_drop(struct cluster_view *view);
 
 /** Prepare new status queries for the hosts that were up, for hosts_free(). NULL: out of memory. */
 struct host_asked *view_list_up(const struct cluster_view *view, unsigned *host_count);
 /** The same, and query them until `until_ns` at most. After any error the result is NULL, and `*host_count` 0. */
-struct host_asked *view_ask_again(const struct admin *admin, const struct cluster_view *view, uint64_t until_ns,
+struct host_asked *view_ask_again(struct inquiry *inquiry, const struct cluster_view *view, uint64_t until_ns,
                                   unsigned *host_count);
-
-/** Check that each of the ids, one for each of the command's words, is a member's. */
-enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view,
-                                  const struct host_id *ids) MUST_USE;
 
 /** Whether a host counts towards a majority. */
 typedef bool host_counts_fn(const struct host_id *id, const void *arg);
+/** A host_counts_fn with the view as `arg`: the host has sent its allow-list. */
+bool view_has_list_of(const struct host_id *id, const void *arg);
 /** The first shard in whose current configuration no majority counts; NULL: there is none. */
 const struct shard *view_find_minority(const struct cluster_view *view, host_counts_fn *counts, const void *arg);
-
-/**
- * Check that `view->list` includes every completed change: a majority of every current configuration has sent its list.
- * Our role must be an admin's.
- */
-enum exit_code view_check_list(const struct admin *admin, const struct cluster_view *view) MUST_USE;
 
 #endif

@@ -1,6 +1,6 @@
 /* Reads from the hosts' status, of any release, what the judgement of health needs. */
-#ifndef RECONFIG_CLI_FACTS_H
-#define RECONFIG_CLI_FACTS_H
+#ifndef CLIENT_HEALTH_FACTS_H
+#define CLIENT_HEALTH_FACTS_H
 
 #include "core/figures.h"
 #include "core/limits.h"

@@ -1,8 +1,8 @@
-#include "reconfig/cli/health.h"
+#include "client/health/health.h"
 
+#include "client/health/lack.h"
 #include "codec/codec.h"
 #include "core/minmax.h"
-#include "reconfig/cli/lack.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,10 +2,11 @@
  * The one judgement of a shard's health: whether it can read and write, and how many more hosts may fail. It is a pure
  * function of the shard's configurations and of the hosts' replies, after hosts_take_facts().
  */
-#ifndef RECONFIG_CLI_HEALTH_H
-#define RECONFIG_CLI_HEALTH_H
+#ifndef CLIENT_HEALTH_HEALTH_H
+#define CLIENT_HEALTH_HEALTH_H
 
-#include "reconfig/cli/shards.h"
+#include "client/health/shards.h"
+#include "core/cli/exit_code.h"
 
 enum health {
     HEALTH_GOOD,     /* tolerates all failures that the code does, and at least one */

@@ -1,10 +1,8 @@
 /* Reads the current and pending configurations of all shards, and queries their hosts. */
-#ifndef RECONFIG_CLI_SHARDS_H
-#define RECONFIG_CLI_SHARDS_H
+#ifndef CLIENT_HEALTH_SHARDS_H
+#define CLIENT_HEALTH_SHARDS_H
 
-#include "reconfig/cli/hosts.h"
-#include "reconfig/cli/program.h"
-#include "reconfig/plan/plan.h"
+#include "client/health/hosts.h"
 
 /** The last known state of one shard. */
 struct shard {
@@ -32,21 +30,11 @@ void shard_take(struct shard *shard, struct client_done *done);
 bool shard_follow(struct shard *shard, struct link link);
 
 /**
- * Open the cluster, and read the configurations of all shards. A shard without a quorum only has its `error` set. Call
- * shards_fini() in any case.
+ * Read the configurations of all shards, waiting `patience_ns` for quorums. A shard without one only has its `error`
+ * set. Call shards_fini() in any case. AREG_ENOMEM, AREG_ECANCELED.
  */
-enum exit_code shards_look(struct admin *admin, struct shards *shards) MUST_USE;
-/** The same, but wait for quorums for this long, instead of --timeout. */
-enum exit_code shards_look_for(struct admin *admin, uint64_t patience_ns, struct shards *shards) MUST_USE;
+enum areg_error shards_look(struct inquiry *inquiry, uint64_t patience_ns, struct shards *shards) MUST_USE;
 void shards_fini(struct shards *shards);
-
-/** Check that the hosts have not denied access to a selected shard. */
-enum exit_code shards_check_access(const struct admin *admin, const struct shards *shards) MUST_USE;
-/** Check that our key, if we use one, is an admin's. */
-enum exit_code shards_check_admin(const struct admin *admin, const struct shards *shards) MUST_USE;
-/** The same, by the role that these hosts have granted to our key. If none has, the check passes. */
-enum exit_code hosts_check_admin(const struct admin *admin, const struct host_asked *hosts,
-                                 unsigned host_count) MUST_USE;
 
 /**
  * Prepare status queries for all members of current and pending configurations, listed in that order, for
@@ -54,8 +42,8 @@ enum exit_code hosts_check_admin(const struct admin *admin, const struct host_as
  */
 bool shards_list_hosts(const struct shards *shards, struct host_asked **hosts, unsigned *host_count) MUST_USE;
 /** The same, and query them until `until_ns` at most. After an error there is nothing to free. */
-enum exit_code shards_ask_hosts(const struct admin *admin, const struct shards *shards, uint64_t until_ns,
-                                struct host_asked **hosts, unsigned *host_count) MUST_USE;
+enum areg_error shards_ask_hosts(struct inquiry *inquiry, const struct shards *shards, uint64_t until_ns,
+                                 struct host_asked **hosts, unsigned *host_count) MUST_USE;
 
 /** In how many of the shard's configurations the host is a member: 0, 1 or 2. */
 unsigned shard_count_memberships(const struct shard *shard, const struct host_id *id);

@@ -1,8 +1,8 @@
 /* The lost registers that hold up pending changes, as the workers list them. */
-#ifndef RECONFIG_CLI_LOST_H
-#define RECONFIG_CLI_LOST_H
+#ifndef CLIENT_HEALTH_LOST_H
+#define CLIENT_HEALTH_LOST_H
 
-#include "reconfig/cli/shards.h"
+#include "client/health/shards.h"
 
 #include <stdio.h>
 
@@ -22,7 +22,7 @@ struct lost_keys {
  * Add the keys of a shard with a pending change, and set its `has_lost`. `hosts` has the status of its members.
  * Only admins get keys, and only from hosts since 0.2.0. Hosts that do not answer are no error.
  */
-enum areg_error lost_keys_add(struct lost_keys *lost, const struct admin *admin, struct shard *shard,
+enum areg_error lost_keys_add(struct lost_keys *lost, struct inquiry *inquiry, struct shard *shard,
                               const struct host_asked *hosts, unsigned host_count) MUST_USE;
 void lost_keys_fini(struct lost_keys *lost);
 

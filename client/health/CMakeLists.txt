@@ -1,0 +1,1 @@
+areg_folder(LIBRARIES areg_client_lib)

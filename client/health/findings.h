@@ -1,0 +1,27 @@
+/* The judgement of health over all selected shards, and for each host. */
+#ifndef CLIENT_HEALTH_FINDINGS_H
+#define CLIENT_HEALTH_FINDINGS_H
+
+#include "client/health/health.h"
+#include "client/health/lack.h"
+#include "client/health/view.h"
+
+/** The worst health of the selected shards. */
+enum health findings_worst_health(const struct cluster_view *view);
+
+/** What the selected shards have found out about one host. */
+struct host_findings {
+    bool is_member;          /* of a selected shard */
+    enum member_state state; /* the worst in any configuration */
+    uint64_t needed_bytes;   /* with less free space, the host is full */
+    bool is_full;
+};
+struct host_findings findings_of_host(const struct cluster_view *view, const struct host_asked *host);
+/** Whether the host's report on a shard counts: the shard is selected, and the host serves it. Takes SHARD_OTHERS. */
+bool findings_counts(const struct cluster_view *view, const struct host_asked *host, uint32_t shard);
+/** What the host lacks in the shards for which its report counts. */
+struct lack findings_lack(const struct cluster_view *view, const struct host_asked *host);
+/** Whether `from` does not reach `to`, though they serve a selected shard together. */
+bool findings_is_cut(const struct cluster_view *view, const struct host_asked *from, const struct host_asked *to);
+
+#endif

@@ -1,0 +1,90 @@
+#include "client/health/inquiry.h"
+
+#include "core/minmax.h"
+#include "core/os/clock.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define GRACE_NS UINT64_C(1000000000)
+
+void inquiry_renew(struct inquiry *inquiry)
+{
+    inquiry->wasted_ns = 0;
+    inquiry->silent_count = 0;
+}
+
+static uint64_t left_ns(const struct inquiry *inquiry)
+{
+    return inquiry->timeout_ns - u64_min(inquiry->wasted_ns, inquiry->timeout_ns);
+}
+
+uint64_t inquiry_replies_ns(const struct inquiry *inquiry)
+{
+    return u64_max(left_ns(inquiry), u64_min(inquiry->timeout_ns, GRACE_NS));
+}
+
+uint64_t inquiry_polling_ns(const struct inquiry *inquiry)
+{
+    return u64_max(left_ns(inquiry), u64_min(inquiry->timeout_ns / 4, GRACE_NS));
+}
+
+bool inquiry_is_used_up(const struct inquiry *inquiry)
+{
+    return left_ns(inquiry) < u64_min(inquiry->timeout_ns, GRACE_NS);
+}
+
+uint64_t inquiry_deadline_ns(const struct inquiry *inquiry)
+{
+    return clock_now_ns() + inquiry_replies_ns(inquiry);
+}
+
+uint64_t inquiry_answer_ns(const struct inquiry *inquiry)
+{
+    return clock_now_ns() +
+           u64_min(inquiry_replies_ns(inquiry), inquiry->answer_ns_max ? inquiry->answer_ns_max : UINT64_MAX);
+}
+
+uint64_t inquiry_polling_end_ns(const struct inquiry *inquiry, uint64_t most_ns)
+{
+    return u64_min(clock_now_ns() + u64_min(inquiry_polling_ns(inquiry), most_ns), inquiry_answer_ns(inquiry));
+}
+
+void inquiry_pause(const struct inquiry *inquiry, uint64_t pause_ns)
+{
+    const uint64_t until_ns = clock_now_ns() + pause_ns;
+    while (clock_now_ns() < until_ns && !inquiry_is_interrupted(inquiry))
+        handle_run(inquiry->client, until_ns);
+}
+
+bool inquiry_is_interrupted(const struct inquiry *inquiry)
+{
+    return hub_is_interrupted(inquiry->client);
+}
+
+/* `silent_count` if the address is not listed. */
+static unsigned find_silent(const struct inquiry *inquiry, const char *address)
+{
+    unsigned index = 0;
+    while (index < inquiry->silent_count && strcmp(inquiry->silent[index], address) != 0)
+        index++;
+    return index;
+}
+
+bool inquiry_was_silent(const struct inquiry *inquiry, const char *address)
+{
+    return find_silent(inquiry, address) < inquiry->silent_count;
+}
+
+void inquiry_note_silent(struct inquiry *inquiry, const char *address)
+{
+    if (!inquiry_was_silent(inquiry, address) && inquiry->silent_count < HOST_COUNT_MAX)
+        snprintf(inquiry->silent[inquiry->silent_count++], sizeof inquiry->silent[0], "%s", address);
+}
+
+void inquiry_note_heard(struct inquiry *inquiry, const char *address)
+{
+    const unsigned index = find_silent(inquiry, address);
+    if (index < inquiry->silent_count)
+        memmove(inquiry->silent[index], inquiry->silent[--inquiry->silent_count], sizeof inquiry->silent[0]);
+}
