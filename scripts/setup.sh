@@ -2,22 +2,27 @@
 # Installs the packages that are missing for building areg. Debian 12 and 13 and Ubuntu 24.04 all have them under these
 # names. If none is missing, it needs no root, touches no network and prints nothing.
 #
-#   --checks  also install the tools that check the sources
-#   --tests   install the extra packages for tests of applications and reports: the languages of docs/use/languages.md,
-#             valgrind, spin, tcpdump, mkfs, matplotlib, which draws reports, and a browser, about 1 GB together
+#   --checks    also install the tools that check the sources
+#   --tests     install the extra packages for tests of applications and reports: the languages of
+#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, man, zsh, matplotlib, which draws reports, and a
+#               browser, about 1 GB together
+#   --packages  install the tools that build and check Debian packages
+#   --full      install the extra packages for the long tests, which make and boot a bare Debian
 set -euo pipefail
 
 packages=(
     build-essential ccache cmake ninja-build pkg-config python3
     libconfig-dev libisal-dev liblmdb-dev libmsgpack-dev libsodium-dev libssl-dev libxxhash-dev libzmq3-dev
-    libcmocka-dev
+    libcmocka-dev libmicrohttpd-dev patchelf
 )
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
 [[ ${1-} != --checks ]] || packages+=(clang-format clang-tidy flake8 git mypy)
+[[ ${1-} != --packages ]] || packages=(debhelper dh-python lintian)
+[[ ${1-} != --full ]] || packages=(debootstrap iproute2 systemd-container)
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
-    packages+=(btrfs-progs e2fsprogs xfsprogs)
+    packages+=(btrfs-progs e2fsprogs xfsprogs man-db zsh)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)

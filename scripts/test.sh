@@ -125,6 +125,7 @@ run_long() {
     echo "test: $name, $((SECONDS - started)) s: $outcome"
 }
 if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/build.sh release; then
+    scripts/setup.sh --full || echo "test: long tests that need missing packages will fail"
     run_long secure env -u AREG_TEST_SECONDS AREG_TEST_SECURE=1 ctest --preset dev "${secure_options[@]}"
     run_long recovery env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](recover|rescue)$'
     run_long manual env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]readme$'
