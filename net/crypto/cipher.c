@@ -27,12 +27,21 @@ static struct {
 } loaded;
 
 /* The Python wheel has its own copies beside libareg, under names that nothing else loads (python/bundle.py). */
+#define BUNDLED_PREFIX "areg-"
+
 static void *open_library(const char *file)
 {
     char bundled[NAME_MAX + 1];
-    snprintf(bundled, sizeof bundled, "areg-%s", file);
+    snprintf(bundled, sizeof bundled, BUNDLED_PREFIX "%s", file);
     void *library = dlopen(bundled, RTLD_NOW | RTLD_LOCAL);
     return library ? library : dlopen(file, RTLD_NOW | RTLD_LOCAL);
+}
+
+bool cipher_is_bundled(uintptr_t function)
+{
+    Dl_info info;
+    return dladdr((void *)function, &info) &&
+           strncmp(basename(info.dli_fname), BUNDLED_PREFIX, strlen(BUNDLED_PREFIX)) == 0;
 }
 
 bool cipher_import(const char *file, const struct cipher_import *imports, size_t import_count,

@@ -34,5 +34,7 @@ struct cipher_import {
 /** Load a shared library for good, find the functions, and isolate the library from the program's symbols. */
 bool cipher_import(const char *file, const struct cipher_import *imports, size_t import_count,
                    char why[CIPHER_WHY_BYTES]) MUST_USE;
+/** Whether an imported function is from the Python wheel's own copy of its library, not from the system's. */
+bool cipher_is_bundled(uintptr_t function);
 
 #endif

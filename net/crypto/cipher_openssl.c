@@ -53,7 +53,11 @@ static bool load(char why[CIPHER_WHY_BYTES])
     if (!cipher_import(file, imports, sizeof imports / sizeof imports[0], why))
         return false;
     /* No clean-up at exit: other threads, or the program's own exit handlers, may still use a handle then. */
-    if (!openssl.library_context && init_library(OPENSSL_INIT_NO_ATEXIT, NULL))
+    uint64_t options = OPENSSL_INIT_NO_ATEXIT;
+    /* The system's openssl.cnf may load modules that are linked with another libcrypto. */
+    if (cipher_is_bundled((uintptr_t)init_library))
+        options |= OPENSSL_INIT_NO_LOAD_CONFIG;
+    if (!openssl.library_context && init_library(options, NULL))
         openssl.library_context = create_library_context();
     if (openssl.library_context)
         openssl.algorithm = fetch(openssl.library_context, "AES-256-GCM", NULL);

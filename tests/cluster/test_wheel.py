@@ -113,6 +113,13 @@ class Packed(unittest.TestCase):
             is_ours = [path.parent == self.lib for path in loaded if "libcrypto" in path.name]
             self.assertCountEqual(is_ours, [True, False], order)
 
+    def test_the_own_libcrypto_loads_no_modules_of_the_system(self) -> None:
+        settings = cluster.dir / "openssl.cnf"
+        settings.write_text("openssl_conf = a\n[a]\nproviders = b\n[b]\nlegacy = c\n[c]\nactivate = 1\n")
+        without_ssl = "import sys; sys.modules['ssl'] = sys.modules['_hashlib'] = None"
+        loaded = loaded_by(self.site, without_ssl, AREG_CIPHER="openssl", OPENSSL_CONF=settings)
+        self.assertNotIn("legacy.so", [path.name for path in loaded])
+
     def test_the_variable_comes_first_then_the_own_library_then_the_systems(self) -> None:
         def chosen(site: pathlib.Path, **variables: object) -> list[pathlib.Path]:
             loaded = loaded_by(site, LD_LIBRARY_PATH=LIBRARY.parent, **variables)
