@@ -92,6 +92,11 @@ static const struct host_asked *find_oldest_scrub(const struct cluster_view *vie
     return oldest;
 }
 
+bool census_scrub_age(const struct cluster_view *view, uint64_t *age_s)
+{
+    return find_oldest_scrub(view, age_s) && !has_any(view, is_never_scrubbed);
+}
+
 /* ---------------------------------------------------------------- counting */
 
 static uint64_t lost_count(struct lack lack)
@@ -310,7 +315,7 @@ void census_print_json(FILE *to, const struct cluster_view *view, const struct c
     print_hosts_json(to, view, is_unchecked, "not_checked");
     print_hosts_json(to, view, is_scrubbing, "scrubbing");
     print_hosts_json(to, view, is_never_scrubbed, "never_scrubbed");
-    if (find_oldest_scrub(view, &age_s) && !has_any(view, is_never_scrubbed))
+    if (census_scrub_age(view, &age_s))
         fprintf(to, ",\"scrub_age_s\":%" PRIu64 "}", age_s);
     else
         fputs(",\"scrub_age_s\":null}", to);

@@ -24,6 +24,8 @@ struct census {
 
 /** Call it after hosts_take_facts(). The census borrows the hosts' status. */
 void census_take(const struct cluster_view *view, struct census *census);
+/** The age of the oldest of the members' last scrubs; false while a member has finished none. */
+bool census_scrub_age(const struct cluster_view *view, uint64_t *age_s);
 
 /** The line "data: ..." and its details. `is_verbose`: also name the registers that are not lost. */
 void census_print(FILE *to, const struct cluster_view *view, const struct census *census, bool is_verbose);

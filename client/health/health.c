@@ -302,6 +302,16 @@ const char *health_json_name(enum health health)
     return health == HEALTH_AT_RISK ? "at_risk" : health_name(health);
 }
 
+const char *change_state_name(enum change_state change)
+{
+    static const char *const names[CHANGE_STATE_COUNT] = {
+        [CHANGE_NONE] = "none",     [CHANGE_IDLE] = "idle",     [CHANGE_UNKNOWN] = "unknown",
+        [CHANGE_MOVING] = "moving", [CHANGE_PAUSED] = "paused", [CHANGE_BLOCKED] = "blocked",
+        [CHANGE_STUCK] = "stuck",
+    };
+    return names[change];
+}
+
 enum exit_code health_exit_code(enum health health)
 {
     static const enum exit_code codes[] = {EXIT_CODE_OK, EXIT_CODE_DEGRADED, EXIT_CODE_AT_RISK, EXIT_CODE_STOPPED};

@@ -25,6 +25,7 @@ enum change_state {
     CHANGE_STUCK,   /* some registers cannot be moved: their values are lost, or find no room */
     CHANGE_PAUSED,  /* an admin has halted it, whatever else would hold it up */
 };
+enum { CHANGE_STATE_COUNT = CHANGE_PAUSED + 1 };
 
 /** The members of one configuration, by what they contribute. */
 struct config_health {
@@ -79,6 +80,8 @@ uint64_t health_needed_bytes(struct code code, unsigned member_index, const stru
 const char *health_name(enum health health);
 /** The name in JSON documents: "at_risk". */
 const char *health_json_name(enum health health);
+/** "moving". */
+const char *change_state_name(enum change_state change);
 enum exit_code health_exit_code(enum health health);
 
 #endif

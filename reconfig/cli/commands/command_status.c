@@ -273,11 +273,6 @@ static void print_host_json(const struct cluster_view *view, const struct host_a
 
 static void print_shard_json(const struct cluster_view *view, const struct shard *shard)
 {
-    static const char *const changes[] = {
-        [CHANGE_NONE] = "none",     [CHANGE_IDLE] = "idle",     [CHANGE_UNKNOWN] = "unknown",
-        [CHANGE_MOVING] = "moving", [CHANGE_PAUSED] = "paused", [CHANGE_BLOCKED] = "blocked",
-        [CHANGE_STUCK] = "stuck",
-    };
     const struct shard_health health = health_of(view, shard);
     printf("{\"shard\":%" PRIu32 ",\"pool\":\"%s\",\"health\":\"%s\",\"up\":%u,\"tolerance_now\":%d,\"config\":",
            shard->shard, shard->pool->name, health_json_name(health.health), voters_count(health.current.up),
@@ -287,7 +282,7 @@ static void print_shard_json(const struct cluster_view *view, const struct shard
     print_config_json(stdout, shard->has_pending ? &shard->pending : NULL);
     printf(",\"can_read\":%s,\"can_write\":%s,\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"",
            health.read_spare_count >= 0 ? "true" : "false", health.write_spare_count >= 0 ? "true" : "false",
-           health.read_spare_count, health.write_spare_count, changes[health.change]);
+           health.read_spare_count, health.write_spare_count, change_state_name(health.change));
     printf(",\"has_lost_values\":%s,\"lacking\":", health.has_lost_values ? "true" : "false");
     print_members_json(stdout, &shard->current, health.current.lacking);
     putchar('}');

@@ -1,0 +1,81 @@
+#include "client/health/summary.h"
+
+#include "client/health/census.h"
+#include "client/health/findings.h"
+
+const char *member_problem_name(enum member_problem problem)
+{
+    static const char *const NAMES[PROBLEM_COUNT] = {
+        [PROBLEM_DOWN] = "down",
+        [PROBLEM_DENIED] = "denied",
+        [PROBLEM_STRANGER] = "stranger",
+        [PROBLEM_STARTING] = "starting",
+        [PROBLEM_DATA_GONE] = "data_gone",
+        [PROBLEM_FENCED] = "fenced",
+        [PROBLEM_OTHER_CLUSTER] = "other_cluster",
+        [PROBLEM_NEW_ADDRESS] = "new_address",
+        [PROBLEM_CANNOT_REACH] = "cannot_reach",
+        [PROBLEM_FULL] = "full",
+        [PROBLEM_CATCHING_UP] = "catching_up",
+        [PROBLEM_LACKS_FRAGMENTS] = "lacks_fragments",
+        [PROBLEM_CORRUPT_RECORDS] = "corrupt_records",
+    };
+    return NAMES[problem];
+}
+
+static struct member_summary summarize_member(const struct cluster_view *view, const struct host_asked *host)
+{
+    const struct host_findings findings = findings_of_host(view, host);
+    const enum member_state state = findings.state;
+    const struct lack lack = findings_lack(view, host);
+    const bool is_gone = state == MEMBER_SILENT && host_says(host, FIGURE_HAS_LOST_DATA, "true");
+    bool is_cut = false;
+    for (unsigned i = 0; i < view->host_count; i++)
+        is_cut |= findings_is_cut(view, host, &view->hosts[i]);
+    return (struct member_summary){
+        .id = host->id,
+        .is_up = state == MEMBER_UP,
+        .has_problem = {
+            [PROBLEM_DOWN] = state == MEMBER_DOWN,
+            [PROBLEM_DENIED] = state == MEMBER_DENIED,
+            [PROBLEM_STRANGER] = state == MEMBER_STRANGER,
+            [PROBLEM_STARTING] = state == MEMBER_WAITING || (state == MEMBER_SILENT && !is_gone),
+            [PROBLEM_DATA_GONE] = is_gone,
+            [PROBLEM_FENCED] = state == MEMBER_FENCED,
+            [PROBLEM_OTHER_CLUSTER] = state == MEMBER_FOREIGN,
+            [PROBLEM_NEW_ADDRESS] = host->new_address != NULL,
+            [PROBLEM_CANNOT_REACH] = is_cut,
+            [PROBLEM_FULL] = state == MEMBER_UP && findings.is_full,
+            [PROBLEM_CATCHING_UP] = lack.is_catching_up,
+            [PROBLEM_LACKS_FRAGMENTS] = !lack.is_catching_up && lack.damaged_count + lack.missing_count > 0,
+            [PROBLEM_CORRUPT_RECORDS] = lack.bad_record_count > 0,
+        }};
+}
+
+static void add_shard(struct pool_summary *pool, struct shard_health shard)
+{
+    if (shard.health > pool->health)
+        pool->health = shard.health;
+    if (shard.read_spare_count < pool->read_spare_count)
+        pool->read_spare_count = shard.read_spare_count;
+    if (shard.write_spare_count < pool->write_spare_count)
+        pool->write_spare_count = shard.write_spare_count;
+    pool->change_counts[shard.change]++;
+}
+
+void health_summarize(const struct cluster *cluster, const struct cluster_view *view, struct health_summary *summary)
+{
+    struct census census;
+    census_take(view, &census);
+    *summary = (struct health_summary){
+        .health = findings_worst_health(view), .lost_count = census.lost.count, .lacking_count = census.lacking.count};
+    summary->has_scrub_age = census_scrub_age(view, &summary->scrub_age_s);
+    for (unsigned i = 0; i < cluster->pool_count; i++)
+        summary->pools[i].read_spare_count = summary->pools[i].write_spare_count = MEMBER_COUNT_MAX;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        add_shard(&summary->pools[shard->pool - cluster->pools],
+                  shard_health(shard, view->hosts, view->host_count, NULL, 0));
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (findings_of_host(view, host).is_member)
+            summary->members[summary->member_count++] = summarize_member(view, host);
+}

@@ -1,0 +1,55 @@
+/* The judgement of a cluster in a fixed size, whatever the number of its shards: by pool, and by member. */
+#ifndef CLIENT_HEALTH_SUMMARY_H
+#define CLIENT_HEALTH_SUMMARY_H
+
+#include "client/health/health.h"
+#include "client/health/view.h"
+
+enum member_problem {
+    PROBLEM_DOWN,
+    PROBLEM_DENIED,
+    PROBLEM_STRANGER,
+    PROBLEM_STARTING,
+    PROBLEM_DATA_GONE,
+    PROBLEM_FENCED,
+    PROBLEM_OTHER_CLUSTER,
+    PROBLEM_NEW_ADDRESS,
+    PROBLEM_CANNOT_REACH,
+    PROBLEM_FULL,
+    PROBLEM_CATCHING_UP,
+    PROBLEM_LACKS_FRAGMENTS,
+    PROBLEM_CORRUPT_RECORDS,
+    PROBLEM_COUNT,
+};
+/** "cannot_reach". */
+const char *member_problem_name(enum member_problem problem);
+
+struct member_summary {
+    struct host_id id;
+    bool is_up; /* it serves all its configurations */
+    bool has_problem[PROBLEM_COUNT];
+};
+
+/** The figures are those of the pool's worst shard. */
+struct pool_summary {
+    enum health health;
+    int read_spare_count;
+    int write_spare_count;
+    unsigned change_counts[CHANGE_STATE_COUNT]; /* of shards */
+};
+
+struct health_summary {
+    enum health health;
+    uint64_t lost_count;
+    uint64_t lacking_count;
+    bool has_scrub_age;
+    uint64_t scrub_age_s;
+    struct pool_summary pools[POOL_COUNT_MAX]; /* in the order of the cluster's pools */
+    unsigned member_count;
+    struct member_summary members[DEALER_COUNT_MAX];
+};
+
+/** Sum up a view of all pools, after hosts_take_facts(). */
+void health_summarize(const struct cluster *cluster, const struct cluster_view *view, struct health_summary *summary);
+
+#endif
