@@ -88,9 +88,9 @@ class NightWatch(unittest.TestCase):
 
     # Hosts.
 
-    def start(self, host: str, genesis: str = "genesis.conf") -> None:
+    def start(self, host: str, genesis: str = "genesis.conf", *more_flags: str) -> None:
         (self.dir / f"{host}.conf").write_text("")
-        flags = ["--reserve", "8MiB", "-c", str(self.dir / f"{host}.conf")]
+        flags = ["--reserve", "8MiB", "-c", str(self.dir / f"{host}.conf"), *more_flags]
         flags += harness.key_flags(self.dir, host) if self.cluster.is_secure else []
         listen = f"tcp://127.0.0.1:{self.ports[host]}"
         aregd = harness.Aregd(self.dir / genesis, host, self.dir / host, listen, *flags)
@@ -340,12 +340,15 @@ class NightWatch(unittest.TestCase):
         for row in self.rows:
             print(f"| {row.fault} | {row.status} | {row.log or 'nothing'} | {row.remedy} | {row.seconds:.1f} s |")
 
+    def meet(self, fault: Callable[[], None]) -> None:
+        self.log_offsets = {host: (self.dir / f"{host}.log").stat().st_size for host in HOSTS}
+        fault()
+
     def meet_faults(self) -> None:
         for fault in (self.disk_full, self.quota_reached, self.flipped_bits, self.host_dead, self.disk_replaced,
                       self.wrong_cluster_file, self.firewall, self.old_directory):  # fmt: skip
-            self.log_offsets = {host: (self.dir / f"{host}.log").stat().st_size for host in HOSTS}
             try:
-                fault()
+                self.meet(fault)
             except unittest.SkipTest as reason:
                 print(f"skipped: {fault.__name__}: {reason}")
 

@@ -1,0 +1,19 @@
+# A sample configuration of Prometheus for areg, whose hosts run with --metrics ADDRESS:9600.
+
+rule_files:
+  - areg.rules.yml
+
+# Without an Alertmanager, alerts appear only on the page /alerts of Prometheus.
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: []  # for example "localhost:9093"
+
+scrape_configs:
+  - job_name: areg  # The rules need "areg" in this name.
+    scrape_interval: 5s  # A longer one delays the alerts.
+    static_configs:
+      # One entry for each cluster. Its label names the cluster even when no host answers.
+      - labels:
+          cluster: first
+        targets: ["10.0.0.1:9600", "10.0.0.2:9600", "10.0.0.3:9600", "10.0.0.4:9600", "10.0.0.5:9600"]
