@@ -4,8 +4,8 @@
 #
 #   --checks    also install the tools that check the sources
 #   --tests     install the extra packages for tests of applications and reports: the languages of
-#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, man, zsh, matplotlib, which draws reports, and a
-#               browser, about 1 GB together
+#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, man, zsh, Prometheus, matplotlib, which draws
+#               reports, and a browser, about 1 GB together
 #   --packages  install the tools that build and check Debian packages
 #   --full      install the extra packages for the long tests, which make and boot a bare Debian
 set -euo pipefail
@@ -28,6 +28,7 @@ if [[ ${1-} == --tests ]]; then
     command -v go >/dev/null || packages+=(golang-go)
     command -v rustc >/dev/null || packages+=(rustc)
     command -v npm >/dev/null || packages+=(nodejs npm)
+    command -v promtool >/dev/null || packages+=(prometheus)
 fi
 
 is_installed() {
@@ -78,5 +79,10 @@ if ! install_missing >"$log" 2>&1; then
         echo "setup: could not install ${missing[*]}" >&2
         exit 1
     fi
+fi
+# The package starts a service, which nobody has asked for: tests start their own.
+if [[ " ${missing[*]} " == *" prometheus "* ]]; then
+    { "${as_root[@]}" invoke-rc.d prometheus stop && "${as_root[@]}" update-rc.d prometheus disable; } >"$log" 2>&1 ||
+        echo "setup: the service prometheus may be running; to end it: systemctl disable --now prometheus" >&2
 fi
 install_koffi "$@"
