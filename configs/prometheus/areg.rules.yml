@@ -348,7 +348,7 @@ groups:
       # Such a host may never be down for long enough to raise AregMemberDown.
       - alert: AregHostRestarting
         expr: |
-          (resets(areg_uptime_seconds[15m]) >= 5)
+          (changes(process_start_time_seconds[15m]) >= 5)
           * on (job, instance) group_left (cluster, host) instance:areg_host_info:group
         labels:
           severity: warning
