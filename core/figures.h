@@ -61,6 +61,10 @@
 #define FIGURE_KEPT_SHARDS "kept_shards"
 #define FIGURE_FENCE_CAN_MEND "fence.can_mend"
 #define FIGURE_FENCE_HAS_INDEX "fence.has_index"
+/* Arrays of counts, in the buckets of core/latency.h. */
+#define FIGURE_COMMIT_US "writer.commit_us"
+#define FIGURE_READ_US "service.read_us"
+#define FIGURE_WRITE_US "service.write_us"
 
 /* How often a host renews FIGURE_HEARD_MS, at least. Release 0.0.1 does so only after a STATUS. */
 enum { GREETING_INTERVAL_MS = 2000 };

@@ -29,6 +29,7 @@ struct host {
     const struct log *log;       /* borrowed */
     struct cluster *cluster;     /* borrowed */
     const char *data;            /* borrowed: the path of the directory */
+    const char *metrics_address; /* borrowed; NULL: none. Set before the service starts */
     struct heartbeat *heartbeat; /* while the service runs, use it through heartbeat_lock() */
     /* In FENCE_DAMAGED there is no store, replica or snapshot. A joined host then does not know `cluster` either. */
     struct store *store;

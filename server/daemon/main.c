@@ -10,9 +10,12 @@
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "net/crypto/cipher.h"
+#include "server/daemon/exporter.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
 #include "server/daemon/listen.h"
+#include "server/daemon/notify.h"
+#include "server/daemon/readiness.h"
 #include "server/daemon/relaunch.h"
 #include "server/daemon/restore.h"
 #include "server/daemon/service.h"
@@ -217,13 +220,15 @@ struct host_program {
     struct log log;
     struct host host;
     struct service *service;
+    struct exporter *exporter; /* NULL without metrics.listen */
+    struct notifier notifier;
 };
 
 /* Descriptors that a host needs before any client connects. With fewer, ZeroMQ aborts the process. */
-enum { DESCRIPTORS_MIN = 32 };
+enum { DESCRIPTORS_MIN = 32, EXPORTER_DESCRIPTORS_MIN = 16 };
 
 /** Every connection needs a descriptor: raise the limit to its maximum. False: it is still too low to start. */
-static bool raise_descriptor_limit(const struct log *log)
+static bool raise_descriptor_limit(const struct log *log, unsigned needed_count)
 {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
@@ -232,12 +237,12 @@ static bool raise_descriptor_limit(const struct log *log)
         limit.rlim_cur = limit.rlim_max;
         setrlimit(RLIMIT_NOFILE, &limit);
     }
-    if (limit.rlim_max >= DESCRIPTORS_MIN)
+    if (limit.rlim_max >= needed_count)
         return true;
     log_write(log, LOG_ERROR,
-              "the limit on open files is %u, but a host needs %d and one for each connection: raise it "
+              "the limit on open files is %u, but a host needs %u and one for each connection: raise it "
               "(ulimit -n, or LimitNOFILE= in systemd)",
-              (unsigned)limit.rlim_max, DESCRIPTORS_MIN);
+              (unsigned)limit.rlim_max, needed_count);
     return false;
 }
 
@@ -252,6 +257,34 @@ static void block_signals(sigset_t *awaited)
     CHECK(pthread_sigmask(SIG_SETMASK, awaited, NULL) == 0); /* a relaunch inherits the mask of a signal handler */
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a write past the file size limit then fails, and counts as a full disk */
+}
+
+/* A large store opens for longer than systemd waits by default. */
+#define START_STEP_US_MAX "3600000000"
+
+/** `phase` is a static line. */
+static void say_starting(struct host_program *program, const char *phase)
+{
+    exporter_detach(program->exporter, phase);
+    notify_send(&program->notifier, "STATUS=%s\nEXTEND_TIMEOUT_USEC=" START_STEP_US_MAX, phase);
+}
+
+static void say_stopping(struct host_program *program)
+{
+    static const char PHASE[] = "stopping: finishing the accepted requests";
+    exporter_detach(program->exporter, PHASE);
+    notify_send(&program->notifier, "STOPPING=1\nSTATUS=%s", PHASE);
+}
+
+/** Tell systemd if the readiness is no longer the static line `said`. Returns the present one. */
+static const char *say_readiness(struct host_program *program, const char *said)
+{
+    static const char SERVING[] = "serving";
+    const char *problem = readiness_problem(&program->host);
+    const char *line = problem ? problem : SERVING;
+    if (line != said)
+        notify_send(&program->notifier, "STATUS=%s", line);
+    return line;
 }
 
 static void say_ready(const struct host_program *program)
@@ -325,17 +358,26 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
 {
     const struct timespec poll_time = {.tv_nsec = 2000000};
     const uint64_t listening_ns = clock_now_ns();
+    const struct timespec *watch_time = program->notifier.fd >= 0 ? &(const struct timespec){.tv_sec = 1} : NULL;
+    const char *readiness = NULL;
     bool has_said = false;
     for (;;) {
-        if (!has_said && is_ready(program, listening_ns)) {
+        const bool must_say = !has_said && is_ready(program, listening_ns);
+        readiness = say_readiness(program, readiness);
+        if (must_say) {
             say_ready(program);
+            notify_send(&program->notifier, "READY=1");
             has_said = true;
         }
-        const int number = sigtimedwait(awaited, NULL, has_said ? NULL : &poll_time);
+        const int number = sigtimedwait(awaited, NULL, has_said ? watch_time : &poll_time);
         if (number < 0)
             continue;
         if (number == SIGHUP) {
+            if (has_said)
+                notify_send(&program->notifier, "RELOADING=1\nMONOTONIC_USEC=%" PRIu64, clock_now_ns() / 1000);
             reload(program);
+            if (has_said)
+                notify_send(&program->notifier, "READY=1");
         } else if (number == SIGUSR1) {
             service_dump(program->service);
         } else {
@@ -378,6 +420,8 @@ static void say_resources(const struct host_program *program)
 static enum exit_code serve_until_told(struct host_program *program, const sigset_t *awaited)
 {
     char why[HOST_WHY_BYTES];
+    say_starting(program, program->settings.join ? "starting: opening the data directory, or waiting for a seed"
+                                                 : "starting: opening the data directory");
     enum areg_error error = host_open(&program->host, &program->settings, program->cluster, &program->log, why);
     if (error != AREG_OK) {
         log_write(&program->log, LOG_ERROR, "%s", why);
@@ -392,6 +436,8 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
                   "must be rebuilt; use it only for experiments");
     say_key(program);
     say_resources(program);
+    program->host.metrics_address = exporter_address(program->exporter);
+    say_starting(program, "starting: binding the host's address, or waiting for its name to resolve");
     error = listen_and_serve(&program->service, &program->host, why);
     if (error == AREG_ECANCELED) {
         host_close(&program->host);
@@ -403,11 +449,28 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
         host_close(&program->host);
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
+    exporter_attach(program->exporter, &program->host, program->service);
     await_signals(program, awaited);
     relaunch_forbid();
+    say_stopping(program);
     service_stop(program->service);
     host_close(&program->host);
     log_write(&program->log, LOG_INFO, "stopped");
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code open_exporter(struct host_program *program)
+{
+    char address[ADDRESS_BYTES_MAX + 1];
+    char why[NET_WHY_BYTES];
+    CHECK(!settings_http_address(program->settings.metrics, address));
+    const enum areg_error error = exporter_open(&program->exporter, address, why);
+    if (error != AREG_OK) {
+        log_write(&program->log, LOG_ERROR, "cannot serve metrics (%s): %s",
+                  program->settings.texts[SETTING_METRICS_LISTEN].origin, why);
+        return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
+    }
+    log_write(&program->log, LOG_INFO, "metrics on http://%s/metrics", exporter_address(program->exporter));
     return EXIT_CODE_OK;
 }
 
@@ -416,13 +479,19 @@ static enum exit_code serve(struct host_program *program)
     sigset_t awaited;
     block_signals(&awaited); /* before there is any other thread */
     heap_tune(program->settings.memory_bytes);
-    if (!raise_descriptor_limit(&program->log))
+    if (!raise_descriptor_limit(&program->log,
+                                DESCRIPTORS_MIN + (program->settings.metrics ? EXPORTER_DESCRIPTORS_MIN : 0)))
         return EXIT_CODE_ERROR;
     if (log_start(&program->log) != AREG_OK) {
         log_write(&program->log, LOG_ERROR, "cannot start the thread that writes the log: out of memory or threads");
         return EXIT_CODE_ERROR;
     }
-    const enum exit_code code = serve_until_told(program, &awaited);
+    notify_open(&program->notifier, &program->log);
+    enum exit_code code = program->settings.metrics ? open_exporter(program) : EXIT_CODE_OK;
+    if (code == EXIT_CODE_OK)
+        code = serve_until_told(program, &awaited);
+    exporter_close(program->exporter);
+    notify_close(&program->notifier);
     log_stop(&program->log);
     return code;
 }

@@ -1,6 +1,6 @@
 /*
  * The metrics of a host: one sample of their values, and the table that describes them. The table drives the host's
- * status and the reference page.
+ * status, its series for Prometheus, and the reference page.
  *
  * A new metric needs a field and a row here, and the code that sets the field. Never rename or remove a path.
  */
@@ -9,6 +9,7 @@
 
 #include "core/figures.h"
 #include "core/histogram.h"
+#include "core/latency.h"
 #include "net/server/tcp_server.h"
 #include "server/daemon/allow_driver.h"
 #include "server/daemon/refusals.h"
@@ -19,12 +20,14 @@
 struct service_figures {
     uint64_t read_count, get_count, read_failed_count, write_count, settle_count;
     uint64_t busy_count, confirm_dropped_count, malformed_count, version_count, unsupported_count;
+    struct latency reads, writes;
 };
 
 /** What the writer thread has counted. */
 struct writer_figures {
     uint64_t batch_count, sweep_count, message_count, full_count, lost_count, failed_count;
     struct histogram commits_us; /* of batches */
+    struct latency commits;      /* the same, in the buckets that are reported */
 };
 
 /** One sample. A text that is NULL is not reported, and a negative number is reported as null. */
@@ -43,11 +46,13 @@ struct metrics {
     /* status.c derives the rest. */
     struct settings settings;
     struct replica_counters replica;
-    bool can_decide, has_lost_data, is_restored, can_mend, has_index;
+    bool has_store, is_fenced, has_key; /* these have no rows: they decide which rows are reported */
+    bool is_ready, can_decide, has_lost_data, is_restored, can_mend, has_index;
     uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us;
     int64_t scrub_age_s;
     double messages_per_batch;
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
+    const char *metrics_address;
     const char *security_state, *key, *cipher, *list_digest;
     const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
 };
@@ -57,9 +62,10 @@ enum metric_kind {
     METRIC_GAUGE,   /* the present value */
     METRIC_TEXT,
     METRIC_JSON, /* an object or an array, which the field holds as text */
+    METRIC_HISTOGRAM,
 };
 
-enum metric_type { METRIC_U64, METRIC_I64, METRIC_UNSIGNED, METRIC_BOOL, METRIC_DOUBLE, METRIC_STRING };
+enum metric_type { METRIC_U64, METRIC_I64, METRIC_UNSIGNED, METRIC_BOOL, METRIC_DOUBLE, METRIC_STRING, METRIC_LATENCY };
 
 struct metric {
     const char *path; /* "store.used_bytes" is in the object "store"; the rows of one object are consecutive */
@@ -68,33 +74,49 @@ struct metric {
     const char *unit; /* "bytes", "bytes/s", "s" or "us"; empty: none */
     size_t offset;    /* of its field in struct metrics */
     const char *help;
+    /* A number's series is "areg_", the path and the unit. A text has none, unless it has `label` or `states`. */
+    const char *series; /* in place of the path; NO_SERIES: none */
+    const char *label;  /* the text is this label of areg_host_info */
+    const char *states; /* all values of the text, with spaces between them; each is a series that is 0 or 1 */
 };
 
+/** The field of a row in a complete sample; NULL if this host does not report it. */
+const void *metric_field(const struct metric *metric, const struct metrics *sample);
+
 // clang-format off
-#define ROW(path, kind, unit, field, help)                                                                             \
-    {path, kind,                                                                                                       \
-     _Generic(((struct metrics *)0)->field, uint64_t: METRIC_U64, int64_t: METRIC_I64, unsigned: METRIC_UNSIGNED,      \
-              bool: METRIC_BOOL, double: METRIC_DOUBLE, const char *: METRIC_STRING),                                  \
-     unit, offsetof(struct metrics, field), help}
-#define COUNTER(path, unit, field, help) ROW(path, METRIC_COUNTER, unit, field, help)
-#define GAUGE(path, unit, field, help) ROW(path, METRIC_GAUGE, unit, field, help)
-#define TEXT(path, field, help) ROW(path, METRIC_TEXT, "", field, help)
-#define JSON(path, field, help) ROW(path, METRIC_JSON, "", field, help)
+#define ROW(row_path, row_kind, row_unit, field, ...)                                                                  \
+    {.path = (row_path), .kind = (row_kind),                                                                           \
+     .type = _Generic(((struct metrics *)0)->field, uint64_t: METRIC_U64, int64_t: METRIC_I64,                         \
+                      unsigned: METRIC_UNSIGNED, bool: METRIC_BOOL, double: METRIC_DOUBLE,                             \
+                      const char *: METRIC_STRING, struct latency: METRIC_LATENCY),                                    \
+     .unit = (row_unit), .offset = offsetof(struct metrics, field), .help = __VA_ARGS__}
+#define COUNTER(path, unit, field, ...) ROW(path, METRIC_COUNTER, unit, field, __VA_ARGS__)
+#define GAUGE(path, unit, field, ...) ROW(path, METRIC_GAUGE, unit, field, __VA_ARGS__)
+#define TEXT(path, field, ...) ROW(path, METRIC_TEXT, "", field, __VA_ARGS__)
+#define JSON(path, field, ...) ROW(path, METRIC_JSON, "", field, __VA_ARGS__)
+#define HISTOGRAM(path, field, ...) ROW(path, METRIC_HISTOGRAM, "us", field, __VA_ARGS__)
+#define NO_SERIES ""
 
 static const struct metric METRICS[] = {
-    GAUGE("v", "", format_version, "version of this format: 1"),
-    TEXT("host", host, "the host's id"),
-    TEXT("cluster", cluster, "the cluster's name"),
-    TEXT(FIGURE_GENESIS, genesis, "digest of the cluster file; the same on all hosts"),
-    TEXT("incarnation", incarnation, "random number, drawn when the data directory was created"),
-    TEXT("version", version, "release of `aregd`"),
+    GAUGE("v", "", format_version, "version of this format: 1", .series = NO_SERIES),
+    TEXT("host", host, "the host's id", .label = "host"),
+    TEXT("cluster", cluster, "the cluster's name", .label = "cluster"),
+    TEXT(FIGURE_GENESIS, genesis, "digest of the cluster file; the same on all hosts", .label = "genesis"),
+    TEXT("incarnation", incarnation, "random number, drawn when the data directory was created",
+        .label = "incarnation"),
+    TEXT("version", version, "release of `aregd`", .label = "version"),
     GAUGE("protocol", "", protocol, "version of the protocol between programs"),
-    GAUGE(FIGURE_CAN_DECIDE, "", can_decide, "`true`: the host can serve decided pools; since 0.1.0"),
+    GAUGE(FIGURE_CAN_DECIDE, "", can_decide, "`true`: the host can serve decided pools; since 0.1.0",
+        .series = NO_SERIES),
     GAUGE(FIGURE_HISTORY_MAX, "", history_max,
-        "finalized configurations of each shard that the host keeps for `areg-reconfig history`; since 0.1.0"),
-    TEXT("address", address, "where the host listens"),
+        "finalized configurations of each shard that the host keeps for `areg-reconfig history`; since 0.1.0",
+        .series = NO_SERIES),
+    TEXT("address", address, "where the host listens", .label = "address"),
+    TEXT("metrics_address", metrics_address, "where it serves `/metrics`, if it does; since 0.2.0"),
+    GAUGE("is_ready", "", is_ready, "`true`: the host can serve, and `/readyz` says so; since 0.2.0"),
     GAUGE(FIGURE_UPTIME_S, "s", uptime_s, "time since the host's start"),
-    TEXT(FIGURE_SYNC, sync, "`batch`: acknowledged writes are on the disk; `none`: a power failure may lose them"),
+    TEXT(FIGURE_SYNC, sync, "`batch`: acknowledged writes are on the disk; `none`: a power failure may lose them",
+        .label = "sync"),
     GAUGE(FIGURE_HAS_LOST_DATA, "", has_lost_data,
         "`true`: the host is fenced, or started with an empty directory though the other hosts know it with data"),
     GAUGE(FIGURE_RESTORED, "", is_restored,
@@ -103,13 +125,16 @@ static const struct metric METRICS[] = {
     JSON(FIGURE_KEPT_SHARDS, kept_shards,
         "shards in which a restored host keeps the data of a retired configuration; since 0.2.0"),
     TEXT(FIGURE_FENCE, fence_state, "`none`: the host serves; `waiting`: it has started, and waits for other members; "
-        "`went_back` or `damaged`: it is fenced"),
+        "`went_back` or `damaged`: it is fenced", .states = "none waiting went_back damaged"),
     TEXT(FIGURE_FENCE_WHY, fence_why, "the cause, as a sentence; empty in the state `none`"),
     GAUGE(FIGURE_FENCE_CAN_MEND, "", can_mend, "`true`: `aregd --accept-data` can mend the damage; since 0.2.0"),
     GAUGE(FIGURE_FENCE_HAS_INDEX, "", has_index, "`true`: only the log is damaged; since 0.2.0"),
-    GAUGE(FIGURE_REGISTER_COUNT, "", store.register_count, "stored registers; a deleted one stays, without a value"),
-    GAUGE("store.tombstone_count", "", store.tombstone_count, "deleted registers among them; since 0.2.0"),
-    GAUGE(FIGURE_ENTRY_COUNT, "", store.entry_count, "entries of all registers, one for each tag"),
+    GAUGE(FIGURE_REGISTER_COUNT, "", store.register_count, "stored registers; a deleted one stays, without a value",
+        .series = "store.registers"),
+    GAUGE("store.tombstone_count", "", store.tombstone_count, "deleted registers among them; since 0.2.0",
+        .series = "store.tombstones"),
+    GAUGE(FIGURE_ENTRY_COUNT, "", store.entry_count, "entries of all registers, one for each tag",
+        .series = "store.entries"),
     GAUGE(FIGURE_FRAGMENT_BYTES, "bytes", store.fragment_bytes, "size of all fragments; a shared one counts once"),
     GAUGE("store.shared_bytes", "bytes", store.shared_bytes,
         "space saved by sharing fragments between the configurations of a change; since 0.2.0"),
@@ -127,7 +152,8 @@ static const struct metric METRICS[] = {
         "how much the files may still grow: free space of the disk, or less if file sizes are limited"),
     GAUGE(FIGURE_FREE_BYTES, "bytes", store.free_bytes,
         "how much the host may still store, within the quota, the reserve and the limit on file sizes"),
-    TEXT(FIGURE_LIMITED_BY, limited_by, "what bounds the free space: `disk`, `quota` or `file_size`"),
+    TEXT(FIGURE_LIMITED_BY, limited_by, "what bounds the free space: `disk`, `quota` or `file_size`",
+        .states = "disk quota file_size"),
     GAUGE(FIGURE_IS_FULL, "", store.is_full, "whether values are refused for lack of space"),
     COUNTER(FIGURE_PUTS, "", replica.puts,
         "acknowledged writes and deletes, including those by reads that complete a write, and by transfers"),
@@ -154,10 +180,12 @@ static const struct metric METRICS[] = {
     COUNTER("writer.sweeps", "", writer.sweep_count,
         "transactions without requests: they note what is complete, and delete what is no longer needed"),
     COUNTER("writer.messages", "", writer.message_count, "requests handled in batches"),
-    GAUGE("writer.messages_per_batch", "", messages_per_batch, "mean number of requests in a batch"),
-    GAUGE(FIGURE_COMMIT_P50_US, "us", commit_p50_us, "median time of a commit"),
-    GAUGE(FIGURE_COMMIT_P99_US, "us", commit_p99_us, "99th percentile of the time of a commit"),
+    GAUGE("writer.messages_per_batch", "", messages_per_batch, "mean number of requests in a batch",
+        .series = NO_SERIES),
+    GAUGE(FIGURE_COMMIT_P50_US, "us", commit_p50_us, "median time of a commit", .series = NO_SERIES),
+    GAUGE(FIGURE_COMMIT_P99_US, "us", commit_p99_us, "99th percentile of the time of a commit", .series = NO_SERIES),
     GAUGE("writer.commit_max_us", "us", writer.commits_us.max, "the longest commit"),
+    HISTOGRAM(FIGURE_COMMIT_US, writer.commits, "time of a commit; since 0.2.0"),
     COUNTER("writer.full", "", writer.full_count, "requests that reached the writer and were refused for lack of "
         "space. This may stay 0 on a full host, since writes ask before: watch `replica.full`"),
     COUNTER("writer.lost", "", writer.lost_count, "requests refused because their register's record is corrupt"),
@@ -166,6 +194,10 @@ static const struct metric METRICS[] = {
     COUNTER(FIGURE_GETS, "", service.get_count, "reads of registers; part of `service.reads`"),
     COUNTER("service.reads_failed", "", service.read_failed_count, "failed reads: a corrupt record, or no memory"),
     COUNTER("service.writes", "", service.write_count, "requests handed to the writer"),
+    HISTOGRAM(FIGURE_READ_US, service.reads,
+        "time from taking up a read of a register until its reply is sent; since 0.2.0"),
+    HISTOGRAM(FIGURE_WRITE_US, service.writes,
+        "time from taking up a request for the writer until its reply is sent, with the commit; since 0.2.0"),
     COUNTER("service.settles", "", service.settle_count, "requests to take a helping step for a reader or a writer"),
     COUNTER("service.busy", "", service.busy_count,
         "requests refused because too many were waiting, or the allow-list was not confirmed yet; clients retry"),
@@ -177,8 +209,8 @@ static const struct metric METRICS[] = {
     COUNTER("net.packets_in", "", net.packets_received, "packets received"),
     COUNTER("net.packets_out", "", net.packets_sent, "packets sent"),
     COUNTER("net.packets_unsent", "", net.packets_unsent, "packets dropped: the other end was gone or too slow"),
-    COUNTER("net.bytes_in", "bytes", net.bytes_received, "data received"),
-    COUNTER("net.bytes_out", "bytes", net.bytes_sent, "data sent"),
+    COUNTER("net.bytes_in", "bytes", net.bytes_received, "data received", .series = "net.in"),
+    COUNTER("net.bytes_out", "bytes", net.bytes_sent, "data sent", .series = "net.out"),
     GAUGE(FIGURE_SCRUB_IS_RUNNING, "", repair.scrub.figures.is_running, "whether a scrub is reading the fragments"),
     GAUGE(FIGURE_SCRUB_CHECKS_INDEX, "", repair.scrub.checks_index,
         "whether a scrub is at its last step, the check of the store's index"),
@@ -201,9 +233,9 @@ static const struct metric METRICS[] = {
     JSON(FIGURE_REPAIR_KEYS, repair_keys, "up to 8 of the registers in the worst state, each with `shard`, `key` or "
         "`key_base64`, and `state`; empty for the roles `read` and `write`"),
     TEXT(FIGURE_SECURITY_STATE, security_state, "`off`: the host has no key; `open`: it has one, and also serves "
-        "connections without a key; `closed`: only listed keys get in"),
+        "connections without a key; `closed`: only listed keys get in", .states = "off open closed"),
     TEXT(FIGURE_SECURITY_KEY, key, "the host's public key"),
-    TEXT("security.cipher", cipher, "the library that encrypts packets: `ipsec-mb` or `openssl`"),
+    TEXT("security.cipher", cipher, "the library that encrypts packets: `ipsec-mb` or `openssl`", .label = "cipher"),
     GAUGE(FIGURE_SECURITY_IS_CONFIRMED, "", allow.is_confirmed,
         "`true`: other hosts have confirmed the allow-list since the start. Until then, the host serves no clients"),
     TEXT(FIGURE_SECURITY_LIST, list_digest, "digest of the allow-list; the same on all hosts once a change has spread"),
@@ -233,10 +265,14 @@ static const struct metric METRICS[] = {
 };
 // clang-format on
 
+enum { METRIC_COUNT = sizeof METRICS / sizeof METRICS[0] };
+
 #undef ROW
 #undef COUNTER
 #undef GAUGE
 #undef TEXT
 #undef JSON
+#undef HISTOGRAM
+#undef NO_SERIES
 
 #endif

@@ -5,9 +5,10 @@
 #include "net/server/tcp_server.h"
 #include "server/daemon/heartbeat_driver.h"
 #include "server/daemon/peers.h"
-#include "server/daemon/status.h"
 #include "server/replica/guard.h"
 
+#include <errno.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,6 +42,10 @@ struct service {
     pthread_t thread;
     atomic_bool is_stopping;
     atomic_bool wants_dump;
+    atomic_bool wants_sample;
+    sem_t has_sample;
+    struct status_sample *sample; /* handed over with that semaphore */
+    bool awaits_sample;           /* belongs to the caller of service_sample() */
     struct service_figures figures;
     struct log_limit malformed;
     struct log_limit trouble;
@@ -100,7 +105,10 @@ static void take_done(struct service *service)
         delivery->replies = NULL;
         peers_note_due(service->peers, delivery->to);
     }
+    const uint64_t now_ns = jobs ? clock_now_ns() : 0;
     for (struct job *job = jobs; job; job = job->next) {
+        if (job->item_count == 0)
+            latency_add(&service->figures.writes, job->awaited_count, job->arrived_ns, now_ns);
         if (peer_link_of(job->from) && job->item_count > 0 && !atomic_load(&service->is_stopping))
             post_task_reply(service, job);
         if (peer_link_of(job->from))
@@ -154,34 +162,43 @@ static void complain(struct service *service, const char *what, enum areg_error 
     log_limited(service->host->log, &service->trouble, LOG_ERROR, "%s: %s", what, error_name(error));
 }
 
-/** The status as a counted slice; empty without memory. A damaged host has no `txn`. */
-static struct slice print_status(struct service *service, struct store_txn *txn, bool shows_keys)
+/** A damaged host has no `txn`. */
+static void take_sample(struct service *service, struct store_txn *txn, bool shows_keys, struct status_sample *whole)
 {
     struct host *host = service->host;
     char fence_why[FENCE_WHY_BYTES];
     char heard[STATUS_BYTES_MAX / 16 * 7];
-    struct metrics sample = {.service = service->figures,
-                             .net = *tcp_server_counters(service->server),
-                             .address = tcp_server_address(service->server),
-                             .fence_why = txn ? fence_why : host->damage};
-    if (txn && store_stats_get(txn, &sample.store) != AREG_OK)
+    struct metrics *sample = &whole->metrics;
+    *sample = (struct metrics){.service = service->figures,
+                               .net = *tcp_server_counters(service->server),
+                               .address = tcp_server_address(service->server),
+                               .fence_why = txn ? fence_why : host->damage};
+    if (txn && store_stats_get(txn, &sample->store) != AREG_OK)
         complain(service, "cannot read the figures of the store", AREG_EIO);
-    work_queue_figures(service->jobs, &sample.queue);
-    writer_figures(service->writer, &sample.writer);
+    work_queue_figures(service->jobs, &sample->queue);
+    writer_figures(service->writer, &sample->writer);
     if (txn) {
         fence_print_why(heartbeat_lock(service->heartbeat)->fence, fence_why);
         heartbeat_unlock(service->heartbeat);
-        sample.heard = heartbeat_driver_print_heard(service->heartbeat, heard, sizeof heard) ? heard : NULL;
-        task_runner_status(service->runner, &sample.repair);
+        sample->heard = heartbeat_driver_print_heard(service->heartbeat, heard, sizeof heard) ? heard : NULL;
+        task_runner_status(service->runner, &sample->repair);
     }
     if (!shows_keys)
-        sample.repair.examples = (struct examples){0};
+        sample->repair.examples = (struct examples){0};
     if (service->gate) {
-        heartbeat_driver_allow_status(service->heartbeat, &sample.allow);
-        gate_figures(service->gate, &sample.gate);
-        refusals_figures(service->refusals, &sample.refusals);
+        heartbeat_driver_allow_status(service->heartbeat, &sample->allow);
+        gate_figures(service->gate, &sample->gate);
+        refusals_figures(service->refusals, &sample->refusals);
     }
-    return status_print(host, txn, &sample);
+    status_complete(whole, host, txn);
+}
+
+/** The status as a counted slice; empty without memory. */
+static struct slice print_status(struct service *service, struct store_txn *txn, bool shows_keys)
+{
+    struct status_sample sample;
+    take_sample(service, txn, shows_keys, &sample);
+    return status_print(&sample.metrics);
 }
 
 static enum areg_error answer_status(struct service *service, struct store_txn *txn, const struct request *request,
@@ -509,6 +526,7 @@ static bool take_turn(struct service *service)
     unsigned packet_count = 0;
     service->now_ns = clock_now_ns();
     service->read_bytes = 0;
+    const uint64_t get_count = service->figures.get_count;
     /* Before receiving, so that no packet of this turn was let in by an earlier list. */
     service->is_confirmed = atomic_load(&service->host->is_confirmed);
     bool has_more = true;
@@ -526,6 +544,8 @@ static bool take_turn(struct service *service)
     store_abort(service->txn);
     service->txn = NULL;
     send_replies(service);
+    if (service->figures.get_count > get_count)
+        latency_add(&service->figures.reads, service->figures.get_count - get_count, service->now_ns, clock_now_ns());
     return has_more || has_parked;
 }
 
@@ -543,6 +563,17 @@ static void dump_status(struct service *service)
         log_object(service->host->log, LOG_INFO, "status", text);
     free(text);
     slice_unref(&status);
+}
+
+static void hand_over_sample(struct service *service)
+{
+    struct store_txn *txn = NULL;
+    const bool can_read = !service->host->store || store_begin(service->host->store, STORE_READ, &txn) == AREG_OK;
+    service->sample = can_read ? malloc(sizeof *service->sample) : NULL;
+    if (service->sample)
+        take_sample(service, txn, false, service->sample);
+    store_abort(txn);
+    sem_post(&service->has_sample);
 }
 
 /** Accept nothing more, and send the replies to what was accepted. */
@@ -578,6 +609,8 @@ static void *run(void *arg)
         const bool has_more = take_turn(service);
         if (atomic_exchange(&service->wants_dump, false))
             dump_status(service);
+        if (atomic_load(&service->wants_sample) && atomic_exchange(&service->wants_sample, false))
+            hand_over_sample(service);
         if (!has_more)
             wait_for_packets(service);
     }
@@ -598,6 +631,8 @@ static void free_parts(struct service *service, uint32_t linger_ms)
     work_queue_destroy(service->jobs);
     work_queue_destroy(service->requests);
     done_queue_destroy(service->done);
+    sem_destroy(&service->has_sample);
+    free(service->sample);
     free(service);
 }
 
@@ -674,6 +709,7 @@ enum areg_error service_start(struct service **service, struct host *host, const
         return AREG_ENOMEM;
     }
     made->host = host;
+    sem_init(&made->has_sample, 0, 0);
     const enum areg_error error = start(made, address, why);
     if (error != AREG_OK) {
         free_parts(made, 0);
@@ -728,4 +764,26 @@ void service_dump(struct service *service)
 {
     atomic_store(&service->wants_dump, true);
     tcp_server_wake(service->server);
+}
+
+bool service_sample(struct service *service, uint64_t patience_ns, struct status_sample **sample)
+{
+    if (service->awaits_sample) {
+        if (sem_trywait(&service->has_sample) != 0)
+            return false;
+        free(service->sample); /* it came late, and may be old by now */
+        service->sample = NULL;
+    }
+    service->awaits_sample = true;
+    atomic_store(&service->wants_sample, true);
+    tcp_server_wake(service->server);
+    const uint64_t until_ns = clock_wall_ns() + patience_ns;
+    const struct timespec until = {.tv_sec = (time_t)(until_ns / 1000000000), .tv_nsec = (long)(until_ns % 1000000000)};
+    while (sem_timedwait(&service->has_sample, &until) != 0)
+        if (errno != EINTR)
+            return false;
+    service->awaits_sample = false;
+    *sample = service->sample;
+    service->sample = NULL;
+    return true;
 }

@@ -8,6 +8,7 @@
 
 #include "server/daemon/credentials.h"
 #include "server/daemon/host.h"
+#include "server/daemon/status.h"
 #include "server/daemon/work.h"
 #include "server/daemon/writer.h"
 
@@ -30,5 +31,10 @@ void service_stop(struct service *service);
 void service_reload(struct service *service, const struct credentials *credentials);
 /** Any thread: log the status, soon. */
 void service_dump(struct service *service);
+/**
+ * For one other thread: let the network thread take a sample, which the caller frees; NULL if out of memory. False: it
+ * has not answered within `patience_ns`. Until it does, further calls return false at once.
+ */
+bool service_sample(struct service *service, uint64_t patience_ns, struct status_sample **sample);
 
 #endif

@@ -53,9 +53,9 @@ const struct setting SETTINGS[SETTING_COUNT] = {
         .reloads = true, .help = "read and check all fragments this often, or never"},
     [SETTING_SCRUB_RATE] = {"scrub.rate", "scrub-rate", "RATE", FIELD(BYTES_PER_S, scrub.bytes_per_s), "20 MiB/s",
         "1 kB/s", .reloads = true, .help = "let a scrub read at most RATE"},
+    [SETTING_METRICS_LISTEN] = {"metrics.listen", "metrics", "ADDRESS", FIELD(HTTP, metrics),
+        .help = "serve /metrics, /healthz and /readyz on HOST:PORT, or on PORT of 127.0.0.1 (default: none)"},
     [SETTING_LIMITS_BACKGROUND] = {"limits.background", NULL, NULL, SETTING_AS_REFUSED,
-        .help = "not supported by this version"},
-    [SETTING_METRICS_LISTEN] = {"metrics.listen", "metrics", "ADDRESS", SETTING_AS_REFUSED,
         .help = "not supported by this version"},
 };
 // clang-format on
@@ -77,6 +77,7 @@ static const struct unit {
     [SETTING_AS_TEXT] = {.name = "text"},
     [SETTING_AS_PATH] = {.name = "path"},
     [SETTING_AS_ADDRESS] = {.name = "address"},
+    [SETTING_AS_HTTP] = {.name = "port or address"},
     [SETTING_AS_SEEDS] = {.name = "addresses"},
     [SETTING_AS_SWITCH] = {.name = "true or false"},
     [SETTING_AS_REFUSED] = {.name = ""},
@@ -269,10 +270,31 @@ static enum areg_error contradict(const struct settings *settings, enum setting_
     return AREG_EINVAL;
 }
 
+const char *settings_http_address(const char *text, char address[ADDRESS_BYTES_MAX + 1])
+{
+    if (strncmp(text, "tcp://", strlen("tcp://")) == 0 || strncmp(text, "http://", strlen("http://")) == 0)
+        text = strchr(text, ':') + strlen("://");
+    const char *colon = strrchr(text, ':');
+    const char *port = colon ? colon + 1 : text;
+    const char *host = colon && colon > text ? text : "127.0.0.1:";
+    if (strncmp(host, "*:", strlen("*:")) == 0 && host + 1 == colon)
+        host = "0.0.0.0:";
+    const bool is_any_port = strcmp(port, "0") == 0 || strcmp(port, "*") == 0;
+    const int bytes = snprintf(address, ADDRESS_BYTES_MAX + 1, "tcp://%.*s:%s", (int)(strrchr(host, ':') - host), host,
+                               is_any_port ? "1" : port);
+    const char *problem = bytes > ADDRESS_BYTES_MAX ? "it is too long" : address_problem(address);
+    if (!problem && is_any_port)
+        address[bytes - 1] = '*';
+    return problem;
+}
+
 /** Why an address, or one of the seeds, cannot work; else NULL. */
 static const char *cause_of(enum setting_unit unit, const char *text)
 {
     struct seed seed;
+    char address[ADDRESS_BYTES_MAX + 1];
+    if (unit == SETTING_AS_HTTP)
+        return settings_http_address(text, address);
     const char *cause = unit == SETTING_AS_ADDRESS ? address_problem(text) : NULL;
     while (unit == SETTING_AS_SEEDS && !cause && settings_next_seed(&text, &seed))
         cause = address_problem(seed.address);
@@ -321,7 +343,11 @@ static bool seeds_have_key(const char *text)
 
 static const char *parse_string(const struct setting *row, const char *text, const char **string)
 {
+    if (row->unit == SETTING_AS_HTTP && strcmp(text, "false") == 0)
+        return NULL;
     *string = text;
+    if (row->unit == SETTING_AS_HTTP && cause_of(row->unit, text))
+        return "must have the form PORT or HOST:PORT";
     if (row->unit == SETTING_AS_SWITCH && strcmp(text, "true") != 0 && strcmp(text, "false") != 0)
         return "must be true or false";
     /* The listener also takes short forms like tcp://0:7600 and tcp://127.1:7600, and explains its own errors. */

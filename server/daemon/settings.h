@@ -37,9 +37,9 @@ enum setting_id {
     SETTING_SECURITY_CURVE,
     SETTING_SCRUB_EVERY,
     SETTING_SCRUB_RATE,
+    SETTING_METRICS_LISTEN,
     /* Known names that this version refuses. */
     SETTING_LIMITS_BACKGROUND,
-    SETTING_METRICS_LISTEN,
     SETTING_COUNT,
 };
 
@@ -48,6 +48,7 @@ enum setting_unit {
     SETTING_AS_TEXT,    /* const char * */
     SETTING_AS_PATH,    /* the same; in a file, it is relative to the file */
     SETTING_AS_ADDRESS, /* the same; tcp://HOST:PORT */
+    SETTING_AS_HTTP,    /* the same; [HOST:]PORT, or "false" for none */
     SETTING_AS_SEEDS,   /* the same; addresses, with commas between them */
     SETTING_AS_SWITCH,  /* the same; "true" or "false" */
     SETTING_AS_REFUSED, /* no field: this version knows the name, and rejects it */
@@ -99,6 +100,7 @@ struct settings {
     const char *secret;  /* path of the key file; NULL: the host has no key */
     const char *allow;   /* path of the allow-list as a file; NULL: none */
     const char *curve;   /* only checked against `secret` */
+    const char *metrics; /* settings_http_address(); NULL: none */
     struct moved *moved; /* NULL: not set */
     enum storage_sync sync;
     uint64_t quota_bytes;   /* 0: none */
@@ -126,6 +128,9 @@ void settings_fini(struct settings *settings);
 
 /** Take the first seed of `*rest`, which begins as `join`. False: there is no more, or it is malformed. */
 bool settings_next_seed(const char **rest, struct seed *seed);
+
+/** Make an address for listener_open() of a SETTING_AS_HTTP. Returns what is wrong with it, or NULL. */
+const char *settings_http_address(const char *text, char address[ADDRESS_BYTES_MAX + 1]);
 
 /** Every setting with its value and its origin, one on each line. */
 void settings_print(const struct settings *settings, FILE *to);

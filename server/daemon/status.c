@@ -4,18 +4,13 @@
 #include "core/os/clock.h"
 #include "core/text/json.h"
 #include "net/crypto/cipher.h"
+#include "server/daemon/readiness.h"
 #include "server/daemon/restore.h"
+#include "server/daemon/series.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
-
-/** Text under construction. STATUS_BYTES_MAX is enough for every status, and so for the texts of its sample. */
-struct status_text {
-    size_t begin_bytes; /* of the text that take() will return */
-    size_t used_bytes;
-    char at[STATUS_BYTES_MAX];
-};
 
 /** Returns `text`. */
 __attribute__((format(printf, 2, 3))) static struct status_text *add(struct status_text *text, const char *format, ...)
@@ -150,6 +145,11 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->incarnation = take(add(texts, "%016" PRIx64, host->incarnation));
     sample->version = take(add(texts, "%d.%d.%d", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH));
     sample->protocol = PROTOCOL_VERSION;
+    sample->metrics_address = host->metrics_address;
+    sample->has_store = host->store != NULL;
+    sample->is_fenced = host_is_fenced(host);
+    sample->has_key = host->keyring != NULL;
+    sample->is_ready = !readiness_problem(host);
     sample->can_decide = true;
     sample->history_max = HISTORY_COUNT_MAX;
     sample->uptime_s = (clock_now_ns() - host->started_ns) / UINT64_C(1000000000);
@@ -157,8 +157,7 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->fence_state = STATES[state];
     sample->can_mend = host->can_mend;
     sample->has_index = strstr(host->damage, STORE_LOG_DAMAGE) != NULL;
-    if (state == FENCE_NONE)
-        sample->fence_why = "";
+    sample->fence_why = take(add(texts, "%s", state == FENCE_NONE ? "" : sample->fence_why));
     sample->settings = host_settings(host);
     sample->sync = SETTINGS[SETTING_STORAGE_SYNC].choices[sample->settings.sync];
     sample->numbers = print_numbers(texts, &sample->settings);
@@ -216,6 +215,23 @@ static void derive_security(struct metrics *sample, struct status_text *texts)
     sample->open_callers = print_open_callers(texts, &sample->gate);
 }
 
+void status_complete(struct status_sample *sample, struct host *host, struct store_txn *txn)
+{
+    struct metrics *metrics = &sample->metrics;
+    struct status_text *texts = &sample->texts;
+    texts->begin_bytes = texts->used_bytes = 0;
+    derive_host(metrics, host, texts);
+    derive_work(metrics, texts);
+    metrics->security_state = "off";
+    if (host->keyring)
+        derive_security(metrics, texts);
+    if (txn) {
+        replica_counters(host->replica, &metrics->replica);
+        derive_restore(metrics, host, txn, texts);
+        metrics->transfers = print_transfers(texts, txn);
+    }
+}
+
 /* ---------------------------------------------------------------- printing the table */
 
 static bool is_in(const struct metric *metric, const char *prefix)
@@ -223,15 +239,20 @@ static bool is_in(const struct metric *metric, const char *prefix)
     return strncmp(metric->path, prefix, strlen(prefix)) == 0;
 }
 
-static bool is_reported(const struct metric *metric, const void *field, const struct host *host)
+static bool is_reported(const struct metric *metric, const struct metrics *sample)
 {
-    if (metric->type == METRIC_STRING && !*(const char *const *)field)
-        return false;
     if (is_in(metric, "store.") || is_in(metric, "replica."))
-        return host->store;
+        return sample->has_store;
     if (is_in(metric, "scrub.") || is_in(metric, "repair."))
-        return !host_is_fenced(host);
-    return host->keyring || !is_in(metric, "security.") || is_in(metric, FIGURE_SECURITY_STATE);
+        return !sample->is_fenced;
+    return sample->has_key || !is_in(metric, "security.") || is_in(metric, FIGURE_SECURITY_STATE);
+}
+
+const void *metric_field(const struct metric *metric, const struct metrics *sample)
+{
+    const void *field = (const char *)sample + metric->offset;
+    const bool lacks_text = metric->type == METRIC_STRING && !*(const char *const *)field;
+    return is_reported(metric, sample) && !lacks_text ? field : NULL;
 }
 
 static void add_value(struct status_text *text, const struct metric *metric, const void *field)
@@ -256,6 +277,11 @@ static void add_value(struct status_text *text, const struct metric *metric, con
     case METRIC_DOUBLE:
         add(text, "%.2f", *(const double *)field);
         break;
+    case METRIC_LATENCY:
+        for (unsigned i = 0; i < LATENCY_BUCKET_COUNT; i++)
+            add(text, "%c%" PRIu64, i ? ',' : '[', ((const struct latency *)field)->counts[i]);
+        add(text, "]");
+        break;
     case METRIC_STRING: {
         const char *string = *(const char *const *)field;
         add(text, "%s", metric->kind == METRIC_JSON ? string : log_quote(string, quoted, sizeof quoted));
@@ -263,17 +289,17 @@ static void add_value(struct status_text *text, const struct metric *metric, con
     }
 }
 
-static struct slice print_sample(const struct metrics *sample, const struct host *host)
+struct slice status_print(const struct metrics *sample)
 {
     struct status_text text = {0};
     const char *group = "";
     size_t group_bytes = 0; /* of the open object's name, with its dot; 0: none is open */
     add(&text, "{");
-    for (const struct metric *metric = METRICS; metric < METRICS + sizeof METRICS / sizeof METRICS[0]; metric++) {
-        const void *field = (const char *)sample + metric->offset;
+    for (const struct metric *metric = METRICS; metric < METRICS + METRIC_COUNT; metric++) {
+        const void *field = metric_field(metric, sample);
         const char *dot = strchr(metric->path, '.');
         const size_t prefix_bytes = dot ? (size_t)(dot - metric->path) + 1 : 0;
-        if (!is_reported(metric, field, host))
+        if (!field)
             continue;
         if (prefix_bytes != group_bytes || strncmp(metric->path, group, group_bytes) != 0) {
             add(&text, "%s", group_bytes ? "}" : "");
@@ -289,27 +315,15 @@ static struct slice print_sample(const struct metrics *sample, const struct host
     return slice_copy(slice_borrow(text.at, text.used_bytes));
 }
 
-struct slice status_print(struct host *host, struct store_txn *txn, const struct metrics *gathered)
-{
-    struct metrics sample = *gathered;
-    struct status_text texts = {0};
-    derive_host(&sample, host, &texts);
-    derive_work(&sample, &texts);
-    sample.security_state = "off";
-    if (host->keyring)
-        derive_security(&sample, &texts);
-    if (txn) {
-        replica_counters(host->replica, &sample.replica);
-        derive_restore(&sample, host, txn, &texts);
-        sample.transfers = print_transfers(&texts, txn);
-    }
-    return print_sample(&sample, host);
-}
-
 void status_describe(FILE *to)
 {
-    static const char *const KINDS[] = {
-        [METRIC_COUNTER] = "counter", [METRIC_GAUGE] = "gauge", [METRIC_TEXT] = "text", [METRIC_JSON] = "JSON"};
-    for (const struct metric *metric = METRICS; metric < METRICS + sizeof METRICS / sizeof METRICS[0]; metric++)
-        fprintf(to, "metric\t%s\t%s\t%s\t%s\n", metric->path, KINDS[metric->kind], metric->unit, metric->help);
+    static const char *const KINDS[] = {[METRIC_COUNTER] = "counter",
+                                        [METRIC_GAUGE] = "gauge",
+                                        [METRIC_TEXT] = "text",
+                                        [METRIC_JSON] = "JSON",
+                                        [METRIC_HISTOGRAM] = "histogram"};
+    char series[EXPOSITION_NAME_BYTES];
+    for (const struct metric *metric = METRICS; metric < METRICS + METRIC_COUNT; metric++)
+        fprintf(to, "metric\t%s\t%s\t%s\t%s\t%s\n", metric->path, KINDS[metric->kind], metric->unit, metric->help,
+                series_name(metric, series));
 }

@@ -175,6 +175,7 @@ static enum areg_error commit(struct writer *writer, const struct attempt *attem
     if (error == AREG_OK && !is_lazy) {
         pthread_mutex_lock(&writer->lock);
         histogram_add(&writer->figures.commits_us, (end_ns - begin_ns) / 1000);
+        latency_add(&writer->figures.commits, 1, begin_ns, end_ns);
         pthread_mutex_unlock(&writer->lock);
     }
     return error;

@@ -166,7 +166,24 @@ static void numbers_that_libconfig_would_turn_into_others_are_refused(void **sta
 static void settings_of_later_versions_are_refused_not_ignored(void **state)
 {
     assert_refused(state, "limits: { background = \"1 MiB/s\"; };", "limits.background is not supported");
-    assert_refused(state, "metrics: { listen = \"127.0.0.1:1\"; };", "metrics.listen is not supported");
+}
+
+static void the_metrics_are_served_on_loopback_unless_a_host_is_given(void **state)
+{
+    static const char *const GOOD[][2] = {{"9600", "tcp://127.0.0.1:9600"},   {":9600", "tcp://127.0.0.1:9600"},
+                                          {"0", "tcp://127.0.0.1:*"},         {"*:9600", "tcp://0.0.0.0:9600"},
+                                          {"[::1]:0", "tcp://[::1]:*"},       {"tcp://a.b:1", "tcp://a.b:1"},
+                                          {"http://:1", "tcp://127.0.0.1:1"}, {"10.0.0.1:9600", "tcp://10.0.0.1:9600"}};
+    static const char *const BAD[] = {"",    ":",       "a",     "a:",          "65536", "-1",
+                                      "::1", "1.2.3:4", "a b:1", "https://a:1", "1/"};
+    char address[ADDRESS_BYTES_MAX + 1];
+    for (unsigned i = 0; i < sizeof GOOD / sizeof GOOD[0]; i++) {
+        assert_null(settings_http_address(GOOD[i][0], address));
+        assert_string_equal(address, GOOD[i][1]);
+    }
+    for (unsigned i = 0; i < sizeof BAD / sizeof BAD[0]; i++)
+        assert_non_null(settings_http_address(BAD[i], address));
+    assert_refused(state, "metrics: { listen = \"99999\"; };", "metrics.listen must have the form PORT or HOST:PORT");
 }
 
 static void security_settings_must_not_contradict_each_other(void **state)
@@ -354,6 +371,7 @@ int main(void)
         CASE(values_that_mean_nothing_are_refused),
         CASE(numbers_that_libconfig_would_turn_into_others_are_refused),
         CASE(settings_of_later_versions_are_refused_not_ignored),
+        CASE(the_metrics_are_served_on_loopback_unless_a_host_is_given),
         CASE(security_settings_must_not_contradict_each_other),
         CASE(key_files_lie_beside_the_settings_and_a_first_key_needs_a_restart),
         CASE(a_host_is_in_genesis_or_joins),

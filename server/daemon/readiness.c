@@ -1,0 +1,52 @@
+#include "server/daemon/readiness.h"
+
+/** Whether the other members have yet to accept this incarnation in a configuration that is in use. */
+static bool is_unregistered(const struct config_snapshot *configs)
+{
+    for (const struct config_entry *entry = configs->joined; entry < configs->joined + configs->joined_count; entry++)
+        if (entry->must_register && entry->next != LINK_FINALIZED && entry->index >= configs->final[entry->shard].index)
+            return true;
+    return false;
+}
+
+static bool names_other_incarnation(const struct config_snapshot *configs, const struct host *host)
+{
+    struct config config;
+    for (const struct config_entry *entry = configs->final; entry < configs->final + configs->shard_count; entry++) {
+        if (entry->descriptor.bytes == 0)
+            continue;
+        config_entry_decode(entry, &config);
+        const int own = config_member_index(&config, &host->id);
+        if (own >= 0 && config.members[own].incarnation != 0 && config.members[own].incarnation != host->incarnation)
+            return true;
+    }
+    return false;
+}
+
+/* `has_lost_data` stays set after the host has been rebuilt, so the configurations decide. */
+static const char *membership_problem(struct host *host)
+{
+    struct config_snapshot *configs = host_configs(host);
+    const char *problem =
+        is_unregistered(configs) ? "starting: the other members have not accepted this host yet" : NULL;
+    if (atomic_load(&host->has_lost_data) && (problem || names_other_incarnation(configs, host)))
+        problem = "data gone: the other members know this host with another data directory; see areg-reconfig status";
+    config_snapshot_unref(configs);
+    return problem;
+}
+
+const char *readiness_problem(struct host *host)
+{
+    const enum fence_state state = host_fence_state(host);
+    if (state == FENCE_DAMAGED)
+        return "fenced: the store is damaged; see areg-reconfig status";
+    if (state == FENCE_WENT_BACK)
+        return "fenced: the data directory is older than the other members know it; see areg-reconfig status";
+    if (atomic_load(&host->is_outvoted))
+        return "other cluster: most other hosts were started from another cluster file";
+    if (state == FENCE_WAITING)
+        return "starting: waiting for other members";
+    if (!atomic_load(&host->is_confirmed))
+        return "starting: other hosts have not confirmed the allow-list yet";
+    return membership_problem(host);
+}

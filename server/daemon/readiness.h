@@ -1,0 +1,13 @@
+/*
+ * Whether a host can serve, for /readyz, its status and systemd. It judges only this host: one that is full, that is no
+ * member, or whose peers have failed since its start is ready.
+ */
+#ifndef SERVER_DAEMON_READINESS_H
+#define SERVER_DAEMON_READINESS_H
+
+#include "server/daemon/host.h"
+
+/** Any thread: why the host cannot serve, as a static line that begins with a word and a colon; NULL: it can. */
+const char *readiness_problem(struct host *host);
+
+#endif
