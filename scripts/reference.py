@@ -23,8 +23,8 @@ under `status`; `kill -USR1` writes them to the host's log. `store.used_bytes` i
 `aregd --metrics` serves them to [Prometheus](../operate/monitor.md) as `areg_` and the name under *series*, in seconds
 and bytes, beside the usual `process_*` series. A text is a label of `areg_host_info`, or has a series for each `state`.
 
-Counters and histograms start at 0 when the host starts, and only grow. In JSON, a histogram is an array of 21 counts: up
-to 5, 10, 25, 50, 100 us, and so on to 10 s, and the rest. All other kinds show the current state. A
+Counters and histograms start at 0 when the host starts, and only grow. In JSON, a histogram is an array of 21 counts:
+up to 5, 10, 25, 50, 100 us, and so on to 10 s, and the rest. All other kinds show the current state. A
 [fenced](../operate/recover.md) host reports nothing of `scrub` and `repair`, a damaged one also nothing of `store` and
 `replica`. A host without a key reports only the `state` of `security`.
 
@@ -65,7 +65,8 @@ def helps(folder: pathlib.Path, *command: str) -> list[str]:
 def pages(folder: pathlib.Path) -> dict[str, list[str]]:
     rows = [line.split("\t") for line in output(folder, "aregd", "--describe").splitlines()]
     settings = [setting_row(*row[1:]) for row in rows if row[0] == "setting"]
-    metrics = [[code(row[1]), *row[2:4], code(row[5].removeprefix("areg_")), row[4]] for row in rows if row[0] == "metric"]
+    metrics = [[code(row[1]), *row[2:4], code(row[5].removeprefix("areg_")), row[4]]
+               for row in rows if row[0] == "metric"]
     return {
         "settings.md": ["# Settings of a host", NOTE.format("server/daemon/settings.c"), SETTINGS,
                         table("setting flag environment value default reloads meaning", settings)],

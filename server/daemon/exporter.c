@@ -125,7 +125,7 @@ enum areg_error exporter_open(struct exporter **exporter, const char *address, c
     }
     *made = (struct exporter){.lock = PTHREAD_MUTEX_INITIALIZER, .phase = "starting: the host has just been started"};
     process_series_open(&made->process);
-    const enum areg_error error = http_server_open(&made->server, address, answer, made, why);
+    const enum areg_error error = http_server_open(&made->server, address, (struct http_handler){answer, made}, why);
     if (error != AREG_OK) {
         exporter_close(made);
         return error;

@@ -40,8 +40,7 @@ struct place {
  */
 struct http_server {
     struct MHD_Daemon *daemon;
-    http_handler *handler;
-    void *arg;
+    struct http_handler handler;
     pthread_t thread;
     int listen_fd;
     int stop_fd;
@@ -81,7 +80,7 @@ static enum MHD_Result take_request(void *arg, struct MHD_Connection *connection
     const struct http_server *server = arg;
     *body_bytes = 0;
     if (strcmp(method, MHD_HTTP_METHOD_GET) == 0 || strcmp(method, MHD_HTTP_METHOD_HEAD) == 0)
-        return send_answer(connection, server->handler(path, server->arg));
+        return send_answer(connection, server->handler.answer(path, server->handler.arg));
     return send_answer(connection,
                        (struct http_answer){.status = MHD_HTTP_METHOD_NOT_ALLOWED, .body = "use GET or HEAD\n"});
 }
@@ -216,14 +215,14 @@ static bool start(struct http_server *server)
     return true;
 }
 
-enum areg_error http_server_open(struct http_server **server, const char *address, http_handler *handler, void *arg,
+enum areg_error http_server_open(struct http_server **server, const char *address, struct http_handler handler,
                                  char why[NET_WHY_BYTES])
 {
     snprintf(why, NET_WHY_BYTES, "out of memory, threads or file descriptors");
     struct http_server *made = malloc(sizeof *made);
     if (!made)
         return AREG_ENOMEM;
-    *made = (struct http_server){.handler = handler, .arg = arg, .listen_fd = -1, .stop_fd = -1, .spare_fd = -1};
+    *made = (struct http_server){.handler = handler, .listen_fd = -1, .stop_fd = -1, .spare_fd = -1};
     enum areg_error error = listener_open(&made->listen_fd, address, made->bound, why);
     if (error == AREG_OK && !start(made))
         error = AREG_ENOMEM;

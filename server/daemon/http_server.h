@@ -20,13 +20,15 @@ struct http_answer {
     const char *body;         /* lent until the next call of the handler */
 };
 
-/** Is called on the server's thread. `path` has no query. */
-typedef struct http_answer http_handler(const char *path, void *arg);
+struct http_handler {
+    struct http_answer (*answer)(const char *path, void *arg); /* on the server's thread; `path` has no query */
+    void *arg;
+};
 
 struct http_server;
 
 /** Listen on `address`, with the forms and errors of listener_open(), and start the thread. Also AREG_ENOMEM. */
-enum areg_error http_server_open(struct http_server **server, const char *address, http_handler *handler, void *arg,
+enum areg_error http_server_open(struct http_server **server, const char *address, struct http_handler handler,
                                  char why[NET_WHY_BYTES]) MUST_USE;
 /** End the thread, and close all connections. NULL is allowed. */
 void http_server_close(struct http_server *server);

@@ -32,6 +32,8 @@ import sys
 import tempfile
 import time
 import unittest
+import urllib.error
+import urllib.request
 
 BIN_DIR = pathlib.Path(os.environ.get("AREG_BIN_DIR", pathlib.Path(__file__).parents[2] / "build/dev/bin"))
 WORK_DIR = pathlib.Path(os.environ.get("AREG_WORK_DIR", tempfile.gettempdir()))
@@ -159,6 +161,25 @@ def wait_for_progress(history, kinds=("read", "write"), seconds_max=20, client_c
             return False
 
         wait_until(has_progressed, seconds_max, f"an operation that succeeds, of {client_count} clients")
+
+
+def http_get(address: str, path: str, method: str = "GET") -> tuple[int, str]:
+    """The status and the body of a request to HOST:PORT, past any proxy of the environment."""
+    request = urllib.request.Request(f"http://{address}{path}", method=method)
+    try:
+        response = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, None, COMMAND_SECONDS_MAX)
+    except urllib.error.HTTPError as error:
+        response = error
+    with response:
+        return response.status, response.read().decode()
+
+
+def scrape(address: str) -> dict[str, float]:
+    """The samples of /metrics at HOST:PORT, by their names with their labels."""
+    status, page = http_get(address, "/metrics")
+    assert status == 200, page
+    samples = (line.rsplit(" ", 1) for line in page.splitlines() if not line.startswith("#"))
+    return {name: float(value) for name, value in samples}
 
 
 _given_ports = set()  # Their users may not have bound them yet.
@@ -344,7 +365,7 @@ class Cluster(Clients):
     """A cluster that areg-lab runs. Use it in a with statement."""
 
     def __init__(self, hosts=5, code="rs:5,3", name="cluster", bin_dir=BIN_DIR, secure=IS_SECURE, **options):
-        """options: delta, shards, sync, decided, as areg-lab up takes them."""
+        """options: delta, shards, sync, decided, metrics, as areg-lab up takes them."""
         super().__init__(name, bin_dir, secure)
         self.ids = [f"s{i + 1}" for i in range(hosts)]
         self._up = [self.program("areg-lab"), "up", "--json", "-n", str(hosts), "--code", code, "--dir", str(self.dir)]
@@ -415,6 +436,10 @@ class Cluster(Clients):
         """What areg-lab says of the processes: id -> state, pid, address."""
         listed = json.loads(must(run([self.program("areg-lab"), "host", "--json", "--dir", str(self.dir)])).stdout)
         return {host["id"]: host for host in listed["hosts"]}
+
+    def metrics_addresses(self) -> dict[str, str]:
+        """For a cluster with metrics=True: id -> HOST:PORT, which stays the same when the host restarts."""
+        return {host: row["metrics"] for host, row in self.hosts().items()}
 
     def log(self, host):
         """What a host has said."""
