@@ -151,14 +151,8 @@ const struct allow_record **allow_sort_by_name(const struct allow_list *list)
 void grant_print_prefixes(FILE *to, const struct grant *grant)
 {
     for (unsigned i = 0; i < grant->prefix_count; i++) {
-        fputs(i ? ", \"" : "\"", to);
-        for (const unsigned char *at = (const unsigned char *)grant->prefixes[i]; *at; at++) {
-            if (*at < ' ' || *at > '~')
-                fprintf(to, "\\x%02x", *at);
-            else
-                fprintf(to, "%s%c", *at == '"' || *at == '\\' ? "\\" : "", *at);
-        }
-        fputc('"', to);
+        fputs(i ? ", " : "", to);
+        conf_print_text(to, grant->prefixes[i]);
     }
 }
 

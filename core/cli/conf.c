@@ -226,3 +226,15 @@ enum areg_error conf_get_path(const config_setting_t *setting, char path[PATH_MA
     }
     return bytes < PATH_MAX ? AREG_OK : conf_blame(setting, why, "\"%s\" is too long for a path", name);
 }
+
+void conf_print_text(FILE *to, const char *text)
+{
+    fputc('"', to);
+    for (const unsigned char *at = (const unsigned char *)text; *at; at++) {
+        if (*at < ' ' || *at > '~')
+            fprintf(to, "\\x%02x", *at);
+        else
+            fprintf(to, "%s%c", *at == '"' || *at == '\\' ? "\\" : "", *at);
+    }
+    fputc('"', to);
+}

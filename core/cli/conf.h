@@ -12,6 +12,7 @@
 
 #include <libconfig.h>
 #include <limits.h>
+#include <stdio.h>
 
 enum { CONF_WHY_BYTES = WHY_TEXT_BYTES };
 
@@ -62,5 +63,8 @@ enum areg_error conf_get_switch(const config_setting_t *group, const char *name,
 
 /** A setting that is a path. "~/" is the home directory, a relative path begins in the file's folder, "" stays "". */
 enum areg_error conf_get_path(const config_setting_t *setting, char path[PATH_MAX], char why[CONF_WHY_BYTES]) MUST_USE;
+
+/** Print a text in double quotes, so that reading it back gives the same bytes. */
+void conf_print_text(FILE *to, const char *text);
 
 #endif

@@ -1,6 +1,7 @@
 #include "core/cli/file.h"
 
 #include <errno.h>
+#include <ftw.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -63,4 +64,19 @@ enum areg_error file_replace_end(FILE *file, const char *path, char why[WHY_TEXT
     if (file)
         unlink(draft_of(path, draft));
     return error;
+}
+
+static int remove_entry(const char *path, const struct stat *stat, int kind, struct FTW *where)
+{
+    (void)stat;
+    (void)kind;
+    (void)where;
+    remove(path);
+    return 0;
+}
+
+void file_remove_tree(const char *path)
+{
+    enum { OPEN_DIRS_MAX = 16 };
+    nftw(path, remove_entry, OPEN_DIRS_MAX, FTW_DEPTH | FTW_PHYS);
 }

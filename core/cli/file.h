@@ -19,4 +19,7 @@ FILE *file_replace_begin(const char *path);
 /** Close and rename the file, or explain why `file` is NULL. After AREG_EIO, the old file is unchanged. */
 enum areg_error file_replace_end(FILE *file, const char *path, char why[WHY_TEXT_BYTES]) MUST_USE;
 
+/** Remove a file, or a directory with its content, as far as possible. Symbolic links are not followed. */
+void file_remove_tree(const char *path);
+
 #endif

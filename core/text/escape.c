@@ -37,3 +37,28 @@ void escape_print_message(FILE *to, const char *message)
 {
     print(to, (const uint8_t *)message, strlen(message), 0);
 }
+
+void escape_print_shell_word(FILE *to, const char *word)
+{
+    static const char harmless[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.,/:@%+";
+    const uint8_t *at = (const uint8_t *)word;
+    const size_t bytes = strlen(word);
+    if (bytes > 0 && strspn(word, harmless) == bytes) {
+        fputs(word, to);
+        return;
+    }
+    /* Only $'...' can hold the bytes that a terminal must not see; not every shell has it. */
+    bool is_text = json_is_utf8(word, bytes);
+    for (size_t i = 0; i < bytes && is_text; i++)
+        is_text = at[i] >= 0x20 && at[i] != 0x7F && !escape_begins_wide_control(at + i);
+    fputs(is_text ? "'" : "$'", to);
+    for (; *at; at++) {
+        if (is_text && *at == '\'')
+            fputs("'\\''", to);
+        else if (is_text || strchr(harmless, *at))
+            fputc(*at, to);
+        else
+            fprintf(to, "\\%03o", *at);
+    }
+    fputc('\'', to);
+}

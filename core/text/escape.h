@@ -14,5 +14,7 @@ bool escape_begins_wide_control(const uint8_t *utf8);
 void escape_print_bytes(FILE *to, const void *data, size_t bytes);
 /** The same, but backslashes stay: parts of a message may be escaped already. */
 void escape_print_message(FILE *to, const char *message);
+/** Print one word of a command that can be pasted into a shell, with quotes if it needs them. */
+void escape_print_shell_word(FILE *to, const char *word);
 
 #endif

@@ -1,6 +1,7 @@
 #include "lab/cluster/command_up.h"
 
 #include "core/check.h"
+#include "core/cli/cluster_file.h"
 #include "core/text/json.h"
 #include "lab/cluster/local_keys.h"
 
@@ -8,10 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum {
-    HOST_COUNT_DEFAULT = 5,
-    DELTA_DEFAULT = 8,
-};
+enum { HOST_COUNT_DEFAULT = 5 };
 /* The default for MEMBER_COUNT_MAX members; code_like() adapts it to fewer. */
 #define CODE_DEFAULT "rs:32,30"
 

@@ -1,6 +1,7 @@
 #include "lab/cluster/local_cluster.h"
 
 #include "core/check.h"
+#include "core/cli/cluster_file.h"
 #include "core/cli/file.h"
 #include "core/text/json.h"
 #include "core/text/json_reader.h"
@@ -9,7 +10,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -122,25 +122,40 @@ bool local_host_port_is_free(const struct local_host *host)
 
 /* ---------------------------------------------------------------- files */
 
-static void print_genesis(const struct local_cluster *cluster, const struct local_options *options, FILE *to)
+static void describe(const struct local_cluster *cluster, const struct local_options *options, struct cluster *map)
 {
     uint64_t random = 0;
     if (getrandom(&random, sizeof random, 0) != sizeof random)
         random = (uint64_t)getpid();
-    char code[CODE_TEXT_BYTES];
-    fprintf(to, "# Written by areg-lab up: a cluster on this machine alone.\n");
-    fprintf(to, "cluster = \"lab-%08" PRIx64 "\";\n", random & UINT32_MAX);
-    fprintf(to, "hosts = (\n");
-    for (unsigned i = 0; i < cluster->host_count; i++)
-        fprintf(to, "    { id = \"%s\"; addr = \"%s\"; }%s\n", cluster->hosts[i].id.text, cluster->hosts[i].address,
-                i + 1 < cluster->host_count ? "," : "");
-    fprintf(to, ");\n");
-    fprintf(to, "pools = (\n    { name = \"default\"; prefix = \"\"; code = \"%s\"; delta = %u; shards = %u;\n",
-            code_print(cluster->code, code), options->delta, options->shard_count);
-    fprintf(to, "      %son = [ ", cluster->is_decided ? "decided = true; " : "");
-    for (unsigned i = 0; i < cluster->code.n; i++)
-        fprintf(to, "\"%s\"%s", cluster->hosts[i].id.text, i + 1u < cluster->code.n ? ", " : "");
-    fprintf(to, " ]; }\n);\n");
+    snprintf(map->name, sizeof map->name, "lab-%08" PRIx64, random & UINT32_MAX);
+    map->host_count = (uint16_t)cluster->host_count;
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        map->hosts[i].id = cluster->hosts[i].id;
+        memcpy(map->hosts[i].address, cluster->hosts[i].address, sizeof map->hosts[i].address);
+    }
+    cluster_add_pool(map, &(struct pool){.name = PLAIN_POOL_NAME,
+                                         .code = cluster->code,
+                                         .delta = (uint16_t)options->delta,
+                                         .is_decided = cluster->is_decided,
+                                         .shard_count = (uint16_t)options->shard_count});
+}
+
+static enum areg_error write_genesis(const struct local_cluster *cluster, const struct local_options *options,
+                                     char why[LOCAL_WHY_BYTES])
+{
+    struct cluster *map = calloc(1, sizeof *map);
+    if (!map)
+        return why_fail(why, AREG_ENOMEM, "out of memory");
+    describe(cluster, options, map);
+    char path[LOCAL_PATH_BYTES];
+    FILE *file = file_replace_begin(local_file_path(cluster, genesis_name, path));
+    if (file) {
+        fputs("# Written by areg-lab up: a cluster on this machine alone.\n", file);
+        cluster_file_print(file, map);
+    }
+    const enum areg_error error = file_replace_end(file, path, why);
+    free(map);
+    return error;
 }
 
 static void print_state(const struct local_cluster *cluster, FILE *to)
@@ -305,19 +320,9 @@ bool local_make_dirs(const char *dir)
     return mkdir(path, 0755) == 0 || errno == EEXIST;
 }
 
-static int remove_entry(const char *path, const struct stat *stat, int kind, struct FTW *where)
-{
-    (void)stat;
-    (void)kind;
-    (void)where;
-    remove(path);
-    return 0;
-}
-
 void local_remove_tree(const char *path)
 {
-    enum { OPEN_DIRS_MAX = 16 };
-    nftw(path, remove_entry, OPEN_DIRS_MAX, FTW_DEPTH | FTW_PHYS);
+    file_remove_tree(path);
 }
 
 bool local_cluster_forget_hosts(struct local_cluster *cluster, unsigned first)
@@ -366,11 +371,7 @@ enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const st
     enum areg_error error = local_keys_create(cluster, 0, why);
     if (error)
         return error;
-    char path[LOCAL_PATH_BYTES];
-    FILE *file = file_replace_begin(local_file_path(cluster, genesis_name, path));
-    if (file)
-        print_genesis(cluster, options, file);
-    error = file_replace_end(file, path, why);
+    error = write_genesis(cluster, options, why);
     if (!error)
         error = local_cluster_save(cluster, why);
     if (error)

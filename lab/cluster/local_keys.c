@@ -1,6 +1,7 @@
 #include "lab/cluster/local_keys.h"
 
 #include "core/cli/allow_file.h"
+#include "core/cli/cluster_file.h"
 #include "core/cli/file.h"
 #include "net/crypto/key_file.h"
 
@@ -114,15 +115,16 @@ static enum areg_error write_allow(const struct local_cluster *cluster, const st
 
 static enum areg_error write_client(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
 {
+    struct seed seeds[HOST_COUNT_MAX];
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        seeds[i] = (struct seed){.has_key = true, .key = cluster->hosts[i].key};
+        memcpy(seeds[i].address, cluster->hosts[i].address, sizeof seeds[i].address);
+    }
     char path[LOCAL_PATH_BYTES];
     FILE *file = file_replace_begin(local_file_path(cluster, LOCAL_CLIENT_NAME, path));
     if (file) {
-        char key[PUBLIC_KEY_TEXT_BYTES];
-        fprintf(file, "%sseeds = [\n", notice);
-        for (unsigned i = 0; i < cluster->host_count; i++)
-            fprintf(file, "    \"%s/%s\"%s\n", cluster->hosts[i].address, public_key_print(&cluster->hosts[i].key, key),
-                    i + 1 < cluster->host_count ? "," : "");
-        fprintf(file, "];\nsecurity = { secret = \"" LOCAL_ADMIN_NAME ".secret\"; };\n");
+        fputs(notice, file);
+        client_file_print(file, seeds, cluster->host_count, LOCAL_ADMIN_NAME ".secret");
     }
     return file_replace_end(file, path, why);
 }

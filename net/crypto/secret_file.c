@@ -226,8 +226,7 @@ int secret_file_open_directory(const char *path)
     return open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-/* Best effort: not every directory can be opened, and not every file system flushes one. */
-static void flush_name(const char *path)
+void secret_file_flush_name(const char *path)
 {
     const int fd = secret_file_open_directory(path);
     if (fd < 0)
@@ -264,7 +263,7 @@ enum areg_error secret_file_create(const char *path, const char *text, char why[
     if (error)
         unlink(path);
     else
-        flush_name(path);
+        secret_file_flush_name(path);
     return error;
 }
 
@@ -282,7 +281,7 @@ enum areg_error secret_file_replace(const char *path, const char *text, char why
     if (error)
         unlink(temporary);
     else
-        flush_name(path);
+        secret_file_flush_name(path);
     return error;
 }
 

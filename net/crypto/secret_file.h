@@ -29,6 +29,8 @@ enum areg_error secret_file_create(const char *path, const char *text, char why[
 enum areg_error secret_file_replace(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
 /** Open the directory that holds `path`. A descriptor, or -1 with errno. */
 int secret_file_open_directory(const char *path);
+/** Flush that directory. Best effort: not every directory can be opened, and not every file system flushes one. */
+void secret_file_flush_name(const char *path);
 
 /** Write "PATH: " and the formatted text to `why`, without control characters. Returns `error`. */
 enum areg_error secret_file_fail(enum areg_error error, char why[SECRET_FILE_WHY_BYTES], const char *path,

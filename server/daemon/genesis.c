@@ -1,17 +1,12 @@
 #include "server/daemon/genesis.h"
 
 #include "core/address.h"
+#include "core/cli/cluster_file.h"
 #include "core/text/suggest.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-
-/*
- * How many superseded values a host keeps for readers during concurrent writes, by default. They are dropped after the
- * grace time, so this costs nothing at rest.
- */
-enum { DELTA_DEFAULT = 8 };
 
 static const char *const ROOT_NAMES[] = {"cluster", "hosts", "pools", NULL};
 static const char *const HOST_NAMES[] = {"id", "addr", "rack", NULL};

@@ -133,7 +133,6 @@ class WhatIsThere(AdminTest):
     def test_words_flags_and_pools_are_validated(self):
         self.cluster(hosts=3, code="repl:3")
         self.assertIn(b"did you mean status?", self.admin("statsu", exit_code=2).stderr)
-        self.assertIn(b"not supported by this version", self.admin("init", exit_code=2).stderr)
         self.assertIn(b"did you mean recode rs:3,1?", self.admin("plan", "rs:3,1", exit_code=2).stderr)
         self.assertIn(b"did you mean default?", self.admin("status", "defalt", exit_code=3).stderr)
         self.admin("plan", "delta", 1, "--pool", "none", exit_code=3)

@@ -96,10 +96,13 @@ class Readme(unittest.TestCase):
         return subprocess.run(["bash", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=400,
                               env=environment, text=True)
 
-    def run_page(self, name, page=None):
-        """All boxes of a page, or of a version of it, one after the other, in one shell."""
-        commands = console(page or (DOCS_DIR / name).read_text())
-        lines = ["set +e"]
+    def run_page(self, name):
+        """All boxes of a page, one after the other, in one shell."""
+        self.run_commands(name, console((DOCS_DIR / name).read_text()))
+
+    def run_commands(self, name, commands, first_lines=()):
+        """Some commands of a page, in one shell."""
+        lines = ["set +e", *first_lines]
         for i, (command, _) in enumerate(commands):
             lines += [f"printf '\\n@@ {i}\\n'", command]  # a value may end without a newline
         outputs = re.split(r"\n@@ \d+\n", self.run_script(lines).stdout)[1:]
@@ -109,12 +112,10 @@ class Readme(unittest.TestCase):
             if not is_as_shown(without_chance(printed), without_chance(shown)):
                 self.fail("\n".join([f"docs/{name} shows of: {command}", *shown, "but it prints:", *printed]))
 
-    def start_by_unit(self, settings, genesis):
-        """A host with these files, by the lines of the systemd unit; what they name in /etc, /run and /var is here."""
-        place = self.directory / re.search(r'id = "(\w+)"', settings)[1]
-        place.mkdir()
-        (place / "genesis.conf").write_text(genesis)
-        (place / "aregd.conf").write_text(settings.replace("/var/lib/areg", str(place)))
+    def start_by_unit(self, place):
+        """A host with the files in `place`, by the lines of the systemd unit; its /run and /var are there, too."""
+        settings = (place / "aregd.conf").read_text().replace("/var/lib/areg", str(place))
+        (place / "aregd.conf").write_text(re.sub("(?m)^metrics.*", "", settings))  # its port is fixed
         unit = re.sub("/(etc|run)/areg", str(place), (SOURCE_DIR / "configs/systemd/aregd.service").read_text())
         start, wait = (shlex.split(re.search(f"^{key}=(.*)", unit, re.MULTILINE)[1])
                        for key in ("ExecStart", "ExecStartPost"))
@@ -124,14 +125,24 @@ class Readme(unittest.TestCase):
         harness.must(harness.run(["env", f"MAINPID={host.pid}", *wait]))
 
     def test_the_first_cluster_is_as_its_page_shows(self):
-        page = (DOCS_DIR / "operate/deploy.md").read_text()
-        for i in range(1, 7):
-            page = page.replace(f"10.0.0.{i}:7600", f"127.0.0.{i}:{harness.free_port()}")
-        genesis, first, sixth = boxes(page, "conf")
-        for i in range(1, 6):
-            self.start_by_unit(first.replace('"s1"', f'"s{i}"'), genesis)
-        self.start_by_unit(sixth, "")
-        self.run_page("operate/deploy.md", page)
+        """A machine is a loopback address and a folder: scp copies to that folder, and ssh starts its host."""
+        addresses = [f"127.0.0.{i}:{harness.free_port()}" for i in range(1, 7)]
+        page = (DOCS_DIR / "operate/deploy.md").read_text().replace("10.0.0.{1..5}", " ".join(addresses[:5]))
+        page = page.replace("10.0.0.6:7600", addresses[5]).replace("10.0.0.", "127.0.0.")
+        first_lines = ['scp() { to=${*: -1}; mkdir "${to%%:*}" && cp "${@:1:$#-1}" "${to%%:*}"; }']
+        commands, started = [], set()
+        for command, shown in console(page):
+            if "systemctl enable --now aregd" not in command:
+                commands.append((command, shown))
+                continue
+            self.run_commands("operate/deploy.md", commands, first_lines)
+            first_lines += [line for line, _ in commands if line.startswith("export ")]
+            commands = []
+            for place in sorted(set(self.directory.glob("root@*")) - started):
+                self.start_by_unit(place)
+                started.add(place)
+        self.run_commands("operate/deploy.md", commands, first_lines)
+        self.assertEqual(len(started), 6)
 
     def test_the_five_minutes_work_as_they_are_shown(self):
         up = "areg-lab up --secure" if harness.IS_SECURE else "areg-lab up"

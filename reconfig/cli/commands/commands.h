@@ -9,6 +9,7 @@ extern const struct command command_allow;
 extern const struct command command_apply;
 extern const struct command command_history;
 extern const struct command command_host;
+extern const struct command command_init;
 extern const struct command command_keygen;
 extern const struct command command_ok_to_stop;
 extern const struct command command_pause;

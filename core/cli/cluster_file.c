@@ -1,0 +1,51 @@
+#include "core/cli/cluster_file.h"
+
+#include "core/check.h"
+#include "core/cli/conf.h"
+
+void cluster_add_pool(struct cluster *cluster, const struct pool *pool)
+{
+    CHECK(cluster->pool_count < POOL_COUNT_MAX);
+    struct pool *added = &cluster->pools[cluster->pool_count++];
+    *added = *pool;
+    for (uint8_t i = 0; i < added->code.n; i++)
+        added->member_hosts[i] = i;
+}
+
+static void print_pool(FILE *to, const struct cluster *cluster, const struct pool *pool)
+{
+    char code[CODE_TEXT_BYTES];
+    fprintf(to, "    { name = \"%s\"; prefix = ", pool->name);
+    conf_print_text(to, pool->prefix);
+    fprintf(to, "; code = \"%s\"; delta = %u; shards = %u;\n      %son = [", code_print(pool->code, code), pool->delta,
+            pool->shard_count, pool->is_decided ? "decided = true; " : "");
+    for (unsigned i = 0; i < pool->code.n; i++)
+        fprintf(to, "%s \"%s\"", i ? "," : "", cluster->hosts[pool->member_hosts[i]].id.text);
+    fputs(" ]; }", to);
+}
+
+void cluster_file_print(FILE *to, const struct cluster *cluster)
+{
+    fprintf(to, "cluster = \"%s\";\nhosts = (\n", cluster->name);
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        fprintf(to, "    { id = \"%s\"; addr = \"%s\"; }%s\n", cluster->hosts[i].id.text, cluster->hosts[i].address,
+                i + 1 < cluster->host_count ? "," : "");
+    fputs(");\npools = (\n", to);
+    for (unsigned i = 0; i < cluster->pool_count; i++) {
+        print_pool(to, cluster, &cluster->pools[i]);
+        fputs(i + 1 < cluster->pool_count ? ",\n" : "\n", to);
+    }
+    fputs(");\n", to);
+}
+
+void client_file_print(FILE *to, const struct seed *seeds, unsigned seed_count, const char *secret)
+{
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    fputs("seeds = [\n", to);
+    for (unsigned i = 0; i < seed_count; i++)
+        fprintf(to, "    \"%s/%s\"%s\n", seeds[i].address, public_key_print(&seeds[i].key, key),
+                i + 1 < seed_count ? "," : "");
+    fputs("];\nsecurity = { secret = ", to);
+    conf_print_text(to, secret);
+    fputs("; };\n", to);
+}

@@ -1,0 +1,227 @@
+/* areg-reconfig init: writes the folders of a new, closed cluster, and prints the commands that start it. */
+#include "core/address.h"
+#include "core/cli/cluster_file.h"
+#include "core/text/escape.h"
+#include "core/text/json.h"
+#include "net/crypto/secret_file.h"
+#include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/setup_files.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define DIR_DEFAULT "areg-setup"
+
+enum { WORD_BYTES = PATH_MAX + 2 * ADDRESS_BYTES_MAX };
+
+/* ---------------------------------------------------------------- text */
+
+static void print_pool(const struct pool *pool)
+{
+    char code[CODE_TEXT_BYTES];
+    const unsigned tolerance = code_tolerance(pool->code);
+    printf("  pool %s (%s", pool->name, pool->is_decided ? "decided, for keys that begin with " : "plain");
+    escape_print_bytes(stdout, pool->prefix, strlen(pool->prefix));
+    printf("): %s tolerates the loss of %u host%s\n", code_print(pool->code, code), tolerance,
+           tolerance == 1 ? "" : "s");
+}
+
+/* Print a path inside the directory, as one word of a command. */
+static void print_path(const char *dir, const char *folder, const char *file)
+{
+    char word[WORD_BYTES];
+    snprintf(word, sizeof word, "%s/%s%s%s", dir, folder, file ? "/" : "", file ? file : "");
+    escape_print_shell_word(stdout, word);
+}
+
+static void print_copy(const struct setup *setup, unsigned index, const char *dir)
+{
+    const struct cluster_host *host = &setup->cluster.hosts[index];
+    const bool is_service = setup->hosts[index].is_service;
+    char machine[ADDRESS_BYTES_MAX + 1];
+    char target[WORD_BYTES];
+    address_split(host->address, machine);
+    const bool is_ipv6 = strchr(machine, ':') != NULL;
+    snprintf(target, sizeof target, "%s%s%s%s:%s", is_service ? "root@" : "", is_ipv6 ? "[" : "", machine,
+             is_ipv6 ? "]" : "", is_service ? "/etc/areg/" : "");
+    fputs(is_service ? "  scp " : "  scp -r ", stdout);
+    print_path(dir, host->id.text, NULL);
+    fputs(is_service ? "/* " : " ", stdout);
+    escape_print_shell_word(stdout, target);
+    putchar('\n');
+}
+
+/* Without -n or -f, ssh would swallow the lines that are pasted after it. */
+static void print_start(const struct setup *setup, unsigned index, const char *dir)
+{
+    const struct cluster_host *host = &setup->cluster.hosts[index];
+    char machine[ADDRESS_BYTES_MAX + 1];
+    address_split(host->address, machine);
+    if (setup->hosts[index].is_service) {
+        printf("  ssh -n root@%s systemctl enable --now aregd\n", machine);
+    } else if (setup->hosts[index].is_local) {
+        fputs("  aregd -c ", stdout);
+        print_path(dir, host->id.text, SETUP_HOST_SETTINGS);
+        puts(" &");
+    } else {
+        printf("  ssh -f %s aregd -c %s/" SETUP_HOST_SETTINGS "\n", machine, host->id.text);
+    }
+}
+
+static void print_steps(const struct setup *setup, const char *dir)
+{
+    const struct cluster *cluster = &setup->cluster;
+    printf("cluster %s: %u host%s, closed to everybody without a listed key\n", cluster->name, cluster->host_count,
+           cluster->host_count == 1 ? "" : "s");
+    for (unsigned i = 0; i < cluster->pool_count; i++)
+        print_pool(&cluster->pools[i]);
+    const char *heading = "\nCopy each folder to its machine, where areg is installed:\n";
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        if (!setup->hosts[i].is_local) {
+            fputs(heading, stdout);
+            heading = "";
+            print_copy(setup, i, dir);
+        }
+    puts("\nStart the hosts:");
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        print_start(setup, i, dir);
+    fputs("\nUse the cluster, and keep the admin's folder private:\n  export AREG_SEEDS=", stdout);
+    print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_SETTINGS);
+    puts("\n  areg-reconfig status");
+}
+
+static void warn_of_risks(const struct call *call, const struct setup *setup)
+{
+    const struct cluster *cluster = &setup->cluster;
+    const unsigned tolerance = code_tolerance(cluster->pools[0].code);
+    char code[CODE_TEXT_BYTES];
+    if (tolerance == 0) {
+        call_say(call, "warning: %s tolerates no failure; the default code does, from 3 hosts on",
+                 code_print(cluster->pools[0].code, code));
+        return;
+    }
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        if (!setup->hosts[i].is_local && setup->hosts[i].neighbour_count >= tolerance) {
+            call_say(call, "warning: the machine of %s has %u hosts, so the cluster does not tolerate its loss",
+                     cluster->hosts[i].id.text, setup->hosts[i].neighbour_count + 1);
+            return;
+        }
+}
+
+/* ---------------------------------------------------------------- JSON */
+
+static void print_document(const struct setup *setup, const char *dir, const char *settings)
+{
+    const struct cluster *cluster = &setup->cluster;
+    printf("{\"v\":1,\"cluster\":\"%s\",", cluster->name);
+    json_print_member(stdout, "dir", dir, strlen(dir));
+    putchar(',');
+    json_print_member(stdout, "settings", settings, strlen(settings));
+    fputs(",\"hosts\":[", stdout);
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        printf("%s{\"id\":\"%s\",\"address\":\"%s\"", i ? "," : "", cluster->hosts[i].id.text,
+               cluster->hosts[i].address);
+        if (setup->hosts[i].metrics[0])
+            json_print_next(stdout, "metrics", setup->hosts[i].metrics);
+        putchar('}');
+    }
+    fputs("],\"pools\":[", stdout);
+    for (unsigned i = 0; i < cluster->pool_count; i++) {
+        const struct pool *pool = &cluster->pools[i];
+        char code[CODE_TEXT_BYTES];
+        printf("%s{\"name\":\"%s\",", i ? "," : "", pool->name);
+        json_print_member(stdout, "prefix", pool->prefix, strlen(pool->prefix));
+        printf(",\"code\":\"%s\",\"decided\":%s,\"shards\":%u,\"tolerance\":%u}", code_print(pool->code, code),
+               pool->is_decided ? "true" : "false", pool->shard_count, code_tolerance(pool->code));
+    }
+    puts("]}");
+}
+
+/* ---------------------------------------------------------------- the command */
+
+static enum exit_code create(const struct call *call, struct setup *setup, const struct setup_wish *wish,
+                             const char *output)
+{
+    char why[WHY_TEXT_BYTES];
+    char warning[WHY_TEXT_BYTES];
+    char dir[PATH_MAX];
+    enum areg_error error = setup_make(setup, wish, warning);
+    if (error)
+        return call_fail_error(call, error, "%s", warning);
+    error = setup_write(setup, output, dir, why);
+    if (error)
+        return call_fail(call, EXIT_CODE_ERROR, "%s; nothing was written", why);
+    if (warning[0])
+        call_warn(call, "warning: %s", warning);
+    warn_of_risks(call, setup);
+    char settings[WORD_BYTES];
+    snprintf(settings, sizeof settings, "%s/" SETUP_ADMIN_NAME "/" SETUP_ADMIN_SETTINGS, dir);
+    if (call->flags.json)
+        print_document(setup, dir, settings);
+    else if (call->flags.quiet)
+        puts(settings);
+    else
+        print_steps(setup, dir);
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code run_init(struct call *call)
+{
+    struct setup_wish wish = {0};
+    const char *output = DIR_DEFAULT;
+    uint64_t shard_count = 1;
+    const struct flag flags[] = {
+        {"code", 0, FLAG_TEXT, &wish.code, "CODE", "the code, for as many hosts as are given (default: see above)", 0,
+         0},
+        {"output", 'o', FLAG_TEXT, &output, "DIR", "the directory to create (default: ./" DIR_DEFAULT ")", 0, 0},
+        {"name", 0, FLAG_TEXT, &wish.name, "NAME", "the cluster's name (default: areg- and a random number)", 0, 0},
+        {"shards", 0, FLAG_COUNT, &shard_count, "N", "shards of the plain pool (default: 1)", 1, SHARD_COUNT_MAX - 1},
+        {"decided-prefix", 0, FLAG_TEXT, &wish.decided_prefix, "PREFIX",
+         "the keys of the decided pool (default: " DECIDED_POOL_PREFIX ")", 0, 0},
+        {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the hosts' data directory (default: /var/lib/areg/data)", 0, 0},
+        {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
+         "where hosts serve metrics, or none (default: 127.0.0.1:9600)", 0, 0},
+        {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
+        return code;
+    if (((const struct admin *)call->own)->pool_name)
+        return call_fail_usage(call, "--pool does not apply; for other pools, edit genesis.conf in every folder before "
+                                     "the first start");
+    wish.words = call->words;
+    wish.word_count = call->word_count;
+    wish.shard_count = (unsigned)shard_count;
+    /* With a name of its own, a cluster refuses the data that an earlier one has left at the same addresses. */
+    char name[CLUSTER_NAME_BYTES_MAX + 1];
+    uint32_t number;
+    if (!secret_generate(&number, sizeof number))
+        return call_fail(call, EXIT_CODE_ERROR, "the kernel supplies no random numbers; nothing was written");
+    snprintf(name, sizeof name, "areg-%08" PRIx32, number);
+    if (!wish.name)
+        wish.name = name;
+    struct setup *setup = calloc(1, sizeof *setup);
+    code = setup ? create(call, setup, &wish, output) : admin_fail(call->own, AREG_ENOMEM);
+    free(setup);
+    return code;
+}
+
+const struct command command_init = {
+    .name = "init",
+    .synopsis = "init [FLAG...] [CODE] HOST...",
+    .summary = "write the settings and keys of a new cluster",
+    .text = "Write one folder for each host (settings, cluster file, key and allow-list) and one for the admin, and\n"
+            "print the commands that copy them and start the cluster. With -q, print only the path of the admin's\n"
+            "settings. Only these keys are admitted. No machine is contacted, and no file is overwritten.\n\n"
+            "A HOST is [ID@]ADDRESS[:PORT]. The ids default to s1, s2, ..., and the port to 7600. The cluster gets a\n"
+            "plain and a decided pool. The default code is the cheapest that tolerates the loss of one host; from 7\n"
+            "hosts on, of two; from 12 on, of a quarter.\n\n"
+            "Hosts on a loopback address or on a shared machine run without the service. They keep their data in\n"
+            "their folders, or in DIR/ID if they share --data DIR, and serve metrics on consecutive ports.",
+    .examples = "  areg-reconfig init 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5\n"
+                "  areg-reconfig init --name photos --code repl:3 a@db1 b@db2:7700 c@fd00::3\n"
+                "  areg-reconfig init -o /tmp/trial localhost:7601 localhost:7602 localhost:7603\n",
+    .word_count_min = 1,
+    .word_count_max = UINT_MAX,
+    .run = run_init,
+};
