@@ -102,9 +102,13 @@ class RottenRecords(unittest.TestCase):
             self.assertEqual([lack_count(cluster, host, "lost") for host in cluster.ids], [1, 1, 1])
 
             self.assertNotEqual(cluster.reconfig("apply", "delta", 4, "--timeout", 500).returncode, 0)
-            must(cluster.areg("put", "later", "value"))
-            wait_until(lambda: all(figures(cluster, host)["store"]["register_count"] == 2 for host in cluster.ids), 10,
-                       "all hosts store it")
+
+            def is_put_everywhere() -> bool:
+                """A host that joins the pending configuration after a write is not repaired until the change ends."""
+                must(cluster.areg("put", "later", "value"))
+                return all(figures(cluster, host)["store"]["register_count"] == 2 for host in cluster.ids)
+
+            wait_until(is_put_everywhere, 10, "all hosts store it")
             for host in cluster.ids:
                 rot(cluster, host, struct.pack(">I", 2) + b"later")
             cluster.stop("s1")
