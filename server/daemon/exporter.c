@@ -2,6 +2,7 @@
 
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "server/daemon/health_monitor.h"
 #include "server/daemon/http_server.h"
 #include "server/daemon/process_series.h"
 #include "server/daemon/readiness.h"
@@ -23,8 +24,9 @@ struct exporter {
     struct http_server *server;
     struct process_series process;
     pthread_mutex_t lock; /* for all that follows, and held while a request is answered */
-    struct host *host;    /* NULL, like `service`, while there is a `phase` */
+    struct host *host;    /* NULL, like the next two, during a `phase` of starting or stopping */
     struct service *service;
+    struct health_monitor *monitor;
     const char *phase;
     bool is_stalled;
     uint64_t paid_ns; /* the samples so far would have taken until then at the average rate */
@@ -41,6 +43,8 @@ static void print_page(FILE *to, struct exporter *exporter, const struct metrics
         series_print(to, sample);
     else
         series_print_unready(to);
+    if (exporter->monitor)
+        health_monitor_print(exporter->monitor, to);
     process_series_print(to, &exporter->process);
 }
 
@@ -149,24 +153,34 @@ const char *exporter_address(const struct exporter *exporter)
     return exporter ? http_server_address(exporter->server) : NULL;
 }
 
-static void set_subject(struct exporter *exporter, struct host *host, struct service *service, const char *phase)
+void exporter_attach(struct exporter *exporter, struct host *host, struct service *service)
 {
+    struct health_monitor *monitor = NULL;
     if (!exporter)
         return;
+    if (health_monitor_start(&monitor, host, service_address(service)) != AREG_OK)
+        log_write(host->log, LOG_ERROR,
+                  "the metrics lack the health of the cluster: out of memory, threads or descriptors. Raise these "
+                  "limits, and restart the host");
     pthread_mutex_lock(&exporter->lock);
     exporter->host = host;
     exporter->service = service;
-    exporter->phase = phase;
+    exporter->monitor = monitor;
     exporter->paid_ns = 0; /* the last page is outdated */
     pthread_mutex_unlock(&exporter->lock);
 }
 
-void exporter_attach(struct exporter *exporter, struct host *host, struct service *service)
-{
-    set_subject(exporter, host, service, NULL);
-}
-
 void exporter_detach(struct exporter *exporter, const char *phase)
 {
-    set_subject(exporter, NULL, NULL, phase);
+    if (!exporter)
+        return;
+    pthread_mutex_lock(&exporter->lock);
+    struct health_monitor *monitor = exporter->monitor;
+    exporter->host = NULL;
+    exporter->service = NULL;
+    exporter->monitor = NULL;
+    exporter->phase = phase;
+    exporter->paid_ns = 0;
+    pthread_mutex_unlock(&exporter->lock);
+    health_monitor_stop(monitor);
 }

@@ -15,7 +15,7 @@ void exporter_close(struct exporter *exporter);
 /** HOST:PORT, lent for the life of the exporter; NULL without one. */
 const char *exporter_address(const struct exporter *exporter);
 
-/** Report on this host and its service. Both are lent until exporter_detach(). */
+/** Report on this host, its service and its cluster. The arguments are lent until exporter_detach(). */
 void exporter_attach(struct exporter *exporter, struct host *host, struct service *service);
 /** There is no service now; `phase` is the static line with which /readyz explains that. */
 void exporter_detach(struct exporter *exporter, const char *phase);

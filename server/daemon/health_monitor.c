@@ -1,0 +1,213 @@
+#include "server/daemon/health_monitor.h"
+
+#include "client/health/settle.h"
+#include "client/health/summary.h"
+#include "client/lib/moved.h"
+#include "core/check.h"
+#include "core/os/clock.h"
+#include "server/daemon/exposition.h"
+
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+enum { PAUSE_MS = 5000 }; /* between two judgements */
+
+/* That of `areg-reconfig status`. */
+#define TIMEOUT_NS UINT64_C(5000000000)
+/* Every host asks all others, so a state that may pass is looked at less often than an admin's command does. */
+#define SETTLE_PAUSE_NS UINT64_C(1000000000)
+
+struct health_monitor {
+    pthread_t thread;
+    int stop_fd;
+    struct inquiry inquiry; /* the thread's; its `cluster` does not change once there is a judgement */
+    pthread_mutex_t lock;   /* for the rest */
+    uint64_t judged_ns;     /* 0: there is no judgement */
+    struct health_summary summary;
+};
+
+/* ---------------------------------------------------------------- judging */
+
+/* The host's own key was refused, which says nothing about the cluster. */
+static bool is_denied(const struct shards *shards)
+{
+    for (unsigned i = 0; i < shards->count; i++)
+        if (shards->at[i].error == AREG_EACCES)
+            return true;
+    return false;
+}
+
+static bool judge(struct inquiry *inquiry, struct health_summary *summary)
+{
+    struct cluster_view view;
+    inquiry_renew(inquiry);
+    if (!inquiry->cluster)
+        inquiry->cluster = handle_await_cluster(inquiry->client, inquiry_deadline_ns(inquiry));
+    if (!inquiry->cluster)
+        return false;
+    bool is_judged = view_take(inquiry, VIEW_MEMBERS, &view) == AREG_OK && !is_denied(&view.shards);
+    if (is_judged) {
+        settle_view(inquiry, &view);
+        is_judged = view_ask_lost(inquiry, &view) == AREG_OK;
+    }
+    if (is_judged)
+        health_summarize(inquiry->cluster, &view, summary);
+    view_drop(&view);
+    return is_judged;
+}
+
+/* It pauses outside the client library, so that the task runner goes on driving the shared connections. */
+static void *run(void *arg)
+{
+    struct health_monitor *monitor = arg;
+    struct pollfd stop = {.fd = monitor->stop_fd, .events = POLLIN};
+    struct health_summary summary;
+    do {
+        const bool is_judged = judge(&monitor->inquiry, &summary);
+        pthread_mutex_lock(&monitor->lock);
+        monitor->judged_ns = is_judged ? clock_now_ns() : 0;
+        if (is_judged)
+            monitor->summary = summary;
+        pthread_mutex_unlock(&monitor->lock);
+    } while (poll(&stop, 1, PAUSE_MS) <= 0);
+    return NULL;
+}
+
+/* ---------------------------------------------------------------- printing */
+
+static void print_gauge(FILE *to, const struct cluster *cluster, const char *name, const char *help, double value)
+{
+    exposition_family(to, name, FAMILY_GAUGE, help);
+    exposition_sample(to, name, LABELS({"cluster", cluster->name}), value);
+}
+
+static void print_members(FILE *to, const struct cluster *cluster, const struct health_summary *summary)
+{
+    static const char UP[] = "areg_cluster_member_up";
+    static const char PROBLEM[] = "areg_cluster_member_problem";
+    const struct member_summary *end = summary->members + summary->member_count;
+    unsigned up_count = 0;
+    exposition_family(to, UP, FAMILY_GAUGE, "1 if the member serves");
+    for (const struct member_summary *member = summary->members; member < end; member++) {
+        exposition_sample(to, UP, LABELS({"cluster", cluster->name}, {"member", member->id.text}), member->is_up);
+        up_count += member->is_up;
+    }
+    exposition_family(to, PROBLEM, FAMILY_GAUGE, "1 while the member has this problem");
+    for (const struct member_summary *member = summary->members; member < end; member++)
+        for (enum member_problem problem = 0; problem < PROBLEM_COUNT; problem++)
+            if (member->has_problem[problem])
+                exposition_sample(to, PROBLEM,
+                                  LABELS({"cluster", cluster->name}, {"member", member->id.text},
+                                         {"problem", member_problem_name(problem)}),
+                                  1);
+    print_gauge(to, cluster, "areg_cluster_members", "members of current and pending configurations",
+                summary->member_count);
+    print_gauge(to, cluster, "areg_cluster_members_up", "members that serve", up_count);
+}
+
+static void print_pools(FILE *to, const struct cluster *cluster, const struct health_summary *summary)
+{
+    static const struct {
+        const char *name;
+        const char *help;
+    } GAUGES[] = {
+        {"areg_cluster_pool_health", "areg_cluster_health for one pool"},
+        {"areg_cluster_pool_read_tolerance", "further hosts that may fail before reads stop; -1: no quorum"},
+        {"areg_cluster_pool_write_tolerance", "further hosts that may fail before writes stop; -1: no quorum"},
+    };
+    for (unsigned gauge = 0; gauge < sizeof GAUGES / sizeof GAUGES[0]; gauge++) {
+        exposition_family(to, GAUGES[gauge].name, FAMILY_GAUGE, GAUGES[gauge].help);
+        for (unsigned i = 0; i < cluster->pool_count; i++) {
+            const struct pool_summary *pool = &summary->pools[i];
+            const int values[] = {(int)pool->health, pool->read_spare_count, pool->write_spare_count};
+            exposition_sample(to, GAUGES[gauge].name,
+                              LABELS({"cluster", cluster->name}, {"pool", cluster->pools[i].name}), values[gauge]);
+        }
+    }
+}
+
+static void print_changes(FILE *to, const struct cluster *cluster, const struct health_summary *summary)
+{
+    static const char NAME[] = "areg_cluster_pool_changes";
+    exposition_family(to, NAME, FAMILY_GAUGE, "shards with a pending change in this state");
+    for (unsigned i = 0; i < cluster->pool_count; i++)
+        for (unsigned state = CHANGE_NONE + 1; state < CHANGE_STATE_COUNT; state++)
+            exposition_sample(to, NAME,
+                              LABELS({"cluster", cluster->name}, {"pool", cluster->pools[i].name},
+                                     {"state", change_state_name(state)}),
+                              summary->pools[i].change_counts[state]);
+}
+
+static void print_judgement(FILE *to, const struct health_monitor *monitor)
+{
+    const struct cluster *cluster = monitor->inquiry.cluster;
+    const struct health_summary *summary = &monitor->summary;
+    print_gauge(to, cluster, "areg_cluster_health", "0 healthy, 1 degraded, 2 at risk, 3 unavailable", summary->health);
+    print_gauge(to, cluster, "areg_cluster_judgement_age_seconds", "time since this host judged the cluster",
+                (double)(clock_now_ns() - monitor->judged_ns) / 1e9);
+    print_gauge(to, cluster, "areg_cluster_lost_values", "values that cannot be read; a lower bound",
+                (double)summary->lost_count);
+    print_gauge(to, cluster, "areg_cluster_lacking_registers", "registers that lack fragments; a lower bound",
+                (double)summary->lacking_count);
+    if (summary->has_scrub_age)
+        print_gauge(to, cluster, "areg_cluster_scrub_age_seconds", "age of the oldest of the members' last scrubs",
+                    (double)summary->scrub_age_s);
+    print_members(to, cluster, summary);
+    print_pools(to, cluster, summary);
+    print_changes(to, cluster, summary);
+}
+
+void health_monitor_print(struct health_monitor *monitor, FILE *to)
+{
+    pthread_mutex_lock(&monitor->lock);
+    if (monitor->judged_ns != 0)
+        print_judgement(to, monitor);
+    pthread_mutex_unlock(&monitor->lock);
+}
+
+/* ---------------------------------------------------------------- start, stop */
+
+static void free_parts(struct health_monitor *monitor)
+{
+    areg_close(monitor->inquiry.client);
+    if (monitor->stop_fd >= 0)
+        close(monitor->stop_fd);
+    pthread_mutex_destroy(&monitor->lock);
+    free(monitor);
+}
+
+enum areg_error health_monitor_start(struct health_monitor **monitor, struct host *host, const char *address)
+{
+    struct health_monitor *made = calloc(1, sizeof *made);
+    if (!made)
+        return AREG_ENOMEM;
+    pthread_mutex_init(&made->lock, NULL);
+    made->inquiry.timeout_ns = TIMEOUT_NS;
+    made->inquiry.pause_ns_min = SETTLE_PAUSE_NS;
+    made->stop_fd = eventfd(0, EFD_CLOEXEC);
+    enum areg_error error =
+        made->stop_fd < 0 ? AREG_EIO : handle_open_sealed(&made->inquiry.client, &address, 1, host->keyring);
+    if (error == AREG_OK)
+        error = handle_add_moved(made->inquiry.client, host_settings(host).moved);
+    if (error == AREG_OK && pthread_create(&made->thread, NULL, run, made) != 0)
+        error = AREG_ENOMEM;
+    if (error != AREG_OK) {
+        free_parts(made);
+        return error;
+    }
+    pthread_setname_np(made->thread, "aregd health"); /* for top -H and profilers */
+    *monitor = made;
+    return AREG_OK;
+}
+
+void health_monitor_stop(struct health_monitor *monitor)
+{
+    if (!monitor)
+        return;
+    eventfd_write(monitor->stop_fd, 1);
+    areg_interrupt(monitor->inquiry.client);
+    CHECK(pthread_join(monitor->thread, NULL) == 0);
+    free_parts(monitor);
+}
