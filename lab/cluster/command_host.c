@@ -30,8 +30,10 @@ static void print_host(const struct local_host *host, bool as_json)
     const enum process_state state = process_state(host->process);
     const int pid = state == PROCESS_GONE ? 0 : (int)host->process.pid;
     if (as_json) {
-        printf("{\"id\":\"%s\",\"state\":\"%s\",\"pid\":%d,\"address\":\"%s\",\"cpu_ns\":%llu}", host->id.text,
+        printf("{\"id\":\"%s\",\"state\":\"%s\",\"pid\":%d,\"address\":\"%s\",\"cpu_ns\":%llu", host->id.text,
                state_names[state], pid, host->address, (unsigned long long)process_cpu_ns(host->process));
+        local_host_print_metrics(stdout, host);
+        putchar('}');
         return;
     }
     struct process_row row;

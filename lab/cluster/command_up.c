@@ -30,6 +30,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->shard_count = up->shard_count == UINT64_MAX ? 1 : (unsigned)up->shard_count;
     options->is_decided = up->is_decided;
     options->is_secure = up->is_secure;
+    options->has_metrics = up->has_metrics;
     options->sync = up->sync ? up->sync : "batch";
     if (up->code) {
         if (code_parse(up->code, &options->code) != AREG_OK)
@@ -105,6 +106,8 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
             why, AREG_EINVAL,
             "the cluster in %.300s was created without --secure: start it without that flag, or give another --dir",
             dir);
+    if (!error && up->has_metrics)
+        error = local_cluster_add_metrics(cluster, why);
     if (up->sync)
         snprintf(cluster->sync, sizeof cluster->sync, "%s", up->sync);
     if (!error && up->aregd && !find_aregd(up->aregd, cluster->aregd))
@@ -131,6 +134,10 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s%s, in %s\n", is_new ? "new" : "same",
                 cluster->host_count, cluster->host_count == 1 ? "" : "s", code_print(cluster->code, code),
                 cluster->is_decided ? ", decided" : "", cluster->is_secure ? ", secure" : "", cluster->dir);
+        if (cluster->has_metrics)
+            fprintf(stderr,
+                    "areg-lab: metrics of %s: http://127.0.0.1:%u/metrics; of all hosts: %s/" LOCAL_TARGETS_NAME "\n",
+                    cluster->hosts[0].id.text, cluster->hosts[0].metrics_port, cluster->dir);
     }
     return EXIT_CODE_OK;
 }
@@ -180,6 +187,8 @@ static void print_document(const struct local_cluster *cluster, const char *seed
         json_print_next(stdout, "secret", local_key_path(cluster, LOCAL_ADMIN_NAME, path));
         json_print_next(stdout, "allow", local_file_path(cluster, LOCAL_ALLOW_NAME, path));
     }
+    if (cluster->has_metrics)
+        json_print_next(stdout, "targets", local_file_path(cluster, LOCAL_TARGETS_NAME, path));
     printf(",\"hosts\":[");
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
@@ -189,6 +198,7 @@ static void print_document(const struct local_cluster *cluster, const char *seed
             printf(",\"key\":\"%s\"", public_key_print(&host->key, key));
             json_print_next(stdout, "secret", local_key_path(cluster, host->id.text, path));
         }
+        local_host_print_metrics(stdout, host);
         putchar('}');
     }
     printf("]}\n");
@@ -231,7 +241,9 @@ const struct command command_up = {
     .text = "Start a cluster on this machine and print its seeds. If the directory has a cluster already, start\n"
             "those of its hosts that are down, with their data. The cluster runs until areg-lab down.\n\n"
             "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
-            "path of a client settings file with the admin's key is printed; it is used in the same way.",
+            "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"
+            "With --metrics, each host keeps a free port for its metrics, also one that is added later. Prometheus\n"
+            "finds them all through DIR/targets.json, in its file_sd_configs.",
     .examples = "  export AREG_SEEDS=$(areg-lab up)\n"
                 "  export AREG_SEEDS=$(areg-lab up --secure)\n"
                 "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n",

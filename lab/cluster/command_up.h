@@ -12,6 +12,7 @@ struct up_flags {
     const char *code;
     bool is_decided;
     bool is_secure;
+    bool has_metrics;
     uint64_t delta;
     uint64_t shard_count;
     const char *dir;
@@ -25,18 +26,19 @@ struct up_flags {
     }
 
 /** Rows for a command's table of flags. */
-#define UP_FLAGS(up)                                                                                                   \
-    {"hosts", 'n', FLAG_COUNT, &(up)->host_count, "N", "hosts to start (default: 5)", 1, HOST_COUNT_MAX},              \
-        {"code", 0, FLAG_TEXT, &(up)->code, "CODE", CODE_FORMS " (default: rs:N,N-2)", 0, 0},                          \
-        {"decided", 0, FLAG_SWITCH, &(up)->is_decided, NULL, "a decided pool, for compare-and-set", 0, 0},             \
-        {"secure", 0, FLAG_SWITCH, &(up)->is_secure, NULL, "make keys, and admit only listed ones", 0, 0},             \
-        {"delta", 0, FLAG_COUNT, &(up)->delta, "D", "superseded values kept under load (default: 8)", 0, DELTA_MAX},   \
-        {"shards", 0, FLAG_COUNT, &(up)->shard_count, "N", "shards (default: 1)", 1, SHARD_COUNT_MAX},                 \
-        {"dir", 0, FLAG_TEXT, &(up)->dir, "DIR", "its directory (default: $AREG_LAB_DIR or ./areg-cluster)", 0, 0},    \
-        {"sync", 0, FLAG_TEXT, &(up)->sync, "MODE", "batch or none (default: batch)", 0, 0},                           \
-    {                                                                                                                  \
-        "aregd", 0, FLAG_TEXT, &(up)->aregd, "PATH", "the program aregd (default: beside this one, else in PATH)", 0,  \
-            0                                                                                                          \
+#define UP_FLAGS(up)                                                                                                    \
+    {"hosts", 'n', FLAG_COUNT, &(up)->host_count, "N", "hosts to start (default: 5)", 1, HOST_COUNT_MAX},               \
+        {"code", 0, FLAG_TEXT, &(up)->code, "CODE", CODE_FORMS " (default: rs:N,N-2)", 0, 0},                           \
+        {"decided", 0, FLAG_SWITCH, &(up)->is_decided, NULL, "a decided pool, for compare-and-set", 0, 0},              \
+        {"secure", 0, FLAG_SWITCH, &(up)->is_secure, NULL, "make keys, and admit only listed ones", 0, 0},              \
+        {"metrics", 0, FLAG_SWITCH, &(up)->has_metrics, NULL, "serve metrics, at the ports in DIR/targets.json", 0, 0}, \
+        {"delta", 0, FLAG_COUNT, &(up)->delta, "D", "superseded values kept under load (default: 8)", 0, DELTA_MAX},    \
+        {"shards", 0, FLAG_COUNT, &(up)->shard_count, "N", "shards (default: 1)", 1, SHARD_COUNT_MAX},                  \
+        {"dir", 0, FLAG_TEXT, &(up)->dir, "DIR", "its directory (default: $AREG_LAB_DIR or ./areg-cluster)", 0, 0},     \
+        {"sync", 0, FLAG_TEXT, &(up)->sync, "MODE", "batch or none (default: batch)", 0, 0},                            \
+    {                                                                                                                   \
+        "aregd", 0, FLAG_TEXT, &(up)->aregd, "PATH", "the program aregd (default: beside this one, else in PATH)", 0,   \
+            0                                                                                                           \
     }
 
 /**

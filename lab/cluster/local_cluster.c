@@ -76,7 +76,8 @@ static bool port_is_taken(const struct local_cluster *cluster, uint16_t port)
     char address[ADDRESS_BYTES_MAX + 1];
     snprintf(address, sizeof address, "tcp://127.0.0.1:%u", port);
     for (unsigned i = 0; i < HOST_COUNT_MAX; i++)
-        if (strcmp(cluster->hosts[i].address, address) == 0 || strcmp(cluster->hosts[i].listens_at, address) == 0)
+        if (strcmp(cluster->hosts[i].address, address) == 0 || strcmp(cluster->hosts[i].listens_at, address) == 0 ||
+            cluster->hosts[i].metrics_port == port)
             return true;
     return false;
 }
@@ -106,6 +107,31 @@ static bool pick_address(const struct local_cluster *cluster, char address[ADDRE
     return port != 0;
 }
 
+/* False if no port is free. */
+static bool pick_ports(const struct local_cluster *cluster, struct local_host *host)
+{
+    host->metrics_port = cluster->has_metrics ? pick_port(cluster) : 0;
+    return (host->metrics_port || !cluster->has_metrics) && pick_address(cluster, host->address);
+}
+
+enum areg_error local_cluster_add_metrics(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
+{
+    if (cluster->has_metrics)
+        return AREG_OK;
+    if (local_file_is_in_the_way(cluster, LOCAL_TARGETS_NAME, why))
+        return AREG_EINVAL;
+    for (struct local_host *host = cluster->hosts; host < cluster->hosts + cluster->host_count; host++) {
+        if (process_is_there(host->process))
+            return why_fail(why, AREG_EINVAL, "the cluster in %.300s runs without --metrics: run areg-lab down first",
+                            cluster->dir);
+        host->metrics_port = pick_port(cluster);
+        if (!host->metrics_port)
+            return why_fail(why, AREG_EIO, "no free port on 127.0.0.1");
+    }
+    cluster->has_metrics = true;
+    return AREG_OK;
+}
+
 bool local_cluster_listen_apart(struct local_cluster *cluster, unsigned host_index, uint16_t *port)
 {
     *port = pick_port(cluster);
@@ -117,7 +143,8 @@ bool local_host_port_is_free(const struct local_host *host)
 {
     const char *colon = strrchr(host->listens_at[0] ? host->listens_at : host->address, ':');
     CHECK(colon != NULL);
-    return port_is_free((uint16_t)strtoul(colon + 1, NULL, 10));
+    return port_is_free((uint16_t)strtoul(colon + 1, NULL, 10)) &&
+           (!host->metrics_port || port_is_free(host->metrics_port));
 }
 
 /* ---------------------------------------------------------------- files */
@@ -170,9 +197,25 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
             cluster->is_secure ? ",\"secure\":true" : "");
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
-        fprintf(to, "{\"id\":\"%s\",\"address\":\"%s\",\"joins\":%d,\"pid\":%d,\"started_ticks\":%" PRIu64 "}\n",
+        fprintf(to, "{\"id\":\"%s\",\"address\":\"%s\",\"joins\":%d,\"pid\":%d,\"started_ticks\":%" PRIu64,
                 host->id.text, host->address, host->joins, (int)host->process.pid, host->process.started_ticks);
+        if (host->metrics_port)
+            fprintf(to, ",\"metrics_port\":%u", host->metrics_port);
+        fputs("}\n", to);
     }
+}
+
+static enum areg_error save_targets(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
+{
+    char path[LOCAL_PATH_BYTES];
+    FILE *file = file_replace_begin(local_file_path(cluster, LOCAL_TARGETS_NAME, path));
+    if (file) {
+        fputs("[{\"targets\":[", file);
+        for (unsigned i = 0; i < cluster->host_count; i++)
+            fprintf(file, "%s\"127.0.0.1:%u\"", i ? "," : "", cluster->hosts[i].metrics_port);
+        fputs("]}]\n", file);
+    }
+    return file_replace_end(file, path, why);
 }
 
 enum areg_error local_cluster_save(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
@@ -181,7 +224,8 @@ enum areg_error local_cluster_save(const struct local_cluster *cluster, char why
     FILE *file = file_replace_begin(local_file_path(cluster, state_name, path));
     if (file)
         print_state(cluster, file);
-    return file_replace_end(file, path, why);
+    const enum areg_error error = file_replace_end(file, path, why);
+    return error || !cluster->has_metrics ? error : save_targets(cluster, why);
 }
 
 /* Parse the first line of the state. `is_this_boot` is false if the machine has rebooted since it was written. */
@@ -223,6 +267,7 @@ static bool read_host_line(struct local_cluster *cluster, struct json_reader *re
     uint64_t joins = 0;
     uint64_t pid = 0;
     uint64_t started_ticks = 0;
+    uint64_t metrics_port = 0;
     struct json_field field;
     while (json_next(reader, &field)) {
         if (json_name_is(&field, "id") && !json_get_string(&field, id, sizeof id))
@@ -235,10 +280,15 @@ static bool read_host_line(struct local_cluster *cluster, struct json_reader *re
             return false;
         if (json_name_is(&field, "started_ticks") && !json_get_count(&field, &started_ticks))
             return false;
+        if (json_name_is(&field, "metrics_port") &&
+            (!json_get_count(&field, &metrics_port) || metrics_port > UINT16_MAX))
+            return false;
     }
     if (reader->failed || !host_id_parse(id, &host->id) || !address_is_valid(host->address) || pid > INT32_MAX)
         return false;
     host->joins = joins != 0;
+    host->metrics_port = (uint16_t)metrics_port;
+    cluster->has_metrics |= metrics_port != 0;
     if (is_this_boot)
         host->process = (struct process){.pid = (pid_t)pid, .started_ticks = started_ticks};
     cluster->host_count++;
@@ -344,6 +394,8 @@ bool local_cluster_forget(struct local_cluster *cluster)
         return false;
     unlink(local_file_path(cluster, genesis_name, path));
     unlink(local_file_path(cluster, state_name, path));
+    if (cluster->has_metrics)
+        unlink(local_file_path(cluster, LOCAL_TARGETS_NAME, path));
     return true;
 }
 
@@ -360,12 +412,13 @@ bool local_file_is_in_the_way(const struct local_cluster *cluster, const char *n
 enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const struct local_options *options,
                                          char why[LOCAL_WHY_BYTES])
 {
-    if (local_file_is_in_the_way(cluster, genesis_name, why))
+    if (local_file_is_in_the_way(cluster, genesis_name, why) ||
+        (cluster->has_metrics && local_file_is_in_the_way(cluster, LOCAL_TARGETS_NAME, why)))
         return AREG_EINVAL;
     for (unsigned i = 0; i < cluster->host_count; i++) {
         if (local_file_is_in_the_way(cluster, cluster->hosts[i].id.text, why))
             return AREG_EINVAL;
-        if (!pick_address(cluster, cluster->hosts[i].address))
+        if (!pick_ports(cluster, &cluster->hosts[i]))
             return why_fail(why, AREG_EIO, "no free port on 127.0.0.1");
     }
     enum areg_error error = local_keys_create(cluster, 0, why);
@@ -386,6 +439,7 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
                                       .code = options->code,
                                       .is_decided = options->is_decided,
                                       .is_secure = options->is_secure,
+                                      .has_metrics = options->has_metrics,
                                       .host_count = options->host_count};
     CHECK(options->host_count >= 1 && options->host_count <= HOST_COUNT_MAX);
     if (options->host_count < options->code.n) {
@@ -446,7 +500,7 @@ enum areg_error local_cluster_add(struct local_cluster *cluster, const char *id,
     if (local_file_is_in_the_way(cluster, id, why))
         return AREG_EINVAL;
     cluster->hosts[cluster->host_count] = (struct local_host){.id = parsed, .joins = true};
-    if (!pick_address(cluster, cluster->hosts[cluster->host_count].address))
+    if (!pick_ports(cluster, &cluster->hosts[cluster->host_count]))
         return why_fail(why, AREG_EIO, "no free port on 127.0.0.1");
     cluster->host_count++;
     return AREG_OK;
@@ -487,6 +541,12 @@ char *local_cluster_seeds(const struct local_cluster *cluster, const struct loca
             at += sprintf(at, "/%s", public_key_print(&host->key, key));
     }
     return seeds;
+}
+
+void local_host_print_metrics(FILE *to, const struct local_host *host)
+{
+    if (host->metrics_port)
+        fprintf(to, ",\"metrics\":\"127.0.0.1:%u\"", host->metrics_port);
 }
 
 char *local_cluster_where(const struct local_cluster *cluster)

@@ -5,6 +5,7 @@
  *     DIR/state.jsonl    its processes: one line for the cluster, one for each host
  *     DIR/s1/ ...        the hosts' data
  *     DIR/s1.log ...     the hosts' logs
+ *     DIR/targets.json   with metrics: where the hosts serve them, for file_sd_configs of Prometheus
  *     DIR/lock           held while any of these is changed
  *
  * A secure cluster also has (lab/cluster/local_keys.h):
@@ -27,10 +28,13 @@
 #include <linux/limits.h>
 #include <stdio.h>
 
+#define LOCAL_TARGETS_NAME "targets.json"
+
 struct local_host {
     struct host_id id;
     char address[ADDRESS_BYTES_MAX + 1];
     char listens_at[ADDRESS_BYTES_MAX + 1]; /* "": at `address`; otherwise a relay forwards from there */
+    uint16_t metrics_port;                  /* of 127.0.0.1; 0: none */
     bool joins;                             /* added later, so not in genesis.conf */
     struct public_key key;                  /* set by local_keys_publish(); not saved */
     struct process process;
@@ -43,6 +47,7 @@ struct local_cluster {
     struct code code;
     bool is_decided; /* in genesis.conf */
     bool is_secure;
+    bool has_metrics;
     unsigned host_count;
     struct local_host hosts[HOST_COUNT_MAX];
     enum process_bond bond; /* for hosts started from now on; not saved */
@@ -55,6 +60,7 @@ struct local_options {
     struct code code;
     bool is_decided;
     bool is_secure;
+    bool has_metrics;
     unsigned delta;
     unsigned shard_count;
     const char *sync;
@@ -78,7 +84,7 @@ enum areg_error local_cluster_open(struct local_cluster *cluster, const char *di
                                    char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** Read a cluster without locking it, for callers that change nothing. */
 enum areg_error local_cluster_look(struct local_cluster *cluster, const char *dir, char why[LOCAL_WHY_BYTES]) MUST_USE;
-/** Write state.jsonl atomically. */
+/** Write state.jsonl and targets.json, each atomically. */
 enum areg_error local_cluster_save(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** Release the lock. */
 void local_cluster_close(struct local_cluster *cluster);
@@ -93,7 +99,7 @@ bool local_cluster_forget_hosts(struct local_cluster *cluster, unsigned first) M
 /** After local_cluster_forget(): pick other ports and write the files again. */
 enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const struct local_options *options,
                                          char why[LOCAL_WHY_BYTES]) MUST_USE;
-/** Whether a host's address can be listened on at present. */
+/** Whether a host's ports can be listened on at present. */
 bool local_host_port_is_free(const struct local_host *host);
 
 /**
@@ -103,6 +109,8 @@ bool local_host_port_is_free(const struct local_host *host);
  * in `why`.
  */
 enum areg_error local_cluster_add(struct local_cluster *cluster, const char *id, char why[LOCAL_WHY_BYTES]) MUST_USE;
+/** Pick a port for the metrics of each host, if they have none yet. Not saved. AREG_EINVAL: a host runs. AREG_EIO. */
+enum areg_error local_cluster_add_metrics(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** Give a host, before it starts, a listening port other than the published one. Not saved. False: no free port. */
 bool local_cluster_listen_apart(struct local_cluster *cluster, unsigned host_index, uint16_t *port);
 /** The number of hosts in genesis.conf. */
@@ -117,6 +125,8 @@ int local_cluster_find(const struct local_cluster *cluster, const char *id);
 char *local_cluster_seeds(const struct local_cluster *cluster, const struct local_host *except);
 /** What clients give to areg_open(): the seeds, or the settings file of a secure cluster. Freed like the seeds. */
 char *local_cluster_where(const struct local_cluster *cluster);
+/** `,"metrics":"127.0.0.1:PORT"`, if the host has such a port. */
+void local_host_print_metrics(FILE *to, const struct local_host *host);
 /** Whether there is a cluster in `dir`. */
 bool local_cluster_exists(const char *dir);
 

@@ -29,6 +29,8 @@ static enum areg_error start_one(struct local_cluster *cluster, unsigned host_in
     char secret[LOCAL_PATH_BYTES];
     char allow[LOCAL_PATH_BYTES];
     char ready[8];
+    char metrics[8];
+    snprintf(metrics, sizeof metrics, "%u", host->metrics_port);
     snprintf(genesis, sizeof genesis, "%s/genesis.conf", cluster->dir);
     snprintf(data, sizeof data, "%s/%s", cluster->dir, host->id.text);
     snprintf(ready, sizeof ready, "%d", PROCESS_READY_FD);
@@ -37,24 +39,30 @@ static enum areg_error start_one(struct local_cluster *cluster, unsigned host_in
     local_file_path(cluster, LOCAL_ALLOW_NAME, allow);
     if (host->joins && !seeds)
         return AREG_ENOMEM;
-    char *const argv[] = {cluster->aregd,
-                          host->joins ? (char[]){"--join"} : (char[]){"--genesis"},
-                          host->joins ? seeds : genesis,
-                          (char[]){"--id"},
-                          host->id.text,
-                          (char[]){"--data"},
-                          data,
-                          (char[]){"--listen"},
-                          host->listens_at[0] ? host->listens_at : host->address,
-                          (char[]){"--sync"},
-                          cluster->sync,
-                          (char[]){"--ready-fd"},
-                          ready,
-                          cluster->is_secure ? (char[]){"--secret"} : NULL, /* otherwise the list ends here */
-                          secret,
-                          (char[]){"--allow"},
-                          allow,
-                          NULL};
+    const struct {
+        bool is_given;
+        char *name;
+        char *value;
+    } flags[] = {
+        {!host->joins, (char[]){"--genesis"}, genesis},
+        {host->joins, (char[]){"--join"}, seeds},
+        {true, (char[]){"--id"}, host->id.text},
+        {true, (char[]){"--data"}, data},
+        {true, (char[]){"--listen"}, host->listens_at[0] ? host->listens_at : host->address},
+        {true, (char[]){"--sync"}, cluster->sync},
+        {true, (char[]){"--ready-fd"}, ready},
+        {cluster->is_secure, (char[]){"--secret"}, secret},
+        {cluster->is_secure, (char[]){"--allow"}, allow},
+        {host->metrics_port != 0, (char[]){"--metrics"}, metrics},
+    };
+    enum { FLAG_COUNT_MAX = sizeof flags / sizeof flags[0] };
+    char *argv[1 + 2 * FLAG_COUNT_MAX + 1] = {cluster->aregd};
+    for (unsigned i = 0, count = 1; i < FLAG_COUNT_MAX; i++) {
+        if (flags[i].is_given) {
+            argv[count++] = flags[i].name;
+            argv[count++] = flags[i].value;
+        }
+    }
     const enum areg_error error = process_spawn(argv, log, cluster->bond, &host->process, ready_fd);
     free(seeds);
     return error;

@@ -17,8 +17,10 @@ of a settings file. The key files are named as by areg-lab up --secure.
 AREG_SEED, if it is set, is what random choices of tests are made from; they print it.
 """
 
+import contextlib
 import copy
 import ctypes
+import http.client
 import json
 import os
 import pathlib
@@ -32,8 +34,6 @@ import sys
 import tempfile
 import time
 import unittest
-import urllib.error
-import urllib.request
 
 BIN_DIR = pathlib.Path(os.environ.get("AREG_BIN_DIR", pathlib.Path(__file__).parents[2] / "build/dev/bin"))
 WORK_DIR = pathlib.Path(os.environ.get("AREG_WORK_DIR", tempfile.gettempdir()))
@@ -164,13 +164,10 @@ def wait_for_progress(history, kinds=("read", "write"), seconds_max=20, client_c
 
 
 def http_get(address: str, path: str, method: str = "GET") -> tuple[int, str]:
-    """The status and the body of a request to HOST:PORT, past any proxy of the environment."""
-    request = urllib.request.Request(f"http://{address}{path}", method=method)
-    try:
-        response = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, None, COMMAND_SECONDS_MAX)
-    except urllib.error.HTTPError as error:
-        response = error
-    with response:
+    """The status and the body of a request to HOST:PORT."""
+    with contextlib.closing(http.client.HTTPConnection(address, timeout=COMMAND_SECONDS_MAX)) as connection:
+        connection.request(method, path)
+        response = connection.getresponse()
         return response.status, response.read().decode()
 
 
