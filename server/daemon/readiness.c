@@ -23,16 +23,15 @@ static bool names_other_incarnation(const struct config_snapshot *configs, const
     return false;
 }
 
-/* `has_lost_data` stays set after the host has been rebuilt, so the configurations decide. */
-static const char *membership_problem(struct host *host)
+/* The flag stays set after the host has been rebuilt, so the configurations decide. */
+bool readiness_has_lost_data(struct host *host)
 {
+    if (!atomic_load(&host->has_lost_data))
+        return false;
     struct config_snapshot *configs = host_configs(host);
-    const char *problem =
-        is_unregistered(configs) ? "starting: the other members have not accepted this host yet" : NULL;
-    if (atomic_load(&host->has_lost_data) && (problem || names_other_incarnation(configs, host)))
-        problem = "data gone: the other members know this host with another data directory; see areg-reconfig status";
+    const bool is_refused = is_unregistered(configs) || names_other_incarnation(configs, host);
     config_snapshot_unref(configs);
-    return problem;
+    return is_refused;
 }
 
 const char *readiness_problem(struct host *host)
@@ -48,5 +47,10 @@ const char *readiness_problem(struct host *host)
         return "starting: waiting for other members";
     if (!atomic_load(&host->is_confirmed))
         return "starting: other hosts have not confirmed the allow-list yet";
-    return membership_problem(host);
+    if (readiness_has_lost_data(host))
+        return "data gone: the other members know this host with another data directory; see areg-reconfig status";
+    struct config_snapshot *configs = host_configs(host);
+    const bool is_new = is_unregistered(configs);
+    config_snapshot_unref(configs);
+    return is_new ? "starting: the other members have not accepted this host yet" : NULL;
 }

@@ -153,7 +153,7 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->can_decide = true;
     sample->history_max = HISTORY_COUNT_MAX;
     sample->uptime_s = (clock_now_ns() - host->started_ns) / UINT64_C(1000000000);
-    sample->has_lost_data = atomic_load(&host->has_lost_data) || host_is_fenced(host);
+    sample->has_lost_data = readiness_has_lost_data(host) || host_is_fenced(host);
     sample->fence_state = STATES[state];
     sample->can_mend = host->can_mend;
     sample->has_index = strstr(host->damage, STORE_LOG_DAMAGE) != NULL;
