@@ -29,9 +29,12 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->delta = up->delta == UINT64_MAX ? DELTA_DEFAULT : (unsigned)up->delta;
     options->shard_count = up->shard_count == UINT64_MAX ? 1 : (unsigned)up->shard_count;
     options->is_decided = up->is_decided;
+    options->has_pools = up->has_pools;
     options->is_secure = up->is_secure;
     options->has_metrics = up->has_metrics;
     options->sync = up->sync ? up->sync : "batch";
+    if (up->has_pools && options->shard_count == SHARD_COUNT_MAX)
+        return why_fail(why, AREG_EINVAL, "with --pools, --shards can be at most %d", SHARD_COUNT_MAX - 1);
     if (up->code) {
         if (code_parse(up->code, &options->code) != AREG_OK)
             return why_fail(why, AREG_EINVAL, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
@@ -99,8 +102,13 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
     if (!error && up->is_decided && !cluster->is_decided)
         error = why_fail(why, AREG_EINVAL,
                          "the cluster in %.300s was created without --decided: start it without that flag, then run: "
-                         "areg-reconfig apply decided",
-                         dir);
+                         "areg-reconfig apply %sdecided",
+                         dir, cluster->has_pools ? "--pool " PLAIN_POOL_NAME " " : "");
+    if (!error && up->has_pools && !cluster->has_pools)
+        error = why_fail(
+            why, AREG_EINVAL,
+            "the cluster in %.300s was created without --pools: start it without that flag, or give another --dir",
+            dir);
     if (!error && up->is_secure && !cluster->is_secure)
         error = why_fail(
             why, AREG_EINVAL,
@@ -124,6 +132,9 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
     char why[LOCAL_WHY_BYTES] = "";
     if (up->sync && strcmp(up->sync, "batch") != 0 && strcmp(up->sync, "none") != 0)
         return program_fail_usage("--sync must be batch or none, not \"%s\"", up->sync);
+    if (up->is_decided && up->has_pools)
+        return program_fail_usage(
+            "give --decided or --pools: the first makes all keys decided, the second those under " DECIDED_POOL_PREFIX);
     const bool is_new = !local_cluster_exists(dir);
     const enum areg_error error =
         is_new ? create_and_start(cluster, up, dir, signal_fd, why) : open_and_start(cluster, up, dir, signal_fd, why);
@@ -131,9 +142,11 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         return program_fail(error, "%s", why);
     if (!up->common.quiet) {
         char code[CODE_TEXT_BYTES];
-        fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s%s, in %s\n", is_new ? "new" : "same",
+        fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s%s%s, in %s\n", is_new ? "new" : "same",
                 cluster->host_count, cluster->host_count == 1 ? "" : "s", code_print(cluster->code, code),
-                cluster->is_decided ? ", decided" : "", cluster->is_secure ? ", secure" : "", cluster->dir);
+                cluster->is_decided ? ", decided" : "",
+                cluster->has_pools ? ", decided under " DECIDED_POOL_PREFIX : "", cluster->is_secure ? ", secure" : "",
+                cluster->dir);
         if (cluster->has_metrics)
             fprintf(stderr,
                     "areg-lab: metrics of %s: http://127.0.0.1:%u/metrics; of all hosts: %s/" LOCAL_TARGETS_NAME "\n",
@@ -179,9 +192,9 @@ static void print_document(const struct local_cluster *cluster, const char *seed
     char key[PUBLIC_KEY_TEXT_BYTES];
     printf("{\"v\":1");
     json_print_next(stdout, "dir", cluster->dir);
-    printf(",\"code\":\"%s\",\"decided\":%s,\"secure\":%s,\"sync\":\"%s\",\"seeds\":\"%s\"",
+    printf(",\"code\":\"%s\",\"decided\":%s,\"pools\":%s,\"secure\":%s,\"sync\":\"%s\",\"seeds\":\"%s\"",
            code_print(cluster->code, code), cluster->is_decided ? "true" : "false",
-           cluster->is_secure ? "true" : "false", cluster->sync, seeds);
+           cluster->has_pools ? "true" : "false", cluster->is_secure ? "true" : "false", cluster->sync, seeds);
     if (cluster->is_secure) {
         json_print_next(stdout, "settings", local_file_path(cluster, LOCAL_CLIENT_NAME, path));
         json_print_next(stdout, "secret", local_key_path(cluster, LOCAL_ADMIN_NAME, path));
@@ -240,12 +253,15 @@ const struct command command_up = {
     .synopsis = "up [FLAG...]",
     .text = "Start a cluster on this machine and print its seeds. If the directory has a cluster already, start\n"
             "those of its hosts that are down, with their data. The cluster runs until areg-lab down.\n\n"
+            "With --pools, keys that begin with meta/ are in the decided pool \"meta\", for compare-and-set, locks,\n"
+            "queues and logs. All others are in the plain pool \"default\", to which --shards applies. Both pools\n"
+            "have the same hosts and code; beside a grid or ldr code, the decided pool has repl.\n\n"
             "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
             "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"
             "With --metrics, each host keeps a free port for its metrics, also one that is added later. Prometheus\n"
             "finds them all through DIR/targets.json, in its file_sd_configs.",
     .examples = "  export AREG_SEEDS=$(areg-lab up)\n"
-                "  export AREG_SEEDS=$(areg-lab up --secure)\n"
+                "  export AREG_SEEDS=$(areg-lab up --pools --secure)\n"
                 "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n",
     .timeout_ms = 10000,
     .run = run_up,

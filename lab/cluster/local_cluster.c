@@ -165,6 +165,15 @@ static void describe(const struct local_cluster *cluster, const struct local_opt
                                          .delta = (uint16_t)options->delta,
                                          .is_decided = cluster->is_decided,
                                          .shard_count = (uint16_t)options->shard_count});
+    if (!cluster->has_pools)
+        return;
+    const struct code code = code_can_decide(cluster->code) ? cluster->code : code_plain(cluster->code.n, 1);
+    cluster_add_pool(map, &(struct pool){.name = DECIDED_POOL_NAME,
+                                         .prefix = DECIDED_POOL_PREFIX,
+                                         .code = code,
+                                         .delta = (uint16_t)options->delta,
+                                         .is_decided = true,
+                                         .shard_count = 1});
 }
 
 static enum areg_error write_genesis(const struct local_cluster *cluster, const struct local_options *options,
@@ -193,8 +202,8 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     fprintf(to, "{\"v\":1,\"boot\":\"%s\",\"code\":\"%s\",\"sync\":\"%s\",\"aregd\":", boot_id,
             code_print(cluster->code, code), cluster->sync);
     json_print_string(to, cluster->aregd, strlen(cluster->aregd));
-    fprintf(to, "%s%s}\n", cluster->is_decided ? ",\"decided\":true" : "",
-            cluster->is_secure ? ",\"secure\":true" : "");
+    fprintf(to, "%s%s%s}\n", cluster->is_decided ? ",\"decided\":true" : "",
+            cluster->has_pools ? ",\"pools\":true" : "", cluster->is_secure ? ",\"secure\":true" : "");
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
         fprintf(to, "{\"id\":\"%s\",\"address\":\"%s\",\"joins\":%d,\"pid\":%d,\"started_ticks\":%" PRIu64,
@@ -249,6 +258,8 @@ static bool read_cluster_line(struct local_cluster *cluster, struct json_reader 
             return false;
         if (json_name_is(&field, "decided"))
             cluster->is_decided = field.kind == JSON_TRUE;
+        if (json_name_is(&field, "pools"))
+            cluster->has_pools = field.kind == JSON_TRUE;
         if (json_name_is(&field, "secure"))
             cluster->is_secure = field.kind == JSON_TRUE;
     }
@@ -438,6 +449,7 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
     *cluster = (struct local_cluster){.lock_fd = -1,
                                       .code = options->code,
                                       .is_decided = options->is_decided,
+                                      .has_pools = options->has_pools,
                                       .is_secure = options->is_secure,
                                       .has_metrics = options->has_metrics,
                                       .host_count = options->host_count};

@@ -46,6 +46,7 @@ struct local_cluster {
     char sync[8]; /* "batch" or "none" */
     struct code code;
     bool is_decided; /* in genesis.conf */
+    bool has_pools;  /* a decided pool beside the plain one */
     bool is_secure;
     bool has_metrics;
     unsigned host_count;
@@ -59,10 +60,11 @@ struct local_options {
     unsigned host_count; /* the first code.n of them are members */
     struct code code;
     bool is_decided;
+    bool has_pools;
     bool is_secure;
     bool has_metrics;
     unsigned delta;
-    unsigned shard_count;
+    unsigned shard_count; /* of the default pool */
     const char *sync;
     const char *aregd;
 };

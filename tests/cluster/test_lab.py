@@ -46,6 +46,33 @@ class LocalClusters(unittest.TestCase):
                 self.assertEqual(result.returncode, 2, flags)
                 self.assertIn(b"there is a cluster of 3 hosts, rs:3,1", result.stderr)
 
+    def test_a_plain_pool_stays_beside_a_decided_one_through_changes_and_a_restart(self) -> None:
+        with harness.Cluster(hosts=3, code="repl:3", name="pools", secure=True, pools=True, shards=2) as cluster:
+            harness.must(cluster.areg("put", "meta/owner", "ann", "--if-absent"))
+            harness.must(cluster.reconfig("apply", "replace", "s3", *cluster.add_hosts("s4")))
+            harness.must(lab("down", "--dir", cluster.dir))
+            again = harness.must(lab("up", "--pools", "--json", "--dir", cluster.dir))
+            self.assertEqual([json.loads(again.stdout)[field] for field in ("pools", "decided")], [True, False])
+            self.assertEqual(cluster.areg("put", "meta/owner", "bob", "--if-absent").returncode, 5)
+            self.assertEqual(cluster.areg("put", "owner", "bob", "--if-absent").returncode, 2)
+            shards = json.loads(cluster.reconfig("status", "--json").stdout)["shards"]
+            self.assertEqual([shard["pool"] for shard in shards], ["default", "default", "meta"])
+            self.assertIn(b"apply --pool default decided", lab("up", "--decided", "--dir", cluster.dir).stderr)
+
+    def test_the_decided_pool_is_replicated_beside_a_code_that_cannot_decide(self) -> None:
+        flags = ["-q", "--pools", "--code", "grid:2x2", "--sync", "none"]
+        harness.must(lab("shell", *flags, "--", "areg", "put", "meta/owner", "ann", "--if-absent"))
+
+    def test_pools_are_refused_where_they_cannot_be(self) -> None:
+        for flags, message in ((["--decided"], b"--decided or --pools"), (["--shards", 1024], b"at most 1023")):
+            result = lab("shell", "--pools", *flags, "--", "true")
+            self.assertEqual(result.returncode, 2, flags)
+            self.assertIn(message, result.stderr)
+        with harness.Cluster(hosts=1, code="repl:1", name="one-pool") as cluster:
+            result = lab("up", "--pools", "--dir", cluster.dir)
+            self.assertEqual(result.returncode, 2)
+            self.assertIn(b"created without --pools", result.stderr)
+
     def test_hosts_are_listed_as_they_are(self):
         with harness.Cluster(hosts=3, code="rs:3,1", name="listed") as cluster:
             cluster.kill("s1")

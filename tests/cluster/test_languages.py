@@ -23,9 +23,10 @@ def sections(page):
 
 class Languages(unittest.TestCase):
     is_secure = harness.IS_SECURE
+    has_pools = False
 
     def setUp(self):
-        self.cluster = self.enterContext(harness.Cluster(secure=self.is_secure))
+        self.cluster = self.enterContext(harness.Cluster(secure=self.is_secure, pools=self.has_pools))
         self.environment = harness.environment(self.cluster.seeds) | {
             "CPATH": f"{SOURCE_DIR}/include",
             "LIBRARY_PATH": str(LIBRARY_DIR),
@@ -107,6 +108,8 @@ class SealedNode(Languages):
 class Python(Languages):
     """In a new virtual environment, into which pip installs without a network."""
 
+    has_pools = True
+
     def setUp(self):
         super().setUp()
         self.run_here(sys.executable, "-m", "venv", "venv")
@@ -124,7 +127,6 @@ class Python(Languages):
         plain, decided = (SOURCE_DIR / "docs" / "use/python.md").read_text().split("\n## Coordination and logs\n")
         self.assertIn("b'hello' True [b'greeting']", self.run_boxes(plain))
         self.assertEqual(harness.must(self.cluster.areg("get", "greeting")).stdout, b"hello!")
-        harness.must(self.cluster.reconfig("apply", "decided"))
         self.assertEqual(self.run_boxes(decided).splitlines(), re.findall(r"# prints (.*)", decided))
 
     def test_every_operation(self):

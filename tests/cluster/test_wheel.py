@@ -18,6 +18,7 @@ import sys
 import unittest
 import zipfile
 
+import debian
 import harness
 
 SOURCE_DIR = pathlib.Path(__file__).parents[2]
@@ -182,6 +183,49 @@ class Compiled(unittest.TestCase):
     @unittest.skipUnless((SOURCE_DIR / ".git").exists(), "this is no git checkout")
     def test_a_git_url_brings_the_library(self) -> None:
         self.check(f"git+{SOURCE_DIR.resolve().as_uri()}#subdirectory=python", "git")
+
+
+@slow
+class BareDebian(unittest.TestCase):
+    # What the fragments at the end of the page take for granted.
+    BEFORE_FRAGMENTS = """
+import contextlib
+client = other = areg.Client()
+client["users/ann"] = b"old"
+client.export_to("sunday.areg", "users/")
+client["users/bob"] = b"new"
+"""
+
+    def test_the_wheel_is_all_that_the_examples_of_the_page_need(self) -> None:
+        secured = self.enterContext(harness.Cluster(name="bare", secure=True, pools=True))
+        system = debian.Debian(secured.dir / "root")
+        system.install("python3", "python3-venv")
+        home = system.root / "root"
+        harness.must(run(sys.executable, PYTHON_DIR / "backend.py", home))
+        shutil.copy(secured.dir / "admin.secret", home / "web.secret")
+        harness.must(run(harness.program("areg-reconfig"), "keygen", "--values", home / "web.values"))
+
+        page = (SOURCE_DIR / "docs/use/python.md").read_text()
+        install, examples, fragments = (
+            re.findall(rf"```{language}\n(.*?)```", page, re.DOTALL) for language in ("sh", "python", "py")
+        )
+        program = "".join([*examples, self.BEFORE_FRAGMENTS, *fragments])
+        (home / "page.py").write_text(re.sub('"tcp://h1:.*?"', f'"{secured.seed("s1")}"', program))
+        script = f"""
+            cd
+            test -z "$(command -v cc gcc cmake areg; ldconfig -p | grep -E 'lib(areg|isal|sodium|config|IPSec)')"
+            python3 -m venv venv
+            . venv/bin/activate
+            PIP_NO_INDEX=1 PIP_QUIET=1 {install[0]}
+            export AREG_SEEDS={secured.seed("s1")} AREG_SECURITY_SECRET=web.secret AREG_SECURITY_VALUES=web.values
+            python page.py
+            AREG_CIPHER=openssl python -c 'import areg; print(areg.Client()["greeting"])'
+        """
+        printed = harness.must(system.run(script)).stdout.decode().splitlines()
+        shown = ["b'hello' True [b'greeting']", *re.findall(r"# prints (.*)", page)]
+        self.assertEqual(printed[: len(shown)], shown)
+        self.assertEqual(printed[-1], "b'hello!'")
+        self.assertTrue(harness.must(secured.areg("get", "greeting")).stdout.startswith(b"aregenc"))
 
 
 if __name__ == "__main__":
