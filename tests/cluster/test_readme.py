@@ -5,6 +5,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -113,16 +114,20 @@ class Readme(unittest.TestCase):
                 self.fail("\n".join([f"docs/{name} shows of: {command}", *shown, "but it prints:", *printed]))
 
     def start_by_unit(self, place):
-        """A host with the files in `place`, by the lines of the systemd unit; its /run and /var are there, too."""
+        """A host with the files in `place`, by the command of the systemd unit; its /var is there, too."""
         settings = (place / "aregd.conf").read_text().replace("/var/lib/areg", str(place))
         (place / "aregd.conf").write_text(re.sub("(?m)^metrics.*", "", settings))  # its port is fixed
-        unit = re.sub("/(etc|run)/areg", str(place), (SOURCE_DIR / "configs/systemd/aregd.service").read_text())
-        start, wait = (shlex.split(re.search(f"^{key}=(.*)", unit, re.MULTILINE)[1])
-                       for key in ("ExecStart", "ExecStartPost"))
-        host = harness.start(["env", f"PATH={harness.BIN_DIR}:{os.environ['PATH']}", *start])
+        unit = (SOURCE_DIR / "configs/systemd/aregd.service").read_text().replace("/etc/areg", str(place))
+        start = shlex.split(re.search("^ExecStart=(.*)", unit, re.MULTILINE)[1])
+        systemd = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        systemd.bind("")
+        systemd.settimeout(harness.COMMAND_SECONDS_MAX)
+        host = harness.start(["env", f"PATH={harness.BIN_DIR}:{os.environ['PATH']}",
+                              f"NOTIFY_SOCKET=@{systemd.getsockname()[1:].decode()}", *start])
         self.addCleanup(harness.finish, host, harness.COMMAND_SECONDS_MAX)
         self.addCleanup(host.terminate)
-        harness.must(harness.run(["env", f"MAINPID={host.pid}", *wait]))
+        while b"READY=1" not in systemd.recv(4096).splitlines():
+            pass
 
     def test_the_first_cluster_is_as_its_page_shows(self):
         """A machine is a loopback address and a folder: scp copies to that folder, and ssh starts its host."""

@@ -94,4 +94,6 @@ unit=$prefix/lib/systemd/system/aregd.service
 [[ -f $unit ]] || fail "$unit is missing"
 if command -v systemd-analyze >/dev/null; then
     systemd-analyze verify --recursive-errors=no "$unit" || fail "systemd does not take $unit"
+    systemd-analyze security --offline=true --threshold=25 "$unit" >"$work/security.txt" ||
+        fail "$unit is not hardened: $(cat "$work/security.txt")"
 fi
