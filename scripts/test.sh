@@ -20,9 +20,9 @@ thread sanitizers. The release preset is built, too, because its optimisation re
   --full         also run the long tests: the slowest ones, those of --secure, the whole model of decided
                  pools, all cases of recovery, the manual's simulator runs and clang-tidy's analyzer at full length,
                  10,000 handles, 100 rounds of the coordination tests, the night watch (eight faults of a loaded
-                 cluster), 1,000 power cuts, an upgrade that is cut at each write, and, each for AREG_TEST_SECONDS
-                 (default: 3600), the simulator with new seeds, real clusters with network faults, and random
-                 handshakes
+                 cluster), 1,000 power cuts, an upgrade that is cut at each write, the packages and the wheel in a bare
+                 Debian (as root), and, each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds, real
+                 clusters with network faults, and random handshakes
 EOT
 }
 
@@ -149,6 +149,8 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long power_cuts env AREG_TEST_ROUNDS=1000 AREG_WORK_DIR="$PWD/build/long" \
         python3 tests/cluster/test_power_cuts.py
     run_long upgrade env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]upgrade'
+    run_long wheel env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]wheel$'
+    run_long packages env AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_packages.py
     run_long disasters build/release/bin/areg-lab sim -q --disaster --seeds 5000 --ops 200 --clients 3
     export AREG_TEST_SECONDS=${AREG_TEST_SECONDS:-3600}
     run_long campaign tests/sim/campaign.sh build/release/bin/areg-lab "$AREG_TEST_SECONDS"
