@@ -62,7 +62,7 @@ class Packages(unittest.TestCase):
         self.assertEqual(self.admin.run("systemctl is-enabled aregd; true").stdout, b"disabled\n")
         self.assertEqual(self.admin.run("systemctl is-active aregd").stdout, b"inactive\n")
         self.assertEqual(self.admin.must("systemctl is-system-running"), "running")
-        self.assertEqual(self.admin.must("systemd-analyze verify --man=no aregd.service 2>&1"), "")
+        self.assertEqual(self.admin.must("systemd-analyze verify aregd.service 2>&1"), "")
         self.admin.must("systemd-analyze security --threshold 25 aregd.service")
         self.admin.must("cd /usr/share; ls man/man1/areg-reconfig-init.1.gz doc/areg/docs/operate/recover.md "
                         "areg/prometheus/areg.rules.yml areg/grafana/areg.json")
