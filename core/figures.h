@@ -25,6 +25,8 @@
 #define FIGURE_COMMIT_P50_US "writer.commit_p50_us"
 #define FIGURE_COMMIT_P99_US "writer.commit_p99_us"
 #define FIGURE_GETS "service.gets"
+#define FIGURE_BYTES_IN "net.bytes_in"
+#define FIGURE_BYTES_OUT "net.bytes_out"
 #define FIGURE_HEARD_MS "heard_ms"
 
 /* Hosts before 0.1.0 may lack these. One without `history_max` or `scrub` does not know the messages for it. */

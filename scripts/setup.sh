@@ -4,8 +4,8 @@
 #
 #   --checks    also install the tools that check the sources
 #   --tests     install the extra packages for tests of applications and reports: the languages of
-#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, man, zsh, Prometheus, matplotlib, which draws
-#               reports, and a browser, about 1 GB together
+#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, man, tmux, zsh, Prometheus, matplotlib, which
+#               draws reports, and a browser, about 1 GB together
 #   --packages  install the tools that build and check Debian packages
 #   --full      install the extra packages for the long tests, which make and boot a bare Debian
 set -euo pipefail
@@ -22,7 +22,7 @@ packages=(
 [[ ${1-} != --full ]] || packages=(debootstrap iproute2 systemd-container)
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
-    packages+=(btrfs-progs e2fsprogs xfsprogs man-db zsh)
+    packages+=(btrfs-progs e2fsprogs xfsprogs man-db tmux zsh)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)

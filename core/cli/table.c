@@ -9,18 +9,22 @@ static const char *cell_of(const struct column *column, const void *row)
     return row ? (const char *)row + column->field : column->title;
 }
 
-/* The width on the screen: one column for each UTF-8 character, none for colour sequences. */
-static int width_of(const char *text)
+int table_text_width(const char *text, size_t bytes)
 {
     int width = 0;
-    for (; *text; text++) {
+    for (const char *end = text + bytes; text < end; text++) {
         if (*text == '\033')
-            while (*text != 'm' && text[1])
+            while (*text != 'm' && text + 1 < end)
                 text++;
         else
             width += (*text & 0xC0) != 0x80;
     }
     return width;
+}
+
+static int width_of(const char *text)
+{
+    return table_text_width(text, strlen(text));
 }
 
 void table_fit(struct column *columns, const void *row)

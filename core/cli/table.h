@@ -14,6 +14,9 @@ struct column {
     size_t field;      /* offsetof() the column's string in a row */
 };
 
+/** The width on the screen: one column for each UTF-8 character, none for colour sequences. */
+int table_text_width(const char *text, size_t bytes);
+
 /** Widen the columns so that a row fits; NULL: the titles. */
 void table_fit(struct column *columns, const void *row);
 /** Print a row; NULL: the titles. */

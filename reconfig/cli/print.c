@@ -1,5 +1,6 @@
 #include "reconfig/cli/print.h"
 
+#include "core/text/escape.h"
 #include "core/text/json.h"
 
 #include <inttypes.h>
@@ -32,24 +33,30 @@ void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last
         fprintf(to, "..%u", last);
 }
 
-static bool is_printable(unsigned char byte, bool is_in_utf8)
+/* How many bytes at `text` a terminal must not see: 0, 1, or 2 for U+0080 to U+009F. */
+static size_t unprintable_bytes(const char *text, bool is_utf8)
 {
-    return (byte >= 0x20 && byte < 0x7F) || (is_in_utf8 && byte >= 0x80);
+    const uint8_t *at = (const uint8_t *)text;
+    if (is_utf8 && *at >= 0x80)
+        return escape_begins_wide_control(at) ? 2 : 0;
+    return *at < 0x20 || *at >= 0x7F;
 }
 
 void print_text(FILE *to, const char *text)
 {
     const bool is_utf8 = json_is_utf8(text, strlen(text));
-    for (; *text; text++)
-        fputc(is_printable((unsigned char)*text, is_utf8) ? *text : '?', to);
+    while (*text) {
+        const size_t bytes = unprintable_bytes(text, is_utf8);
+        fputc(bytes ? '?' : *text, to);
+        text += bytes ? bytes : 1;
+    }
 }
 
 const char *make_printable(char *text)
 {
     const bool is_utf8 = json_is_utf8(text, strlen(text));
     for (char *at = text; *at; at++)
-        if (!is_printable((unsigned char)*at, is_utf8))
-            *at = '?';
+        memset(at, '?', unprintable_bytes(at, is_utf8));
     return text;
 }
 

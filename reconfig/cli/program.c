@@ -38,6 +38,8 @@ enum exit_code admin_open(struct admin *admin)
     inquiry->cluster = handle_await_cluster(inquiry->client, inquiry_deadline_ns(inquiry));
     if (inquiry->cluster)
         return find_pool(admin);
+    if (inquiry_is_interrupted(inquiry))
+        return EXIT_CODE_ERROR;
     const enum areg_error error = handle_no_cluster(inquiry->client);
     return call_fail_error(admin->call, error, "%s: %s",
                            error == AREG_EACCES ? "access denied" : "the cluster cannot be reached",

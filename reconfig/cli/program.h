@@ -24,7 +24,10 @@ struct admin {
     struct inquiry *inquiry; /* admin_open() fills it in, and main() closes its client */
 };
 
-/** Open the handle if necessary, fetch the cluster's description, and look up --pool. Further calls do nothing. */
+/**
+ * Open the handle if necessary, fetch the cluster's description, and look up --pool. Further calls do nothing. After
+ * areg_interrupt(), it fails without a message.
+ */
 enum exit_code admin_open(struct admin *admin) MUST_USE;
 /** admin_open() and shards_look(). Call shards_fini() in any case. */
 enum exit_code admin_look(struct admin *admin, struct shards *shards) MUST_USE;

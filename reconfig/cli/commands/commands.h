@@ -23,6 +23,7 @@ extern const struct command command_secure;
 extern const struct command command_seeds;
 extern const struct command command_status;
 extern const struct command command_throttle;
+extern const struct command command_top;
 extern const struct command command_undo;
 
 #endif

@@ -1,0 +1,48 @@
+/* One frame of areg-reconfig top: the judgement of the cluster, and what its hosts have done since the last frame. */
+#ifndef RECONFIG_CLI_TOP_FRAME_H
+#define RECONFIG_CLI_TOP_FRAME_H
+
+#include "client/health/summary.h"
+#include "reconfig/cli/host_rates.h"
+#include "reconfig/cli/program.h"
+
+/** The pending change of a pool. */
+struct top_change {
+    enum change_state state; /* CHANGE_NONE: there is none */
+    struct config from;      /* of its first pending shard */
+    struct config to;
+    unsigned pending_count; /* shards */
+    unsigned done_count;
+    bool has_progress;       /* workers have reported it; they do so only to admins */
+    double share;            /* an estimate, below 1 */
+    uint64_t register_count; /* moved in the pending shards; an estimate if there are many */
+    uint64_t bytes_per_s;    /* each worker's limit; 0: none */
+};
+
+struct top_pool {
+    bool is_selected;
+    struct code code;
+    struct top_change change;
+};
+
+struct top_host {
+    struct host_reading reading;
+    struct host_rates rates;
+};
+
+struct top_frame {
+    const struct cluster *cluster;
+    const struct pool *pool; /* NULL: all */
+    uint64_t time_ns;        /* since 1970 */
+    struct health_summary summary;
+    struct top_pool pools[POOL_COUNT_MAX];   /* in the order of the cluster's pools */
+    struct top_host hosts[DEALER_COUNT_MAX]; /* in the order of the summary's members */
+};
+
+/**
+ * Ask the hosts. Without `before`, there are no rates, and a key without access is an error. After areg_interrupt(),
+ * the frame is incomplete, which is no error.
+ */
+enum exit_code top_frame_take(struct admin *admin, const struct top_frame *before, struct top_frame *frame) MUST_USE;
+
+#endif
