@@ -2,10 +2,10 @@
 # Installs the packages that are missing for building areg. Debian 12 and 13 and Ubuntu 24.04 all have them under these
 # names. If none is missing, it needs no root, touches no network and prints nothing.
 #
-#   --checks    also install the tools that check the sources
+#   --checks    also install the tools that check the sources, the manual pages and the completions
 #   --tests     install the extra packages for tests of applications and reports: the languages of
-#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, man, tmux, zsh, Prometheus, matplotlib, which
-#               draws reports, and a browser, about 1 GB together
+#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, tmux, Prometheus, matplotlib, which draws
+#               reports, and a browser, about 1 GB together
 #   --packages  install the tools that build and check Debian packages
 #   --full      install the extra packages for the long tests, which make and boot a bare Debian
 set -euo pipefail
@@ -17,12 +17,12 @@ packages=(
 )
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
-[[ ${1-} != --checks ]] || packages+=(clang-format clang-tidy flake8 git mypy)
+[[ ${1-} != --checks ]] || packages+=(clang-format clang-tidy flake8 git man-db mypy zsh)
 [[ ${1-} != --packages ]] || packages=(debhelper dh-python lintian)
 [[ ${1-} != --full ]] || packages=(debootstrap iproute2 systemd-container)
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
-    packages+=(btrfs-progs e2fsprogs xfsprogs man-db tmux zsh)
+    packages+=(btrfs-progs e2fsprogs xfsprogs tmux)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)
