@@ -18,7 +18,7 @@ static void print_escaped(FILE *to, const char *text, bool is_quoted)
         else if (*at > 127 && !is_utf8)
             fputs("\xEF\xBF\xBD", to);
         else
-            putc_unlocked(*at, to);
+            fputc(*at, to);
     }
 }
 

@@ -22,7 +22,7 @@ static void warn(struct notifier *notifier, const char *cause)
 void notify_open(struct notifier *notifier, const struct log *log)
 {
     *notifier = (struct notifier){.fd = -1, .address.sun_family = AF_UNIX, .log = log};
-    const char *name = getenv(SOCKET_NAME);
+    const char *name = getenv(SOCKET_NAME); // NOLINT(concurrency-mt-unsafe): no thread changes the environment
     if (!name || !name[0])
         return;
     const size_t name_bytes = strlen(name);
@@ -37,7 +37,7 @@ void notify_open(struct notifier *notifier, const struct log *log)
     const struct timeval timeout = {.tv_sec = 1};
     notifier->fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (notifier->fd < 0 || setsockopt(notifier->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0)
-        warn(notifier, strerror(errno));
+        warn(notifier, strerrordesc_np(errno));
 }
 
 void notify_close(struct notifier *notifier)
@@ -59,5 +59,5 @@ void notify_send(struct notifier *notifier, const char *format, ...)
     va_end(arguments);
     if (sendto(notifier->fd, message, strlen(message), MSG_NOSIGNAL, (const struct sockaddr *)&notifier->address,
                notifier->address_bytes) < 0)
-        warn(notifier, strerror(errno));
+        warn(notifier, strerrordesc_np(errno));
 }

@@ -49,6 +49,7 @@ static double count_descriptors(DIR *descriptors)
         return (double)folder.st_size; /* since Linux 6.2 */
     unsigned count = 0;
     rewinddir(descriptors);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): one thread reads this stream
     for (const struct dirent *entry; (entry = readdir(descriptors));)
         count += entry->d_name[0] != '.';
     return count;

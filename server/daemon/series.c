@@ -107,7 +107,7 @@ static void print_row(FILE *to, const struct metric *metric, const void *field)
     exposition_family(to, name, TYPES[metric->kind], plain_help(metric, help));
     if (metric->kind == METRIC_HISTOGRAM)
         exposition_latency(to, name, field);
-    else if (metric->kind == METRIC_TEXT)
+    else if (metric->type == METRIC_STRING)
         print_states(to, name, metric, *(const char *const *)field);
     else
         exposition_sample(to, name, NULL, strcmp(metric->unit, "us") == 0 ? number / 1e6 : number);
@@ -132,8 +132,9 @@ void series_print(FILE *to, const struct metrics *sample)
 
 void series_print_unready(FILE *to)
 {
+    const struct metrics nothing = {0};
     const struct metric *metric = METRICS;
     while (metric->offset != offsetof(struct metrics, is_ready))
         metric++;
-    print_row(to, metric, &(const bool){false});
+    print_row(to, metric, metric_field(metric, &nothing));
 }

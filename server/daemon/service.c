@@ -777,7 +777,7 @@ bool service_sample(struct service *service, uint64_t patience_ns, struct status
     service->awaits_sample = true;
     atomic_store(&service->wants_sample, true);
     tcp_server_wake(service->server);
-    const uint64_t until_ns = clock_wall_ns() + patience_ns;
+    const uint64_t until_ns = clock_wall_ns() + patience_ns; /* ThreadSanitizer does not know sem_clockwait() */
     const struct timespec until = {.tv_sec = (time_t)(until_ns / 1000000000), .tv_nsec = (long)(until_ns % 1000000000)};
     while (sem_timedwait(&service->has_sample, &until) != 0)
         if (errno != EINTR)
