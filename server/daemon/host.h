@@ -8,6 +8,7 @@
 #define SERVER_DAEMON_HOST_H
 
 #include "core/cluster.h"
+#include "core/os/clock.h"
 #include "net/socket/keyring.h"
 #include "server/daemon/log.h"
 #include "server/daemon/settings.h"
@@ -44,9 +45,10 @@ struct host {
     bool has_keyed_seed;
     /* As at the start. The heartbeat has the present ones. */
     struct public_key first_key;
-    struct allow_list *first_stored; /* on the disk; empty if there is none */
-    struct allow_list *first_list;   /* merged with the file */
-    atomic_bool has_lost_data;       /* others know another incarnation of it; set by the task runner */
+    struct allow_list *first_stored;      /* on the disk; empty if there is none */
+    struct allow_list *first_list;        /* merged with the file */
+    atomic_bool has_lost_data;            /* others know another incarnation of it; set by the task runner */
+    atomic_uint_least64_t batch_begun_ns; /* of the writer's present batch; 0: it has none */
     /* Results of the heartbeat, like `fence_state`. */
     atomic_bool is_confirmed; /* its allow-list; always true without a key */
     atomic_bool is_outvoted;  /* most of its peers have another cluster file */
@@ -92,6 +94,13 @@ static inline enum fence_state host_fence_state(const struct host *host)
 static inline bool host_may_serve(const struct host *host)
 {
     return host_fence_state(host) == FENCE_NONE;
+}
+
+/** Any thread: for how long the writer has been busy with one batch; 0: it waits for one. */
+static inline uint64_t host_batch_age_ns(const struct host *host)
+{
+    const uint64_t begun_ns = atomic_load(&host->batch_begun_ns);
+    return begun_ns ? clock_now_ns() - begun_ns : 0;
 }
 
 static inline bool host_is_fenced(const struct host *host)

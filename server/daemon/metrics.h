@@ -48,7 +48,7 @@ struct metrics {
     struct replica_counters replica;
     bool has_store, is_fenced, has_key; /* these have no rows: they decide which rows are reported */
     bool is_ready, can_decide, has_lost_data, is_restored, can_mend, has_index;
-    uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us;
+    uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us, batch_age_us;
     int64_t scrub_age_s;
     double messages_per_batch;
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
@@ -185,6 +185,8 @@ static const struct metric METRICS[] = {
     GAUGE(FIGURE_COMMIT_P50_US, "us", commit_p50_us, "median time of a commit", .series = NO_SERIES),
     GAUGE(FIGURE_COMMIT_P99_US, "us", commit_p99_us, "99th percentile of the time of a commit", .series = NO_SERIES),
     GAUGE("writer.commit_max_us", "us", writer.commits_us.max, "the longest commit"),
+    GAUGE("writer.batch_age_us", "us", batch_age_us,
+        "time that the present transaction has taken so far; it grows while the disk hangs; since 0.2.0"),
     HISTOGRAM(FIGURE_COMMIT_US, writer.commits, "time of a commit; since 0.2.0"),
     COUNTER("writer.full", "", writer.full_count, "requests that reached the writer and were refused for lack of "
         "space. This may stay 0 on a full host, since writes ask before: watch `replica.full`"),
@@ -209,8 +211,8 @@ static const struct metric METRICS[] = {
     COUNTER("net.packets_in", "", net.packets_received, "packets received"),
     COUNTER("net.packets_out", "", net.packets_sent, "packets sent"),
     COUNTER("net.packets_unsent", "", net.packets_unsent, "packets dropped: the other end was gone or too slow"),
-    COUNTER("net.bytes_in", "bytes", net.bytes_received, "data received", .series = "net.in"),
-    COUNTER("net.bytes_out", "bytes", net.bytes_sent, "data sent", .series = "net.out"),
+    COUNTER(FIGURE_BYTES_IN, "bytes", net.bytes_received, "data received", .series = "net.in"),
+    COUNTER(FIGURE_BYTES_OUT, "bytes", net.bytes_sent, "data sent", .series = "net.out"),
     GAUGE(FIGURE_SCRUB_IS_RUNNING, "", repair.scrub.figures.is_running, "whether a scrub is reading the fragments"),
     GAUGE(FIGURE_SCRUB_CHECKS_INDEX, "", repair.scrub.checks_index,
         "whether a scrub is at its last step, the check of the store's index"),

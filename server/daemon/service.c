@@ -7,8 +7,6 @@
 #include "server/daemon/peers.h"
 #include "server/replica/guard.h"
 
-#include <errno.h>
-#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,10 +40,10 @@ struct service {
     pthread_t thread;
     atomic_bool is_stopping;
     atomic_bool wants_dump;
-    atomic_bool wants_sample;
-    sem_t has_sample;
-    struct status_sample *sample; /* handed over with that semaphore */
-    bool awaits_sample;           /* belongs to the caller of service_sample() */
+    atomic_bool wants_sample; /* ends under the lock, when `sample` is there */
+    pthread_mutex_t sample_lock;
+    pthread_cond_t has_sample;
+    struct status_sample *sample; /* under that lock */
     struct service_figures figures;
     struct log_limit malformed;
     struct log_limit trouble;
@@ -569,11 +567,16 @@ static void hand_over_sample(struct service *service)
 {
     struct store_txn *txn = NULL;
     const bool can_read = !service->host->store || store_begin(service->host->store, STORE_READ, &txn) == AREG_OK;
-    service->sample = can_read ? malloc(sizeof *service->sample) : NULL;
-    if (service->sample)
-        take_sample(service, txn, false, service->sample);
+    struct status_sample *sample = can_read ? malloc(sizeof *sample) : NULL;
+    if (sample)
+        take_sample(service, txn, false, sample);
     store_abort(txn);
-    sem_post(&service->has_sample);
+    pthread_mutex_lock(&service->sample_lock);
+    free(service->sample); /* one that came too late */
+    service->sample = sample;
+    atomic_store(&service->wants_sample, false);
+    pthread_mutex_unlock(&service->sample_lock);
+    pthread_cond_signal(&service->has_sample);
 }
 
 /** Accept nothing more, and send the replies to what was accepted. */
@@ -609,7 +612,7 @@ static void *run(void *arg)
         const bool has_more = take_turn(service);
         if (atomic_exchange(&service->wants_dump, false))
             dump_status(service);
-        if (atomic_load(&service->wants_sample) && atomic_exchange(&service->wants_sample, false))
+        if (atomic_load(&service->wants_sample))
             hand_over_sample(service);
         if (!has_more)
             wait_for_packets(service);
@@ -631,7 +634,8 @@ static void free_parts(struct service *service, uint32_t linger_ms)
     work_queue_destroy(service->jobs);
     work_queue_destroy(service->requests);
     done_queue_destroy(service->done);
-    sem_destroy(&service->has_sample);
+    pthread_cond_destroy(&service->has_sample);
+    pthread_mutex_destroy(&service->sample_lock);
     free(service->sample);
     free(service);
 }
@@ -709,7 +713,8 @@ enum areg_error service_start(struct service **service, struct host *host, const
         return AREG_ENOMEM;
     }
     made->host = host;
-    sem_init(&made->has_sample, 0, 0);
+    pthread_mutex_init(&made->sample_lock, NULL);
+    pthread_cond_init(&made->has_sample, NULL);
     const enum areg_error error = start(made, address, why);
     if (error != AREG_OK) {
         free_parts(made, 0);
@@ -768,22 +773,19 @@ void service_dump(struct service *service)
 
 bool service_sample(struct service *service, uint64_t patience_ns, struct status_sample **sample)
 {
-    if (service->awaits_sample) {
-        if (sem_trywait(&service->has_sample) != 0)
-            return false;
-        free(service->sample); /* it came late, and may be old by now */
+    if (atomic_exchange(&service->wants_sample, true))
+        return false;
+    tcp_server_wake(service->server);
+    const uint64_t until_ns = clock_now_ns() + patience_ns;
+    const struct timespec until = {.tv_sec = (time_t)(until_ns / 1000000000), .tv_nsec = (long)(until_ns % 1000000000)};
+    pthread_mutex_lock(&service->sample_lock);
+    while (atomic_load(&service->wants_sample) && clock_now_ns() < until_ns)
+        pthread_cond_clockwait(&service->has_sample, &service->sample_lock, CLOCK_MONOTONIC, &until);
+    const bool is_taken = !atomic_load(&service->wants_sample);
+    if (is_taken) {
+        *sample = service->sample;
         service->sample = NULL;
     }
-    service->awaits_sample = true;
-    atomic_store(&service->wants_sample, true);
-    tcp_server_wake(service->server);
-    const uint64_t until_ns = clock_wall_ns() + patience_ns; /* ThreadSanitizer does not know sem_clockwait() */
-    const struct timespec until = {.tv_sec = (time_t)(until_ns / 1000000000), .tv_nsec = (long)(until_ns % 1000000000)};
-    while (sem_timedwait(&service->has_sample, &until) != 0)
-        if (errno != EINTR)
-            return false;
-    service->awaits_sample = false;
-    *sample = service->sample;
-    service->sample = NULL;
-    return true;
+    pthread_mutex_unlock(&service->sample_lock);
+    return is_taken;
 }

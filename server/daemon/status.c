@@ -150,6 +150,7 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->is_fenced = host_is_fenced(host);
     sample->has_key = host->keyring != NULL;
     sample->is_ready = !readiness_problem(host);
+    sample->batch_age_us = host_batch_age_ns(host) / 1000;
     sample->can_decide = true;
     sample->history_max = HISTORY_COUNT_MAX;
     sample->uptime_s = (clock_now_ns() - host->started_ns) / UINT64_C(1000000000);

@@ -358,8 +358,11 @@ static void *run(void *arg)
 {
     struct writer *writer = arg;
     struct job *jobs;
-    while (work_queue_take(writer->with.jobs, sweep_ns(writer), PATIENCE_NS, &jobs))
+    while (work_queue_take(writer->with.jobs, sweep_ns(writer), PATIENCE_NS, &jobs)) {
+        atomic_store(&writer->with.host->batch_begun_ns, clock_now_ns());
         run_batch(writer, jobs);
+        atomic_store(&writer->with.host->batch_begun_ns, 0);
+    }
     atomic_store(&writer->is_done, true);
     writer->with.notify(writer->with.arg);
     return NULL;

@@ -15,7 +15,7 @@ import tempfile
 import time
 import unittest
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from unittest import mock
 
 import harness
@@ -24,6 +24,9 @@ from test_damage import FIRST_SLOT, rot
 
 PATIENCE_S = 20
 REQUEST = b"GET /metrics HTTP/1.1\r\nHost: areg\r\n\r\n"
+PTRACE_CONT, PTRACE_DETACH, PTRACE_SYSCALL, PTRACE_SEIZE, PTRACE_INTERRUPT = 7, 17, 24, 0x4206, 0x4207
+WAIT_FOR_THREADS = 0x40000000
+FDATASYNC = {"x86_64": 75, "aarch64": 83}
 
 
 def connect(address: str, request: bytes = b"") -> socket.socket:
@@ -53,12 +56,37 @@ def descriptor_count(pid: int) -> int:
 
 
 @contextlib.contextmanager
-def lone_host(name: str) -> Iterator[tuple[Cluster, str, int]]:
+def lone_host(name: str, sync: str = "none") -> Iterator[tuple[Cluster, str, int]]:
     """A cluster of one host that serves, the address of its metrics, and its process."""
-    with Cluster(1, "repl:1", name=name, sync="none", metrics=True) as cluster:
+    with Cluster(1, "repl:1", name=name, sync=sync, metrics=True) as cluster:
         host = cluster.hosts()["s1"]
         await_probe(host["metrics"], "ok")
         yield cluster, host["metrics"], host["pid"]
+
+
+@contextlib.contextmanager
+def traced(pid: int, name: str) -> Iterator[Callable[[int], int]]:
+    """Halt a thread. The function lets it go on to its next stop, and returns its system call there, or -1."""
+    ptrace = ctypes.CDLL(None).ptrace
+    for task in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(OSError):  # it has ended
+            if pathlib.Path(f"/proc/{task}/comm").read_text() == f"{name}\n":
+                thread = int(task)
+
+    def go_on(request: int) -> int:
+        ptrace(request, thread, None, None)
+        if request == PTRACE_CONT:
+            ptrace(PTRACE_INTERRUPT, thread, None, None)
+        os.waitpid(thread, WAIT_FOR_THREADS)
+        return int(pathlib.Path(f"/proc/{thread}/syscall").read_text().split()[0])
+
+    if ptrace(PTRACE_SEIZE, thread, None, None) != 0:
+        raise unittest.SkipTest("this process may not trace others")
+    try:
+        go_on(PTRACE_INTERRUPT)
+        yield go_on
+    finally:
+        ptrace(PTRACE_DETACH, thread, None, None)
 
 
 class Page(unittest.TestCase):
@@ -133,6 +161,8 @@ class Scrapers(unittest.TestCase):
 
     def test_a_host_that_has_no_descriptor_left_is_still_scraped(self) -> None:
         with lone_host("descriptors") as (_, address, pid):
+            # The connections for the first judgement might take the descriptor that is freed for a scraper.
+            wait_until(lambda: "areg_cluster_health" in http_get(address, "/metrics")[1], PATIENCE_S, "a judgement")
             limits = resource.prlimit(pid, resource.RLIMIT_NOFILE, (14, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
             with connect(address):
                 samples = scrape(address)
@@ -176,29 +206,24 @@ class Probes(unittest.TestCase):
                 finally:
                     host.kill()
 
+    def test_a_commit_that_hangs_shows_and_makes_the_host_unready(self) -> None:
+        with lone_host("hangs", "batch") as (cluster, address, pid), traced(pid, "aregd writer") as go_on:
+            cluster.areg_begin("put", "key", "value")
+            while go_on(PTRACE_SYSCALL) != FDATASYNC[os.uname().machine]:
+                pass
+            wait_until(lambda: scrape(address)["areg_writer_batch_age_seconds"] > 0.1, PATIENCE_S, "it hangs")
+            if os.environ.get("AREG_TEST_SLOW"):
+                await_probe(address, "stalled: a commit")
+                await_probe(address, "ok", "/healthz")
+
     def test_a_stalled_network_thread_fails_the_probes_until_it_goes_on(self) -> None:
-        seize, interrupt, resume, detach, any_thread = 0x4206, 0x4207, 7, 17, 0x40000000
-        ptrace = ctypes.CDLL(None).ptrace
         with lone_host("stalled") as (_, address, pid):
-            names = pathlib.Path(f"/proc/{pid}/task").glob("*/comm")
-            (thread,) = (int(name.parent.name) for name in names if name.read_text() == "aregd network\n")
-            if ptrace(seize, thread, None, None) != 0:
-                self.skipTest("this process may not trace others")
-
-            def stops_in_a_system_call() -> bool:
-                """Elsewhere it might hold the lock of the heap."""
-                ptrace(resume, thread, None, None)
-                ptrace(interrupt, thread, None, None)
-                os.waitpid(thread, any_thread)
-                return not pathlib.Path(f"/proc/{thread}/syscall").read_text().startswith("-1 ")
-
-            try:
-                wait_until(stops_in_a_system_call, PATIENCE_S, "the thread stops")
-                await_probe(address, "stalled: ", "/healthz")
-                await_probe(address, "stalled: ")
+            with traced(pid, "aregd network") as go_on:
+                # Elsewhere it might hold the lock of the heap.
+                wait_until(lambda: go_on(PTRACE_CONT) >= 0, PATIENCE_S, "the thread stops in a system call")
+                await_probe(address, "stalled: the network thread", "/healthz")
+                await_probe(address, "stalled: the network thread")
                 self.assertEqual(scrape(address)["areg_is_ready"], 0)
-            finally:
-                ptrace(detach, thread, None, None)
             await_probe(address, "ok", "/healthz")
 
 
