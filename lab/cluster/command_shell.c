@@ -3,6 +3,8 @@
  */
 #include "lab/cluster/command_up.h"
 
+#include "core/cli/file.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -105,7 +107,7 @@ static enum exit_code run_shell(struct call *call)
     if (signal_fd >= 0)
         close(signal_fd);
     if (!up.dir)
-        local_remove_tree(temporary);
+        file_remove_tree(temporary);
     return exit_code;
 }
 

@@ -381,11 +381,6 @@ bool local_make_dirs(const char *dir)
     return mkdir(path, 0755) == 0 || errno == EEXIST;
 }
 
-void local_remove_tree(const char *path)
-{
-    file_remove_tree(path);
-}
-
 bool local_cluster_forget_hosts(struct local_cluster *cluster, unsigned first)
 {
     char path[LOCAL_PATH_BYTES];
@@ -393,7 +388,7 @@ bool local_cluster_forget_hosts(struct local_cluster *cluster, unsigned first)
         if (process_is_there(cluster->hosts[i].process))
             return false;
     for (unsigned i = first; i < cluster->host_count; i++)
-        local_remove_tree(local_file_path(cluster, cluster->hosts[i].id.text, path));
+        file_remove_tree(local_file_path(cluster, cluster->hosts[i].id.text, path));
     local_keys_remove(cluster, first);
     return true;
 }

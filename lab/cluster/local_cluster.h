@@ -138,7 +138,5 @@ const char *local_file_path(const struct local_cluster *cluster, const char *nam
 bool local_file_is_in_the_way(const struct local_cluster *cluster, const char *name, char why[LOCAL_WHY_BYTES]);
 /** mkdir -p; false with errno. */
 bool local_make_dirs(const char *dir);
-/** rm -rf; errors are ignored. */
-void local_remove_tree(const char *path);
 
 #endif

@@ -120,7 +120,7 @@ static void clear_hosts(const char *hosts_dir)
         if (error)
             return;
     }
-    local_remove_tree(hosts_dir);
+    file_remove_tree(hosts_dir);
 }
 
 /* Measurements of real time are not reproducible, so they go to a separate file, limits.csv. */

@@ -1,6 +1,8 @@
 /* Local clusters and their processes. A script that reports "ready" and waits stands in for aregd. */
 #include "lab/cluster/local_hosts.h"
 
+#include "core/cli/file.h"
+
 #include <fcntl.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -54,7 +56,7 @@ static int make_world(void **state)
 static int remove_world(void **state)
 {
     struct world *world = *state;
-    local_remove_tree(world->dir);
+    file_remove_tree(world->dir);
     free(world);
     return 0;
 }
