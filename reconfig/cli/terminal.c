@@ -28,7 +28,7 @@ static bool is_in_foreground(void)
 
 bool terminal_is_usable(void)
 {
-    const char *kind = getenv("TERM");
+    const char *kind = getenv("TERM"); /* NOLINT(concurrency-mt-unsafe): no other thread changes the environment */
     return isatty(STDOUT_FILENO) && kind && kind[0] && strcmp(kind, "dumb") != 0 && is_in_foreground();
 }
 

@@ -72,8 +72,8 @@ static enum areg_error ask_progress(const struct admin *admin, const struct clus
     const double by_slices = slice_count / told_count / TRANSFER_PART_COUNT;
     const double by_registers = register_count / told_count * pool->shard_count / estimate_registers(view, change);
     const double most = by_slices > by_registers ? by_slices : by_registers;
-    change->share = (change->done_count + change->pending_count * (most < SHARE_MAX ? most : SHARE_MAX)) /
-                    (change->done_count + change->pending_count);
+    change->share =
+        (change->done_count + change->pending_count * (most < SHARE_MAX ? most : SHARE_MAX)) / pool->shard_count;
     return AREG_OK;
 }
 
@@ -90,6 +90,7 @@ static void find_change(const struct shard *shards, const struct pool *pool, con
     for (unsigned i = 0; i < pool->shard_count; i++)
         change->done_count +=
             shards[i].has_current && !shards[i].has_pending && configs_are_alike(&shards[i].current, &change->to);
+    change->shard_count = pool->shard_count;
     change->state = CHANGE_IDLE;
     for (enum change_state state = CHANGE_IDLE; state <= CHANGE_PAUSED; state++)
         change->state = summary->change_counts[state] > 0 ? state : change->state;

@@ -11,7 +11,8 @@ struct top_change {
     enum change_state state; /* CHANGE_NONE: there is none */
     struct config from;      /* of its first pending shard */
     struct config to;
-    unsigned pending_count; /* shards */
+    unsigned shard_count; /* of the pool; a change begins only a few of them at a time */
+    unsigned pending_count;
     unsigned done_count;
     bool has_progress;       /* workers have reported it; they do so only to admins */
     double share;            /* an estimate, below 1 */

@@ -22,7 +22,7 @@ enum {
     CELL_BYTES = CLUSTER_NAME_BYTES_MAX + 1,
     NAME_COLUMNS_MIN = 8,
     BESIDE_NAME_COLUMNS = 64, /* the rest of a line that names a cluster or a pool */
-    BAR_COLUMNS = 24,
+    BAR_COLUMNS = 20,
     TABLE_FRAME_ROWS = 4, /* an empty line, the titles, the sums and the footer */
 };
 
@@ -129,13 +129,12 @@ static void print_change(struct page *page, const struct top_change *change)
     for (unsigned i = 0; i < BAR_COLUMNS; i++)
         text[i] = i < (unsigned)(change->share * BAR_COLUMNS) ? '#' : '.';
     snprintf(text + BAR_COLUMNS, LINE_BYTES - BAR_COLUMNS, "] %2u%%, ", (unsigned)(change->share * 100));
-    if (change->pending_count + change->done_count > 1)
-        text_append(text, LINE_BYTES, "%u of %u shards", change->done_count,
-                    change->pending_count + change->done_count);
+    if (change->shard_count > 1)
+        text_append(text, LINE_BYTES, "%u of %u shards", change->done_count, change->shard_count);
     else
         text_append(text, LINE_BYTES, "%" PRIu64 " registers", change->register_count);
     if (change->bytes_per_s > 0)
-        text_append(text, LINE_BYTES, ", at most %s/s", units_print_bytes(change->bytes_per_s, rate));
+        text_append(text, LINE_BYTES, ", at most %s/s per host", units_print_bytes(change->bytes_per_s, rate));
     print_line(page, colour, "  [%s", text);
 }
 
@@ -333,7 +332,7 @@ static void print_sums(struct page *page, struct layout layout)
         }
         memcpy((char *)&sums + figure->field, &sum, sizeof sum);
     }
-    print_row(page, layout, (struct row){BOLD, "all", "", &sums, .is_sum = true});
+    print_row(page, layout, (struct row){BOLD, "sum", "", &sums, .is_sum = true});
 }
 
 /* If not all hosts fit, those with a problem come first. */

@@ -73,9 +73,9 @@ class Top(unittest.TestCase):
         self.wait_for(r"\Acluster lab-\w+: healthy, 3 of 3 members up", r"^pool default \(repl:3\): .* 1 more$",
                       r"^host +state +used +free +gets/s +puts/s +in/s +out/s +get-p99 +put-p99$", f"^s3 +{IDLE_HOST}",
                       r"^q: quit\n\Z")
-        self.assertIn("\x1b[32mcluster", self.tmux("capture-pane", "-p", "-e"))
+        self.assertRegex(self.tmux("capture-pane", "-p", "-e"), r"\x1b\[3\dmcluster")
         load = cluster.bench_begin("--mix", "a", "--keys", 100, "--value", "4KiB", "--rate", 200, "--run", "1h")
-        self.wait_for(rf"^s\d +up{FIGURE * 2}{BUSY * 6}$", rf"^all{FIGURE * 2}{BUSY * 4}$")
+        self.wait_for(rf"^s\d +up{FIGURE * 2}{BUSY * 6}$", rf"^sum{FIGURE * 2}{BUSY * 4}$")
         cluster.bench_end(load)
 
         self.tmux("resize-window", "-x", "120", "-y", "30")
@@ -91,10 +91,11 @@ class Top(unittest.TestCase):
         member = harness.must(harness.run(lab)).stdout.decode().strip()
         change = cluster.reconfig_begin("apply", "replace", "s1", member, "--rate", "1KiB/s", "-m", "\x1b[2J\x9b2J é")
         self.wait_for(rf"^  change moving: to repl:3 \+{new} -s1; \?\[2J\?+2J é$",
-                      r"^  \[[#.]{24}\] +\d+%, \d+ registers, at most 1 KiB/s$", rf"^a-host\S+~\S+no4 +up{FIGURE * 6}")
+                      r"^  \[[#.]{20}\] +\d+%, \d+ registers, at most 1 KiB/s per host$",
+                      rf"^a-host\S+~\S+no4 +up{FIGURE * 6}")
         harness.must(cluster.reconfig("throttle", "none"))
         harness.must(harness.finish(change, SECONDS_MAX))
-        self.assertNotIn("s1", self.wait_for("healthy, 3 of 3", r"more\n\nhost"))
+        self.wait_for("healthy, 3 of 3", r"more\n\nhost.*\na-host.*\ns2 .*\ns3 .*\nsum ")
 
         cluster.kill("s2", "s3", new)
         self.wait_for("unavailable, 0 of 3", "no quorum$", "^s2 +down( +-){8}$", "what to do: areg-reconfig status$")

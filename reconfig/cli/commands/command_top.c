@@ -116,22 +116,26 @@ static enum exit_code watch(struct top *top)
     }
 }
 
+static enum exit_code fail_to(const struct top *top, const char *what, int cause)
+{
+    char text[128];
+    return call_fail(top->admin->call, EXIT_CODE_ERROR, "cannot %s: %s; plain frames need less: add --count N", what,
+                     strerror_r(cause, text, sizeof text));
+}
+
 static enum exit_code watch_attended(struct top *top)
 {
-    const struct call *call = top->admin->call;
-    enum exit_code code;
     pthread_t thread;
     top->stop_fd = eventfd(0, EFD_CLOEXEC);
-    const int cause = top->stop_fd < 0 ? errno : pthread_create(&thread, NULL, attend, top);
-    if (cause) {
-        code = call_fail(call, EXIT_CODE_ERROR, "cannot start a thread: %s", strerror(cause));
-    } else {
-        code = watch(top);
+    if (top->stop_fd < 0)
+        return fail_to(top, "open a descriptor", errno);
+    const int cause = pthread_create(&thread, NULL, attend, top);
+    const enum exit_code code = cause ? fail_to(top, "start a thread", cause) : watch(top);
+    if (!cause) {
         eventfd_write(top->stop_fd, 1);
         pthread_join(thread, NULL);
     }
-    if (top->stop_fd >= 0)
-        close(top->stop_fd);
+    close(top->stop_fd);
     return code;
 }
 
@@ -141,7 +145,7 @@ static enum exit_code watch_live(struct top *top)
     if (!call_open(top->admin->call, &top->admin->inquiry->client, &code))
         return code;
     if (!terminal_open(&top->terminal))
-        return call_fail(top->admin->call, EXIT_CODE_ERROR, "cannot watch for signals: %s", strerror(errno));
+        return fail_to(top, "watch for signals", errno);
     code = watch_attended(top);
     terminal_close(&top->terminal);
     /* The first message has gone with the screen. */

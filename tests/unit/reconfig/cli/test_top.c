@@ -116,7 +116,7 @@ static void eighty_columns_show_every_figure_and_what_needs_attention(void **sta
     struct top_window window = {.size = {80, 24}};
     char *text = screen_of(&window);
     assert_non_null(strstr(text, "unavailable, 256 of 256 members up, at 00:00:00Z\npool 0000000~00000063 (rs:32,16)"));
-    assert_non_null(strstr(text, "[############............] 50%"));
+    assert_non_null(strstr(text, "[##########..........] 50%, 0 registers"));
     assert_non_null(
         strstr(text, "put-p99\n0000~0255 lacks fragments+  1.0K   16E   1.0k    10M  909T    0B     10s   999us\n"));
     assert_non_null(strstr(text, "hosts 1-7 of 256"));
