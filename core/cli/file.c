@@ -78,5 +78,5 @@ static int remove_entry(const char *path, const struct stat *stat, int kind, str
 void file_remove_tree(const char *path)
 {
     enum { OPEN_DIRS_MAX = 16 };
-    nftw(path, remove_entry, OPEN_DIRS_MAX, FTW_DEPTH | FTW_PHYS);
+    nftw(path, remove_entry, OPEN_DIRS_MAX, FTW_DEPTH | FTW_PHYS); /* NOLINT(concurrency-mt-unsafe): no FTW_CHDIR */
 }

@@ -167,10 +167,22 @@ static bool are_neighbours(const struct cluster_host *a, const struct cluster_ho
            (address_scope(a->address) == ADDRESS_LOOPBACK && address_scope(b->address) == ADDRESS_LOOPBACK);
 }
 
+/* Whether a host on the machine of `host` listens on this port. */
+static bool is_port_taken(const struct cluster *cluster, const struct cluster_host *host, unsigned long port)
+{
+    char name[ADDRESS_BYTES_MAX + 1];
+    for (const struct cluster_host *other = cluster->hosts; other < cluster->hosts + cluster->host_count; other++)
+        if (are_neighbours(host, other) && strtoul(address_split(other->address, name), NULL, 10) == port)
+            return true;
+    return false;
+}
+
 /* Hosts on one machine take consecutive ports. `rank` counts those before this one. */
-static enum areg_error choose_metrics(struct setup_host *host, const char *text, unsigned rank,
+static enum areg_error choose_metrics(struct setup *setup, unsigned index, const char *text, unsigned rank,
                                       char why[WHY_TEXT_BYTES])
 {
+    const struct cluster *cluster = &setup->cluster;
+    struct setup_host *host = &setup->hosts[index];
     if (strcmp(text, "none") == 0)
         return AREG_OK;
     char typed[HOST_WORD_BYTES_MAX + 1];
@@ -181,13 +193,33 @@ static enum areg_error choose_metrics(struct setup_host *host, const char *text,
     const char *problem = complete_address(typed, address, METRICS_PORT_DEFAULT);
     if (problem)
         return why_fail(why, AREG_EINVAL, "--metrics takes HOST:PORT or none, not \"%.160s\": %s", text, problem);
+    if (address_scope(address) == ADDRESS_ANYWHERE && host->neighbour_count + 1 < cluster->host_count)
+        return why_fail(why, AREG_EINVAL,
+                        "--metrics is for every host, but %.160s is on one machine; to let other machines scrape, use "
+                        "0.0.0.0:" METRICS_PORT_DEFAULT,
+                        text);
     char *colon = strrchr(address, ':');
     const unsigned long port = strtoul(colon + 1, NULL, 10) + rank;
     if (port > UINT16_MAX)
         return why_fail(why, AREG_EINVAL, "hosts on one machine take consecutive ports: give --metrics a lower one");
+    if (is_port_taken(cluster, &cluster->hosts[index], port))
+        return why_fail(why, AREG_EINVAL, "%s would serve metrics on port %lu, where a host listens: change --metrics",
+                        cluster->hosts[index].id.text, port);
     *colon = 0;
     snprintf(host->metrics, sizeof host->metrics, "%s:%lu", address + strlen(SCHEME), port);
     return AREG_OK;
+}
+
+/* For the unit, which has ProtectSystem=full. */
+static bool is_read_only(const char *path)
+{
+    static const char *const tops[] = {"", "usr", "etc", "boot", "efi"};
+    path += strspn(path, "/");
+    const size_t bytes = strcspn(path, "/");
+    for (size_t i = 0; i < sizeof tops / sizeof tops[0]; i++)
+        if (strlen(tops[i]) == bytes && strncmp(path, tops[i], bytes) == 0)
+            return true;
+    return false;
 }
 
 static enum areg_error place_hosts(struct setup *setup, const char *metrics, char why[WHY_TEXT_BYTES])
@@ -203,7 +235,10 @@ static enum areg_error place_hosts(struct setup *setup, const char *metrics, cha
             }
         host->is_local = address_scope(cluster->hosts[i].address) == ADDRESS_LOOPBACK;
         host->is_service = !host->is_local && host->neighbour_count == 0;
-        if (choose_metrics(host, metrics, rank, why) != AREG_OK)
+        if (host->is_service && setup->data && is_read_only(setup->data))
+            return why_fail(why, AREG_EINVAL, "the service cannot write in %.200s; give --data a place like /srv/areg",
+                            setup->data);
+        if (choose_metrics(setup, i, metrics, rank, why) != AREG_OK)
             return AREG_EINVAL;
     }
     return AREG_OK;

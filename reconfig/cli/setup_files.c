@@ -172,11 +172,13 @@ static bool is_empty_directory(const char *path)
     DIR *dir = opendir(path);
     if (!dir)
         return false;
-    unsigned count = 0;
-    for (const struct dirent *entry = readdir(dir); entry && count == 0; entry = readdir(dir))
-        count += strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
+    const struct dirent *entry;
+    do
+        entry = readdir(dir); /* NOLINT(concurrency-mt-unsafe): the stream is this thread's */
+    while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+    const bool is_empty = !entry;
     closedir(dir);
-    return count == 0;
+    return is_empty;
 }
 
 /* The absolute path of a directory that is missing or empty. */
@@ -191,6 +193,7 @@ static enum areg_error find_place(const char *dir, char path[PATH_MAX], char why
             return why_fail(why, AREG_EIO, "cannot replace the current directory; name a new one with -o DIR");
     } else {
         snprintf(text, sizeof text, "%s", dir);
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
         if (!dir[0] || errno != ENOENT || !realpath(dirname(text), path))
             return why_fail_io(why, "cannot create the directory", dir[0] ? dir : "\"\"");
         snprintf(text, sizeof text, "%s", dir);
@@ -243,11 +246,11 @@ enum areg_error setup_write(const struct setup *setup, const char *dir, char pat
     sigset_t all;
     sigset_t before;
     sigfillset(&all);
-    sigprocmask(SIG_BLOCK, &all, &before);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
     const int signal_fd = signals_open();
     error = write_and_publish(draft, path, signal_fd, why);
     signals_close(signal_fd);
-    sigprocmask(SIG_SETMASK, &before, NULL);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
     free(draft);
     return error;
 }

@@ -104,6 +104,8 @@ class Init(unittest.TestCase):
             (["repl:1", "--code", "repl:1", "db1"], "one code"), ([f"db{i}" for i in range(33)], "at most 32"),
             (["--name", 'a"b', "db1"], "--name"), (["--data", "here", "db1"], "absolute"),
             (["--metrics", "65535", "db1:1", "db1:2"], "lower"), (["--metrics", 'a"', "db1"], "--metrics"),
+            (["--metrics", "7601", "db1", "db1:7602"], "where a host listens"),
+            (["--metrics", "db1:9600", "db1", "db2"], "0.0.0.0:9600"), (["--data", "//etc/x", "db1"], "cannot write"),
             (["--decided-prefix", "", "db1"], "apply decided"), (["--pool", "x", "db1"], "genesis.conf"),
         ):  # fmt: skip
             self.assertIn(message, self.init(*words, exit_code=2).stderr.decode())
@@ -140,7 +142,8 @@ class Init(unittest.TestCase):
         recorders = "".join(f"{name}() {{ printf '%s\\0' {name} \"$@\"; }}\n" for name in ("scp", "ssh", "aregd"))
         recorders += 'areg-reconfig() { wait; printf %s "$AREG_SEEDS"; }\n'
         for name in ("-a b'$(touch x)*é", "\x1b[2J\n'\u009b\\1"):
-            printed = self.init(f"--output={name}", "fd00::1", "db:1", "db:2", "localhost").stdout.decode()
+            flags = [f"--output={name}", "--data", "/srv/a $b"]
+            printed = self.init(*flags, "fd00::1", "db:1", "db:2", "localhost").stdout.decode()
             self.assertTrue(printed.replace("\n", "").isprintable(), printed)
             lines = [line for line in printed.split("\n\n", 1)[1].splitlines() if line.startswith("  ")]
             output = harness.must(harness.run(["bash", "-c", recorders + "\n".join(lines)], cwd=self.dir)).stdout
@@ -148,6 +151,7 @@ class Init(unittest.TestCase):
             self.assertEqual(
                 output.decode().replace(str(self.dir.resolve() / name), "DIR").split("\0"),
                 shlex.split(f"""scp {files} root@[fd00::1]:/etc/areg/ scp -r DIR/s2 db: scp -r DIR/s3 db:
+                                ssh -n root@fd00::1 install -d -o areg -g areg -m 700 "'/srv/a $b'"
                                 ssh -n root@fd00::1 systemctl enable --now aregd
                                 ssh -f db aregd -c s2/aregd.conf ssh -f db aregd -c s3/aregd.conf
                                 aregd -c DIR/s4/aregd.conf DIR/admin/client.conf"""))

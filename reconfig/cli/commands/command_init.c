@@ -52,6 +52,21 @@ static void print_copy(const struct setup *setup, unsigned index, const char *di
     putchar('\n');
 }
 
+/* The service may create directories only in its home. The path passes two shells, so it is quoted twice. */
+static void print_data_preparation(const char *machine, const char *data)
+{
+    static const char home[] = "/var/lib/areg/";
+    char quoted[4 * PATH_MAX] = "";
+    FILE *to = data && strncmp(data, home, strlen(home)) != 0 ? fmemopen(quoted, sizeof quoted, "w") : NULL;
+    if (!to)
+        return;
+    escape_print_shell_word(to, data);
+    fclose(to);
+    printf("  ssh -n root@%s install -d -o areg -g areg -m 700 ", machine);
+    escape_print_shell_word(stdout, quoted);
+    putchar('\n');
+}
+
 /* Without -n or -f, ssh would swallow the lines that are pasted after it. */
 static void print_start(const struct setup *setup, unsigned index, const char *dir)
 {
@@ -59,6 +74,7 @@ static void print_start(const struct setup *setup, unsigned index, const char *d
     char machine[ADDRESS_BYTES_MAX + 1];
     address_split(host->address, machine);
     if (setup->hosts[index].is_service) {
+        print_data_preparation(machine, setup->data);
         printf("  ssh -n root@%s systemctl enable --now aregd\n", machine);
     } else if (setup->hosts[index].is_local) {
         fputs("  aregd -c ", stdout);
@@ -76,6 +92,9 @@ static void print_steps(const struct setup *setup, const char *dir)
            cluster->host_count == 1 ? "" : "s");
     for (unsigned i = 0; i < cluster->pool_count; i++)
         print_pool(&cluster->pools[i]);
+    if (setup->hosts[0].metrics[0])
+        printf("  metrics: on %s%s\n", setup->hosts[0].metrics,
+               setup->hosts[0].neighbour_count > 0 ? " and the following ports" : " of each machine");
     const char *heading = "\nCopy each folder to its machine, where areg is installed:\n";
     for (unsigned i = 0; i < cluster->host_count; i++)
         if (!setup->hosts[i].is_local) {
@@ -181,7 +200,7 @@ static enum exit_code run_init(struct call *call)
          "the keys of the decided pool (default: " DECIDED_POOL_PREFIX ")", 0, 0},
         {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the hosts' data directory (default: /var/lib/areg/data)", 0, 0},
         {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
-         "where hosts serve metrics, or none (default: 127.0.0.1:9600)", 0, 0},
+         "where hosts serve metrics: 0.0.0.0:9600 for other machines, or none (default: 127.0.0.1:9600)", 0, 0},
         {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))
