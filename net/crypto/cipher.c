@@ -40,8 +40,8 @@ static void *open_library(const char *file)
 bool cipher_is_bundled(uintptr_t function)
 {
     Dl_info info;
-    return dladdr((void *)function, &info) &&
-           strncmp(basename(info.dli_fname), BUNDLED_PREFIX, strlen(BUNDLED_PREFIX)) == 0;
+    const char *name = dladdr((void *)function, &info) ? strrchr(info.dli_fname, '/') : NULL;
+    return name && strncmp(name + 1, BUNDLED_PREFIX, strlen(BUNDLED_PREFIX)) == 0;
 }
 
 bool cipher_import(const char *file, const struct cipher_import *imports, size_t import_count,
