@@ -405,13 +405,31 @@ static void end_reading(struct client *client, struct operation *operation, uint
     complete(client, operation, operation->carried.unconfirmed, now_ns);
 }
 
+enum { SHOWN_PREFIX_BYTES_MAX = 48 };
+
+/* The prefix of a decided pool, if it is short and safe to print; otherwise NULL. */
+static const char *decided_prefix(const struct cluster *cluster)
+{
+    for (const struct pool *pool = cluster->pools; pool < cluster->pools + cluster->pool_count; pool++) {
+        unsigned bytes = 0;
+        while (pool->prefix[bytes] > ' ' && pool->prefix[bytes] <= '~')
+            bytes++;
+        if (pool->is_decided && bytes > 0 && bytes <= SHOWN_PREFIX_BYTES_MAX && !pool->prefix[bytes])
+            return pool->prefix;
+    }
+    return NULL;
+}
+
 static void refuse_plain_pool(struct client *client, struct operation *operation)
 {
     const char *name = cluster_pool_of_shard(client->cluster, operation->shard)->name;
+    const char *prefix = decided_prefix(client->cluster);
+    char advice[SHOWN_PREFIX_BYTES_MAX + 48] = "to change that";
+    if (prefix)
+        snprintf(advice, sizeof advice, "use a key under %.*s or, to change the pool", SHOWN_PREFIX_BYTES_MAX, prefix);
     snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-             "pool %s is not decided, so it has no compare-and-set; to change that, run: areg-reconfig apply --pool %s "
-             "decided",
-             name, name);
+             "pool %s is not decided, so it has no compare-and-set; %s, run: areg-reconfig apply --pool %s decided",
+             name, advice, name);
     operation_end(client, operation, AREG_EINVAL);
 }
 

@@ -54,7 +54,7 @@ class LocalClusters(unittest.TestCase):
             again = harness.must(lab("up", "--pools", "--json", "--dir", cluster.dir))
             self.assertEqual([json.loads(again.stdout)[field] for field in ("pools", "decided")], [True, False])
             self.assertEqual(cluster.areg("put", "meta/owner", "bob", "--if-absent").returncode, 5)
-            self.assertEqual(cluster.areg("put", "owner", "bob", "--if-absent").returncode, 2)
+            self.assertIn(b"use a key under meta/ or", cluster.areg("put", "owner", "bob", "--if-absent").stderr)
             shards = json.loads(cluster.reconfig("status", "--json").stdout)["shards"]
             self.assertEqual([shard["pool"] for shard in shards], ["default", "default", "meta"])
             self.assertIn(b"apply --pool default decided", lab("up", "--decided", "--dir", cluster.dir).stderr)
