@@ -188,13 +188,7 @@ class Compiled(unittest.TestCase):
 @slow
 class BareDebian(unittest.TestCase):
     # What the fragments at the end of the page take for granted.
-    BEFORE_FRAGMENTS = """
-import contextlib
-client = other = areg.Client()
-client["users/ann"] = b"old"
-client.export_to("sunday.areg", "users/")
-client["users/bob"] = b"new"
-"""
+    BEFORE_FRAGMENTS = "import contextlib; client = other = areg.Client(); client['users/ann'] = b'1'\n"
 
     def test_the_wheel_is_all_that_the_examples_of_the_page_need(self) -> None:
         secured = self.enterContext(harness.Cluster(name="bare", secure=True, pools=True))
