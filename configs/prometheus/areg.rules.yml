@@ -164,7 +164,9 @@ groups:
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#resume
 
       - alert: AregMemberDown
-        expr: member:areg_cluster_member_problem:max{problem="down"}
+        expr: |
+          member:areg_cluster_member_problem:max{problem="down"}
+          unless on (cluster, member) member:areg_cluster_member_problem:max{problem="new_address"}
         for: 30s
         labels:
           severity: warning
@@ -206,7 +208,7 @@ groups:
 
       - alert: AregMemberStarting
         expr: member:areg_cluster_member_problem:max{problem="starting"}
-        for: 5m
+        for: 30s
         labels:
           severity: warning
         annotations:
@@ -285,7 +287,7 @@ groups:
       - alert: AregMemberLacksFragments
         expr: |
           member:areg_cluster_member_problem:max{problem="lacks_fragments"}
-          unless on (cluster, member) member:areg_cluster_member_problem:max{problem=~"full|catching_up"}
+          unless on (cluster, member) member:areg_cluster_member_problem:max{problem="full"}
         for: 5m
         labels:
           severity: warning
@@ -317,16 +319,18 @@ groups:
         annotations:
           summary: Prometheus cannot scrape {{ $labels.instance }} of cluster {{ $labels.cluster }}
           description: >-
-            All members serve, but this target's own alerts cannot fire. Check its setting "metrics" and its port, or
-            remove the target.
+            All members serve, but this target's own alerts cannot fire. Check its setting metrics.listen and its
+            port, or remove the target.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#not-scraped
 
   # The hosts' own metrics. The product with areg_host_info adds the labels "cluster" and "host".
   - name: areg-hosts
     interval: 5s
     rules:
-      - record: instance:areg_host_info:group
-        expr: group by (job, instance, cluster, host) (areg_host_info)
+      # A host that starts or stalls leaves out this series for a while.
+      - record: instance:areg_host_info:last
+        expr: |
+          topk by (job, instance) (1, group by (job, instance, cluster, host) (last_over_time(areg_host_info[5m])))
 
       # Repair is often faster than a judgement, so this rule looks at what was found. A clean scrub ends the alert.
       - alert: AregHostDamage
@@ -335,7 +339,7 @@ groups:
             areg_scrub_damaged > 0
             or (increase(areg_replica_damaged_total[15m]) > 0 unless areg_scrub_age_seconds < 15 * 60)
           )
-          * on (job, instance) group_left (cluster, host) instance:areg_host_info:group
+          * on (job, instance) group_left (cluster, host) instance:areg_host_info:last
         labels:
           severity: warning
         annotations:
@@ -349,7 +353,7 @@ groups:
       - alert: AregHostRestarting
         expr: |
           (changes(process_start_time_seconds[15m]) >= 5)
-          * on (job, instance) group_left (cluster, host) instance:areg_host_info:group
+          * on (job, instance) group_left (cluster, host) instance:areg_host_info:last
         labels:
           severity: warning
         annotations:
@@ -364,7 +368,7 @@ groups:
             or areg_store_free_bytes and predict_linear(areg_store_free_bytes[6h], 24 * 3600) < 0
               and areg_store_free_bytes offset 6h
           )
-          * on (job, instance) group_left (cluster, host) instance:areg_host_info:group
+          * on (job, instance) group_left (cluster, host) instance:areg_host_info:last
           unless on (cluster, host)
             label_join(member:areg_cluster_member_problem:max{problem="full"}, "host", "", "member")
         for: 10m
@@ -380,7 +384,7 @@ groups:
       - alert: AregHostScrubOverdue
         expr: |
           ((areg_scrub_age_seconds or areg_uptime_seconds) > 2 * (areg_scrub_every_seconds > 0))
-          * on (job, instance) group_left (cluster, host) instance:areg_host_info:group
+          * on (job, instance) group_left (cluster, host) instance:areg_host_info:last
         for: 1h
         labels:
           severity: warning
@@ -393,7 +397,7 @@ groups:
       - alert: AregHostSlowCommits
         expr: |
           (histogram_quantile(0.99, rate(areg_writer_commit_seconds_bucket[5m])) > 0.5)
-          * on (job, instance) group_left (cluster, host) instance:areg_host_info:group
+          * on (job, instance) group_left (cluster, host) instance:areg_host_info:last
         for: 10m
         labels:
           severity: warning
@@ -407,7 +411,7 @@ groups:
       - alert: AregHostDescriptorsLow
         expr: |
           (process_open_fds / process_max_fds > 0.8)
-          * on (job, instance) group_left (cluster, host) instance:areg_host_info:group
+          * on (job, instance) group_left (cluster, host) instance:areg_host_info:last
         for: 5m
         labels:
           severity: warning
