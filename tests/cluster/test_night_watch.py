@@ -238,6 +238,9 @@ class NightWatch(unittest.TestCase):
             for _ in range(DISK_MIB + 1):
                 file.write(bytes(1 << 20))
         self.write_new_keys()
+        # The host first reuses the blocks of overwritten values, and a busy machine leaves many.
+        while self.cluster.status()["s1"]["status"]["store"]["free_bytes"] >= BLOCK_BYTES:
+            self.write_new_keys()
         status = self.await_status(11, "warning: s1 is full: .* free space on its disk")
         log = self.await_log("s1", "the disk is full")
         self.assertEqual(self.cluster.reconfig("ok-to-stop", "s2").returncode, 9)
