@@ -22,7 +22,7 @@ thread sanitizers. The release preset is built, too, because its optimisation re
                  10,000 handles, 100 rounds of the coordination tests, the night watch (eight faults of a loaded
                  cluster), 1,000 power cuts, an upgrade that is cut at each write, the packages and the wheel in a bare
                  Debian (as root), and, each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds, real
-                 clusters with network faults, and random handshakes
+                 clusters with network faults, random handshakes, and the alerts in a real Prometheus
 EOT
 }
 
@@ -154,6 +154,8 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long disasters build/release/bin/areg-lab sim -q --disaster --seeds 5000 --ops 200 --clients 3
     export AREG_TEST_SECONDS=${AREG_TEST_SECONDS:-3600}
     run_long campaign tests/sim/campaign.sh build/release/bin/areg-lab "$AREG_TEST_SECONDS"
+    run_long prometheus env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
+        python3 tests/cluster/test_prometheus.py
     run_long torture env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
         python3 tests/cluster/test_torture.py
     run_long handshakes env AREG_BIN_DIR="$PWD/build/asan/bin" AREG_WORK_DIR="$PWD/build/long" \

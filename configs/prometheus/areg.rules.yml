@@ -102,9 +102,9 @@ groups:
 
       - alert: AregClusterUnknown
         expr: |
-          group by (job, cluster) (up{job=~".*areg.*"})
-          unless group by (job, cluster) (up and on (job, instance) instance:areg_cluster_members_up:fresh)
-          or absent(up{job=~".*areg.*"} or areg_host_info)
+          group by (cluster) (up{job="areg"})
+          unless group by (cluster) (up and on (job, instance) instance:areg_cluster_members_up:fresh)
+          or absent(up{job="areg"} or areg_host_info)
         for: 30s
         labels:
           severity: critical
@@ -174,6 +174,18 @@ groups:
           summary: Member {{ $labels.member }} of cluster {{ $labels.cluster }} is down
           description: The other hosts get no answer from it. Start it, check its network, or replace it.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#down
+
+      - alert: AregMemberStalled
+        expr: member:areg_cluster_member_problem:max{problem="stalled"}
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: Member {{ $labels.member }} of cluster {{ $labels.cluster }} is stalled
+          description: >-
+            A commit hangs, so it stores nothing. Check its disk; if the disk has failed, stop the host and replace
+            it.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#stalled
 
       - alert: AregMemberDenied
         expr: member:areg_cluster_member_problem:max{problem="denied"}
@@ -311,7 +323,7 @@ groups:
 
       - alert: AregHostNotScraped
         expr: |
-          up{job=~".*areg.*"} == 0
+          up{job="areg"} == 0
           and on (cluster) cluster:areg_cluster_members_up:max == cluster:areg_cluster_members:max
         for: 10m
         labels:

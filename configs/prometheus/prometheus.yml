@@ -1,4 +1,4 @@
-# A sample configuration of Prometheus for areg, whose hosts run with --metrics ADDRESS:9600.
+# A sample configuration of Prometheus for areg, whose hosts need a metrics.listen that Prometheus can reach.
 
 rule_files:
   - areg.rules.yml
@@ -10,7 +10,7 @@ alerting:
         - targets: []  # for example "localhost:9093"
 
 scrape_configs:
-  - job_name: areg  # The rules need "areg" in this name.
+  - job_name: areg  # The rules need this name.
     scrape_interval: 5s  # A longer one delays the alerts.
     static_configs:
       # One entry for each cluster. Its label names the cluster even when no host answers.

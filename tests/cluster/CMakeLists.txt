@@ -32,6 +32,7 @@ endfunction()
 
 # What admins see is the same with sanitizers; and hosts die and change there in the tests of crashes, too.
 areg_cluster_test(admin WAITS LABELS repeats)
+areg_cluster_test(alerts WAITS LABELS repeats)
 areg_cluster_test(allow_list WAITS)
 areg_cluster_test(aregd WAITS)
 # It loads the library into Python.

@@ -5,6 +5,7 @@ import json
 import pathlib
 import re
 import shutil
+import string
 import time
 import urllib.parse
 from collections.abc import Iterable, Iterator
@@ -27,7 +28,7 @@ def dashboard_queries() -> list[str]:
         if match := re.fullmatch(r"label_values\((.*), \w+\)", variable["query"]):
             queries.append(match[1])
     values = {"cluster": CLUSTER, "instance": ".+", "__rate_interval": "1m"}
-    return [re.sub(r"\$(\w+)", lambda name: values[name[1]], query) for query in queries]
+    return [string.Template(query).substitute(values) for query in queries]
 
 
 class Prometheus:

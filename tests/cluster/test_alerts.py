@@ -105,6 +105,16 @@ class Logic(unittest.TestCase):
         story = Story().add(MINUTE, both, s1=at_risk(s2="down"), s2=at_risk(s1="down"))
         story.raises("AregMembersCutOff warning")
 
+    def test_each_problem_of_a_member_has_its_alert(self) -> None:
+        alerts = {
+            "denied": "Denied", "stranger": "AddressTaken", "starting": "Starting", "data_gone": "DataGone",
+            "fenced": "Fenced", "other_cluster": "OtherClusterFile", "new_address": "Moved", "stalled": "Stalled",
+            "catching_up": "CatchingUp", "lacks_fragments": "LacksFragments", "corrupt_records": "Corrupt",
+        }  # fmt: skip
+        page = view(1, 5, 1, 0, "", **{problem: problem for problem in alerts}) | view(1, new_address="down")
+        story = Story(5 * MINUTE).add(40 * MINUTE, page)
+        story.raises(*(f"AregMember{name} warning {member}" for member, name in alerts.items()))
+
     def test_a_lost_quorum_pages_once_for_all_pools(self) -> None:
         story = Story().add(MINUTE, view(3, 3, -1, s4="down", s5="down"), s4=None, s5=None)
         story.raises("AregClusterUnavailable critical", "AregMemberDown warning s4", "AregMemberDown warning s5")

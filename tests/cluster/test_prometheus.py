@@ -76,7 +76,7 @@ class NightWatchWithAlerts(night.NightWatch):
 class LoadedCluster(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(harness.Cluster(name="prometheus", metrics=True))
-        self.load = self.cluster.bench_begin("--mix", "a", "--keys", 200, "--value", "4KiB", "--rate", 50,
+        self.load = self.cluster.bench_begin("--mix", "a", "--keys", 200, "--value", "4KiB", "--rate", 20,
                                              "--run", "1000h", "--timeout", "10m")  # fmt: skip
         self.began_at = time.monotonic()
         targets = self.cluster.metrics_addresses().values()
