@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/cli/cluster_file.h"
+#include "core/cli/conf.h"
 #include "core/cli/file.h"
 #include "core/text/json.h"
 #include "core/text/json_reader.h"
@@ -214,6 +215,24 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     }
 }
 
+/* With this label, the alert rules can name a cluster whose hosts are all down. */
+static void print_target_labels(const struct local_cluster *cluster, FILE *to)
+{
+    char path[LOCAL_PATH_BYTES];
+    char why[CONF_WHY_BYTES];
+    char name[CLUSTER_NAME_BYTES_MAX + 1];
+    config_t conf;
+    if (conf_open(&conf, local_file_path(cluster, genesis_name, path), why) != AREG_OK)
+        return; /* the hosts report that */
+    const struct conf_text wanted = {"cluster", NULL, CLUSTER_NAME_BYTES_MAX};
+    if (conf_get_text(config_root_setting(&conf), wanted, name, why) == AREG_OK) {
+        fputs(",\"labels\":{", to);
+        json_print_member(to, "cluster", name, strlen(name));
+        fputc('}', to);
+    }
+    config_destroy(&conf);
+}
+
 static enum areg_error save_targets(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
 {
     char path[LOCAL_PATH_BYTES];
@@ -222,7 +241,9 @@ static enum areg_error save_targets(const struct local_cluster *cluster, char wh
         fputs("[{\"targets\":[", file);
         for (unsigned i = 0; i < cluster->host_count; i++)
             fprintf(file, "%s\"127.0.0.1:%u\"", i ? "," : "", cluster->hosts[i].metrics_port);
-        fputs("]}]\n", file);
+        fputc(']', file);
+        print_target_labels(cluster, file);
+        fputs("}]\n", file);
     }
     return file_replace_end(file, path, why);
 }

@@ -277,7 +277,8 @@ class Lab(unittest.TestCase):
             path = pathlib.Path(json.loads(must(harness.run(up)).stdout)["targets"])
             cluster.add_hosts("s2")
             addresses = cluster.metrics_addresses()
-            self.assertEqual(json.loads(path.read_text()), [{"targets": list(addresses.values())}])
+            labels = {"cluster": cluster.own_status("s1")["cluster"]}
+            self.assertEqual(json.loads(path.read_text()), [{"targets": list(addresses.values()), "labels": labels}])
             await_probe(addresses["s2"], "ok")
 
 
