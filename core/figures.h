@@ -24,6 +24,7 @@
 #define FIGURE_MEMBERSHIPS "replica.memberships"
 #define FIGURE_COMMIT_P50_US "writer.commit_p50_us"
 #define FIGURE_COMMIT_P99_US "writer.commit_p99_us"
+#define FIGURE_BATCH_AGE_US "writer.batch_age_us"
 #define FIGURE_GETS "service.gets"
 #define FIGURE_BYTES_IN "net.bytes_in"
 #define FIGURE_BYTES_OUT "net.bytes_out"
@@ -70,5 +71,8 @@
 
 /* How often a host renews FIGURE_HEARD_MS, at least. Release 0.0.1 does so only after a STATUS. */
 enum { GREETING_INTERVAL_MS = 2000 };
+
+/* A host counts as stalled when FIGURE_BATCH_AGE_US is above this: twice the default timeout of clients. */
+enum { STALLED_S = 10 };
 
 #endif

@@ -80,6 +80,7 @@ void hosts_take_facts(struct host_asked *hosts, unsigned host_count)
         uint64_t index_bytes;
         host->facts = (struct host_facts){
             .damaged_count = number_or_zero(host, FIGURE_DAMAGED),
+            .is_stalled = number_or_zero(host, FIGURE_BATCH_AGE_US) > STALLED_S * UINT64_C(1000000),
             .quota_bytes = number_or_zero(host, FIGURE_QUOTA_BYTES),
             .shares_fragments = host_number(host, FIGURE_INDEX_BYTES, &index_bytes),
             .has_transfers = host_figure(host, FIGURE_TRANSFERS, &transfers),

@@ -20,6 +20,7 @@ struct host_facts {
     uint64_t damaged_count; /* reads that have met a damaged fragment */
     bool is_waiting;        /* it has just started, and does not serve until other members have answered it */
     bool is_fenced;         /* it does not serve, because its data directory went back in time or is damaged */
+    bool is_stalled;        /* a commit hangs, so it acknowledges no writes */
     bool checks_data;       /* its release scrubs and repairs, and knows MESSAGE_SCRUB */
     bool has_repaired;      /* set by the caller: a repair has just ended, so missing fragments count at once */
     struct json_field lacking_shards; /* with `checks_data`: FIGURE_REPAIR_SHARDS, inside the host's status */

@@ -383,6 +383,6 @@ enum member_state member_state(const struct config *config, unsigned member_inde
     if (status == REPLY_BUSY || (host->facts.is_waiting && status != REPLY_UNKNOWN_CONFIG))
         return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
     if ((member->incarnation == 0 || member->incarnation == host->hello.incarnation) && status != REPLY_UNKNOWN_CONFIG)
-        return MEMBER_UP;
+        return host->facts.is_stalled ? MEMBER_STALLED : MEMBER_UP;
     return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_SILENT;
 }

@@ -95,6 +95,7 @@ bool host_is_foreign(const struct host_asked *host, struct config_id cluster);
 
 enum member_state {
     MEMBER_UP,
+    MEMBER_STALLED, /* it would serve, but a commit hangs */
     MEMBER_DOWN,
     MEMBER_STRANGER, /* another id answers at its address */
     MEMBER_SILENT,   /* running, but not serving: it has lost its disk, or has only just started */

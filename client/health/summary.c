@@ -7,6 +7,7 @@ const char *member_problem_name(enum member_problem problem)
 {
     static const char *const NAMES[PROBLEM_COUNT] = {
         [PROBLEM_DOWN] = "down",
+        [PROBLEM_STALLED] = "stalled",
         [PROBLEM_DENIED] = "denied",
         [PROBLEM_STRANGER] = "stranger",
         [PROBLEM_STARTING] = "starting",
@@ -37,6 +38,7 @@ static struct member_summary summarize_member(const struct cluster_view *view, c
         .is_up = state == MEMBER_UP,
         .has_problem = {
             [PROBLEM_DOWN] = state == MEMBER_DOWN,
+            [PROBLEM_STALLED] = state == MEMBER_STALLED,
             [PROBLEM_DENIED] = state == MEMBER_DENIED,
             [PROBLEM_STRANGER] = state == MEMBER_STRANGER,
             [PROBLEM_STARTING] = state == MEMBER_WAITING || (state == MEMBER_SILENT && !is_gone),

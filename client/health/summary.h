@@ -7,6 +7,7 @@
 
 enum member_problem {
     PROBLEM_DOWN,
+    PROBLEM_STALLED,
     PROBLEM_DENIED,
     PROBLEM_STRANGER,
     PROBLEM_STARTING,

@@ -123,6 +123,7 @@ const char *findings_state_text(enum member_state state, const struct host_asked
 {
     static const char *const texts[] = {
         [MEMBER_UP] = "up",
+        [MEMBER_STALLED] = "not serving: stalled in a commit; check its disk",
         [MEMBER_DOWN] = "down",
         [MEMBER_STRANGER] = "another host answers at its address",
         [MEMBER_SILENT] = "not serving: its data is gone, or it is still starting",

@@ -17,7 +17,8 @@ static enum standing standing_of(enum member_state state, const struct host_aske
         return host_says(host, FIGURE_FENCE, "went_back") ? STANDING_FENCED : STANDING_DAMAGED;
     case MEMBER_DENIED:
     case MEMBER_FOREIGN:
-        return STANDING_DOWN; /* It runs, so it is not gone: a key or a cluster file is wrong. */
+    case MEMBER_STALLED:
+        return STANDING_DOWN; /* It runs, so it is not gone: a key, a cluster file or its disk is at fault. */
     case MEMBER_DOWN:
     case MEMBER_STRANGER:
         break;

@@ -185,7 +185,7 @@ static const struct metric METRICS[] = {
     GAUGE(FIGURE_COMMIT_P50_US, "us", commit_p50_us, "median time of a commit", .series = NO_SERIES),
     GAUGE(FIGURE_COMMIT_P99_US, "us", commit_p99_us, "99th percentile of the time of a commit", .series = NO_SERIES),
     GAUGE("writer.commit_max_us", "us", writer.commits_us.max, "the longest commit"),
-    GAUGE("writer.batch_age_us", "us", batch_age_us,
+    GAUGE(FIGURE_BATCH_AGE_US, "us", batch_age_us,
         "time that the present transaction has taken so far; it grows while the disk hangs; since 0.2.0"),
     HISTOGRAM(FIGURE_COMMIT_US, writer.commits, "time of a commit; since 0.2.0"),
     COUNTER("writer.full", "", writer.full_count, "requests that reached the writer and were refused for lack of "

@@ -1,7 +1,6 @@
 #include "server/daemon/readiness.h"
 
-/* Twice the default timeout of clients. */
-#define BATCH_NS_MAX UINT64_C(10000000000)
+#include "core/figures.h"
 
 /** Whether the other members have yet to accept this incarnation in a configuration that is in use. */
 static bool is_unregistered(const struct config_snapshot *configs)
@@ -44,7 +43,7 @@ const char *readiness_problem(struct host *host)
         return "fenced: the store is damaged; see areg-reconfig status";
     if (state == FENCE_WENT_BACK)
         return "fenced: the data directory is older than the other members know it; see areg-reconfig status";
-    if (host_batch_age_ns(host) > BATCH_NS_MAX)
+    if (host_batch_age_ns(host) > STALLED_S * UINT64_C(1000000000))
         return "stalled: a commit has taken over 10 s; check the disk";
     if (atomic_load(&host->is_outvoted))
         return "other cluster: most other hosts were started from another cluster file";

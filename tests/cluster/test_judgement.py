@@ -3,8 +3,8 @@
 import json
 import re
 import shutil
-import time
 import unittest
+from datetime import datetime
 
 import harness
 from harness import Cluster, must, wait_until
@@ -72,9 +72,9 @@ class Judgement(unittest.TestCase):
             cluster.stop("s1")
             cluster.pause("s2", "s3")
             cluster.start_hosts("s1")  # Its first judgement begins now, and takes 6 s.
-            begun = time.monotonic()
             cluster.stop("s1")
-            self.assertLess(time.monotonic() - begun, 4)
+            *_, begun, ended = re.findall(r"^(\S+)Z .*s1: (?:terminated|stopped)", cluster.log("s1"), re.MULTILINE)
+            self.assertLess((datetime.fromisoformat(ended) - datetime.fromisoformat(begun)).total_seconds(), 4)
 
 
 if __name__ == "__main__":

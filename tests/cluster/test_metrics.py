@@ -214,6 +214,7 @@ class Probes(unittest.TestCase):
             wait_until(lambda: scrape(address)["areg_writer_batch_age_seconds"] > 0.1, PATIENCE_S, "it hangs")
             if os.environ.get("AREG_TEST_SLOW"):
                 await_probe(address, "stalled: a commit")
+                self.assertIn(b"not serving: stalled", cluster.reconfig("status").stdout)
                 await_probe(address, "ok", "/healthz")
 
     def test_a_stalled_network_thread_fails_the_probes_until_it_goes_on(self) -> None:

@@ -258,7 +258,7 @@ static void print_host_json(const struct cluster_view *view, const struct host_a
     static const char *const names[] = {
         [MEMBER_UP] = "up",          [MEMBER_DOWN] = "down",     [MEMBER_STRANGER] = "stranger",
         [MEMBER_SILENT] = "silent",  [MEMBER_DENIED] = "denied", [MEMBER_FOREIGN] = "silent",
-        [MEMBER_WAITING] = "silent", [MEMBER_FENCED] = "silent",
+        [MEMBER_WAITING] = "silent", [MEMBER_FENCED] = "silent", [MEMBER_STALLED] = "silent",
     };
     const struct host_findings findings = findings_of_host(view, host);
     printf("{\"id\":\"%s\",\"address\":\"%s\",\"state\":\"%s\",\"round_trip_us\":%" PRIu32 ",", host->id.text,

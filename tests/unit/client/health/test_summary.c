@@ -85,6 +85,16 @@ static void a_member_that_does_not_serve_has_one_cause(void **state)
         assert_false(fixture->summary.members[i].is_up);
 }
 
+static void members_whose_commits_hang_count_as_down(void **state)
+{
+    struct fixture *fixture = *state;
+    for (unsigned i = 0; i < 3; i++)
+        reported_set(&fixture->reported, i, "", "", "\"writer\":{\"batch_age_us\":10000001}");
+    reported_set(&fixture->reported, 3, "", "", "\"writer\":{\"batch_age_us\":9000000}");
+    assert_string_equal(summarize(fixture), "s0 stalled;s1 stalled;s2 stalled;");
+    assert_int_equal(fixture->summary.health, HEALTH_STOPPED);
+}
+
 static void a_member_that_catches_up_is_not_also_said_to_lack_fragments(void **state)
 {
     struct fixture *fixture = *state;
@@ -100,6 +110,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_pool_has_the_figures_of_its_worst_shard, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_that_does_not_serve_has_one_cause, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(members_whose_commits_hang_count_as_down, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_that_catches_up_is_not_also_said_to_lack_fragments, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
