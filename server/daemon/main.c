@@ -466,8 +466,9 @@ static enum exit_code open_exporter(struct host_program *program)
     CHECK(!settings_http_address(program->settings.metrics, address));
     const enum areg_error error = exporter_open(&program->exporter, address, why);
     if (error != AREG_OK) {
-        log_write(&program->log, LOG_ERROR, "cannot serve metrics (%s): %s",
-                  program->settings.texts[SETTING_METRICS_LISTEN].origin, why);
+        log_write(&program->log, LOG_ERROR, "cannot serve metrics (%s): %s%s",
+                  program->settings.texts[SETTING_METRICS_LISTEN].origin, why,
+                  error == AREG_EBUSY ? ". This host may be running already; if not, choose another port" : "");
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
     log_write(&program->log, LOG_INFO, "metrics on http://%s/metrics", exporter_address(program->exporter));
