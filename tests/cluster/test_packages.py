@@ -91,6 +91,7 @@ class Packages(unittest.TestCase):
             self.assertEqual(host.must(f"stat -c %U /proc/{MAIN_PID}/net"), "areg")
             self.assertNotEqual(host.run("runuser -u nobody cat /etc/areg/host.secret").returncode, 0)
         self.assertEqual(s2.must("stat -c %U /etc/areg/admin.secret"), "root")
+        self.assertEqual(s3.must("stat -c '%u %G %a' /etc/areg"), "1234 areg 710")
         self.assertEqual("libIPSec_MB" in s1.must(f"cat /proc/{MAIN_PID}/maps"), bool(FAST_CIPHER))
         # In a container, systemd silently leaves out what it cannot set up.
         self.assertRegex(s4.must(f"cat /proc/{MAIN_PID}/mountinfo"), " /etc ro,")
