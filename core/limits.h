@@ -25,7 +25,9 @@ enum {
     /* A cluster. Lists of hosts and pools are read by every client when it starts. */
     HOST_COUNT_MAX = 256,
     POOL_COUNT_MAX = 64,
-    SHARD_COUNT_MAX = 1024,
+    SHARD_COUNT_MAX = 1024,     /* in the cluster file, which clients of every release read */
+    MAP_SHARD_COUNT_MAX = 4096, /* of all pools, without the map's own shard */
+    HOST_WEIGHT_MAX = 1 << 20,  /* as GiB: 1 PiB */
 
     /*
      * Entries of one register on one host: delta + 1 superseded ones, plus those of running or abandoned writes. Above
@@ -47,6 +49,7 @@ enum {
     /* Canonical encodings: 32 members of an id, an address, a key; a cluster of 256 hosts and 64 pools. */
     CONFIG_ENCODED_BYTES_MAX = 8 << 10,
     CLUSTER_ENCODED_BYTES_MAX = 256 << 10,
+    MAP_ENCODED_BYTES_MAX = CLUSTER_ENCODED_BYTES_MAX,
 
     /* The allow-list, with the records of removed keys. It travels whole, as one payload. */
     ALLOW_RECORD_COUNT_MAX = 4096,
