@@ -15,6 +15,7 @@ struct bin {
     uint64_t hash; /* of its id: bins are sorted by it, so that the order of the list does not matter */
     unsigned host; /* its index in the list */
     unsigned rack;
+    bool is_down;
     uint64_t weight;
     uint64_t target; /* slots that it should have */
     uint64_t held;   /* slots that it has */
@@ -123,6 +124,28 @@ static void set_rack_limit(struct placing *placing)
     CHECK(!"there are enough hosts");
 }
 
+static uint64_t slots_max_of(const struct placing *placing, const struct bin *bin)
+{
+    return bin->is_down ? bin->held : placing->rules.shard_count;
+}
+
+/* Returns whether the racks together can take all slots. */
+static bool limit_racks(const struct placing *placing, struct share *racks)
+{
+    const uint64_t rack_slots_max = (uint64_t)placing->rules.shard_count * placing->rack_members_max;
+    uint64_t total = 0;
+    for (unsigned i = 0; i < placing->rack_count; i++)
+        racks[i].slots_max = 0;
+    for (const struct bin *bin = placing->bins; bin < placing->bins + placing->bin_count; bin++)
+        racks[bin->rack].slots_max += slots_max_of(placing, bin);
+    for (unsigned i = 0; i < placing->rack_count; i++) {
+        if (racks[i].slots_max > rack_slots_max)
+            racks[i].slots_max = rack_slots_max;
+        total += racks[i].slots_max;
+    }
+    return total >= (uint64_t)placing->rules.shard_count * placing->rules.member_count;
+}
+
 /* The target of each bin: slots are divided among racks, and those of a rack among its hosts. */
 static void set_targets(struct placing *placing, struct share *shares)
 {
@@ -134,10 +157,10 @@ static void set_targets(struct placing *placing, struct share *shares)
         rack->held += bin->held;
         rack->hash ^= bin->hash;
     }
-    for (unsigned i = 0; i < placing->rack_count; i++) {
-        const unsigned bin_count = placing->bin_counts[i];
-        const unsigned most = placing->rack_members_max;
-        shares[i].slots_max = shard_count * (bin_count < most ? bin_count : most);
+    if (!limit_racks(placing, shares)) {
+        for (unsigned i = 0; i < placing->bin_count; i++)
+            placing->bins[i].is_down = false;
+        (void)limit_racks(placing, shares);
     }
     apportion(shares, placing->rack_count, shard_count * placing->rules.member_count);
 
@@ -147,8 +170,10 @@ static void set_targets(struct placing *placing, struct share *shares)
         for (unsigned i = 0; i < placing->bin_count; i++) {
             const struct bin *bin = &placing->bins[i];
             if (bin->rack == rack)
-                inside[count++] = (struct share){
-                    .hash = bin->hash, .weight = bin->weight, .slots_max = shard_count, .held = bin->held};
+                inside[count++] = (struct share){.hash = bin->hash,
+                                                 .weight = bin->weight,
+                                                 .slots_max = slots_max_of(placing, bin),
+                                                 .held = bin->held};
         }
         apportion(inside, count, shares[rack].target);
         count = 0;
@@ -213,7 +238,7 @@ static bool may_join(const struct placing *placing, uint32_t shard, unsigned pos
     for (unsigned i = 0; i < placing->rules.member_count; i++)
         if (before[i] == bin_index && i != position)
             return false;
-    return is_fit(placing, shard, bin_index);
+    return (!placing->bins[bin_index].is_down || before[position] == bin_index) && is_fit(placing, shard, bin_index);
 }
 
 static uint64_t draw(const struct bin *bin, uint32_t shard)
@@ -405,15 +430,21 @@ static int compare_bins(const void *one, const void *two)
     return a->hash < b->hash ? -1 : a->hash > b->hash;
 }
 
+static uint64_t hash_of(const struct host_id *id, uint32_t salt)
+{
+    const uint64_t hash = key_hash(slice_borrow(id->text, strlen(id->text)));
+    return salt ? random_next(&(struct random_source){.state = hash + salt}) : hash;
+}
+
 /* The bins, one for each host that has a weight, sorted; the racks get numbers in that order. */
 static void make_bins(struct placing *placing, const struct placement_host *hosts, unsigned host_count)
 {
     for (unsigned i = 0; i < host_count; i++)
         if (hosts[i].weight > 0)
-            placing->bins[placing->bin_count++] =
-                (struct bin){.hash = key_hash(slice_borrow(hosts[i].id.text, strlen(hosts[i].id.text))),
-                             .host = i,
-                             .weight = hosts[i].weight};
+            placing->bins[placing->bin_count++] = (struct bin){.hash = hash_of(&hosts[i].id, placing->rules.salt),
+                                                               .host = i,
+                                                               .is_down = hosts[i].is_down,
+                                                               .weight = hosts[i].weight};
     qsort(placing->bins, placing->bin_count, sizeof *placing->bins, compare_bins);
     for (unsigned i = 0; i < placing->bin_count; i++) {
         struct bin *bin = &placing->bins[i];

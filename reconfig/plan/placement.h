@@ -31,12 +31,14 @@ struct placement_host {
     struct host_id id;
     char rack[HOST_ID_BYTES_MAX + 1]; /* "": the host counts as a rack of its own */
     uint32_t weight;                  /* capacity, in any unit; 0: the host gets no slots */
+    bool is_down;                     /* it gets no new slot, unless no other host can take it */
 };
 
 struct placement_rules {
     uint32_t shard_count;
     unsigned member_count; /* of each shard */
     unsigned busy_count;   /* k: this many leading positions also serve the fragments for reads */
+    uint32_t salt;         /* differs between pools, so that small ones do not all choose the same hosts */
 };
 
 /**

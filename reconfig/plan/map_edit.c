@@ -1,0 +1,562 @@
+#include "reconfig/plan/map_edit.h"
+
+#include "core/check.h"
+#include "core/text/suggest.h"
+#include "reconfig/plan/placement.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The map tolerates two failures, also if no pool does: without it, no dead host can be removed. */
+enum { OWN_COPY_COUNT_MIN = 5 };
+
+__attribute__((format(printf, 2, 3))) static bool refuse(struct map_edit *edit, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(edit->why, sizeof edit->why, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+static bool refuse_memory(struct map_edit *edit)
+{
+    return refuse(edit, "out of memory");
+}
+
+static struct pool_edit *edit_of(struct map_edit *edit, const struct map_pool *pool)
+{
+    return &edit->pools[pool - edit->map->pools];
+}
+
+bool map_edit_begin(struct map_edit *edit, const struct map *before)
+{
+    *edit = (struct map_edit){.map = map_copy(before), .before = before};
+    for (unsigned i = 0; i < before->pool_count; i++)
+        edit->pools[i].member_count = before->pools[i].pool.code.n;
+    return edit->map || refuse_memory(edit);
+}
+
+void map_edit_fini(struct map_edit *edit)
+{
+    map_unref(edit->map);
+    edit->map = NULL;
+}
+
+/* ---------------------------------------------------------------- hosts */
+
+static struct map_host *find_host(struct map_edit *edit, const struct host_id *id)
+{
+    const int position = map_host_index(edit->map, id);
+    if (position >= 0)
+        return &edit->map->hosts[position];
+    const char *ids[HOST_COUNT_MAX + 1] = {0};
+    for (unsigned i = 0; i < edit->map->host_count; i++)
+        ids[i] = edit->map->hosts[i].id.text;
+    refuse(edit, "the cluster has no host %s%s; see: areg-reconfig host list", id->text, text_hint(id->text, ids).text);
+    return NULL;
+}
+
+static unsigned position_of(const struct map_edit *edit, const struct map_host *host)
+{
+    return (unsigned)(host - edit->map->hosts);
+}
+
+static bool may_use(const struct map_pool *pool, unsigned position)
+{
+    return pool->is_on_all || host_set_has(&pool->on, position);
+}
+
+/* Where a shard has the host; NULL if it is no member. */
+static uint8_t *slot_of(struct map_edit *edit, const struct map_pool *pool, unsigned index, unsigned position)
+{
+    return pool->shards ? memchr(pool->shards[index].members, (int)position, edit_of(edit, pool)->member_count) : NULL;
+}
+
+static bool has_slot(struct map_edit *edit, const struct map_pool *pool, unsigned position)
+{
+    for (unsigned i = 0; i < pool->pool.shard_count; i++)
+        if (slot_of(edit, pool, i, position))
+            return true;
+    return false;
+}
+
+/* The host's rack or weight has changed. */
+static void loosen(struct map_edit *edit, const struct map_host *host)
+{
+    const unsigned position = position_of(edit, host);
+    for (struct map_pool *pool = edit->map->pools; pool < edit->map->pools + edit->map->pool_count; pool++)
+        edit_of(edit, pool)->is_loose |= host->weight > 0 ? may_use(pool, position) : has_slot(edit, pool, position);
+}
+
+/* The c0 of a cluster file names no incarnations, so only its index shows that it is not what the map wants. */
+static void pass_genesis(const struct map_pool *pool, unsigned index)
+{
+    if (shard_is_genesis(pool->pool.shard_first) && pool->shards[index].index_min == 0)
+        pool->shards[index].index_min = 1;
+}
+
+static struct map_host *append_host(struct map_edit *edit, const struct host_id *id)
+{
+    if (edit->map->host_count == HOST_COUNT_MAX) {
+        refuse(edit, "a cluster can have at most %d hosts, also counting those that leave", HOST_COUNT_MAX);
+        return NULL;
+    }
+    struct map_host *host = &edit->map->hosts[edit->map->host_count++];
+    *host = (struct map_host){.id = *id};
+    return host;
+}
+
+static void take_identity(struct map_host *host, const char *address, uint64_t incarnation)
+{
+    snprintf(host->address, sizeof host->address, "%s", address);
+    host->incarnation = incarnation ? incarnation : host->incarnation;
+    host->is_leaving = false;
+}
+
+bool map_edit_set_rack(struct map_edit *edit, const struct host_id *id, const char *rack)
+{
+    struct map_host *host = find_host(edit, id);
+    if (!host)
+        return false;
+    if (rack[0] && !name_is_valid(rack, HOST_ID_BYTES_MAX))
+        return refuse(edit, "the name of a rack has up to %d letters, digits, '-', '_' and '.'", HOST_ID_BYTES_MAX);
+    if (strcmp(host->rack, rack) != 0) {
+        snprintf(host->rack, sizeof host->rack, "%s", rack);
+        loosen(edit, host);
+    }
+    return true;
+}
+
+bool map_edit_set_weight(struct map_edit *edit, const struct host_id *id, uint32_t weight)
+{
+    struct map_host *host = find_host(edit, id);
+    if (!host)
+        return false;
+    if (weight > HOST_WEIGHT_MAX)
+        return refuse(edit, "a weight can be at most %d", HOST_WEIGHT_MAX);
+    if (host->is_leaving && weight > 0)
+        return refuse(edit, "%s is being removed; to keep it, run: areg-reconfig host add %s@%s", id->text, id->text,
+                      host->address);
+    if (host->weight != weight) {
+        host->weight = weight;
+        loosen(edit, host);
+    }
+    return true;
+}
+
+bool map_edit_add_host(struct map_edit *edit, const struct map_host *host)
+{
+    if (host->weight == 0)
+        return refuse(edit, "%s needs a weight above 0", host->id.text);
+    const int known = map_host_index(edit->map, &host->id);
+    struct map_host *added = known >= 0 ? &edit->map->hosts[known] : append_host(edit, &host->id);
+    if (!added)
+        return false;
+    take_identity(added, host->address, host->incarnation);
+    for (struct map_pool *pool = edit->map->pools; pool < edit->map->pools + edit->map->pool_count; pool++)
+        for (unsigned i = 0; i < pool->pool.shard_count; i++)
+            if (slot_of(edit, pool, i, position_of(edit, added)))
+                pass_genesis(pool, i);
+    return (!host->rack[0] || map_edit_set_rack(edit, &host->id, host->rack)) &&
+           map_edit_set_weight(edit, &host->id, host->weight);
+}
+
+bool map_edit_remove_host(struct map_edit *edit, const struct host_id *id)
+{
+    struct map_host *host = find_host(edit, id);
+    if (!host)
+        return false;
+    host->is_leaving = true;
+    host->weight = 0;
+    loosen(edit, host);
+    return true;
+}
+
+/* Give the slots of a pool from one host to another. */
+static bool hand_on(struct map_edit *edit, struct map_pool *pool, unsigned from, unsigned to)
+{
+    if (host_set_has(&pool->on, from))
+        host_set_add(&pool->on, to);
+    for (unsigned i = 0; i < pool->pool.shard_count; i++) {
+        uint8_t *slot = slot_of(edit, pool, i, from);
+        if (!slot)
+            continue;
+        const bool is_member = slot_of(edit, pool, i, to) != NULL;
+        if (is_member && pool->pool.shard_first != MAP_SHARD)
+            return refuse(edit, "%s is already a member in pool %s; use: areg-reconfig host remove %s",
+                          edit->map->hosts[to].id.text, pool->pool.name, edit->map->hosts[from].id.text);
+        *slot = is_member ? *slot : (uint8_t)to;
+        pass_genesis(pool, i);
+    }
+    return true;
+}
+
+bool map_edit_replace_host(struct map_edit *edit, const struct host_id *old, const struct map_host *host)
+{
+    const struct map_host *from = find_host(edit, old);
+    if (!from)
+        return false;
+    if (map_host_index(edit->map, &host->id) < 0) {
+        /* As a twin of the old host, it unsettles no pool. */
+        struct map_host *twin = append_host(edit, &host->id);
+        if (!twin)
+            return false;
+        twin->weight = from->weight;
+        memcpy(twin->rack, from->rack, sizeof twin->rack);
+    }
+    const struct map_host *to = find_host(edit, &host->id);
+    for (unsigned i = 0; i < edit->map->pool_count && to != from; i++)
+        if (!hand_on(edit, &edit->map->pools[i], position_of(edit, from), position_of(edit, to)))
+            return false;
+    struct map_host added = *host;
+    if (added.weight == 0)
+        added.weight = to->weight ? to->weight : from->weight;
+    return map_edit_add_host(edit, &added) && (to == from || map_edit_remove_host(edit, old));
+}
+
+bool map_edit_move_host(struct map_edit *edit, const struct host_id *id, const char *address)
+{
+    struct map_host *host = find_host(edit, id);
+    if (!host)
+        return false;
+    if (!address_is_valid(address))
+        return refuse(edit, "the address of %s must have the form tcp://HOST:PORT", id->text);
+    snprintf(host->address, sizeof host->address, "%s", address);
+    return true;
+}
+
+/* ---------------------------------------------------------------- pools */
+
+static struct map_pool *pool_named(struct map_edit *edit, const char *name)
+{
+    const struct map_pool *pool = map_pool_named(edit->map, name);
+    return pool ? &edit->map->pools[pool - edit->map->pools] : NULL;
+}
+
+/* A pool that admins can change. */
+static struct map_pool *find_pool(struct map_edit *edit, const char *name)
+{
+    struct map_pool *pool = name_is_valid(name, POOL_NAME_BYTES_MAX) ? pool_named(edit, name) : NULL;
+    if (pool && pool->state != POOL_DELETING)
+        return pool;
+    const char *names[POOL_COUNT_MAX + 2] = {0};
+    for (unsigned i = 0; i < edit->map->pool_count; i++)
+        names[i] = edit->map->pools[i].pool.name;
+    if (pool)
+        refuse(edit, "pool %s is being deleted", name);
+    else if (name_is_valid(name, POOL_NAME_BYTES_MAX))
+        refuse(edit, "the cluster has no pool %s%s; see: areg-reconfig pool list", name, text_hint(name, names).text);
+    else
+        refuse(edit, "that is not the name of a pool; see: areg-reconfig pool list");
+    return NULL;
+}
+
+static bool insert_pool(struct map_edit *edit, struct map_pool *pool)
+{
+    pool->is_on_all = true;
+    pool->shards = calloc(pool->pool.shard_count, sizeof *pool->shards);
+    if (!pool->shards)
+        return refuse_memory(edit);
+    const struct map_pool *inserted = map_add_pool(edit->map, pool);
+    if (!inserted) {
+        free(pool->shards);
+        return refuse(edit, "a cluster can have at most %d pools", POOL_COUNT_MAX);
+    }
+    struct pool_edit *place = edit_of(edit, inserted);
+    memmove(place + 1, place, (size_t)(edit->pools + POOL_COUNT_MAX - place) * sizeof *place);
+    *place = (struct pool_edit){.is_loose = true};
+    return true;
+}
+
+bool map_edit_create_pool(struct map_edit *edit, const struct pool *pool)
+{
+    if (!name_is_valid(pool->name, POOL_NAME_BYTES_MAX))
+        return refuse(
+            edit,
+            "the name of a pool has up to %d letters, digits, '-', '_' and '.', and begins with a letter or a digit",
+            POOL_NAME_BYTES_MAX);
+    if (pool->shard_count < 1 || pool->shard_count > POOL_SHARD_SPAN)
+        return refuse(edit, "a pool has 1 to %d shards", POOL_SHARD_SPAN);
+    const struct map_pool *same = map_pool_named(edit->map, pool->name);
+    if (same && same->state == POOL_READY)
+        return refuse(edit, "pool %s exists already", pool->name);
+    if (same && same->state == POOL_DELETING)
+        return refuse(
+            edit,
+            "pool %s is being deleted, and its name is free when all hosts know that; see: areg-reconfig progress",
+            pool->name);
+    if (same) {
+        struct pool_edit *place = edit_of(edit, same);
+        memmove(place, place + 1, (size_t)(edit->pools + POOL_COUNT_MAX - place) * sizeof *place);
+        map_remove_pool(edit->map, (unsigned)(same - edit->map->pools));
+    }
+    struct map_pool created = {.pool = {.code = pool->code,
+                                        .delta = pool->delta,
+                                        .is_decided = pool->is_decided,
+                                        .shard_count = pool->shard_count,
+                                        .shard_first = edit->map->next_pool_number++ * POOL_SHARD_SPAN},
+                               .state = POOL_CREATING};
+    memcpy(created.pool.name, pool->name, sizeof pool->name);
+    return insert_pool(edit, &created);
+}
+
+bool map_edit_delete_pool(struct map_edit *edit, const char *name)
+{
+    const struct map_pool *known = map_pool_named(edit->map, name);
+    if (known && known->state == POOL_DELETING)
+        return true;
+    struct map_pool *pool = find_pool(edit, name);
+    if (!pool)
+        return false;
+    if (shard_is_genesis(pool->pool.shard_first))
+        return refuse(edit, "pool %s is in the cluster file, and cannot be deleted; its keys can", name);
+    pool->state = POOL_DELETING;
+    free(pool->shards);
+    pool->shards = NULL;
+    return true;
+}
+
+bool map_edit_set_code(struct map_edit *edit, const char *name, struct code code)
+{
+    struct map_pool *pool = find_pool(edit, name);
+    if (pool) {
+        edit_of(edit, pool)->is_loose |= code.n != pool->pool.code.n;
+        pool->pool.code = code;
+    }
+    return pool != NULL;
+}
+
+bool map_edit_set_delta(struct map_edit *edit, const char *name, uint16_t delta)
+{
+    struct map_pool *pool = find_pool(edit, name);
+    if (pool)
+        pool->pool.delta = delta;
+    return pool != NULL;
+}
+
+bool map_edit_set_decided(struct map_edit *edit, const char *name)
+{
+    struct map_pool *pool = find_pool(edit, name);
+    if (pool)
+        pool->pool.is_decided = true;
+    return pool != NULL;
+}
+
+bool map_edit_set_hosts(struct map_edit *edit, const char *name, const struct host_id *ids, unsigned id_count)
+{
+    struct map_pool *pool = find_pool(edit, name);
+    if (!pool)
+        return false;
+    pool->is_on_all = id_count == 0;
+    pool->on = (struct host_set){0};
+    for (unsigned i = 0; i < id_count; i++) {
+        const struct map_host *host = find_host(edit, &ids[i]);
+        if (!host)
+            return false;
+        host_set_add(&pool->on, position_of(edit, host));
+    }
+    edit_of(edit, pool)->is_loose = true;
+    return true;
+}
+
+static uint32_t mean_weight(const struct map *map)
+{
+    uint32_t sum = 0;
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count; i++) {
+        sum += map->hosts[i].weight;
+        count += map->hosts[i].weight > 0;
+    }
+    return count > 0 ? sum / count : 1;
+}
+
+bool map_edit_want(struct map_edit *edit, const struct config *config)
+{
+    const struct map_pool *known = map_pool_of_shard(edit->map, config->shard);
+    if (!known || !known->shards)
+        return refuse(edit, "the map has no shard %u", config->shard);
+    struct map_pool *pool = &edit->map->pools[known - edit->map->pools];
+    struct map_shard *shard = &pool->shards[config->shard - pool->pool.shard_first];
+    for (unsigned i = 0; i < config->member_count; i++) {
+        const struct member *member = &config->members[i];
+        const int position = map_host_index(edit->map, &member->id);
+        struct map_host *host = position >= 0 ? &edit->map->hosts[position] : append_host(edit, &member->id);
+        if (!host)
+            return false;
+        if (position < 0 || host->is_leaving)
+            host->weight = mean_weight(edit->map);
+        take_identity(host, member->address, member->incarnation);
+        shard->members[i] = (uint8_t)position_of(edit, host);
+        if (!pool->is_on_all)
+            host_set_add(&pool->on, shard->members[i]);
+    }
+    pool->pool.code = config->code;
+    pool->pool.delta = config->delta;
+    pool->pool.is_decided |= config->is_decided;
+    edit_of(edit, pool)->member_count = config->member_count;
+    return true;
+}
+
+bool map_edit_add_own_pool(struct map_edit *edit, const struct host_set *up)
+{
+    CHECK(!map_pool_of_shard(edit->map, MAP_SHARD));
+    for (unsigned i = 0; i < edit->map->host_count; i++)
+        if (!host_set_has(up, i))
+            host_set_add(&edit->down, i);
+    struct map_pool own = {
+        .pool = {.name = MAP_POOL_NAME, .delta = 1, .is_decided = true, .shard_count = 1, .shard_first = MAP_SHARD},
+        .state = POOL_READY};
+    return insert_pool(edit, &own);
+}
+
+/* ---------------------------------------------------------------- placing */
+
+static unsigned usable_count(const struct map *map, const struct map_pool *pool)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count; i++)
+        count += map->hosts[i].weight > 0 && may_use(pool, i);
+    return count;
+}
+
+/* The map tolerates as many failures as any pool, as far as there are hosts. */
+static void choose_own_code(struct map_edit *edit, struct map_pool *own)
+{
+    unsigned wanted_count = OWN_COPY_COUNT_MIN;
+    for (const struct map_pool *pool = edit->map->pools; pool < edit->map->pools + edit->map->pool_count; pool++)
+        if (pool != own && pool->state != POOL_DELETING && 2 * code_tolerance(pool->pool.code) + 1 > wanted_count)
+            wanted_count = 2 * code_tolerance(pool->pool.code) + 1;
+    unsigned count = 0;
+    for (unsigned i = 0; i < edit->map->host_count && count < wanted_count && count < MEMBER_COUNT_MAX; i++)
+        count += edit->map->hosts[i].weight > 0 && (!host_set_has(&edit->down, i) || has_slot(edit, own, i));
+    own->pool.code = code_plain(count > 0 ? count : 1, 1);
+    edit_of(edit, own)->is_loose |= own->pool.code.n != edit_of(edit, own)->member_count;
+}
+
+/* The members that a shard has, as far as they fit `n` places. Those beyond fill the gaps, since they have data. */
+static void keep_members(const struct placement_host *hosts, const uint8_t *old, unsigned old_count, uint16_t *members,
+                         unsigned n)
+{
+    unsigned beyond = n;
+    for (unsigned i = 0; i < n; i++) {
+        members[i] = i < old_count && hosts[old[i]].weight > 0 ? old[i] : PLACEMENT_NOBODY;
+        for (; members[i] == PLACEMENT_NOBODY && beyond < old_count; beyond++)
+            if (hosts[old[beyond]].weight > 0)
+                members[i] = old[beyond];
+    }
+}
+
+static bool place(struct map_edit *edit, struct map_pool *pool)
+{
+    const struct map *map = edit->map;
+    const unsigned n = pool->pool.code.n;
+    const unsigned old_count = edit_of(edit, pool)->member_count;
+    const struct placement_rules rules = {pool->pool.shard_count, n, pool->pool.code.k, pool->pool.shard_first};
+    struct placement_host hosts[HOST_COUNT_MAX];
+    for (unsigned i = 0; i < map->host_count; i++) {
+        const struct map_host *host = &map->hosts[i];
+        /* The map takes no room, so it need not follow the weights. */
+        const uint32_t weight = pool->pool.shard_first == MAP_SHARD ? host->weight > 0 : host->weight;
+        hosts[i] = (struct placement_host){
+            .id = host->id, .weight = may_use(pool, i) ? weight : 0, .is_down = host_set_has(&edit->down, i)};
+        memcpy(hosts[i].rack, host->rack, sizeof host->rack);
+    }
+    uint16_t *members = calloc((size_t)rules.shard_count * n, sizeof *members);
+    for (size_t i = 0; members && i < rules.shard_count; i++)
+        keep_members(hosts, pool->shards[i].members, old_count, &members[i * n], n);
+    const bool is_placed = members && placement_settle(hosts, map->host_count, &rules, members) == AREG_OK;
+    for (unsigned i = 0; is_placed && i < rules.shard_count; i++)
+        for (unsigned j = 0; j < n; j++) {
+            const uint8_t member = (uint8_t)members[i * n + j];
+            if (j >= old_count || pool->shards[i].members[j] != member)
+                pass_genesis(pool, i);
+            pool->shards[i].members[j] = member;
+        }
+    free(members);
+    return is_placed || refuse_memory(edit);
+}
+
+static bool check_code(struct map_edit *edit, const struct pool *pool)
+{
+    char code[CODE_TEXT_BYTES];
+    char near[CODE_TEXT_BYTES];
+    if (!code_is_possible(pool->code) || pool->delta > DELTA_MAX)
+        return refuse(edit, "pool %s needs a code (" CODE_FORMS "), and a delta of up to %d", pool->name, DELTA_MAX);
+    code_print(pool->code, code);
+    if (pool->is_decided && !code_can_decide(pool->code))
+        return refuse(edit, "a decided pool needs a repl or rs code, not %s: use %s", code,
+                      code_print(code_plain(pool->code.n, 1), near));
+    const struct map_pool *before = map_pool_of_shard(edit->before, pool->shard_first);
+    if (edit->is_forced || code_tolerance(pool->code) > 0 || (before && code_equal(before->pool.code, pool->code)))
+        return true;
+    return refuse(edit, "%s tolerates no failure: use %s, or --force", code,
+                  code_print(code_like(pool->code, pool->code.n < 3 ? 3 : pool->code.n), near));
+}
+
+static bool check_host_count(struct map_edit *edit, const struct map_pool *pool)
+{
+    char code[CODE_TEXT_BYTES];
+    char near[CODE_TEXT_BYTES];
+    const unsigned count = usable_count(edit->map, pool);
+    const char *name = pool->pool.name;
+    if (count >= pool->pool.code.n)
+        return true;
+    if (count == 0)
+        return refuse(edit, "pool %s would have no hosts", name);
+    code_print(pool->pool.code, code);
+    code_print(code_like(pool->pool.code, count), near);
+    const struct map_pool *before = map_pool_of_shard(edit->before, pool->pool.shard_first);
+    if (!before || !code_equal(before->pool.code, pool->pool.code))
+        return refuse(edit, "%s needs %u hosts, but pool %s would have %u: use %s, or %s", code, pool->pool.code.n,
+                      name, count, near,
+                      pool->is_on_all ? "first run: areg-reconfig host add" : "more hosts with --on");
+    return refuse(
+        edit, "pool %s needs %u hosts for %s, but would have %u: first %s, or run: areg-reconfig pool set %s --code %s",
+        name, pool->pool.code.n, code, count, pool->is_on_all ? "add a host" : "give it more hosts with pool set --on",
+        name, near);
+}
+
+/* A connection proves no id, so an address must not stand for two hosts. A host that leaves may be dead, though. */
+static bool check_addresses(struct map_edit *edit)
+{
+    const struct map *map = edit->map;
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
+        for (const struct map_host *other = map->hosts; other < host; other++)
+            if (!host->is_leaving && !other->is_leaving && strcmp(host->address, other->address) == 0)
+                return refuse(edit, "%s and %s cannot both be at %s", other->id.text, host->id.text, host->address);
+    return true;
+}
+
+bool map_edit_finish(struct map_edit *edit)
+{
+    struct map *map = edit->map;
+    struct map_pool *own = pool_named(edit, MAP_POOL_NAME);
+    for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (pool != own && !check_code(edit, &pool->pool))
+            return false;
+    if (own)
+        choose_own_code(edit, own);
+    for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (pool->shards && edit_of(edit, pool)->is_loose && !(check_host_count(edit, pool) && place(edit, pool)))
+            return false;
+    _Static_assert(sizeof edit->why >= CLUSTER_WHY_BYTES, "the sentence must fit");
+    return check_addresses(edit) && (map_seal(map, edit->why) == AREG_OK || (!edit->why[0] && refuse_memory(edit)));
+}
+
+bool map_edit_has_effect(const struct map_edit *edit)
+{
+    char why[CLUSTER_WHY_BYTES];
+    struct map *copy = map_copy(edit->map);
+    if (!copy)
+        return true;
+    copy->serial = edit->before->serial;
+    copy->time_ns = edit->before->time_ns;
+    memcpy(copy->author, edit->before->author, sizeof copy->author);
+    memcpy(copy->reason, edit->before->reason, sizeof copy->reason);
+    const bool is_same = map_seal(copy, why) == AREG_OK && slice_equal(copy->encoded, edit->before->encoded);
+    map_unref(copy);
+    return !is_same;
+}

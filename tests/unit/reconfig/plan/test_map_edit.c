@@ -1,0 +1,356 @@
+/* Edits of the map: how little moves, what it costs, and what is refused. */
+#include "reconfig/plan/map_edit.h"
+
+#include "reconfig/plan/map_cost.h"
+#include "tests/unit/seed.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { HOLDER_BYTES = 1000 };
+
+/* A map, an edit of it that is always open, and the cost of the last one. */
+struct bench {
+    struct map *map;
+    struct map_edit edit;
+    struct map_cost cost;
+};
+
+static struct map_host host_of(unsigned number, unsigned rack)
+{
+    struct map_host host = {.weight = 100, .incarnation = number};
+    snprintf(host.id.text, sizeof host.id.text, "s%u", number);
+    snprintf(host.address, sizeof host.address, "tcp://10.0.0.1:%u", number);
+    if (rack)
+        snprintf(host.rack, sizeof host.rack, "r%u", rack);
+    return host;
+}
+
+static void restart(struct bench *bench)
+{
+    map_edit_fini(&bench->edit);
+    assert_true(map_edit_begin(&bench->edit, bench->map));
+}
+
+static void commit(struct bench *bench)
+{
+    if (!map_edit_finish(&bench->edit))
+        fail_msg("%s", bench->edit.why);
+    struct shard_table bytes = {.slot_bytes = sizeof(double)};
+    for (const struct map_pool *pool = bench->map->pools; pool < bench->map->pools + bench->map->pool_count; pool++)
+        for (unsigned i = 0; i < pool->pool.shard_count && pool->pool.shard_first != MAP_SHARD; i++)
+            *(double *)shard_table_take(&bytes, pool->pool.shard_first + i) = HOLDER_BYTES;
+    map_cost(bench->map, bench->edit.map, &bytes, &bench->edit.down, &bench->cost);
+    shard_table_fini(&bytes);
+    map_unref(bench->map);
+    bench->map = map_ref(bench->edit.map);
+    restart(bench);
+}
+
+/* @is_possible  The result of the change; if it is true, map_edit_finish() must refuse. */
+static void assert_refused(struct bench *bench, bool is_possible, const char *words)
+{
+    assert_false(is_possible && map_edit_finish(&bench->edit));
+    if (!strstr(bench->edit.why, words))
+        fail_msg("\"%s\" lacks \"%s\"", bench->edit.why, words);
+    restart(bench);
+}
+
+/* Hosts s1 to s5, the pool "default" with 64 shards of rs:5,3, and the map's own. */
+static int set_up(void **state)
+{
+    char why[CLUSTER_WHY_BYTES];
+    struct bench *bench = *state = calloc(1, sizeof *bench);
+    struct map *map = bench->map = calloc(1, sizeof *map);
+    atomic_init(&map->reference_count, 1);
+    map->next_pool_number = 1;
+    struct map_pool pool = {.pool = {.name = "default", .code = code_plain(5, 3), .shard_count = 64},
+                            .state = POOL_READY,
+                            .is_on_all = true,
+                            .shards = calloc(64, sizeof *pool.shards)};
+    for (; map->host_count < 5; map->host_count++) {
+        map->hosts[map->host_count] = host_of(map->host_count + 1u, 0);
+        for (unsigned i = 0; i < 64; i++)
+            pool.shards[i].members[(map->host_count + i) % 5] = (uint8_t)map->host_count;
+    }
+    map_add_pool(map, &pool);
+    assert_int_equal(map_seal(map, why), AREG_OK);
+    restart(bench);
+    assert_true(map_edit_add_own_pool(&bench->edit, &(struct host_set){{0x1F}}));
+    commit(bench);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct bench *bench = *state;
+    map_edit_fini(&bench->edit);
+    map_unref(bench->map);
+    free(bench);
+    return 0;
+}
+
+static void add(struct bench *bench, unsigned first, unsigned last, unsigned rack_count)
+{
+    for (unsigned i = first; i <= last; i++) {
+        const struct map_host host = host_of(i, rack_count ? 1 + i % rack_count : 0);
+        assert_true(map_edit_add_host(&bench->edit, &host));
+    }
+}
+
+static bool remove_host(struct bench *bench, unsigned number)
+{
+    const struct map_host host = host_of(number, 0);
+    return map_edit_remove_host(&bench->edit, &host.id);
+}
+
+static bool create(struct bench *bench, const char *name, struct code code, uint16_t shard_count)
+{
+    struct pool pool = {.code = code, .shard_count = shard_count};
+    snprintf(pool.name, sizeof pool.name, "%s", name);
+    return map_edit_create_pool(&bench->edit, &pool);
+}
+
+static unsigned own_count(const struct bench *bench)
+{
+    return map_pool_of_shard(bench->map, MAP_SHARD)->pool.code.n;
+}
+
+static void a_sixth_host_gets_a_sixth_of_the_slots_and_nothing_else_moves(void **state)
+{
+    struct bench *bench = *state;
+    add(bench, 6, 6, 0);
+    commit(bench);
+    assert_in_range(bench->cost.all.slot_count, 53, 54);
+    assert_int_equal(bench->cost.all.shard_count, bench->cost.all.slot_count);
+    assert_int_equal(bench->cost.hosts[5].slot_count, bench->cost.all.slot_count);
+    assert_true(bench->cost.all.sent_bytes == bench->cost.all.slot_count * HOLDER_BYTES);
+    assert_true(bench->cost.hosts[bench->cost.fullest].bytes == 54 * HOLDER_BYTES);
+    add(bench, 6, 6, 0);
+    assert_true(map_edit_finish(&bench->edit));
+    assert_false(map_edit_has_effect(&bench->edit));
+}
+
+static void a_pool_that_an_edit_does_not_concern_moves_nothing(void **state)
+{
+    struct bench *bench = *state;
+    assert_true(create(bench, "few", code_plain(3, 1), 8));
+    assert_true(map_edit_set_hosts(&bench->edit, "few", (struct host_id[]){{"s1"}, {"s2"}, {"s3"}, {"s4"}}, 4));
+    commit(bench);
+    assert_int_equal(bench->cost.all.slot_count, 0);
+    add(bench, 6, 8, 0);
+    assert_true(remove_host(bench, 5));
+    commit(bench);
+    assert_string_equal(bench->map->pools[2].pool.name, "few");
+    assert_int_equal(bench->cost.pools[2].shard_count, 0);
+    assert_int_equal(bench->cost.hosts[4].slot_count, 0);
+}
+
+static void a_dead_host_is_rebuilt_by_all_hosts_that_are_up(void **state)
+{
+    struct bench *bench = *state;
+    add(bench, 6, 20, 0);
+    commit(bench);
+    bench->edit.down = (struct host_set){{3}};
+    assert_true(remove_host(bench, 1));
+    commit(bench);
+    unsigned receiver_count = 0;
+    for (unsigned i = 0; i < 20; i++)
+        receiver_count += bench->cost.hosts[i].received_bytes > 0;
+    assert_int_equal(bench->cost.all.slot_count, 16);
+    assert_int_equal(receiver_count, 16);
+    assert_true(bench->cost.hosts[1].received_bytes == 0);
+    assert_true(bench->cost.all.sent_bytes == 3 * bench->cost.all.moved_bytes);
+}
+
+static void a_replacement_takes_exactly_the_old_slots(void **state)
+{
+    struct bench *bench = *state;
+    add(bench, 6, 8, 0);
+    commit(bench);
+    struct map_host host = host_of(9, 0);
+    host.weight = 0;
+    assert_true(map_edit_replace_host(&bench->edit, &(struct host_id){"s2"}, &host));
+    commit(bench);
+    assert_int_equal(bench->cost.all.slot_count, 40);
+    assert_int_equal(bench->cost.hosts[8].slot_count, 40);
+    assert_true(bench->map->hosts[1].is_leaving);
+    assert_refused(bench, map_edit_replace_host(&bench->edit, &(struct host_id){"s1"}, &host), "already a member");
+}
+
+static void a_host_that_lost_its_disk_is_rebuilt_also_in_a_c0_without_incarnations(void **state)
+{
+    struct bench *bench = *state;
+    struct config c0;
+    assert_true(map_wanted_config(bench->map, 7, &c0));
+    for (unsigned i = 0; i < c0.member_count; i++)
+        c0.members[i].incarnation = 0;
+    assert_true(map_is_content_with(bench->map, &c0));
+    struct map_host host = host_of(3, 0);
+    host.incarnation = 77;
+    assert_true(map_edit_add_host(&bench->edit, &host));
+    commit(bench);
+    assert_int_equal(bench->cost.all.slot_count, 64);
+    assert_false(map_is_content_with(bench->map, &c0));
+}
+
+static void new_addresses_renew_the_shards_and_move_no_slot(void **state)
+{
+    struct bench *bench = *state;
+    assert_refused(bench, map_edit_move_host(&bench->edit, &(struct host_id){"s1"}, "tcp://10.0.0.1:2"), "both be at");
+    assert_true(map_edit_move_host(&bench->edit, &(struct host_id){"s1"}, "tcp://10.0.0.1:2"));
+    assert_true(map_edit_move_host(&bench->edit, &(struct host_id){"s2"}, "tcp://10.0.0.1:1"));
+    commit(bench);
+    assert_int_equal(bench->cost.all.shard_count, 64);
+    assert_int_equal(bench->cost.all.slot_count, 0);
+}
+
+static void members_keep_their_places_through_a_recode(void **state)
+{
+    struct bench *bench = *state;
+    add(bench, 6, 10, 0);
+    commit(bench);
+    assert_true(map_edit_set_code(&bench->edit, "default", code_plain(7, 3)));
+    commit(bench);
+    assert_in_range(bench->cost.all.slot_count, 128, 132);
+    assert_int_equal(own_count(bench), 5);
+    assert_true(map_edit_set_code(&bench->edit, "default", code_plain(9, 3)));
+    commit(bench);
+    assert_int_equal(own_count(bench), 7);
+}
+
+static void a_cluster_grows_recodes_and_shrinks_evenly(void **state)
+{
+    struct bench *bench = *state;
+    add(bench, 1, 24, 3);
+    commit(bench);
+    assert_true(map_edit_set_code(&bench->edit, "default", code_plain(9, 5)));
+    commit(bench);
+    for (unsigned i = 0; i < 24; i++)
+        assert_int_equal(bench->cost.hosts[i].slot_count, 24);
+    for (unsigned i = 13; i <= 24; i++)
+        assert_true(remove_host(bench, i));
+    commit(bench);
+    for (unsigned i = 0; i < 12; i++)
+        assert_in_range(bench->cost.hosts[i].slot_count, 47, 49);
+    assert_in_range(bench->cost.all.slot_count, 288, 300);
+}
+
+static void small_pools_do_not_all_choose_the_same_hosts(void **state)
+{
+    struct bench *bench = *state;
+    add(bench, 6, 16, 0);
+    for (char name[] = "a"; name[0] <= 'z'; name[0]++)
+        assert_true(create(bench, name, code_plain(3, 1), 1));
+    commit(bench);
+    assert_in_range(bench->cost.hosts[bench->cost.fullest].slot_count, 20, 20 + 13);
+}
+
+static void a_name_is_taken_from_ready_until_it_is_out_of_the_map(void **state)
+{
+    struct bench *bench = *state;
+    assert_true(create(bench, "videos", code_plain(3, 1), 4));
+    commit(bench);
+    assert_true(create(bench, "videos", code_plain(3, 1), 4));
+    bench->edit.map->pools[2].state = POOL_READY;
+    commit(bench);
+    assert_true(map_has_dropped(bench->map, POOL_SHARD_SPAN));
+    assert_int_equal(map_pool_named(bench->map, "videos")->pool.shard_first, 2 * POOL_SHARD_SPAN);
+    assert_refused(bench, create(bench, "videos", code_plain(3, 1), 4), "exists already");
+    assert_true(map_edit_delete_pool(&bench->edit, "videos"));
+    commit(bench);
+    assert_refused(bench, create(bench, "videos", code_plain(3, 1), 4), "being deleted");
+}
+
+static void refusals_name_a_way_forward(void **state)
+{
+    struct bench *bench = *state;
+    struct map_edit *edit = &bench->edit;
+    assert_refused(bench, remove_host(bench, 3), "areg-reconfig pool set default --code rs:4,2");
+    assert_refused(bench, remove_host(bench, 9), "no host s9");
+    assert_refused(bench, create(bench, "wide", code_plain(9, 5), 4), "rs:9,5 needs 9 hosts");
+    assert_refused(bench, create(bench, "bold", code_plain(5, 4), 4), "or --force");
+    assert_refused(bench, create(bench, "huge", code_plain(3, 1), 4096), "at most 4096 shards");
+    assert_refused(bench, create(bench, MAP_POOL_NAME, code_plain(3, 1), 1), "the name of a pool");
+    assert_refused(bench, map_edit_delete_pool(edit, MAP_POOL_NAME), "not the name of a pool");
+    assert_refused(bench, map_edit_delete_pool(edit, "default"), "in the cluster file");
+    assert_refused(bench, map_edit_set_delta(edit, "defualt", 2), "did you mean");
+    assert_refused(bench, map_edit_set_weight(edit, &(struct host_id){"s1"}, HOST_WEIGHT_MAX + 1), "at most");
+    assert_refused(bench, map_edit_set_rack(edit, &(struct host_id){"s1"}, "a b"), "the name of a rack");
+    add(bench, 6, HOST_COUNT_MAX, 0);
+    const struct map_host host = host_of(HOST_COUNT_MAX + 1, 0);
+    assert_refused(bench, map_edit_add_host(edit, &host), "at most 256 hosts");
+}
+
+static bool change_at_random(struct bench *bench, struct random_source *random)
+{
+    struct map_edit *edit = &bench->edit;
+    const struct map_host host = host_of(1 + (unsigned)random_below(random, 20), (unsigned)random_below(random, 4));
+    const struct host_id known = edit->map->hosts[random_below(random, edit->map->host_count)].id;
+    const char *name = (const char *[]){"default", "a", "b"}[random_below(random, 3)];
+    const struct code code = code_plain(5 + (unsigned)random_below(random, 4), 1 + (unsigned)random_below(random, 3));
+    host_set_add(&edit->down, (unsigned)random_below(random, 20));
+    switch (random_below(random, 9)) {
+    case 0:
+        return map_edit_remove_host(edit, &known);
+    case 1:
+        return map_edit_replace_host(edit, &known, &host);
+    case 2:
+        return map_edit_set_weight(edit, &known, (uint32_t)random_below(random, 300));
+    case 3:
+        return map_edit_set_rack(edit, &known, host.rack);
+    case 4:
+        return map_edit_set_code(edit, name, code);
+    case 5:
+        return create(bench, name, code, (uint16_t)(1 + random_below(random, 40)));
+    default:
+        return map_edit_add_host(edit, &host);
+    }
+}
+
+static void any_edit_is_refused_or_leaves_no_slot_on_a_host_without_weight(void **state)
+{
+    struct bench *bench = *state;
+    struct random_source random = test_random();
+    for (unsigned round = 0; round < 1000; round++) {
+        bool is_possible = true;
+        for (unsigned i = 0; i <= round % 3 && is_possible; i++)
+            is_possible = change_at_random(bench, &random);
+        if (is_possible && map_edit_finish(&bench->edit)) {
+            map_unref(bench->map);
+            bench->map = map_ref(bench->edit.map);
+        } else {
+            assert_true(bench->edit.why[0] && !strstr(bench->edit.why, "invalid") &&
+                        !strstr(bench->edit.why, "memory"));
+        }
+        restart(bench);
+        const struct map *map = bench->map;
+        for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+            for (unsigned i = 0; i < pool->pool.shard_count * pool->pool.code.n; i++)
+                assert_true(map->hosts[pool->shards[i / pool->pool.code.n].members[i % pool->pool.code.n]].weight > 0);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_sixth_host_gets_a_sixth_of_the_slots_and_nothing_else_moves),
+        TEST(a_pool_that_an_edit_does_not_concern_moves_nothing),
+        TEST(a_dead_host_is_rebuilt_by_all_hosts_that_are_up),
+        TEST(a_replacement_takes_exactly_the_old_slots),
+        TEST(a_host_that_lost_its_disk_is_rebuilt_also_in_a_c0_without_incarnations),
+        TEST(new_addresses_renew_the_shards_and_move_no_slot),
+        TEST(members_keep_their_places_through_a_recode),
+        TEST(a_cluster_grows_recodes_and_shrinks_evenly),
+        TEST(small_pools_do_not_all_choose_the_same_hosts),
+        TEST(a_name_is_taken_from_ready_until_it_is_out_of_the_map),
+        TEST(refusals_name_a_way_forward),
+        TEST(any_edit_is_refused_or_leaves_no_slot_on_a_host_without_weight),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
